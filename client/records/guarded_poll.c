@@ -140,7 +140,7 @@ static uint64_t credible(const struct pl_poll *v, uint64_t among)
 /* ---- Verdicts -------------------------------------------------------------------------------- */
 
 struct verdict {
-    struct pl_tally tally;
+    struct pl_vote_tally tally;
     uint64_t among; /* the vaults whose answers were judged */
     bool newest, committed;
 };

@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
+#include "client/store/kv_names.h"
 #include "client/unlock/backup_unrecorded.h"
 
 #include <stdlib.h>
@@ -324,7 +325,8 @@ static pl_err review_records(struct review *r)
     for (size_t at = 0; at < l.inheritances;) {
         const struct pl_inherited *record = pl_inherited_next(&l, &at);
         const struct pl_listed *listed = pl_listing_find(&l, record->name);
-        if (record->removed || (listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0))
+        if (record->removed || pl_kv_name_kind(pl_span_str(record->name)) == PL_KV_ENTRY ||
+            (listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0))
             continue;
         pl_hsm_enter();
         const pl_err e = review_record(r, &reg, record, listed);

@@ -96,7 +96,7 @@ PL_CHECKED pl_err pl_vote_read(struct pl_vote *out, struct pl_span shown); /* RE
 /* The vaults, among these, whose vote equals vote[i]. */
 uint64_t pl_votes_like(const struct pl_vote *vote, uint64_t among, size_t i);
 
-struct pl_tally {
+struct pl_vote_tally {
     size_t top;       /* a vault with the newest value */
     uint64_t holders; /* all that have it */
     uint64_t counted; /* the value is known to be the newest once these cover its sets */
@@ -104,7 +104,8 @@ struct pl_tally {
 /* Judges the votes of some vaults, at least one. A vault that lacks a record takes a plain value
  * from any administrator, and a guarded one from the writers of any policy. Such a *rival* does not
  * count, unless so many vaults have one that the record cannot have been committed. */
-struct pl_tally pl_votes_tally(struct pl_voters all, const struct pl_vote *vote, uint64_t among);
+struct pl_vote_tally pl_votes_tally(struct pl_voters all, const struct pl_vote *vote,
+                                    uint64_t among);
 /* Appends the sets of the next value: the roster's alone if the holders have committed one that
  * includes it, and otherwise the joint sets. */
 void pl_voters_next_sets(struct pl_wr *out, struct pl_voters all, struct pl_span sets,

@@ -115,7 +115,7 @@ static bool has_next_sets(const struct copy *copy, struct pl_span before, uint64
 static bool is_newest(const struct copy *copy)
 {
     const struct pl_voters all = copy->call->voters;
-    const struct pl_tally t = pl_votes_tally(all, copy->vote, copy->promised);
+    const struct pl_vote_tally t = pl_votes_tally(all, copy->vote, copy->promised);
     const struct pl_vote *top = &copy->vote[t.top], *sent = &copy->sent;
     return strcmp(top->header.policy, sent->header.policy) == 0 &&
            top->header.removed == sent->header.removed &&

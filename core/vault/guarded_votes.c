@@ -178,9 +178,10 @@ static bool leave_no_majority(struct pl_voters all, struct pl_span sets, uint64_
 }
 
 /* The lowest vote has no vote below it, and therefore always counts. */
-struct pl_tally pl_votes_tally(struct pl_voters all, const struct pl_vote *vote, uint64_t among)
+struct pl_vote_tally pl_votes_tally(struct pl_voters all, const struct pl_vote *vote,
+                                    uint64_t among)
 {
-    struct pl_tally t = {.counted = among};
+    struct pl_vote_tally t = {.counted = among};
     for (size_t i = 0; i < all.n; i++) {
         const uint64_t rivals = among >> i & 1 ? rivals_of(vote, among, i) : 0;
         if (rivals && !leave_no_majority(all, vote[i].header.sets, rivals))

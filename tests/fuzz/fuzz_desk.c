@@ -5,6 +5,7 @@
 #include "client/custody/custody.h"
 #include "client/import/offline.h"
 #include "client/lifecycle/audit.h"
+#include "client/records/guarded_internal.h"
 #include "client/records/sync_internal.h"
 #include "integrations/locksmith/packets.h"
 #include "platform/input/input.h"
@@ -106,6 +107,45 @@ static void read_value(struct pl_span in)
         check_rewritten(&reg, &v);
 }
 
+/* A header, a MAC and a body in clear. What can be read can also be copied. */
+static void read_guarded(struct pl_span in)
+{
+    const struct pl_register reg = {.crypto = app.crypto};
+    struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+    struct pl_value again PL_CLEANUP(pl_value_free) = {0};
+    struct pl_wr copy PL_CLEANUP(pl_wr_free) = pl_wr_heap(in.n);
+    struct pl_api_record_slot slot = {.serial = 1, .value = in};
+    struct pl_vote vote;
+    bool authentic;
+    if (pl_guarded_open(&v, &vote, &authentic, &reg, &slot) != PL_OK)
+        return;
+    FUZZ_CHECK(pl_changes_of(&v).ids.n <= (size_t)PL_CHANGES_KEPT * PL_CHANGE_ID);
+    FUZZ_CHECK(pl_guarded_encode(&copy, &reg, &v) == PL_OK);
+    slot.value = pl_wr_span(&copy);
+    FUZZ_CHECK(pl_guarded_open(&again, &vote, &authentic, &reg, &slot) == PL_OK && authentic);
+    FUZZ_CHECK(pl_span_eq(again.payload, v.payload) && strcmp(again.policy, v.policy) == 0);
+}
+
+/* A vec for each of four vaults, with what its promise shows. */
+static void read_votes(struct pl_span in)
+{
+    const struct pl_register reg = {.n = 4, .vault_id = {{1}, {2}, {3}, {4}}};
+    const struct pl_voters all = pl_register_voters(&reg);
+    struct pl_wr sets PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_SETS_BYTES);
+    struct pl_vote vote[PL_VOTERS_MAX];
+    struct pl_rd r = pl_rd(in);
+    uint64_t among = 0;
+    for (size_t i = 0; i < all.n; i++)
+        among |= (uint64_t)(pl_vote_read(&vote[i], pl_rd_vec(&r, PL_SHOWN_BYTES)) == PL_OK) << i;
+    if (!among)
+        return;
+    const struct pl_vote_tally t = pl_votes_tally(all, vote, among);
+    FUZZ_CHECK((t.holders >> t.top & 1) && !(t.holders & ~t.counted) && !(t.counted & ~among));
+    pl_voters_next_sets(&sets, all, vote[t.top].header.sets, t.holders);
+    FUZZ_CHECK(pl_voters_end(all, pl_wr_span(&sets)) &&
+               pl_voters_cover(all, pl_wr_span(&sets), 0xf));
+}
+
 static void read_cache(struct pl_span in)
 {
     static struct pl_sync record;
@@ -170,11 +210,10 @@ static void read_journal(struct pl_span in)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct fuzz_parser parsers[] = {{'a', read_attestation}, {'e', read_entry},
-                                                 {'v', read_value},       {'r', read_cache},
-                                                 {'p', read_path},        {'w', read_wanted},
-                                                 {'c', read_change},      {'j', read_journal},
-                                                 {'s', read_signature},   {0}};
+    static const struct fuzz_parser parsers[] = {
+        {'a', read_attestation}, {'e', read_entry},   {'v', read_value},  {'r', read_cache},
+        {'p', read_path},        {'w', read_wanted},  {'c', read_change}, {'j', read_journal},
+        {'s', read_signature},   {'g', read_guarded}, {'t', read_votes},  {0}};
     FUZZ_CHECK(app.crypto || pl_crypto_new(&app.crypto) == PL_OK);
     return fuzz_one_of(parsers, data, size);
 }

@@ -25,3 +25,8 @@ foreach name : ['names', 'forgeries', 'lasting']
     suite: ['e2e', 'plain', 'long'], depends: reference_programs + [overwrite_record, pleiad_console],
     protocol: 'tap', timeout: 600)
 endforeach
+guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
+foreach name : ['histories', 'survival']
+  test('records_' + name, find_program(name + '.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
+endforeach

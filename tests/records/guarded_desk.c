@@ -1,0 +1,87 @@
+/* guarded_desk FOLDER POLICY_NAME put|get|sweep COUNT TEXT: works on the guarded records r0, r1 and
+ * so on, with the policy from standard input. `get` fails unless each has TEXT; an empty TEXT
+ * removes them. It prints the name of the first error, or else the room that is left. */
+#include "client/records/guarded.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { THREADS = 48 };
+
+static struct pl_hsm *hsm;
+static struct pl_writer writer;
+static const char *action;
+static struct pl_span text;
+static size_t count;
+static atomic_size_t next;
+static atomic_bool failed;
+
+static pl_err set_text(void *arg, struct pl_wr *out, const struct pl_value *now, unsigned attempt)
+{
+    (void)arg, (void)now, (void)attempt;
+    pl_wr_bytes(out, text);
+    return PL_OK;
+}
+
+static pl_err act(struct pl_register *reg, size_t i)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    (void)snprintf(cell.name, sizeof(cell.name), "r%zu", i);
+    PL_TRY(pl_register_open(reg, hsm, 0));
+    if (strcmp(action, "put") == 0)
+        return pl_guarded_edit(reg, &cell, &(struct pl_edit){.writer = writer, .apply = set_text});
+    if (strcmp(action, "sweep") == 0)
+        return pl_guarded_sweep(&(struct pl_sweep){0}, reg, &writer);
+    PL_TRY(pl_guarded_read(reg, &cell, NULL));
+    PL_REQUIRE(pl_span_eq(cell.value.payload, text), NAME_UNKNOWN);
+    return PL_OK;
+}
+
+static void check(pl_err e)
+{
+    if (e != PL_OK && !atomic_exchange(&failed, true))
+        printf("%s %s\n", pl_error_name(e), pl_hsm_detail());
+}
+
+static void *work(void *arg)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    for (size_t i; !failed && (i = next++) < count;)
+        check(act(&reg, i));
+    return arg;
+}
+
+static pl_err print_room(void)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_guarded_room room;
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_guarded_room(&room, &reg));
+    printf("%llu\n", (unsigned long long)room.records);
+    return PL_OK;
+}
+
+int main(int argc, char **argv)
+{
+    static uint8_t policy[PL_LIMIT_BODY_BYTES];
+    pthread_t thread[THREADS];
+    size_t started = 0;
+    if (argc != 6 || pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1])) != PL_OK)
+        return 2;
+    writer = (struct pl_writer){argv[2], pl_span(policy, fread(policy, 1, sizeof(policy), stdin))};
+    action = argv[3];
+    count = strtoull(argv[4], NULL, 10);
+    text = pl_span_str(argv[5]);
+    while (started < THREADS && started < count / 4 &&
+           pthread_create(&thread[started], NULL, work, NULL) == 0)
+        started++;
+    work(NULL);
+    while (started)
+        pthread_join(thread[--started], NULL);
+    check(failed ? PL_OK : print_room());
+    pl_hsm_close(hsm);
+    return failed;
+}
