@@ -27,14 +27,13 @@ static struct pl_changes changes_before(const struct pl_proposal *p)
                                   : (struct pl_changes){.dropped = {p->reg->by.serial, dropped}};
 }
 
-static bool find_attempt(struct editor *ed, struct pl_span ids)
+static bool find_attempt(struct editor *ed, const struct pl_value *now)
 {
-    for (size_t at = 0; at < ids.n; at += PL_CHANGE_ID)
-        for (unsigned i = 0; i < ed->applied; i++)
-            if (memcmp(ids.p + at, ed->id[i], PL_CHANGE_ID) == 0) {
-                ed->edit->effective = i;
-                return true;
-            }
+    for (unsigned i = 0; i < ed->applied; i++)
+        if (pl_value_follows(now, ed->id[i])) {
+            ed->edit->effective = i;
+            return true;
+        }
     return false;
 }
 
@@ -96,7 +95,9 @@ static pl_err settle(struct editor *ed, struct pl_proposal *p)
     const struct pl_value *now = &p->cell->value;
     if (!*now->name) {
         ed->done = !ed->first.serial;
-        return ed->done ? PL_OK : store(ed, p, (struct pl_span){0}, (uint8_t[PL_CHANGE_ID]){0});
+        uint8_t id[PL_CHANGE_ID];
+        PL_TRY(pl_entropy(id, sizeof(id)));
+        return ed->done ? PL_OK : store(ed, p, (struct pl_span){0}, id);
     }
     ed->done = p->cell->committed && pl_ballot_compare(now->ballot, ed->last) >= 0;
     if (ed->done)
@@ -131,7 +132,7 @@ static pl_err attempt_edit(struct editor *ed, struct pl_proposal *p)
         return rewrite_foreign(p);
     const struct pl_changes changes = changes_before(p);
     ed->result = PL_OK;
-    if (find_attempt(ed, changes.ids))
+    if (find_attempt(ed, now))
         return settle(ed, p);
     if (may_be_forgotten(ed, &changes))
         return pl_hsm_explain(PL_FAIL(RECORD_OUTCOME), "an attempt was interrupted, and the "

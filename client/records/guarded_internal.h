@@ -15,6 +15,8 @@ struct pl_changes {
     struct pl_span ids;       /* of the last changes, newest first */
 };
 struct pl_changes pl_changes_of(const struct pl_value *v);
+/* Whether this change is among the last ones that led to the value. */
+bool pl_value_follows(const struct pl_value *v, const uint8_t change[static PL_CHANGE_ID]);
 
 PL_CHECKED pl_err pl_guarded_id(uint8_t out[static 32], const struct pl_register *reg,
                                 const char *name);

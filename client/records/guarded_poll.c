@@ -118,16 +118,27 @@ static pl_err take_answer(struct pl_poll *v, size_t i)
     return PL_OK;
 }
 
+/* Whether this vault's value is, or follows from, the newest one that has a right MAC. */
+static bool loses_nothing(const struct pl_poll *v, size_t vault)
+{
+    const uint64_t proven = v->answered & ~v->unproven;
+    if (!proven)
+        return false;
+    const size_t top = pl_votes_tally(pl_register_voters(v->p->reg), v->vote, proven).top;
+    const struct pl_span newest = pl_changes_of(&v->reply[top].value).ids;
+    return !v->vote[top].ballot.serial ||
+           (newest.n && pl_value_follows(&v->reply[vault].value, newest.p));
+}
+
 /* A wrong MAC comes from a vault that makes an old value look new, or from a member who has spoilt
- * a copy. It is the member if a majority has that body, or if half of the vaults have such a MAC.
- */
+ * a copy. It is the member if a majority has that body, or half of the vaults have such a MAC. */
 static uint64_t credible(const struct pl_poll *v, uint64_t among)
 {
-    if (2 * (size_t)__builtin_popcountll(v->unproven) >= v->n)
+    if (v->p->reg->accept_loss || 2 * (size_t)__builtin_popcountll(v->unproven) >= v->n)
         return among;
     for (size_t i = 0; i < v->n; i++) {
         uint64_t same = 0;
-        if (!(v->unproven >> i & 1))
+        if (!(v->unproven >> i & 1) || loses_nothing(v, i))
             continue;
         for (size_t j = 0; j < v->n; j++)
             same |= (uint64_t)(memcmp(v->vote[i].digest, v->vote[j].digest, 32) == 0) << j;
@@ -250,8 +261,8 @@ static pl_err undecided(struct pl_poll *v, const struct verdict *d)
         return too_few(v);
     PL_REQUIRE(top->ballot.serial, RECORD_UNFILLED);
     PL_TRY(pl_sets_join(&sets, v->p->reg, top->sets, 0));
-    if (d->among == pl_first_vaults(v->n))
-        return pl_hsm_explain(PL_FAIL(RECORD_LOST), "some of the others have a rival record");
+    if (v->answered == pl_first_vaults(v->n))
+        return pl_hsm_explain(PL_FAIL(RECORD_LOST), "another has a rival or altered record");
     return too_few(v);
 }
 

@@ -130,6 +130,15 @@ struct pl_changes pl_changes_of(const struct pl_value *v)
     return c;
 }
 
+bool pl_value_follows(const struct pl_value *v, const uint8_t change[static PL_CHANGE_ID])
+{
+    const struct pl_span ids = pl_changes_of(v).ids;
+    for (size_t at = 0; at < ids.n; at += PL_CHANGE_ID)
+        if (memcmp(ids.p + at, change, PL_CHANGE_ID) == 0)
+            return true;
+    return false;
+}
+
 static pl_err read_plaintext(struct pl_value *v, const struct pl_register *reg,
                              const struct pl_record_header *header, struct pl_span plain)
 {

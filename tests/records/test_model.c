@@ -355,6 +355,8 @@ static void act_on_guarded(struct desk *d)
         abuse(name);
     else
         write_as_older_client(d, name);
+    if (what == REMOVES)
+        sweep(d);
     d->busy = false;
 }
 
@@ -424,6 +426,8 @@ static bool heals(void)
     world_publish(world.roster[world.serial], true);
     learn_roster(d);
     const pl_err e = repair(d);
+    if (e != PL_OK && h.changes == REPAIRED)
+        printf("# the repair fails with %s: %s\n", pl_error_name(e), pl_hsm_detail());
     if (e != PL_OK)
         return h.changes != REPAIRED && pl_err_code(e) == PL_E_RECORD_LOST;
     if (h.kind != PLAIN)
@@ -480,7 +484,8 @@ static bool play(uint64_t seed, enum changes changes, enum kind kind)
 static uint64_t play_seeds(enum changes changes, enum kind kind)
 {
     const char *given = getenv("HISTORIES");
-    const uint64_t n = given ? strtoull(given, NULL, 10) : HISTORIES;
+    const uint64_t plain = given ? strtoull(given, NULL, 10) : HISTORIES;
+    const uint64_t n = kind == PLAIN ? plain : (plain + 1) / 2; /* signatures make them slower */
     memset(&seen, 0, sizeof(seen));
     for (uint64_t seed = 1; seed <= n; seed++)
         CHECK(play(seed, changes, kind));
