@@ -115,7 +115,8 @@ def follow(section, number=0, person=None):
     functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
-    done = shell(functions + block, person and person.env, stdin=terminal)
+    script = block.replace('approval sign', 'approval sign --yes')  # It asks at the controlling terminal.
+    done = shell(functions + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
     if done.returncode:
