@@ -338,16 +338,21 @@ static pl_err check_none_ahead(const struct reshare *r)
 }
 
 /* Whoever takes vaults off the list has given them up, so a repair does not wait for those. */
+static bool absent_are_given_up(const struct reshare *r)
+{
+    for (unsigned i = 1; i <= pl_membership_present(&r->view.m); i++)
+        if (!can_deal(r, i, false) &&
+            pl_run_find(r->c->run, pl_membership_id(&r->view.m, i)) < r->c->run->places)
+            return false;
+    return true;
+}
+
 static pl_err add_dealers(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
     unsigned regular = 0, dealers = 0;
-    bool given_up = true;
-    for (unsigned i = 1; i <= r->view.m.n; i++) {
+    for (unsigned i = 1; i <= r->view.m.n; i++)
         regular += can_deal(r, i, false);
-        given_up &= can_deal(r, i, false) || i > pl_membership_present(&r->view.m) ||
-                    pl_run_find(r->c->run, pl_membership_id(&r->view.m, i)) == r->c->run->places;
-    }
     m->has_absent = regular < m->votes || find_ahead(r);
     m->absent = (struct pl_spans){r->absent, 0};
     for (unsigned i = 1; i <= r->view.m.n; i++) {
@@ -361,7 +366,7 @@ static pl_err add_dealers(struct reshare *r)
     if (dealers < r->view.m.k)
         return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
                               dealers, r->view.m.k);
-    if (m->has_absent && !r->o.force && !given_up)
+    if (m->has_absent && !r->o.force && !absent_are_given_up(r))
         return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                               "%u members can take part, and %u are needed to rule out that the "
                               "others go on using the key; start those, or have the owners run "
