@@ -22,7 +22,8 @@ tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')
 subdir('team')
 subdir('access')
-tool_sources += files('cli/launch.c', 'cli/tracking.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
+tool_sources += files('cli/launch.c', 'cli/tracking.c', 'agent/command.c', 'agent/kv_command.c', 'agent/launch.c',
+  'agent/waiting.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
 tool_sources += files('secret/commands.c')
 subdir('custodian')
@@ -43,7 +44,8 @@ endif
 # So does `pleiad agent`.
 if get_option('agent')
   pleiad_agent = executable('pleiad-agent', tool_input_parts, tool_input_sources, 'args.c', 'help.c', 'output.c',
-    'prompt.c', 'cli/noun_main.c', 'agent/command.c', 'agent/main.c', 'console/config.c',
+    'prompt.c', 'cli/noun_main.c', 'agent/command.c', 'agent/kv.c', 'agent/kv_command.c', 'agent/main.c',
+    'console/config.c',
     include_directories: root_inc, link_with: core_libs, dependencies: agent_dep, install: true)
 endif
 # And `pleiad console`.

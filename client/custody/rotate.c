@@ -2,13 +2,14 @@
  * replicas hold, so the loop only has to bring them all to the same number. */
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
+#include "client/records/kv_entry.h"
 
 #include <stdio.h>
 #include <string.h>
 
 bool pl_custody_rotates(const struct pl_hsm_key *key)
 {
-    return pl_hsm_key_follow(key, true)->replicas > 1 ||
+    return pl_hsm_key_follow(key, true)->replicas > 1 || pl_kv_is_key_name(key->name) ||
            (key->path && pl_hsm_manages(key->hsm) && pl_store_has(key->path, PL_STORE_WANTED));
 }
 
@@ -190,6 +191,7 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
         .deadline_ms = options->deadline_ms};
     uint32_t version = 0;
     bool seen = false;
+    PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
     pl_run_begin(&run, key->hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_survey(&c));

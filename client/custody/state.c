@@ -2,6 +2,7 @@
  * descriptor's vaults without a survey, since the caller may not be allowed to describe the key.
  * The loop then gives it to the other copies, now or in a later repair. */
 #include "client/custody/custody.h"
+#include "client/records/kv_entry.h"
 #include "pleiad/admin.h"
 
 #include <stdio.h>
@@ -282,6 +283,8 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     pl_err e = open_key(&c, &run, o, PL_CUSTODY_PATIENT);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && freezes)
         e = open_key(&c, &run, o, PL_CUSTODY_READING);
+    if (pl_is_removal(o->change))
+        PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
     if (e == PL_OK)
         e = require_formers_deleted(&c, o);
     if (e == PL_OK)

@@ -64,7 +64,8 @@ static void say_lost(struct pl_problem *p, const struct pl_health_entry *e)
     if (e->value_version)
         (void)snprintf(version, sizeof(version), "version %u is ", (unsigned)e->value_version);
     if (!e->key.holders)
-        say(p, "", "%slost, because its descriptor is gone; a backup may have it", version);
+        say(p, "", "%slost, because %s; a backup may have it", version,
+            e->lost_because ? e->lost_because : "its descriptor is gone");
     else
         say(p, "", "%slost, with %u of %u %s left and %u needed; a backup may have it", version,
             pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies, e->need.to_survive);
@@ -496,6 +497,7 @@ pl_err pl_health_advise(struct pl_health *h)
         advise_on_name(a, h->entry[i]);
     advise_on_leftovers(a);
     advise_on_roster(a);
+    pl_health_mounts(h, add_warning, a);
     pl_health_exposures(h, add_warning, a);
     pl_health_last_versions(h, add_warning, a);
     h->summary.advice = advice;

@@ -103,22 +103,24 @@ struct pl_health_entry {
     unsigned total; /* how many copies it should have */
     struct pl_descent lineage;
     enum pl_pin_state pins;
-    const char *contest;    /* who has contested or disputed its name; NULL: nobody */
-    int64_t created_s;      /* of a typed key; 0: unknown */
-    const char *source;     /* the name of its record or file; NULL outside an inventory */
-    bool reshared;          /* it is tracked, and so are later shares of it */
-    bool superseded;        /* and its own were frozen on request */
-    bool partly_pinned;     /* its name has a pin, but not at every holder */
-    bool by_admin;          /* its maker is an administrator */
-    bool damaged;           /* its descriptor is unreadable, and key.warning says why */
-    bool fresh;             /* its copies may be newer than the vaults' answers */
-    bool ended;             /* it was deleted on request */
-    bool unfinished;        /* its wanted state has something that is still due */
-    bool has_former;        /* a former copy of it is not deleted */
-    bool lost_versions;     /* its members cannot derive a version that it once had */
-    bool lacks_copy;        /* one of its vaults has left */
-    bool hidden;            /* some vault has a copy that it does not list to the caller */
-    uint32_t value_version; /* of the KV secret that it is a part of */
+    const char *contest;      /* who has contested or disputed its name; NULL: nobody */
+    const char *lost_because; /* of a KV value without holders; may be NULL */
+    int64_t created_s;        /* of a typed key; 0: unknown */
+    const char *source;       /* the name of its record or file; NULL outside an inventory */
+    bool reshared;            /* it is tracked, and so are later shares of it */
+    bool superseded;          /* and its own were frozen on request */
+    bool partly_pinned;       /* its name has a pin, but not at every holder */
+    bool by_admin;            /* its maker is an administrator */
+    bool damaged;             /* its descriptor is unreadable, and key.warning says why */
+    bool fresh;               /* its copies may be newer than the vaults' answers */
+    bool ended;               /* it was deleted on request */
+    bool unfinished;          /* its wanted state has something that is still due */
+    bool has_former;          /* a former copy of it is not deleted */
+    bool lost_versions;       /* its members cannot derive a version that it once had */
+    bool lacks_copy;          /* one of its vaults has left */
+    bool hidden;              /* some vault has a copy that it does not list to the caller */
+    bool is_split;            /* it is a KV secret in the old format */
+    uint32_t value_version;   /* of the KV secret that it is a part of */
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version;
@@ -145,6 +147,8 @@ struct pl_records_health {
     bool unspread; /* they have not all been written since the vaults changed */
     bool lost;     /* and most of the earlier vaults have left */
     const struct pl_health_vault *altered; /* one that has an unreadable record; NULL: none */
+    uint64_t guarded;         /* records in the fullest vault, including removed ones */
+    unsigned secrets_percent; /* of their room that is used */
 };
 
 struct pl_health {
@@ -305,6 +309,8 @@ bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v
 /* Calls `warn` for everything that the quorum does not protect. `name` may be NULL. */
 typedef void pl_health_warning(void *arg, const char *name, const char *text);
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* secrets.c: warns of old mounts, and of a store that is nearly full. */
+void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg);
 /* versions.c: warns of keys that have used three quarters of their versions or epochs. */
 void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg);
 /* Finds the members of a threshold key that lag, and the versions that all of them lack. */

@@ -177,6 +177,7 @@ pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h, 
     put_counts(&j, "keys", s->count[PL_ITEM_KEY]);
     put_counts(&j, "secrets", s->count[PL_ITEM_SECRET]);
     put_counts(&j, "disks", s->count[PL_ITEM_DISK]);
+    put_number(&j, "secret_records", (int64_t)h->records.guarded);
     put_number(&j, "unaccounted", (int64_t)s->unaccounted);
     put_number(&j, "stale", (int64_t)s->stale);
     put_text(&j, "unreadable", s->unreadable);

@@ -1,7 +1,11 @@
-/* A KV secret as one item. Its parts are the split keys of all its values, and its record. */
+/* A KV secret as one item. Its parts are its record, and the split keys or the KV keys of all its
+ * values. */
 #include "client/inventory/sources.h"
+#include "client/vault_list/team.h"
 
 #include <string.h>
+
+enum { ALIKE_SOUGHT = 64, NEARLY_FULL_PERCENT = 80 };
 
 static void add_part(struct pl_health_entry *item, struct pl_health_entry *part)
 {
@@ -10,12 +14,11 @@ static void add_part(struct pl_health_entry *item, struct pl_health_entry *part)
 }
 
 /* The record counts once for each set of vaults whose majority a read or a write needs. */
-static pl_err add_record(struct pl_sources *s, struct pl_health_entry *item,
-                         const struct pl_named *path, struct pl_record_set set)
+static pl_err add_record(struct pl_sources *s, struct pl_health_entry *item, uint64_t holders,
+                         struct pl_record_set set)
 {
     struct pl_health *h = s->report;
     const struct pl_register *reg = &s->reader->reg;
-    const uint64_t holders = pl_listing_find(&s->listing, path->name)->holders;
     struct pl_health_entry *e;
     PL_TRY(pl_entry_new(&e, h, ""));
     e->copy = pl_health_alloc(h, reg->n * sizeof(*e->copy));
@@ -96,19 +99,182 @@ static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
     pl_entry_conclude(h, item);
 }
 
+/* ---- Values in guarded records --------------------------------------------------------------- */
+
+static pl_err add_lost(struct pl_sources *s, struct pl_health_entry *item,
+                       const struct pl_kv_slot *slot, const char *because)
+{
+    struct pl_health_entry *e;
+    PL_TRY(pl_entry_new(&e, s->report, ""));
+    e->damaged = !s->listed_all;
+    e->key.warning = e->lost_because = because;
+    e->value_version = slot->version;
+    pl_entry_assess(s->report, e);
+    add_part(item, e);
+    return PL_OK;
+}
+
+static bool is_retired(const struct pl_health_entry *key, const struct pl_kv_slot *slot)
+{
+    unsigned refusing = 0;
+    PL_EACH_HOLDER(c, key)
+        refusing += c->min_version > slot->key_version;
+    return refusing && key->key.holders - refusing < key->need.to_survive;
+}
+
+/* The vaults that have every part of a value. One that was added just now counts as complete. */
+static uint64_t holders_of_parts(const struct pl_sources *s, const struct pl_named *path,
+                                 const struct pl_kv_slot *slot)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    uint64_t holders = UINT64_MAX;
+    if (!pl_kv_slots_find(&path->settled, slot->sealed.id))
+        return holders;
+    for (unsigned i = 0; i < slot->sealed.parts; i++) {
+        pl_kv_part_name(name, path->name, slot->sealed.id, i);
+        const struct pl_listed *part = pl_listing_find(&s->guarded, name);
+        holders &= part ? part->holders : 0;
+    }
+    return holders;
+}
+
+static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
+                          const struct pl_named *path, const struct pl_kv_slot *slot)
+{
+    const struct pl_named *named = pl_sources_find(s, (const char *)slot->key.p);
+    const struct pl_health_entry *key = named ? named->recorded : NULL;
+    if (!key || key->ended)
+        return add_lost(s, item, slot, key ? "its key is deleted" : "its key is gone");
+    if (is_retired(key, slot))
+        return add_lost(s, item, slot, "its version of the key is retired");
+    if (!holders_of_parts(s, path, slot))
+        return add_lost(s, item, slot, "a part of its value is gone");
+    for (const struct pl_health_entry *e = item->parts; e; e = e->next)
+        if (e->copy == key->copy)
+            return PL_OK;
+    struct pl_health_entry *e = pl_health_copy(s->report, key, sizeof(*key));
+    PL_REQUIRE(e, NO_MEMORY);
+    /* What concerns the key's name or age is said once, about the key. */
+    e->pins = PL_PINS_NONE;
+    e->contest = NULL;
+    e->created_s = 0;
+    e->key.unpinned = false;
+    add_part(item, e);
+    return PL_OK;
+}
+
+struct pl_alike {
+    const struct pl_alike *next;
+    const struct pl_named *path;
+    uint64_t holders;
+    struct pl_health_entry *parts;
+};
+
+static bool is_simple(const struct pl_named *path)
+{
+    return path->guarded && path->slots.n == 1 && !path->slots.at->sealed.parts;
+}
+
+static struct pl_health_entry *find_alike(const struct pl_sources *s, const struct pl_named *path,
+                                          uint64_t holders)
+{
+    const struct pl_alike *a = is_simple(path) ? s->alike : NULL;
+    for (unsigned i = 0; a && i < ALIKE_SOUGHT; a = a->next, i++)
+        if (a->holders == holders && pl_span_eq(a->path->sets, path->sets) &&
+            pl_span_eq(a->path->slots.at->key, path->slots.at->key) &&
+            a->path->slots.at->key_version == path->slots.at->key_version)
+            return a->parts;
+    return NULL;
+}
+
+/* The writer's clock is compared with the vaults', to the second. */
+static bool is_newer_than_backup(const struct pl_health *h, const struct pl_named *path)
+{
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (h->vault[i]->backup_s >= path->added_s)
+            return false;
+    return pl_anchor_roster(h->hsm->anchor)->m.custodians.n > 0;
+}
+
+/* ---- The item -------------------------------------------------------------------------------- */
+
+static pl_err add_parts(struct pl_sources *s, struct pl_health_entry *item,
+                        const struct pl_named *path, uint64_t holders)
+{
+    for (struct pl_rd sets = pl_rd(path->sets); pl_rd_left(&sets);)
+        PL_TRY(add_record(s, item, holders, pl_sets_next(&s->reader->reg, &sets)));
+    PL_EACH_SLOT(slot, &path->slots) {
+        PL_TRY(path->guarded ? add_wrapped(s, item, path, slot) : PL_OK);
+        for (unsigned i = 0; !path->guarded && slot->version && i < slot->sealed.parts; i++)
+            PL_TRY(add_value(s, item, path, slot, i));
+    }
+    if (!is_simple(path) || item->parts->value_version)
+        return PL_OK;
+    const struct pl_alike alike = {s->alike, path, holders, item->parts};
+    s->alike = pl_health_copy(s->report, &alike, sizeof(alike));
+    return PL_OK;
+}
+
 pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path)
 {
     struct pl_health_entry *item;
+    uint64_t holders =
+        pl_listing_find(path->guarded ? &s->guarded : &s->listing, path->name)->holders;
+    PL_EACH_SLOT(slot, &path->slots)
+        holders &= (path->guarded ? holders_of_parts(s, path, slot) : 0) ?: UINT64_MAX;
     PL_TRY(pl_entry_new(&item, s->report, ""));
-    for (struct pl_rd sets = pl_rd(path->sets); pl_rd_left(&sets);)
-        PL_TRY(add_record(s, item, path, pl_sets_next(&s->reader->reg, &sets)));
-    for (size_t i = 0; i < path->slots.n; i++) {
-        const struct pl_kv_slot *slot = &path->slots.at[i];
-        for (unsigned part = 0; slot->version && part < slot->sealed.parts; part++)
-            PL_TRY(add_value(s, item, path, slot, part));
-    }
+    item->parts = find_alike(s, path, holders);
+    PL_TRY(item->parts ? PL_OK : add_parts(s, item, path, holders));
     if (!item->parts || item->parts->kind == PL_KIND_RECORD) /* it has only settings */
         return PL_OK;
     show_weakest(s->report, item, path);
+    item->is_split = !path->guarded;
+    if (path->guarded && item->key.verdict != PL_VERDICT_LOST && !item->key.unrecoverable)
+        item->key.not_backed_up |= is_newer_than_backup(s->report, path);
     return pl_health_add(s->report, item);
+}
+
+/* ---- Mounts ---------------------------------------------------------------------------------- */
+
+static unsigned percent_used(uint64_t left, uint64_t all)
+{
+    return left < all ? (unsigned)((all - left) * 100 / all) : 0;
+}
+
+pl_err pl_secrets_check_room(struct pl_sources *s)
+{
+    struct pl_guarded_room room = {0};
+    if (s->guarded.names || s->guarded.strays)
+        PL_TRY(pl_guarded_room(&room, &s->reader->reg));
+    const unsigned records = percent_used(room.records, PL_LIMIT_SECRETS);
+    const unsigned bytes = percent_used(room.bytes, PL_LIMIT_SECRETS_BYTES);
+    if (!room.supporting)
+        return PL_OK;
+    s->report->records.guarded =
+        room.records < PL_LIMIT_SECRETS ? PL_LIMIT_SECRETS - room.records : 0;
+    s->report->records.secrets_percent = records > bytes ? records : bytes;
+    return PL_OK;
+}
+
+void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    struct pl_span last = {0};
+    if (h->records.secrets_percent >= NEARLY_FULL_PERCENT)
+        warn(
+            arg, NULL,
+            pl_health_text(h,
+                           "KV secrets take %u%% of their room in the vaults, and writes fail once "
+                           "it is full; remove unused secrets with `pleiad kv delete --all`, or "
+                           "lower max_versions",
+                           h->records.secrets_percent));
+    for (size_t i = 0; i < h->entries; i++) {
+        const char *path = h->entry[i]->key.name;
+        const struct pl_span mount = pl_span(path, strcspn(path, "/"));
+        if (!h->entry[i]->is_split || !path[mount.n] || pl_span_eq(mount, last))
+            continue;
+        last = mount;
+        warn(arg, pl_health_text(h, "%.*s/", (int)mount.n, path),
+             "secrets in the old format, which one administrator can replace or destroy; upgrade "
+             "every agent, and then run `pleiad kv migrate MOUNT` in an agent's folder");
+    }
 }

@@ -19,6 +19,7 @@ void pl_sources_free(struct pl_sources *s)
     tdestroy(s->tree, keep_node);
     pl_wr_free(&s->mentions);
     pl_listing_free(&s->listing);
+    pl_listing_free(&s->guarded);
     pl_kv_entry_free(s->reader);
 }
 
@@ -239,12 +240,36 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     return PL_OK;
 }
 
+/* Of the values that lie in a guarded record, only the oldest key version of each key matters. */
+static void condense(struct pl_sources *s, struct pl_kv_slots *slots)
+{
+    size_t n = 0;
+    PL_EACH_SLOT(slot, slots) {
+        struct pl_kv_slot *last = n ? &slots->at[n - 1] : NULL;
+        if (!slot->version)
+            continue;
+        if (!pl_span_eq(slot->key, s->key))
+            s->key = pl_span_str(
+                pl_health_text(s->report, "%.*s", (int)slot->key.n, (const char *)slot->key.p));
+        slot->key = s->key;
+        slot->box = (struct pl_span){0};
+        if (!last || last->key.p != slot->key.p || last->sealed.parts || slot->sealed.parts)
+            slots->at[n++] = *slot;
+        else if (slot->key_version < last->key_version)
+            *last = *slot;
+    }
+    slots->n = n;
+}
+
 static pl_err take_path(struct pl_sources *s, struct pl_named *named, const struct pl_value *v)
 {
     const struct pl_kv_slots *slots = &s->reader->slots;
     const pl_err e = pl_kv_entry_parse(s->reader, v);
     if (e != PL_OK)
         return damaged(&named->recorded, s->report, named->name, "record", e);
+    if (named->guarded)
+        condense(s, &s->reader->slots);
+    named->added_s = s->reader->added_s;
     named->path = pl_health_copy(s->report, pl_health_make_text(s->reader->path),
                                  strlen(s->reader->path) + 1);
     named->sets = (struct pl_span){pl_health_copy(s->report, v->sets.p, v->sets.n), v->sets.n};
@@ -262,6 +287,9 @@ static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
     struct pl_span label, descriptor;
     struct pl_named *named;
     PL_TRY(find_or_add(&named, s, v->name));
+    if (named->guarded && !*v->policy) /* a vault has missed the conversion */
+        return PL_OK;
+    named->guarded = *v->policy != '\0';
     named->recorded = NULL;
     named->path = NULL;
     named->removed = v->removed;
@@ -289,6 +317,12 @@ static void on_newer(void *arg, const struct pl_value *v)
     const struct pl_named *named = pl_sources_find(s, v->name);
     if (named && named->recorded)
         set_maker(named->recorded, s, v);
+}
+
+static void on_newer_guarded(void *arg, const struct pl_value *v)
+{
+    if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
+        on_newer(arg, v);
 }
 
 /* A pull has left an administrator this file. */
@@ -387,6 +421,12 @@ static pl_err list_records(struct pl_sources *s)
     s->listing.arg = s;
     const pl_err e = pl_register_list(&s->reader->reg, &s->listing);
     s->listing.vaults = e == PL_OK ? s->listing.vaults : 0;
+    s->guarded.guarded = true;
+    s->guarded.newer = on_newer_guarded;
+    s->guarded.arg = s;
+    if (e != PL_OK || pl_register_list(&s->reader->reg, &s->guarded) != PL_OK)
+        s->guarded.vaults = 0;
+    s->listing.vaults &= s->guarded.vaults;
     return s->failure ? s->failure : PL_OK;
 }
 
@@ -424,6 +464,7 @@ pl_err pl_sources_reread(struct pl_sources *s)
     for (size_t i = 0; i < l->strays; i++)
         if (l->stray[i].altered)
             r->altered = pl_health_vault_of(s->report, reg->vault_id[l->stray[i].vault]);
+    PL_TRY(pl_secrets_check_room(s));
     s->listed_all = !r->too_few && !r->altered;
     return pl_wr_end(&s->mentions);
 }

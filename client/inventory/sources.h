@@ -22,6 +22,8 @@ struct pl_named {
     struct pl_span sets;
     struct pl_kv_slots slots;
     struct pl_kv_slots settled; /* as they were before the vaults were asked */
+    bool guarded;
+    int64_t added_s;
 };
 
 /* A handle that some descriptor or wanted state of a name mentions. */
@@ -33,7 +35,10 @@ struct pl_mention {
 struct pl_sources {
     struct pl_health *report;
     struct pl_kv_entry *reader; /* it has the register; NULL: the caller has no records */
-    struct pl_listing listing;
+    struct pl_listing listing, guarded;
+    struct pl_span key; /* the name of the last KV key, in the report's memory */
+    /* Most guarded secrets differ only in their names, and so share their parts. */
+    struct pl_alike *alike;
     bool listed_all; /* no record can have been missed */
     bool rereading;  /* the vaults have been asked for their copies */
     pl_err failure;  /* within the listing's callback; NULL: none */
@@ -59,8 +64,10 @@ PL_CHECKED pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_hea
 
 /* ---- secrets.c ------------------------------------------------------------------------------- */
 
-/* Matches and judges the values and the record of a KV path, and adds them as one item. */
+/* Matches and judges the values and the record of a KV path, and adds them as one item. The keys
+ * must have been added. */
 PL_CHECKED pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path);
+PL_CHECKED pl_err pl_secrets_check_room(struct pl_sources *s);
 
 /* ---- tracked.c ------------------------------------------------------------------------------- */
 

@@ -45,8 +45,6 @@ static bool has_unreadable_path(const struct pl_sources *s, const struct pl_name
 static pl_err add_name(struct pl_sources *s, struct pl_named *named)
 {
     struct pl_health_entry *local = named->local;
-    if (named->path)
-        return pl_secret_add(s, named);
     if (pl_kv_name_kind(pl_span_str(named->name)) == PL_KV_PART && !has_unreadable_path(s, named))
         return PL_OK;
     if (local && named->recorded && continues(named->recorded, local))
@@ -107,7 +105,9 @@ static pl_err add_items(struct pl_sources *s)
 {
     struct pl_health *h = s->report;
     for (struct pl_named *named = s->names; named; named = named->next)
-        PL_TRY(add_name(s, named));
+        PL_TRY(named->path ? PL_OK : add_name(s, named));
+    for (struct pl_named *named = s->names; named; named = named->next)
+        PL_TRY(named->path ? pl_secret_add(s, named) : PL_OK);
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];
         if (e->key.outside && is_reshared(h, e))

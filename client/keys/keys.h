@@ -20,6 +20,16 @@ PL_CHECKED pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_ve
 PL_CHECKED pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out,
                                     unsigned deadline_ms);
 
+/* ---- provenance.c ---------------------------------------------------------------------------- */
+
+struct pl_chain;
+/* Whether a roster has approved the policy under this name, or under any if that is NULL. The
+ * quorum may replace a name's policy, and the keys from before stay with that name. */
+bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[static 32],
+                           const char *name);
+/* ANCHOR_KEY unless the vaults have generated it as a KV key of the policy with this name. */
+PL_CHECKED pl_err pl_hsm_key_check_kv(const struct pl_hsm_key *key, const char *policy);
+
 /* ---- format.c -------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err pl_hsm_no_format(const struct pl_hsm_key *key); /* FORMAT_TYPE, explained */

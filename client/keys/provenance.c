@@ -1,5 +1,6 @@
 /* Whether one member can have planted a key for the users of an approved policy. */
 #include "client/hsm/round.h"
+#include "client/keys/keys.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
 #include "pleiad/access.h"
@@ -18,18 +19,22 @@ struct inquiry {
 
 static void inquiry_free(struct inquiry *q) { pl_crypto_free(q->crypto); }
 
-/* Whether a roster has approved the policy under this name, or under any if that is NULL. The
- * quorum may replace a name's policy, and the keys from before stay with that name. */
-static bool is_approved_as(const struct inquiry *q, const char *name)
+bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[static 32],
+                           const char *name)
 {
-    for (size_t at = 0; at < q->rosters->n; at++) {
-        const struct pl_api_roster *m = &q->rosters->roster[at]->m;
+    for (size_t at = 0; at < rosters->n; at++) {
+        const struct pl_api_roster *m = &rosters->roster[at]->m;
         for (size_t i = 0; i < m->policies.n; i++)
-            if (memcmp(m->policies.v[i].sha256, q->policy, sizeof(q->policy)) == 0 &&
+            if (memcmp(m->policies.v[i].sha256, policy, PL_SHA256_BYTES) == 0 &&
                 (!name || strcmp(m->policies.v[i].name, name) == 0))
                 return true;
     }
     return false;
+}
+
+static bool is_approved_as(const struct inquiry *q, const char *name)
+{
+    return pl_chain_has_approved(q->rosters, q->policy, name);
 }
 
 static pl_err read_statement(struct pl_api_key_statement *out, struct pl_parsed *memory,
@@ -146,4 +151,53 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
         return e;
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
     return inquire(&q, pl_hsm_key_follow(key, true));
+}
+
+/* ---- KV keys --------------------------------------------------------------------------------- */
+
+struct kv_inquiry {
+    struct inquiry inquiry;
+    const char *policy;
+    size_t confirmed;
+};
+
+static void kv_inquiry_free(struct kv_inquiry *q) { inquiry_free(&q->inquiry); }
+
+static bool on_kv_answer(struct pl_round *round, size_t i)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    const struct pl_hsm_result *answer = round->answer[i];
+    struct kv_inquiry *q = round->user;
+    struct pl_api_key_statement m;
+    pl_err e = answer->error;
+    if (e == PL_OK)
+        e = read_statement(&m, &memory, &q->inquiry,
+                           pl_json_member(pl_span(answer->bytes, answer->n), "statement"));
+    if (e == PL_OK && !(m.kv && m.has_approved_policy && strcmp(m.approved_policy, q->policy) == 0))
+        e = PL_FAIL(ANCHOR_KEY);
+    /* A key is taken for another only if no vault that failed could have confirmed it. */
+    if (e != PL_OK && (!q->inquiry.failure || !pl_is_refusal(e)))
+        q->inquiry.failure = e;
+    q->confirmed += e == PL_OK;
+    round->stop = q->confirmed >= round->need;
+    return false;
+}
+
+pl_err pl_hsm_key_check_kv(const struct pl_hsm_key *key, const char *policy)
+{
+    struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {.policy = policy};
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
+                                                       .vaults = pl_first_vaults(key->replicas),
+                                                       .method = "GET",
+                                                       .path = "?provenance",
+                                                       .need = key->threshold ? key->threshold : 1,
+                                                       .answered = on_kv_answer,
+                                                       .user = &q};
+    PL_TRY(pl_crypto_new(&q.inquiry.crypto));
+    PL_TRY(pl_round_run(&round, key->hsm));
+    if (q.confirmed >= round.need)
+        return PL_OK;
+    return pl_hsm_explain(q.inquiry.failure ? q.inquiry.failure : PL_FAIL(ANCHOR_KEY),
+                          "too few vaults confirm that %s is the KV key of the policy %s",
+                          key->name, policy);
 }

@@ -41,8 +41,12 @@ pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_run *run, const char *
     *out = PL_KV_IN_USE;
     PL_TRY(pl_kv_part_id(id, name));
     PL_TRY(pl_kv_entry_new(&e, hsm, NULL, name));
-    PL_TRY(pl_kv_entry_load(e));
+    PL_TRY(pl_kv_entry_read(e));
     const struct pl_kv_slot *slot = pl_kv_slots_find(&e->slots, id);
+    if (slot && *e->policy) { /* a conversion has replaced it */
+        *out = PL_KV_GARBAGE;
+        return dry_run ? PL_OK : pl_sealed_discard_part(hsm, name);
+    }
     bool garbage = is_expired(slot) || pl_kv_slots_find(abandoned, id);
     if (is_expired(slot)) {
         PL_TRY(expire(e, dry_run));

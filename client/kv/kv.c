@@ -1,4 +1,4 @@
-/* Opening the store, and reading and changing one path. A write has four steps:
+/* Changing a path of an old mount. A write has four steps:
  *
  *  1. Announce the value in the path's record.
  *  2. Split it. The descriptor goes into its own record before any share is activated, so no
@@ -6,102 +6,18 @@
  *  3. Swap the announcement for a version, and drop the oldest versions. The write fails if the
  *     announcement is gone.
  *  4. Destroy the dropped values through the custody loop. */
-#include "client/kv/kv.h"
+#include "client/kv/wrapped.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-enum { ABANDONED_S = 300, PAUSES = 5 };
-
-pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm, const struct pl_kv_config *given)
-{
-    struct pl_kv_config config;
-    *out = NULL;
-    pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&config, sizeof(config), given));
-    if (!pl_register_exists(hsm))
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
-                              "only a team's vaults keep secrets by path; see `pleiad team init`");
-    struct pl_kv *kv = calloc(1, sizeof(*kv));
-    PL_REQUIRE(kv, NO_MEMORY);
-    kv->hsm = hsm;
-    kv->listing = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
-    for (size_t i = 0; i < PL_KV_LOCKS; i++)
-        kv->writing[i] = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
-    kv->policy = pl_wr_heap(config.policy.n);
-    pl_wr_bytes(&kv->policy, pl_span_of(config.policy));
-    const pl_err e = pl_wr_end(&kv->policy);
-    if (e == PL_OK)
-        *out = kv;
-    else
-        pl_kv_close(kv);
-    return e;
-}
-
-void pl_kv_close(struct pl_kv *kv)
-{
-    if (!kv)
-        return;
-    pl_kv_index_free(kv->index);
-    pl_wr_free(&kv->policy);
-    free(kv);
-}
-
-/* ---- Reading --------------------------------------------------------------------------------- */
-
-pl_err pl_kv_read(struct pl_kv_entry **out, struct pl_kv *kv, const char *path)
-{
-    struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
-    *out = NULL;
-    pl_hsm_enter();
-    PL_TRY(pl_kv_entry_new(&e, kv->hsm, path, NULL));
-    PL_TRY(pl_kv_entry_load(e));
-    *out = e;
-    e = NULL;
-    return PL_OK;
-}
-
-static const struct pl_kv_slot *slot_of(const struct pl_kv_entry *e, uint32_t version)
-{
-    for (size_t i = 0; version && i < e->slots.n; i++)
-        if (e->slots.at[i].version == version)
-            return &e->slots.at[i];
-    return NULL;
-}
-
-/* Vaults refuse a value that is being destroyed as they would any other. */
-static pl_err unless_dropped(pl_err error, const struct pl_kv_entry *entry,
-                             const struct pl_sealed *sealed)
-{
-    struct pl_kv_entry *now PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
-    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
-        pl_result_failed(error, pl_hsm_detail());
-    PL_TRY(pl_kv_entry_new(&now, entry->hsm, entry->path, NULL));
-    PL_TRY(pl_kv_entry_load(now));
-    PL_REQUIRE(pl_kv_slots_find(&now->slots, sealed->id), NAME_UNKNOWN);
-    if (pl_err_code(error) == PL_E_NAME_UNKNOWN)
-        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the value's record");
-    return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
-}
-
-pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv_entry *entry, uint32_t version)
-{
-    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
-    const struct pl_kv_slot *slot = slot_of(entry, version);
-    *out = NULL;
-    pl_hsm_enter();
-    PL_REQUIRE(slot, NAME_UNKNOWN);
-    const pl_err e = pl_unseal(&value, entry->hsm, entry->cell.name, &slot->sealed);
-    return e == PL_OK ? pl_result_of(out, &value, version)
-                      : unless_dropped(e, entry, &slot->sealed);
-}
+enum { PAUSES = 5 };
 
 /* ---- Editing --------------------------------------------------------------------------------- */
 
 pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version)
 {
-    PL_REQUIRE(entry->adding && version && !slot_of(entry, version), CALL_ARGUMENT);
+    PL_REQUIRE(entry->adding && version && !pl_kv_slot_of(entry, version), CALL_ARGUMENT);
     const struct pl_kv_slot slot = {.version = version, .sealed = *entry->adding};
     entry->adding = NULL;
     return pl_kv_slots_add(&entry->slots, slot);
@@ -124,8 +40,11 @@ struct change {
     pl_kv_edit *edit;
     void *arg;
     struct pl_sealed sealed;
-    bool once;   /* the step cannot recognise its own effect, so it must not be repeated */
-    bool stored; /* the entry is as this call has just written it */
+    bool once;       /* the step cannot recognise its own effect, so it must not be repeated */
+    bool created;    /* the path was unused */
+    bool proposed;   /* the edit may have reached a vault */
+    uint32_t number; /* that it has given the value */
+    bool stored;     /* the entry is as this call has just written it */
     /* The values that the entry had when it was edited. Those that it lacks in the end are garbage,
      * also if it is unknown whose write has dropped them. */
     struct pl_kv_slots dropped;
@@ -154,7 +73,10 @@ static pl_err apply(struct change *c, step_fn *step)
     const struct pl_kv_slots *now = &c->entry->slots;
     for (size_t i = 0; i < now->n; i++)
         PL_TRY(pl_kv_slots_add(&before, now->at[i]));
+    c->created |= !c->entry->metadata.n;
     PL_TRY(step(c));
+    const struct pl_kv_slot *own = pl_kv_slots_find(now, c->sealed.id);
+    c->number = own && own->version ? own->version : c->number;
     for (size_t i = 0; i < before.n; i++)
         if (!pl_kv_slots_find(now, before.at[i].sealed.id))
             PL_TRY(note_dropped(c, before.at[i].sealed));
@@ -172,6 +94,7 @@ static pl_err swap_locked(struct change *c, step_fn *step)
         PL_TRY(apply(c, step));
         const pl_err e = pl_kv_entry_store(c->entry);
         c->stored = e == PL_OK;
+        c->proposed |= c->entry->cell.offered && (c->once || c->number);
         PL_REQUIRE(c->stored || !c->once || !c->entry->cell.offered, RECORD_OUTCOME);
         /* A swap that was outbid too often also ends with RECORD_FEW. If vaults are the cause, the
          * next load says so. */
@@ -188,8 +111,7 @@ static pl_err swap_locked(struct change *c, step_fn *step)
 /* Applies a step to the newest entry and writes that, until no other writer is in between. */
 static pl_err swap(struct change *c, step_fn *step)
 {
-    const char *digits = c->entry->cell.name + PL_KV_ENTRY_NAME - 2;
-    pthread_mutex_t *lock = &c->kv->writing[strtoul(digits, NULL, 16) % PL_KV_LOCKS];
+    pthread_mutex_t *lock = pl_kv_lock_of(c->entry);
     pthread_mutex_lock(lock);
     const pl_err e = swap_locked(c, step);
     pthread_mutex_unlock(lock);
@@ -218,8 +140,7 @@ static pl_err announce(struct change *c)
     PL_TRY(pl_kv_entry_parse(e, &e->cell.value));
     if (pl_kv_slots_find(&e->slots, c->sealed.id))
         return PL_OK;
-    return pl_kv_slots_add(
-        &e->slots, (struct pl_kv_slot){.until_s = time(NULL) + ABANDONED_S, .sealed = c->sealed});
+    return pl_kv_entry_announce(e, &c->sealed);
 }
 
 static pl_err commit(struct change *c)
@@ -280,16 +201,36 @@ static pl_err write_value(struct change *c, struct pl_span value)
     return e == PL_OK ? PL_OK : give_up(c, e);
 }
 
-pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, pl_kv_edit *edit,
-                    void *arg)
+/* A failure may mean that a migration has converted the record, with or without the new value. */
+static pl_err unless_converted(struct change *c, pl_err error)
 {
-    struct change c PL_CLEANUP(change_free) = {.kv = kv, .edit = edit, .arg = arg};
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
+        pl_result_failed(error, pl_hsm_detail());
+    if (pl_kv_entry_read(c->entry) != PL_OK || !*c->entry->policy)
+        return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
     pl_hsm_enter();
-    if (value.n > PL_KV_VALUE_MAX)
-        return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "a value has at most %d bytes", PL_KV_VALUE_MAX);
-    PL_TRY(pl_kv_entry_new(&c.entry, kv->hsm, path, NULL));
-    c.once = value.n == 0;
-    PL_TRY(value.n ? write_value(&c, pl_span_of(value)) : swap(&c, only_edit));
+    PL_EACH_SLOT(slot, &c->entry->slots)
+        if (slot->version && c->sealed.method &&
+            memcmp(slot->sealed.id, c->sealed.id, PL_KV_KEPT_ID_BYTES) == 0)
+            return PL_OK;
+    /* Values are dropped oldest first, so this one was never added if its predecessor remains. */
+    const bool absent =
+        c->number && (pl_kv_slot_of(c->entry, c->number) || pl_kv_slot_of(c->entry, c->number - 1));
+    (void)!pl_sealed_discard(c->kv->hsm, c->entry->cell.name, &c->sealed);
+    pl_hsm_enter();
+    return !c->proposed || absent ? PL_FAIL(RECORD_GUARDED) : PL_FAIL(RECORD_OUTCOME);
+}
+
+pl_err pl_kv_change_split(struct pl_kv_request *r)
+{
+    struct change c PL_CLEANUP(change_free) = {.kv = r->kv, .edit = r->edit, .arg = r->arg};
+    PL_TRY(pl_kv_entry_open(&c.entry, r->kv, r->path, NULL));
+    c.entry->beside = r->beside;
+    c.once = r->value.n == 0;
+    const pl_err e = r->value.n ? write_value(&c, r->value) : swap(&c, only_edit);
+    if (e != PL_OK)
+        return unless_converted(&c, e);
+    r->created = c.created;
     discard_dropped(&c);
     return PL_OK;
 }

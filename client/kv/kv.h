@@ -8,7 +8,9 @@
 
 #include "client/kv/seal.h"
 
-enum { PL_KV_LOCKS = 64 };
+#include <stdlib.h>
+
+enum { PL_KV_LOCKS = 256, PL_KV_SEEN = 1 << 15 };
 
 struct pl_kv {
     struct pl_hsm *hsm;
@@ -17,10 +19,61 @@ struct pl_kv {
     pthread_mutex_t writing[PL_KV_LOCKS];
     pthread_mutex_t listing; /* guards `index` */
     struct pl_kv_index *index;
+    _Atomic unsigned references; /* the caller's, and one for each entry */
+
+    pthread_mutex_t creating; /* held while a key is sought or created */
+    pthread_mutex_t tidying;  /* guards `sweep` */
+    struct pl_sweep sweep;
+    pthread_mutex_t caches; /* guards what follows; never held while waiting for a vault */
+    struct pl_kv_key *keys;
+    struct pl_kv_cached_mount *mounts;
+    size_t mounts_cached;
+    struct pl_kv_seen *seen[PL_KV_SEEN];
 };
+
+static inline pthread_mutex_t *pl_kv_lock_of(const struct pl_kv_entry *e)
+{
+    return &e->kv->writing[strtoul(e->cell.name + PL_KV_ENTRY_NAME - 2, NULL, 16) % PL_KV_LOCKS];
+}
+
+/* ---- read.c ---------------------------------------------------------------------------------- */
+
+/* pl_kv_entry_new() for an entry of this handle. */
+PL_CHECKED pl_err pl_kv_entry_open(struct pl_kv_entry **out, struct pl_kv *kv, const char *path,
+                                   const char *name);
+/* Replaces an error about a value by NAME_UNKNOWN if the path no longer has it. Vaults refuse a
+ * value that is being destroyed as they would any other. */
+PL_CHECKED pl_err pl_kv_unless_dropped(pl_err error, const struct pl_kv_entry *entry,
+                                       const struct pl_sealed *sealed);
+
+/* ---- kv.c ------------------------------------------------------------------------------------ */
+
+/* The arguments of pl_kv_change(). */
+struct pl_kv_request {
+    struct pl_kv *kv;
+    const char *path;
+    struct pl_span value;
+    pl_kv_edit *edit;
+    void *arg;
+    const struct pl_kv_entry *beside;
+    bool created; /* a result: the path was unused */
+};
+/* Changes a plain record. RECORD_GUARDED if it has been converted without this change. */
+PL_CHECKED pl_err pl_kv_change_split(struct pl_kv_request *request);
 
 /* ---- list.c ---------------------------------------------------------------------------------- */
 
+enum pl_kv_selection {
+    PL_KV_SEGMENTS = 1,  /* what pl_kv_list() gives */
+    PL_KV_PLAIN_PATHS,   /* that start with the filter */
+    PL_KV_GUARDED_PATHS, /* likewise */
+    /* The names of guarded entries with announcements, and of parts that no entry has. The filter
+     * is their policy's name. */
+    PL_KV_LEFTOVERS,
+};
+/* Brings the index up to date, and gives one item for each match, in ascending order. */
+PL_CHECKED pl_err pl_kv_index_select(struct pl_hsm_result **out, struct pl_kv *kv,
+                                     enum pl_kv_selection which, const char *filter);
 void pl_kv_index_free(struct pl_kv_index *index);
 
 /* ---- collect.c: for a repair ----------------------------------------------------------------- */

@@ -1,22 +1,40 @@
 /* Listing paths. Vaults know no names, so each pl_kv keeps an index of all entries, and brings it
  * up to date from the vaults' lists of changed records. */
-#include "client/kv/kv.h"
+#include "client/kv/wrapped.h"
 
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct known {
-    char name[PL_KV_ENTRY_NAME + 1]; /* first */
-    uint8_t id[PL_VALUE_ID];
-    char *path; /* NULL: it is unused */
+enum {
+    NAME_SIZE = PL_KV_ENTRY_NAME + 2 * PL_KV_ID_BYTES + sizeof("--00"),
+    LARGE_UPDATES_MAX = 144
 };
 
-struct pl_kv_index {
+/* An entry, or a guarded part. */
+struct known {
+    char name[NAME_SIZE]; /* first */
+    uint8_t id[PL_VALUE_ID];
+    char policy[PL_POLICY_NAME_SIZE];
+    bool removed, has_metadata, has_announcements;
+    char *path;                  /* NULL: it is a part, or unused */
+    struct pl_kv_slots in_parts; /* the ids of the values that have guarded parts */
+};
+
+/* What one series of listings has shown. */
+struct view {
     uint8_t roster[32]; /* whose vaults the cursors are for */
     uint64_t cursor[PL_VAULTS_MAX];
     void *tree;
+};
+
+struct pl_kv_index {
+    struct view plain, guarded;
+    /* Only parts, and the entries that have parts or announcements. A record that was dropped may
+     * stay in it, so it need not start again after each drop, but only now and then. */
+    struct view large;
+    unsigned large_updates;
 };
 
 static int by_name(const void *a, const void *b) { return strcmp(a, b); }
@@ -24,26 +42,40 @@ static int by_name(const void *a, const void *b) { return strcmp(a, b); }
 static void known_free(void *k)
 {
     free(((struct known *)k)->path);
+    free(((struct known *)k)->in_parts.at);
     free(k);
 }
 
 void pl_kv_index_free(struct pl_kv_index *index)
 {
-    if (index)
-        tdestroy(index->tree, known_free);
+    if (!index)
+        return;
+    tdestroy(index->plain.tree, known_free);
+    tdestroy(index->guarded.tree, known_free);
+    tdestroy(index->large.tree, known_free);
     free(index);
 }
 
-static struct known *find(const struct pl_kv_index *index, const char *name)
+static struct known *find(const struct view *view, const char *name)
 {
-    struct known **node = (struct known **)tfind(name, &index->tree, by_name);
+    struct known **node = (struct known **)tfind(name, &view->tree, by_name);
     return node ? *node : NULL;
+}
+
+static void forget(struct view *view, const char *name)
+{
+    struct known *k = find(view, name);
+    if (!k)
+        return;
+    tdelete(k, &view->tree, by_name);
+    known_free(k);
 }
 
 /* ---- Updating -------------------------------------------------------------------------------- */
 
 struct update {
-    struct pl_kv_index *index;
+    struct pl_kv *kv;
+    struct view *view;
     struct pl_kv_entry *scratch;
     struct pl_listing listing;
 };
@@ -54,24 +86,49 @@ static void update_free(struct update *u)
     pl_listing_free(&u->listing);
 }
 
-/* Records the scratch entry under this name. */
-static pl_err note(struct update *u, const char *name, const uint8_t id[static PL_VALUE_ID])
+static pl_err describe(struct known *k, const struct pl_kv_entry *e)
 {
-    struct known *k = find(u->index, name);
-    if (!k) {
-        k = calloc(1, sizeof(*k));
-        PL_REQUIRE(k, NO_MEMORY);
-        snprintf(k->name, sizeof(k->name), "%.*s", PL_KV_ENTRY_NAME, name);
-        if (!tsearch(k, &u->index->tree, by_name)) {
-            free(k);
-            return PL_FAIL(NO_MEMORY);
-        }
+    k->has_metadata = e->metadata.n > 0;
+    k->path = strdup(e->path);
+    PL_REQUIRE(k->path, NO_MEMORY);
+    PL_EACH_SLOT(slot, &e->slots) {
+        k->has_announcements |= !slot->version;
+        if (slot->sealed.method == PL_KV_WRAPPED && slot->sealed.parts)
+            PL_TRY(pl_kv_slots_add(&k->in_parts, (struct pl_kv_slot){.sealed = slot->sealed}));
     }
-    char *path = u->scratch->metadata.n ? strdup(u->scratch->path) : NULL;
-    PL_REQUIRE(path || !u->scratch->metadata.n, NO_MEMORY);
-    free(k->path);
-    k->path = path;
-    memcpy(k->id, id, sizeof(k->id));
+    return PL_OK;
+}
+
+static pl_err replace(struct known **out, struct update *u, const char *name, const char *policy)
+{
+    struct pl_kv_index *index = u->kv->index;
+    struct view *view = u->view == &index->large ? u->view
+                        : *policy                ? &index->guarded
+                                                 : &index->plain;
+    struct known *k = *out = calloc(1, sizeof(*k));
+    PL_REQUIRE(k, NO_MEMORY);
+    snprintf(k->name, sizeof(k->name), "%.*s", NAME_SIZE - 1, name);
+    memcpy(k->policy, policy, sizeof(k->policy));
+    forget(u->view, name);
+    forget(view, name);
+    if (view == &index->guarded)
+        forget(&index->plain, name);
+    if (tsearch(k, &view->tree, by_name))
+        return PL_OK;
+    free(k);
+    return PL_FAIL(NO_MEMORY);
+}
+
+/* Records the scratch entry, which has been parsed from this cell. */
+static pl_err note(struct update *u, const struct pl_cell *cell)
+{
+    struct known *k;
+    PL_TRY(replace(&k, u, cell->name, cell->value.policy));
+    k->removed = cell->value.removed;
+    PL_TRY(k->removed ? PL_OK : describe(k, u->scratch));
+    memcpy(k->id, cell->value.id, sizeof(k->id));
+    if (u->scratch->mount.state)
+        pl_kv_mount_note(u->kv, u->scratch);
     return PL_OK;
 }
 
@@ -81,25 +138,40 @@ static void take_agreed(void *arg, struct pl_cell *cell)
     struct update *u = arg;
     if (pl_kv_name_kind(pl_span_str(cell->name)) == PL_KV_ENTRY && cell->committed &&
         pl_kv_entry_parse(u->scratch, &cell->value) == PL_OK)
-        (void)!note(u, cell->name, cell->value.id);
+        (void)!note(u, cell);
 }
 
 /* One malformed entry must not hide all the others. */
-static pl_err take_listed(struct update *u, const struct pl_listed *listed)
+static pl_err take_entry(struct update *u, const struct pl_listed *listed)
 {
     struct pl_kv_entry *e = u->scratch;
-    const struct known *k = find(u->index, listed->name);
-    if (pl_kv_name_kind(pl_span_str(listed->name)) != PL_KV_ENTRY ||
-        (k && memcmp(k->id, listed->id, sizeof(k->id)) == 0))
+    const struct known *k = find(u->view, listed->name);
+    if (k && !listed->doubted && memcmp(k->id, listed->id, sizeof(k->id)) == 0)
         return PL_OK;
     pl_cell_free(&e->cell);
     e->cell = (struct pl_cell){0};
     memcpy(e->cell.name, listed->name, sizeof(e->cell.name));
-    const pl_err error = pl_kv_entry_load(e);
+    const pl_err error = pl_kv_entry_read(e);
     if (pl_err_code(error) == PL_E_RECORD_ALTERED && e->cell.newest)
         return PL_OK;
     PL_TRY(error);
-    return note(u, listed->name, e->cell.value.id);
+    return note(u, &e->cell);
+}
+
+static pl_err take_listed(struct update *u, const struct pl_listed *listed)
+{
+    const enum pl_kv_name kind = pl_kv_name_kind(pl_span_str(listed->name));
+    const bool only_large = u->view == &u->kv->index->large;
+    struct known *k;
+    PL_TRY(kind == PL_KV_ENTRY ? take_entry(u, listed) : PL_OK);
+    if (kind == PL_KV_PART && only_large) {
+        PL_TRY(replace(&k, u, listed->name, listed->policy));
+        k->removed = listed->removed;
+    }
+    k = find(u->view, listed->name);
+    if (k && (k->removed || (only_large && k->path && !k->in_parts.n && !k->has_announcements)))
+        forget(u->view, listed->name);
+    return PL_OK;
 }
 
 /* After a listing from the start, an entry that it lacks has been dropped. */
@@ -108,30 +180,37 @@ static pl_err keep_listed(struct update *u)
     void *tree = NULL;
     bool whole = true;
     for (size_t i = 0; i < u->listing.names; i++) {
-        struct known *k = find(u->index, u->listing.name[i]->name);
+        struct known *k = find(u->view, u->listing.name[i]->name);
         if (k && tsearch(k, &tree, by_name))
-            tdelete(k, &u->index->tree, by_name);
+            tdelete(k, &u->view->tree, by_name);
         else
             whole &= !k;
     }
-    tdestroy(u->index->tree, known_free);
-    u->index->tree = tree;
+    tdestroy(u->view->tree, known_free);
+    u->view->tree = tree;
     PL_REQUIRE(whole, NO_MEMORY);
     return PL_OK;
 }
 
-static pl_err update(struct pl_kv *kv)
+static pl_err update(struct pl_kv *kv, struct view *view)
 {
-    struct update u PL_CLEANUP(update_free) = {.index = kv->index};
+    struct update u PL_CLEANUP(update_free) = {.kv = kv, .view = view};
     struct pl_listing *l = &u.listing;
     uint8_t roster[32];
     /* Reading any entry shows whether the roster is outdated. */
     PL_TRY(pl_kv_entry_new(&u.scratch, kv->hsm, "/", NULL));
-    PL_TRY(pl_kv_entry_load(u.scratch));
+    PL_TRY(pl_kv_entry_read(u.scratch));
+    if (u.scratch->unsupported && view != &kv->index->plain)
+        return PL_OK;
     const struct pl_register *reg = &u.scratch->reg;
     memcpy(roster, reg->by.roster, sizeof(roster));
-    if (memcmp(u.index->roster, roster, sizeof(roster)) == 0)
-        memcpy(l->cursor, u.index->cursor, sizeof(l->cursor));
+    const bool resumes = memcmp(view->roster, roster, sizeof(roster)) == 0;
+    const bool ignores_drops =
+        resumes && view == &kv->index->large && ++kv->index->large_updates % LARGE_UPDATES_MAX;
+    if (resumes && (ignores_drops || view != &kv->index->large))
+        memcpy(l->cursor, view->cursor, sizeof(l->cursor));
+    l->restarted = ignores_drops ? UINT64_MAX : 0;
+    l->guarded = view != &kv->index->plain;
     l->agreed = take_agreed;
     l->arg = &u;
     PL_TRY(pl_register_list(reg, l));
@@ -139,32 +218,65 @@ static pl_err update(struct pl_kv *kv)
         return pl_register_few(reg, l->error, "a listing needs a majority");
     for (size_t i = 0; i < l->names; i++)
         PL_TRY(take_listed(&u, l->name[i]));
-    PL_TRY(l->restarted == l->vaults ? keep_listed(&u) : PL_OK);
-    memcpy(u.index->roster, roster, sizeof(roster));
-    memcpy(u.index->cursor, l->cursor, sizeof(l->cursor));
+    PL_TRY(!ignores_drops && l->restarted == l->vaults ? keep_listed(&u) : PL_OK);
+    memcpy(view->roster, roster, sizeof(roster));
+    memcpy(view->cursor, l->cursor, sizeof(l->cursor));
     return PL_OK;
 }
 
 /* ---- Searching ------------------------------------------------------------------------------- */
 
 struct search {
-    const char *prefix;
-    struct pl_span *found; /* NULL: only count them */
-    size_t n;
+    struct pl_kv *kv;
+    enum pl_kv_selection which;
+    const char *filter;
+    struct pl_wr found; /* of struct pl_span */
 };
+
+static void search_free(struct search *s) { pl_wr_free(&s->found); }
+
+static bool is_leftover(const struct pl_kv_index *index, const struct known *k)
+{
+    char name[PL_KV_ENTRY_NAME + 1];
+    uint8_t id[PL_KV_ID_BYTES];
+    if (pl_kv_part_id(id, k->name) != PL_OK)
+        return k->has_announcements;
+    snprintf(name, sizeof(name), "%.*s", PL_KV_ENTRY_NAME, k->name);
+    const struct known *entry = find(&index->large, name);
+    return !entry || !pl_kv_slots_find(&entry->in_parts, id);
+}
+
+static bool is_ignored(struct pl_kv *kv, const struct known *k)
+{
+    struct pl_kv_mount mount;
+    return !*k->policy && strchr(k->path, '/') &&
+           pl_kv_mount_recall(&mount, kv, k->path, INT64_MAX) && mount.state == PL_KV_NEW;
+}
+
+static struct pl_span match(const struct search *s, const struct known *k)
+{
+    const size_t skip = strlen(s->filter);
+    if (s->which == PL_KV_LEFTOVERS)
+        return pl_span_str(
+            strcmp(k->policy, s->filter) == 0 && is_leftover(s->kv->index, k) ? k->name : "");
+    if (!k->path || strncmp(k->path, s->filter, skip) != 0)
+        return PL_LIT("");
+    if (s->which != PL_KV_SEGMENTS)
+        return pl_span_str(k->path);
+    const size_t n = strcspn(k->path + skip, "/");
+    return k->has_metadata && !is_ignored(s->kv, k)
+               ? pl_span(k->path + skip, n + (k->path[skip + n] == '/'))
+               : PL_LIT("");
+}
 
 static void visit(const void *node, VISIT when, void *arg)
 {
     struct search *s = arg;
-    const char *path = (*(const struct known *const *)node)->path;
-    const size_t skip = strlen(s->prefix);
-    if ((when != postorder && when != leaf) || !path || strncmp(path, s->prefix, skip) != 0 ||
-        !path[skip])
+    if (when != postorder && when != leaf)
         return;
-    const size_t n = strcspn(path + skip, "/");
-    if (s->found)
-        s->found[s->n] = pl_span(path + skip, n + (path[skip + n] == '/'));
-    s->n++;
+    const struct pl_span found = match(s, *(const struct known *const *)node);
+    if (found.n)
+        pl_wr_bytes(&s->found, pl_span(&found, sizeof(found)));
 }
 
 static int by_bytes(const void *a, const void *b)
@@ -174,39 +286,55 @@ static int by_bytes(const void *a, const void *b)
     return order ? order : (x->n > y->n) - (x->n < y->n);
 }
 
-static pl_err search(struct pl_hsm_result **out, const struct pl_kv_index *index,
-                     const char *prefix)
+static pl_err deliver(struct pl_hsm_result **out, struct pl_span *found, size_t n)
 {
-    struct search s = {.prefix = prefix};
     size_t distinct = 0;
-    twalk_r(index->tree, visit, &s);
-    s = (struct search){.prefix = prefix, .found = calloc(s.n + 1, sizeof(*s.found))};
-    PL_REQUIRE(s.found, NO_MEMORY);
-    twalk_r(index->tree, visit, &s);
-    qsort(s.found, s.n, sizeof(*s.found), by_bytes);
-    for (size_t i = 0; i < s.n; i++)
-        if (!distinct || !pl_span_eq(s.found[distinct - 1], s.found[i]))
-            s.found[distinct++] = s.found[i];
+    if (n)
+        qsort(found, n, sizeof(*found), by_bytes);
+    for (size_t i = 0; i < n; i++)
+        if (!distinct || !pl_span_eq(found[distinct - 1], found[i]))
+            found[distinct++] = found[i];
     struct pl_hsm_result *list = pl_result_list(distinct);
-    for (size_t i = 0; i < list->items; i++) {
-        list->item[i] = pl_result_new(s.found[i], 0);
+    for (size_t i = 0; i < distinct && i < list->items; i++) {
+        list->item[i] = pl_result_new(found[i], 0);
         if (list->item[i]->error != PL_OK)
             list->error = list->item[i]->error;
     }
-    free(s.found);
     return pl_result_deliver(out, list);
+}
+
+/* The plain records are listed first, so that one that is being converted is not missed. */
+static pl_err search(struct pl_hsm_result **out, struct search *s)
+{
+    struct pl_kv *kv = s->kv;
+    const bool plain = s->which == PL_KV_SEGMENTS || s->which == PL_KV_PLAIN_PATHS;
+    if (!kv->index)
+        kv->index = calloc(1, sizeof(*kv->index));
+    PL_REQUIRE(kv->index, NO_MEMORY);
+    PL_TRY(plain ? update(kv, &kv->index->plain) : PL_OK);
+    struct view *guarded = s->which == PL_KV_LEFTOVERS ? &kv->index->large : &kv->index->guarded;
+    PL_TRY(update(kv, guarded));
+    if (plain)
+        twalk_r(kv->index->plain.tree, visit, s);
+    if (s->which != PL_KV_PLAIN_PATHS)
+        twalk_r(guarded->tree, visit, s);
+    PL_TRY(pl_wr_end(&s->found));
+    return deliver(out, (void *)s->found.p, s->found.n / sizeof(struct pl_span));
+}
+
+pl_err pl_kv_index_select(struct pl_hsm_result **out, struct pl_kv *kv, enum pl_kv_selection which,
+                          const char *filter)
+{
+    struct search s PL_CLEANUP(search_free) = {kv, which, filter, pl_wr_heap(INT32_MAX)};
+    *out = NULL;
+    pthread_mutex_lock(&kv->listing);
+    const pl_err e = search(out, &s);
+    pthread_mutex_unlock(&kv->listing);
+    return e;
 }
 
 pl_err pl_kv_list(struct pl_hsm_result **out, struct pl_kv *kv, const char *prefix)
 {
-    *out = NULL;
     pl_hsm_enter();
-    pthread_mutex_lock(&kv->listing);
-    if (!kv->index)
-        kv->index = calloc(1, sizeof(*kv->index));
-    pl_err e = kv->index ? update(kv) : PL_FAIL(NO_MEMORY);
-    if (e == PL_OK)
-        e = search(out, kv->index, prefix);
-    pthread_mutex_unlock(&kv->listing);
-    return e;
+    return pl_kv_index_select(out, kv, PL_KV_SEGMENTS, prefix);
 }

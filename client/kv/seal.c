@@ -10,11 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { METHOD_SPLIT = 1, PART_BYTES = 64 * 1024 };
+enum { PART_BYTES = 64 * 1024 };
 
 pl_err pl_sealed_new(struct pl_sealed *out, size_t bytes)
 {
-    *out = (struct pl_sealed){.method = METHOD_SPLIT,
+    *out = (struct pl_sealed){.method = PL_KV_SPLIT,
                               .parts = (uint8_t)((bytes + PART_BYTES - 1) / PART_BYTES)};
     return pl_entropy(out->id, sizeof(out->id));
 }
@@ -129,7 +129,7 @@ pl_err pl_unseal(struct pl_wr *out, struct pl_hsm *hsm, const char *entry,
                  const struct pl_sealed *s)
 {
     char name[PL_HSM_NAME_MAX + 1];
-    if (s->method != METHOD_SPLIT)
+    if (s->method != PL_KV_SPLIT)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a later release has written this value");
     for (unsigned i = 0; i < s->parts; i++) {
         pl_kv_part_name(name, entry, s->id, i);

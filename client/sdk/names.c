@@ -15,7 +15,7 @@ static pl_err check_name(const char *name, const char *descriptor)
 {
     char folder[PATH_MAX], other[PL_HSM_NAME_MAX + 1];
     PL_TRY(pl_hsm_check_name(name));
-    if (pl_kv_name_kind(pl_span_str(name)) != PL_KV_OTHER)
+    if (pl_kv_name_kind(pl_span_str(name)) != PL_KV_OTHER || pl_kv_is_key_name(name))
         return pl_hsm_explain(
             PL_FAIL(CALL_ARGUMENT),
             "names of the form %s are reserved for KV secrets; choose another name", name);

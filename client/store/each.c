@@ -127,8 +127,9 @@ pl_err pl_store_cached_names(struct pl_store_list *out, const char *folder)
 
 static pl_err add_named_key(void *list, const struct pl_store_entry *entry)
 {
-    const bool named =
-        entry->kind == PL_STORE_KEY && pl_kv_name_kind(pl_span_str(entry->name)) == PL_KV_OTHER;
+    const bool named = entry->kind == PL_STORE_KEY &&
+                       pl_kv_name_kind(pl_span_str(entry->name)) == PL_KV_OTHER &&
+                       !pl_kv_is_key_name(entry->name);
     return named ? append(list, entry->name) : PL_OK;
 }
 

@@ -5,6 +5,7 @@
 
 #include "client/base/common.h"
 #include "crypto/crypto.h"
+#include "pleiad/mounts.h"
 
 enum { PL_KV_ID_BYTES = 8, PL_KV_ENTRY_NAME = 43 };
 
@@ -21,6 +22,5 @@ PL_CHECKED pl_err pl_kv_part_id(uint8_t out[static PL_KV_ID_BYTES], const char *
 /* A KV key (vault/kv_key.h) has an ordinary record. Its name is this prefix, the roster's name for
  * its policy, a dot, eight hex digits of that policy's digest, a hyphen and a number. */
 #define PL_KV_KEY_PREFIX "pleiad.kv."
-bool pl_kv_is_key_name(const char *name); /* NULL is allowed */
 
 #endif

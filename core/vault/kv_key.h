@@ -4,7 +4,8 @@
  *  - Whoever may `export` may unwrap. The key itself is never exported.
  *  - Writers, who are the creators and administrators among the policy's clients, may wrap. They
  *    may also replicate a key that is less than an hour old, and `replicas` does not limit it.
- *  - Whoever may freeze it may add a version. Only the team's quorum deletes it or retires versions.
+ *  - Whoever may freeze it may add a version. Only the team's quorum deletes it or retires
+ * versions.
  *
  * The flag is a value of the key's provenance, so it follows parcels, ceremonies and backups. */
 #ifndef PL_VAULT_KV_KEY_H

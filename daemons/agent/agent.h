@@ -56,5 +56,7 @@ struct agent_config {
  * process serves, and this one exits once the child is ready. On error, `detail` names the file
  * or address. Call it before any thread is started. */
 pl_err agent_run(const struct agent_config *config, char detail[static AGENT_DETAIL_SIZE]);
+/* Has jansson wipe the memory that it frees. Call it before any document exists. */
+void agent_wipe_json(void);
 
 #endif

@@ -11,7 +11,7 @@
 #include "platform/net/slots.h"
 #include "platform/platform.h"
 #include "pleiad/import.h"
-#include "pleiad/kv.h"
+#include "pleiad/mounts.h"
 #include "pleiad/threshold.h"
 
 #include <jansson.h>

@@ -155,7 +155,8 @@ static pl_err load(struct agent_key **out, const char *name)
         return pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_OK : agent_sdk(e);
     const struct pl_type_row *type =
         pl_type_row(pl_key_type_of(pl_span_str(pl_hsm_key_type(handle))));
-    const bool served = type->agent && strcmp(pl_hsm_key_name(handle), name) == 0;
+    const bool served =
+        type->agent && strcmp(pl_hsm_key_name(handle), name) == 0 && !pl_kv_is_key_name(name);
     const pl_err planted =
         served ? agent_sdk(pl_hsm_key_check_provenance(handle, session->new_key.policy)) : PL_OK;
     if (planted != PL_OK) {

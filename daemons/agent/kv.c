@@ -55,13 +55,12 @@ static pl_err find_route(const struct route **out, const struct kv_exchange *x, 
 /* ---- Paths ----------------------------------------------------------------------------------- */
 
 /* Rights are matched against this path, so no other spelling may reach the same secret. */
-static pl_err read_path(struct kv_exchange *x, const struct route *route, const char *rest)
+pl_err kv_set_path(struct kv_exchange *x, const char *rest, bool is_folder)
 {
     struct pl_wr w = pl_wr_fixed(x->path, PL_KV_PATH_MAX);
-    const bool lists = route->perform == kv_list;
     pl_wr_bytes(&w, pl_span(x->mount->path, x->mount->path_n));
-    pl_wr_str(&w, rest + strlen(route->segment));
-    if (x->path[w.n - 1] != '/' && (lists || w.n == x->mount->path_n))
+    pl_wr_str(&w, rest);
+    if (x->path[w.n - 1] != '/' && (is_folder || w.n == x->mount->path_n))
         pl_wr_u8(&w, '/');
     if (w.bad || !pl_utf8_ok(pl_wr_span(&w)))
         return TRANSIT_INVALID("a path must be UTF-8 of at most %d bytes", PL_KV_PATH_MAX);
@@ -70,7 +69,7 @@ static pl_err read_path(struct kv_exchange *x, const struct route *route, const 
         if (n <= 2 && strspn(p + 1, ".") >= n)
             return TRANSIT_INVALID("a path may have no segment that is empty, . or ..");
     }
-    if (!lists && !is_config(route) && x->path[w.n - 1] == '/')
+    if (!is_folder && x->path[w.n - 1] == '/')
         return TRANSIT_INVALID("the path of a secret cannot end in a slash");
     return PL_OK;
 }
@@ -110,7 +109,8 @@ static pl_err perform(struct kv_exchange *x, const struct route *route, const ch
 {
     static const char patch[] = "application/merge-patch+json";
     const char *type = x->http->content_type;
-    PL_TRY(read_path(x, route, rest));
+    PL_TRY(kv_set_path(x, rest + strlen(route->segment),
+                       route->perform == kv_list || is_config(route)));
     if (!agent_permits_path(x->client, x->path, route->right))
         return agent_explain(PL_FAIL(DENIED), "the client has no such right to this path");
     if (strcmp(route->method, "PATCH") == 0 && (!type || strncmp(type, patch, strlen(patch)) != 0))

@@ -7,7 +7,7 @@
 enum { KV_NOT_FOUND = 404, KV_VERSIONS_MAX = 1000 };
 
 struct kv_exchange {
-    struct agent_client *client;
+    struct agent_client *client; /* NULL in `pleiad kv` */
     const struct transit_http *http;
     const struct agent_mount *mount;
     struct pl_kv *store;
@@ -24,6 +24,8 @@ struct kv_exchange {
 
 struct transit_response kv_respond(struct agent_client *c, const struct transit_http *http,
                                    const struct agent_mount *mount);
+/* Sets x->path from what follows the mount's. That of a folder ends in a slash. */
+PL_CHECKED pl_err kv_set_path(struct kv_exchange *x, const char *rest, bool is_folder);
 /* Appends a value to x->data, and releases it. NO_MEMORY if it is NULL. */
 PL_CHECKED pl_err kv_put(struct kv_exchange *x, json_t *value);
 
@@ -39,6 +41,9 @@ PL_CHECKED pl_err kv_value_of(struct pl_wr *out, struct pl_span body, bool in_da
 PL_CHECKED pl_err kv_value_patch(struct pl_wr *out, struct pl_span value, struct pl_span patch);
 /* Has null for everything but the objects with members in the first `depth` levels. */
 PL_CHECKED pl_err kv_value_names(struct pl_wr *out, struct pl_span value, uint32_t depth);
+/* One field of a body's `data`. With `as_text`, a string is not quoted. NAME_UNKNOWN. */
+PL_CHECKED pl_err kv_value_field(struct pl_wr *out, struct pl_span body, const char *name,
+                                 bool as_text);
 /* Applies a merge patch (RFC 7386) to an object. */
 PL_CHECKED pl_err kv_merge(json_t *target, json_t *patch);
 
@@ -72,6 +77,11 @@ static inline void kv_entry_free(struct pl_kv_entry **e) { pl_kv_entry_free(*e);
 /* Free both results in any case. */
 PL_CHECKED pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,
                                  const struct kv_exchange *x, const char *path);
+/* The same for x->path, before this version's value is read, or with 0 the current one. */
+PL_CHECKED pl_err kv_secret_read_for(struct kv_secret *out, struct pl_kv_entry **out_entry,
+                                     const struct kv_exchange *x, uint32_t version);
+/* The mount's settings, within an edit that adds a value. */
+PL_CHECKED pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *entry);
 PL_CHECKED pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x);
 /* As pl_kv_edit. The secret is stored afterwards, or removed unless it exists. */
 typedef pl_err kv_edit(void *arg, struct kv_secret *s, struct pl_kv_entry *entry);
@@ -113,5 +123,13 @@ PL_CHECKED pl_err kv_write_metadata(struct kv_exchange *x);
 PL_CHECKED pl_err kv_patch_metadata(struct kv_exchange *x);
 PL_CHECKED pl_err kv_read_config(struct kv_exchange *x);
 PL_CHECKED pl_err kv_write_config(struct kv_exchange *x);
+
+/* ---- kv_tidy.c: pl_kv_tidy() in the background ----------------------------------------------- */
+
+PL_CHECKED pl_err kv_tidy_start(const struct agent_config *config);
+void kv_tidy_now(void);
+/* Hears of each change. Many removals, or a full store, bring the next run forward. */
+void kv_tidy_note(pl_err e, bool removed);
+void kv_tidy_stop(void);
 
 #endif

@@ -11,6 +11,7 @@ enum {
     READ_ATTEMPTS = 16,
     PATCH_ATTEMPTS = 32,
     PATCH_PAUSE_MS = 20,
+    OVERTAKEN_US = 60 * 1000000,
 };
 
 #define CAS_MISMATCH "check-and-set parameter did not match the current version"
@@ -44,7 +45,7 @@ static pl_err find(struct found *out, const struct kv_exchange *x, uint32_t numb
     for (unsigned attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
         struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
         found_free(out);
-        PL_TRY(kv_secret_read(&out->secret, &entry, x, x->path));
+        PL_TRY(kv_secret_read_for(&out->secret, &entry, x, number));
         out->version = kv_version_find(&out->secret, number ? number : out->secret.current);
         if (!kv_version_is_readable(out->version))
             return PL_OK;
@@ -126,6 +127,7 @@ struct write {
     struct kv_settings mount;
     bool has_cas;
     uint32_t cas;
+    int64_t now_us;
     struct pl_wr data;             /* the value or the patch of the request */
     const struct kv_version *base; /* of a patch */
     bool overtaken;                /* that is no longer the current version */
@@ -181,10 +183,15 @@ static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *en
     if (w->overtaken)
         return TRANSIT_INVALID(CAS_MISMATCH);
     PL_TRY(kv_check_mount(w->x, s));
+    PL_TRY(kv_settings_beside(&w->mount, entry));
     PL_TRY(check_cas(w, s));
-    kv_secret_create(s);
+    /* An edit that is repeated on the same secret must describe the same version. */
+    w->now_us = w->now_us ? w->now_us : kv_now_us();
+    s->created_us = s->exists ? s->created_us : w->now_us;
+    s->exists = true;
     s->unversioned = w->x->mount->kv_version == 1;
-    s->updated_us = kv_now_us();
+    const int64_t ahead_us = s->updated_us - w->now_us; /* another write has overtaken this one */
+    s->updated_us = ahead_us >= 0 && ahead_us < OVERTAKEN_US ? s->updated_us + 1 : w->now_us;
     const struct kv_version v = {.number = ++s->current,
                                  .created_us = s->updated_us,
                                  .deleted_us = kv_deletion_us(s, &w->mount, s->updated_us)};
@@ -221,8 +228,7 @@ static pl_err read_request(struct write *w, struct kv_exchange *x)
     w->has_cas = cas != NULL;
     PL_TRY(transit_number(&w->cas, options, "cas"));
     json_object_clear(x->body);
-    PL_TRY(kv_value_of(&w->data, x->http->body, true));
-    return kv_mount_settings(&w->mount, x);
+    return kv_value_of(&w->data, x->http->body, true);
 }
 
 pl_err kv_write(struct kv_exchange *x)
@@ -255,6 +261,7 @@ pl_err kv_patch(struct kv_exchange *x)
 {
     struct write w PL_CLEANUP(write_free) = {.x = x, .data = pl_wr_heap(PL_KV_VALUE_MAX)};
     PL_TRY(read_request(&w, x));
+    PL_TRY(kv_mount_settings(&w.mount, x));
     for (unsigned attempt = 1; attempt <= PATCH_ATTEMPTS; attempt++) {
         uint16_t chance = 0;
         const pl_err e = patch_current(&w, x);

@@ -146,3 +146,17 @@ pl_err kv_value_names(struct pl_wr *out, struct pl_span value, uint32_t depth)
     pthread_mutex_unlock(&parsing);
     return e;
 }
+
+pl_err kv_value_field(struct pl_wr *out, struct pl_span body, const char *name, bool as_text)
+{
+    json_auto_t *all = exact_read(body), *marked = json_sprintf("s%s", name);
+    const json_t *field = json_object_get(json_object_get(all, "sdata"), json_string_value(marked));
+    if (!field)
+        return agent_explain(PL_FAIL(NAME_UNKNOWN),
+                             "it has no field %s; leave out --field to see them all", name);
+    const char *text = json_string_value(field);
+    if (!as_text || !text)
+        return exact_write(out, field);
+    pl_wr_bytes(out, pl_span(text + 1, json_string_length(field) - 1));
+    return pl_wr_end(out);
+}

@@ -104,13 +104,33 @@ pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,
     return parse(out, *out_entry);
 }
 
+pl_err kv_secret_read_for(struct kv_secret *out, struct pl_kv_entry **out_entry,
+                          const struct kv_exchange *x, uint32_t version)
+{
+    PL_TRY(agent_sdk(pl_kv_read_for(out_entry, x->store, x->path, version)));
+    return parse(out, *out_entry);
+}
+
+static const char *settings_path(char out[static PL_KV_PATH_MAX + 1], const struct kv_exchange *x)
+{
+    snprintf(out, PL_KV_PATH_MAX + 1, "%.*s/", (int)x->mount->path_n, x->mount->path);
+    return out;
+}
+
+pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *entry)
+{
+    struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
+    PL_TRY(pl_kv_beside(entry) ? parse(&s, pl_kv_beside(entry)) : PL_OK);
+    *out = s.settings;
+    return PL_OK;
+}
+
 pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
     struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
     char path[PL_KV_PATH_MAX + 1];
-    snprintf(path, sizeof(path), "%.*s/", (int)x->mount->path_n, x->mount->path);
-    PL_TRY(kv_secret_read(&s, &entry, x, path));
+    PL_TRY(kv_secret_read(&s, &entry, x, settings_path(path, x)));
     *out = s.settings;
     return PL_OK;
 }
@@ -119,6 +139,7 @@ struct editor {
     kv_edit *edit;
     void *arg;
     pl_err result; /* of its last call; the thread's detail is then about that */
+    bool removes;
 };
 
 static pl_err edit_secret(const struct editor *editor, struct pl_kv_entry *entry)
@@ -136,18 +157,23 @@ static pl_err edit_entry(void *arg, struct pl_kv_entry *entry)
 {
     struct editor *editor = arg;
     editor->result = edit_secret(editor, entry);
+    editor->removes = !pl_kv_metadata(entry).n;
     return editor->result;
 }
 
 pl_err kv_secret_change(const struct kv_exchange *x, struct pl_span value, kv_edit *edit, void *arg)
 {
-    struct editor editor = {edit, arg, PL_OK};
-    if (value.n && !x->client->agent->config->kv_policy.n)
+    struct editor editor = {edit, arg, PL_OK, false};
+    char settings[PL_KV_PATH_MAX + 1];
+    if (value.n && x->client && !x->client->agent->config->kv_policy.n)
         return TRANSIT_INVALID("this agent writes no values, since it has no --kv-policy");
-    const pl_err e = pl_kv_change(x->store, x->path, agent_bytes(value), edit_entry, &editor);
+    const pl_err e = pl_kv_change_beside(
+        x->store, x->path, agent_bytes(value), edit_entry, &editor,
+        value.n && x->mount->kv_version == 2 ? settings_path(settings, x) : NULL);
+    kv_tidy_note(e, editor.removes);
     if (e == PL_OK && *pl_hsm_detail())
         pl_event(PL_LOG_WARN, "shares-left", "key", x->path, "text", pl_hsm_detail(), NULL);
-    if (pl_err_code(e) == PL_E_TEAM_CONSENT)
+    if (pl_err_code(e) == PL_E_TEAM_CONSENT && x->client)
         return TRANSIT_INVALID("the team has not approved the agent's --kv-policy for this member; "
                                "see `pleiad team add --policy`");
     return e == editor.result ? e : agent_sdk(e);

@@ -5,7 +5,7 @@ lib_agent = static_library('pl_agent',
   'approvals.c', 'auth.c',
   'catalog.c', 'certificates.c', 'clients.c', 'error.c', 'faulty.c', 'files.c', 'frames.c', 'health.c',
   'http.c', 'import.c', 'input.c', 'keys.c', 'kms.c', 'kv.c', 'kv_data.c', 'kv_json.c', 'kv_metadata.c', 'kv_secret.c',
-  'labels.c', 'logins.c', 'mounts.c', 'native.c', 'peers.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c', 'tls.c',
+  'kv_tidy.c', 'labels.c', 'logins.c', 'mounts.c', 'native.c', 'peers.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c', 'tls.c',
   'transit.c', 'transit_backup.c', 'transit_cipher.c', 'transit_keys.c', 'transit_request.c', 'transit_restore.c',
   'transit_settings.c', 'transit_tools.c', 'transit_use.c', 'turns.c',
   include_directories: root_inc, dependencies: agent_deps)

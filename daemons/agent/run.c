@@ -1,4 +1,5 @@
 /* Starting the agent, its main loop, and stopping it. */
+#include "daemons/agent/kv.h"
 #include "daemons/agent/logins.h"
 
 #include <errno.h>
@@ -77,6 +78,8 @@ static void wipe_and_free(void *p)
     free(p);
 }
 
+void agent_wipe_json(void) { json_set_alloc_funcs(malloc, wipe_and_free); }
+
 static void raise_descriptor_limit(void)
 {
     struct rlimit limit;
@@ -106,6 +109,7 @@ static void reload(const struct agent *agent)
     agent_detail_clear();
     agent_catalog_forget();
     agent_session_reload(e != PL_OK);
+    kv_tidy_now();
 }
 
 static void serve(const struct agent *agent, int signals)
@@ -157,6 +161,7 @@ static pl_err start(struct agent *agent, int ready)
     config->keys_read();
     PL_TRY(pl_process_harden()); /* after the TEE has measured this process */
     PL_TRY(agent_approvals_start(agent));
+    PL_TRY(kv_tidy_start(config));
     PL_TRY(agent_http_start(agent));
     PL_TRY(config->detach ? redirect_output(agent) : print_variables(agent));
     pl_event(PL_LOG_INFO, "listening", "directory", agent->dir, "address", agent->address, "as",
@@ -172,6 +177,7 @@ static void stop(struct agent *agent)
     while (agent_clients_sweep(true) > 0)
         poll(NULL, 0, PAUSE_MS);
     agent_http_stop();
+    kv_tidy_stop();
     agent_logins_stop();
     agent_catalog_forget();
     agent_session_stop();
@@ -186,7 +192,7 @@ static pl_err run(const struct agent_config *config, int ready)
     struct agent agent = {.config = config};
     const int signals = pl_daemon_signals();
     PL_REQUIRE(signals >= 0, DAEMON_START);
-    json_set_alloc_funcs(malloc, wipe_and_free);
+    agent_wipe_json();
     raise_descriptor_limit();
     pl_err e = agent_sockets_open(&agent);
     if (e == PL_OK)

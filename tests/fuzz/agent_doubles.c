@@ -253,6 +253,12 @@ FUZZ_DOUBLE(pl_err, pl_register_read, (const struct pl_register *reg, struct pl_
     return PL_OK;
 }
 
+FUZZ_DOUBLE(pl_err, pl_guarded_read,
+            (struct pl_register * reg, struct pl_cell *cell, const struct pl_meanwhile *meanwhile))
+{
+    return PL_FAIL(RECORD_UNSUPPORTED);
+}
+
 FUZZ_DOUBLE(pl_err, pl_register_swap,
             (const struct pl_register *reg, struct pl_cell *cell, const struct pl_value *next))
 {

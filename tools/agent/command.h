@@ -12,4 +12,15 @@ int tool_agent_run(struct tool *t);
  */
 const char *tool_agent_waiting(void);
 
+/* `pleiad kv` needs the agent's KV engine, so it runs in pleiad-agent too (kv.c). */
+extern const struct tool_cmd tool_kv[];
+int tool_kv_run(struct tool *t);
+
+/* These two exist only in pleiad-agent. */
+struct pl_bytes;
+const char *tool_agent_folder(const struct tool *t);
+/* Reads a policy into `text`, unless `path` is NULL. Returns -1, or an exit code. */
+int tool_agent_policy(const struct tool *t, struct pl_bytes *out, struct pl_wr *text,
+                      const char *path);
+
 #endif

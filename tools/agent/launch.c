@@ -2,3 +2,5 @@
 #include "tools/cli/launch.h"
 
 int tool_agent_run(struct tool *t) { return tool_launch(t, "pleiad-agent", "pleiad-agent"); }
+
+int tool_kv_run(struct tool *t) { return tool_launch(t, "pleiad-agent", "pleiad-agent"); }

@@ -16,6 +16,7 @@ enum { APPROVAL_WAIT_S = 120, CLIENT_TIMEOUT_S = 10, DOCUMENT_MAX = 1 << 20, PAR
 
 const struct tool_noun tool_nouns[] = {
     {"agent", "serve keys to ssh, Transit and PKCS#11 clients", tool_agent},
+    {"kv", "read and write the secrets of KV mounts, and migrate a mount", tool_kv},
     {0},
 };
 
@@ -130,8 +131,8 @@ static int read_mounts(const struct tool *t, struct agent_config *config, unsign
     return -1;
 }
 
-static int read_policy(const struct tool *t, struct pl_bytes *out, struct pl_wr *text,
-                       const char *path)
+int tool_agent_policy(const struct tool *t, struct pl_bytes *out, struct pl_wr *text,
+                      const char *path)
 {
     if (!path)
         return -1;
@@ -157,7 +158,8 @@ static int read_engines(const struct tool *t, struct agent_config *config, struc
         code = read_mounts(t, config, kv_version);
     if (code < 0 && tool_text(t, "kv-policy") && !config->hsm.parallel_values)
         return tool_usage(t, "--kv-policy goes with --kv or --kv-v1");
-    return code < 0 ? read_policy(t, &config->kv_policy, policy, tool_text(t, "kv-policy")) : code;
+    return code < 0 ? tool_agent_policy(t, &config->kv_policy, policy, tool_text(t, "kv-policy"))
+                    : code;
 }
 
 static int read_new_key(const struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
@@ -168,10 +170,10 @@ static int read_new_key(const struct tool *t, struct pl_hsm_key_spec *spec, stru
     if (grant && spec->replicas > 1)
         return tool_usage(t,
                           "only the owner creates replicas: --replicas does not go with --grant");
-    return read_policy(t, &spec->policy, text, policy);
+    return tool_agent_policy(t, &spec->policy, text, policy);
 }
 
-static const char *folder_of(const struct tool *t)
+const char *tool_agent_folder(const struct tool *t)
 {
     const char *dir = tool_text(t, "dir") ? tool_text(t, "dir") : getenv("PLEIAD_HOME");
     return dir && *dir ? dir : ".pleiad";
@@ -186,7 +188,10 @@ static bool acts_as_owner(const struct tool *t)
 }
 
 /* A team's folder may be that of a server, whose keys are not all meant for SSH. */
-static bool offers_every_key(const struct tool *t) { return !pl_team_is_folder(folder_of(t)); }
+static bool offers_every_key(const struct tool *t)
+{
+    return !pl_team_is_folder(tool_agent_folder(t));
+}
 
 int tool_agent_run(struct tool *t)
 {
@@ -197,7 +202,7 @@ int tool_agent_run(struct tool *t)
                                       .token = tool_text(t, "token")};
     struct agent_config config = {
         .socket_dir = tool_text(t, "socket-dir"),
-        .hsm = PL_HSM_CONFIG(.folder = folder_of(t), .anchor = tool_text(t, "anchor"),
+        .hsm = PL_HSM_CONFIG(.folder = tool_agent_folder(t), .anchor = tool_text(t, "anchor"),
                              .as_owner = acts_as_owner(t), .app = &app,
                              .deadline_ms = (unsigned)tool_number(t, "deadline", 0)),
         .new_key = PL_HSM_KEY_SPEC(.replicas = tool_number(t, "replicas", 0)),
@@ -229,4 +234,7 @@ int tool_agent_run(struct tool *t)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, *detail ? detail : "agent", e);
 }
 
-int main(int argc, char **argv) { return tool_main_of_noun("agent", argc, argv); }
+int main(int argc, char **argv)
+{
+    return tool_main_of_noun(argc > 1 && strcmp(argv[1], "kv") == 0 ? "kv" : "agent", argc, argv);
+}

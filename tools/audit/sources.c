@@ -1,4 +1,5 @@
 #include "tools/audit/sources.h"
+#include "pleiad/mounts.h"
 #include "pleiad/inventory.h"
 #include "pleiad/luks.h"
 #include "tools/audit_key.h"
@@ -107,6 +108,8 @@ static pl_err add_tracked(struct audit_sources *s, struct pl_hsm *hsm)
     s->secrets = 0;
     for (size_t i = 0; (item = pl_health_key(inventory, i)); i++) {
         s->secrets += item->is_path;
+        if (!item->is_path && !item->outside && pl_kv_is_key_name(item->name))
+            PL_TRY(add_key(s, hsm, item->name));
         if (item->descriptor.n)
             PL_TRY(add(s, item->name, tool_span(item->descriptor), OUTSIDE, PL_OK));
     }

@@ -1,0 +1,256 @@
+/* Changing a path in whichever format it has. In a new mount, the vaults wrap the value's data key
+ * while they prepare the record, and one swap then adds the value. */
+#include "client/kv/wrapped.h"
+
+#include <stdio.h>
+#include <time.h>
+
+enum { MOUNT_AGE_MS = 60000 };
+
+struct change {
+    struct pl_kv_request *request;
+    const char *beside_path;
+    struct pl_kv_entry *entry, *beside;
+    struct pl_failure beside_failure;
+    struct pl_kv_mount mount;
+    struct pl_kv_writer writer;
+    struct pl_hsm_key *key;
+    struct pl_kv_boxing value;
+    pl_err wrapped;
+    bool is_plain, too_large; /* why a step has refused */
+};
+
+static void change_free(struct change *c)
+{
+    pl_kv_boxing_free(&c->value);
+    pl_hsm_key_close(c->key);
+    pl_kv_writer_free(&c->writer);
+    pl_kv_entry_free(c->entry);
+    pl_kv_entry_free(c->beside);
+}
+
+static void read_beside(void *arg)
+{
+    struct change *c = arg;
+    if (!c->beside_path || c->beside)
+        return;
+    c->beside_failure.error = pl_kv_read(&c->beside, c->request->kv, c->beside_path);
+    snprintf(c->beside_failure.detail, sizeof(c->beside_failure.detail), "%s", pl_hsm_detail());
+    c->request->beside = c->entry->beside = c->beside;
+}
+
+static pl_err require_beside(struct change *c)
+{
+    const struct pl_failure *f = &c->beside_failure;
+    if (!f->error)
+        read_beside(c);
+    return f->error ? pl_hsm_explain(f->error, "%s", f->detail) : PL_OK;
+}
+
+/* ---- The steps of a guarded change ----------------------------------------------------------- */
+
+/* A new mount ignores a plain record, which one administrator can have written. */
+static pl_err admit(struct change *c, struct pl_kv_entry *e)
+{
+    PL_TRY(require_beside(c));
+    if (*e->policy || (!e->metadata.n && !e->slots.n))
+        return PL_OK;
+    PL_TRY(pl_kv_mount_read(&c->mount, e->kv, e->path));
+    c->is_plain = c->mount.state != PL_KV_NEW;
+    PL_REQUIRE(!c->is_plain, STATE);
+    e->metadata.n = e->slots.n = 0;
+    return PL_OK;
+}
+
+static pl_err only_edit(void *arg, struct pl_kv_entry *e)
+{
+    struct change *c = arg;
+    c->is_plain = false;
+    PL_TRY(admit(c, e));
+    pl_kv_entry_expire_parts(e);
+    return c->request->edit(c->request->arg, e);
+}
+
+static pl_err edit_with_value(struct change *c, struct pl_kv_entry *e)
+{
+    struct pl_kv_slot slot = c->value.slot;
+    e->adding = &slot.sealed;
+    const pl_err error = only_edit(c, e);
+    const bool added = !e->adding;
+    e->adding = NULL;
+    PL_TRY(error);
+    PL_REQUIRE(added, CALL_ARGUMENT);
+    struct pl_kv_slot *numbered = pl_kv_slots_find(&e->slots, slot.sealed.id);
+    if (numbered) {
+        slot.version = numbered->version;
+        *numbered = slot;
+    }
+    e->added_s = time(NULL);
+    return PL_OK;
+}
+
+static pl_err add_inline(void *arg, struct pl_kv_entry *e)
+{
+    struct change *c = arg;
+    size_t bytes = 0;
+    c->too_large = false;
+    if (c->value.started)
+        c->wrapped = pl_kv_box_finish(&c->value);
+    PL_TRY(c->wrapped);
+    PL_TRY(edit_with_value(c, e));
+    PL_EACH_SLOT(slot, &e->slots)
+        bytes += slot->box.n;
+    c->too_large = bytes > PL_KV_INLINE_BYTES;
+    PL_REQUIRE(!c->too_large, RECORD_SIZE);
+    return PL_OK;
+}
+
+static pl_err announce(void *arg, struct pl_kv_entry *e)
+{
+    struct change *c = arg;
+    PL_TRY(admit(c, e));
+    return pl_kv_entry_announce(e, &c->value.slot.sealed);
+}
+
+static pl_err commit(void *arg, struct pl_kv_entry *e)
+{
+    struct change *c = arg;
+    struct pl_kv_slot *slot = pl_kv_slots_find(&e->slots, c->value.slot.sealed.id);
+    if (!slot)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "the write took too long");
+    pl_kv_slots_remove(&e->slots, slot);
+    return edit_with_value(c, e);
+}
+
+static pl_err withdraw(void *arg, struct pl_kv_entry *e)
+{
+    const struct change *c = arg;
+    struct pl_kv_slot *slot = pl_kv_slots_find(&e->slots, c->value.slot.sealed.id);
+    PL_REQUIRE(slot && !slot->version, NAME_UNKNOWN);
+    pl_kv_slots_remove(&e->slots, slot);
+    return PL_OK;
+}
+
+static pl_err update(struct change *c, pl_err (*step)(void *arg, struct pl_kv_entry *e))
+{
+    return pl_kv_update(&c->writer, c->entry, (struct pl_kv_update){step, c, {read_beside, c}});
+}
+
+/* ---- A guarded change ------------------------------------------------------------------------ */
+
+static pl_err add_in_parts(struct change *c)
+{
+    pl_kv_box_use_parts(&c->value);
+    PL_TRY(update(c, announce));
+    pl_err e =
+        pl_kv_parts_write(&c->writer, c->entry, &c->value.slot.sealed, pl_wr_span(&c->value.box));
+    if (e == PL_OK)
+        e = update(c, commit);
+    if (e == PL_OK)
+        return PL_OK;
+    struct pl_hsm_result *failure = pl_result_failed(e, pl_hsm_detail());
+    (void)!update(c, withdraw); /* or else it expires */
+    return pl_result_deliver(NULL, failure);
+}
+
+static pl_err add_value(struct change *c)
+{
+    pl_kv_boxing_free(&c->value);
+    pl_hsm_key_close(c->key);
+    c->key = NULL;
+    PL_TRY(pl_kv_mount_key(&c->key, &c->writer, &c->mount));
+    PL_TRY(pl_entropy(c->value.slot.sealed.id, PL_KV_ID_BYTES));
+    PL_TRY(pl_kv_box_start(&c->value, c->entry, c->key, c->request->value));
+    const pl_err e = update(c, add_inline);
+    PL_TRY(c->too_large && pl_err_code(e) == PL_E_RECORD_SIZE ? add_in_parts(c) : e);
+    pl_kv_remember(c->entry, pl_kv_slots_find(&c->entry->slots, c->value.slot.sealed.id));
+    return PL_OK;
+}
+
+/* A handle without a policy adds no value, but may do everything else. */
+static pl_err change_guarded(struct change *c)
+{
+    struct pl_hsm_result *recorded PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_kv *kv = c->request->kv;
+    if (!kv->policy.n && !c->request->value.n)
+        PL_TRY(pl_kv_find_policy(&recorded, kv, c->request->path));
+    pl_kv_writer_free(&c->writer);
+    PL_TRY(pl_kv_writer_open(&c->writer, kv,
+                             recorded ? pl_span(recorded->bytes, recorded->n)
+                                      : pl_wr_span(&kv->policy)));
+    return c->request->value.n ? add_value(c) : update(c, only_edit);
+}
+
+/* ---- Choosing the format --------------------------------------------------------------------- */
+
+/* A migration may have ended without seeing this path, which would then be ignored. */
+static pl_err catch_up(struct change *c)
+{
+    struct pl_kv *kv = c->request->kv;
+    bool changed;
+    PL_TRY(pl_kv_mount_read(&c->mount, kv, c->request->path));
+    if (!c->mount.state)
+        return PL_OK;
+    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    PL_TRY(pl_kv_writer_open(&w, kv, pl_wr_span(&kv->policy)));
+    PL_TRY(pl_kv_mount_key(&key, &w, &c->mount));
+    return pl_kv_convert(&changed, &w, key, c->request->path);
+}
+
+static pl_err change_plain(struct change *c)
+{
+    PL_TRY(require_beside(c));
+    const pl_err e = pl_kv_change_split(c->request);
+    if (e == PL_OK && c->request->created) {
+        PL_TRY(catch_up(c));
+        pl_hsm_enter();
+    }
+    if (pl_err_code(e) != PL_E_RECORD_GUARDED)
+        return e;
+    PL_TRY(pl_kv_mount_read(&c->mount, c->request->kv, c->request->path));
+    return change_guarded(c);
+}
+
+static pl_err run(struct change *c, int64_t mount_age_ms)
+{
+    const struct pl_kv_request *r = c->request;
+    if (!pl_kv_mount_recall(&c->mount, r->kv, r->path, mount_age_ms) || c->mount.state != PL_KV_NEW)
+        PL_TRY(pl_kv_mount_read(&c->mount, r->kv, r->path));
+    PL_TRY(pl_kv_mount_begin(&c->mount, r->kv, r->path));
+    if (c->mount.state == PL_KV_MIGRATING) { /* a plain record keeps its own rule on writers */
+        PL_TRY(pl_kv_entry_read(c->entry));
+        c->is_plain = !*c->entry->policy && !c->entry->cell.value.removed;
+    }
+    if (!c->mount.state || c->is_plain)
+        return change_plain(c);
+    const pl_err e = change_guarded(c);
+    return c->is_plain && pl_err_code(e) == PL_E_STATE ? change_plain(c) : e;
+}
+
+pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes value,
+                           pl_kv_edit *edit, void *arg, const char *beside)
+{
+    struct pl_kv_request request = {
+        .kv = kv, .path = path, .value = pl_span_of(value), .edit = edit, .arg = arg};
+    struct change c PL_CLEANUP(change_free) = {
+        .request = &request, .beside_path = beside, .wrapped = PL_OK};
+    pl_hsm_enter();
+    if (value.n > PL_KV_VALUE_MAX)
+        return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "a value has at most %d bytes", PL_KV_VALUE_MAX);
+    PL_TRY(pl_kv_entry_open(&c.entry, kv, path, NULL));
+    const pl_err e = run(&c, MOUNT_AGE_MS);
+    if (c.wrapped == PL_OK)
+        return e;
+    /* Nothing was written. The mount may have another key by now, or the key other members. */
+    pl_kv_key_forget(kv, c.key);
+    return run(&c, -1);
+}
+
+pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, pl_kv_edit *edit,
+                    void *arg)
+{
+    return pl_kv_change_beside(kv, path, value, edit, arg, NULL);
+}
+
+const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry) { return entry->beside; }

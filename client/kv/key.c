@@ -1,0 +1,139 @@
+/* Finding, verifying and creating KV keys (vault/kv_key.h). */
+#include "client/keys/create.h"
+#include "client/keys/keys.h"
+#include "client/kv/wrapped.h"
+#include "client/records/sync.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { NAMES_TRIED = 16, THRESHOLD = 2 };
+
+struct pl_kv_key {
+    struct pl_kv_key *next;
+    struct pl_hsm_key *key;
+    char policy[PL_POLICY_NAME + 1];
+};
+
+/* ---- The cache ------------------------------------------------------------------------------- */
+
+static struct pl_hsm_key *recall(struct pl_kv *kv, struct pl_span name, const char *policy)
+{
+    struct pl_hsm_key *key = NULL;
+    pthread_mutex_lock(&kv->caches);
+    for (const struct pl_kv_key *k = kv->keys; k && !key; k = k->next)
+        if (pl_span_is(name, k->key->name) && strcmp(k->policy, policy) == 0)
+            key = k->key;
+    if (key)
+        key->references++;
+    pthread_mutex_unlock(&kv->caches);
+    return key;
+}
+
+void pl_kv_key_forget(struct pl_kv *kv, const struct pl_hsm_key *key)
+{
+    pthread_mutex_lock(&kv->caches);
+    for (struct pl_kv_key **at = &kv->keys, *k; (k = *at);) {
+        if (key && strcmp(k->key->name, key->name) != 0) {
+            at = &k->next;
+            continue;
+        }
+        *at = k->next;
+        pl_hsm_key_close(k->key);
+        free(k);
+    }
+    pthread_mutex_unlock(&kv->caches);
+}
+
+static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key, const char *policy)
+{
+    struct pl_kv_key *k = calloc(1, sizeof(*k));
+    PL_REQUIRE(k, NO_MEMORY);
+    snprintf(k->policy, sizeof(k->policy), "%s", policy);
+    k->key = key;
+    key->references++;
+    pl_kv_key_forget(kv, key);
+    pthread_mutex_lock(&kv->caches);
+    k->next = kv->keys;
+    kv->keys = k;
+    pthread_mutex_unlock(&kv->caches);
+    return PL_OK;
+}
+
+/* ---- Opening and creating -------------------------------------------------------------------- */
+
+pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span name,
+                      const char *policy)
+{
+    struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    char text[PL_HSM_NAME_MAX + 1];
+    *out = recall(kv, name, policy);
+    if (*out)
+        return PL_OK;
+    snprintf(text, sizeof(text), "%.*s", (int)name.n, (const char *)name.p);
+    PL_TRY(pl_sync_fetch(&descriptor, kv->hsm, text));
+    const pl_err e = pl_hsm_key_load(&key, kv->hsm, descriptor.p, descriptor.n, text);
+    PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_FAIL(ANCHOR_KEY) : e);
+    key->fetched = true;
+    PL_TRY(pl_hsm_key_check_kv(key, policy));
+    PL_TRY(remember(kv, key, policy));
+    *out = key;
+    key = NULL;
+    return PL_OK;
+}
+
+static struct pl_hsm_key_spec spec_of(const struct pl_kv_writer *w, const char *name)
+{
+    const struct pl_hsm *hsm = w->kv->hsm;
+    const size_t vaults = hsm->places, wanted = hsm->default_threshold;
+    const size_t k = wanted > THRESHOLD && wanted < vaults ? wanted : THRESHOLD;
+    return PL_HSM_KEY_SPEC(.name = name, .type = "aes256_gcm",
+                           .policy = {w->as.policy.p, w->as.policy.n}, .auto_migrate = true,
+                           .threshold = vaults > k ? k : 1, .replicas = vaults > k ? 0 : vaults);
+}
+
+bool pl_kv_key_suits(const struct pl_hsm_key *key, const struct pl_kv_writer *w)
+{
+    const struct pl_hsm_key_spec spec = spec_of(w, key->name);
+    if (spec.replicas)
+        return !key->threshold && key->replicas == spec.replicas;
+    return key->threshold == spec.threshold &&
+           key->replicas + key->vacancies == pl_threshold_members(key->hsm, &spec);
+}
+
+static pl_err open_or_create(struct pl_hsm_key **out, const struct pl_kv_writer *w,
+                             const char *name)
+{
+    struct pl_hsm_key *created PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    pl_err e = pl_kv_key_open(out, w->kv, pl_span_str(name), w->as.name);
+    if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+        return e;
+    const struct pl_hsm_key_spec spec = spec_of(w, name);
+    e = pl_hsm_key_create(&created, w->kv->hsm, &spec);
+    PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
+    return pl_kv_key_open(out, w->kv, pl_span_str(name), w->as.name);
+}
+
+/* Any creator can take a name first, so the next one is tried then. */
+static bool is_occupied(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_ANCHOR_KEY || code == PL_E_DENIED || code == PL_E_NAME_UNKNOWN;
+}
+
+pl_err pl_kv_key_find(struct pl_hsm_key **out, const struct pl_kv_writer *w,
+                      const struct pl_hsm_key *after)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    const unsigned last = after ? (unsigned)strtoul(strrchr(after->name, '-') + 1, NULL, 10) : 0;
+    pl_err e = PL_FAIL(NAME_UNKNOWN);
+    pthread_mutex_lock(&w->kv->creating);
+    for (unsigned i = 1; i <= NAMES_TRIED && is_occupied(e); i++) {
+        snprintf(name, sizeof(name), "%s%u", w->key_prefix, last + i);
+        e = open_or_create(out, w, name);
+    }
+    pthread_mutex_unlock(&w->kv->creating);
+    return e;
+}

@@ -1,0 +1,86 @@
+/* Finding the text of a KV policy, of which the roster has only the digest. */
+#include "client/kv/wrapped.h"
+#include "client/vault_list/team.h"
+
+#include <stdio.h>
+
+#define TEAM  "\"team\":\"0000000000000000000000000000000000000000000000000000000000000000\""
+#define OWNER "{\"by\":[\"owner/*\"]}"
+
+enum { TEXT_BYTES = 4096 };
+
+/* What `pleiad policy new kv` writes for one client. Teams have approved this very text, so it must
+ * stay if that command changes. */
+static void write_usual(char out[static TEXT_BYTES], const char *kind, const char *client,
+                        bool auditors)
+{
+    snprintf(out, TEXT_BYTES,
+             "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"owner_quorum\":1,"
+             "\"principals\":{\"owner\":{\"team\":{\"kind\":\"team\"," TEAM "}},"
+             "\"auditors\":{%s\"admins\":{\"kind\":\"team\",\"group\":\"admins\"," TEAM "}},"
+             "\"clients\":{\"%s\":{\"kind\":\"team\",\"%s\":\"%s\"," TEAM "}}},"
+             "\"vault_profiles\":{\"team\":{" TEAM "}},\"lifecycle\":{\"recoverable\":true},"
+             "\"operations\":[{\"id\":\"use\",\"allow\":[\"export\"],\"to\":[\"clients/*\"]},"
+             "{\"id\":\"find\",\"allow\":[\"describe\",\"read_policy\"],\"to\":[\"clients/*\"]},"
+             "{\"id\":\"inspect\",\"allow\":[\"describe\",\"read_policy\",\"audit\"],"
+             "\"to\":[\"owner/*\",\"auditors/%s\"]}],"
+             "\"staging\":{\"by\":[\"owner/*\",\"auditors/admins\"]},"
+             "\"mutability\":{\"principals.owner\":" OWNER ",\"principals.managers\":" OWNER ","
+             "\"principals.auditors\":" OWNER ",\"principals.apps\":" OWNER ","
+             "\"principals.clients\":" OWNER ",\"principals.platforms\":" OWNER ","
+             "\"owner_quorum\":" OWNER ",\"profiles\":" OWNER ",\"vault_profiles\":" OWNER ","
+             "\"operations\":" OWNER ",\"staging\":" OWNER ",\"quotas\":" OWNER ","
+             "\"lifecycle\":" OWNER ",\"mutability\":" OWNER ","
+             "\"lifecycle_acts\":{\"by\":[\"owner/*\",\"clients/*\"]},"
+             "\"transfer\":{\"by\":[\"auditors/admins\"]},"
+             "\"narrow\":{\"by\":[\"owner/*\",\"auditors/admins\"]}}}",
+             auditors ? "\"auditors\":{\"kind\":\"team\",\"group\":\"auditors\"," TEAM "}," : "",
+             client, kind, client, auditors ? "*" : "admins");
+}
+
+static bool is_usable(struct pl_kv *kv, struct pl_span policy)
+{
+    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    return pl_kv_writer_open(&w, kv, policy) == PL_OK && pl_kv_writer_check(&w) == PL_OK;
+}
+
+/* Counts the usable policies for this client, and leaves the last one in `out`. */
+static size_t try_client(char out[static TEXT_BYTES], struct pl_kv *kv, const char *kind,
+                         const char *client)
+{
+    char text[TEXT_BYTES];
+    size_t found = 0;
+    for (int auditors = 0; auditors < 2; auditors++) {
+        write_usual(text, kind, client, auditors);
+        if (!is_usable(kv, pl_span_str(text)))
+            continue;
+        write_usual(out, kind, client, auditors);
+        found++;
+    }
+    return found;
+}
+
+pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv, const char *path)
+{
+    struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    char text[TEXT_BYTES] = "";
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_kv_mount_entry(&e, kv, path));
+    PL_TRY(pl_kv_entry_read(e));
+    if (e->mount.state && is_usable(kv, e->mount.policy))
+        return pl_result_deliver(out, pl_result_new(e->mount.policy, 0));
+    const struct pl_anchor *anchor = kv->hsm->anchor;
+    const struct pl_api_roster *roster = &pl_anchor_roster(anchor)->m;
+    const struct pl_roster_member *member = pl_anchor_member(anchor, kv->hsm->app);
+    size_t found = member ? try_client(text, kv, "member", member->name) : 0;
+    for (size_t i = 0; i < roster->groups.n; i++)
+        found += try_client(text, kv, "group", roster->groups.v[i].name);
+    pl_hsm_enter();
+    PL_REQUIRE(found || !e->mount.state, RECORD_WRITER);
+    if (found != 1)
+        return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
+                              "%s known to name you as a client; give the approved policy's file",
+                              found ? "several KV policies are" : "no KV policy is");
+    return pl_result_deliver(out, pl_result_new(pl_span_str(text), 0));
+}

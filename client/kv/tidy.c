@@ -1,0 +1,72 @@
+/* Freeing what removed paths, interrupted writes and conversions leave behind in new mounts. */
+#include "client/kv/wrapped.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void free_slots(struct pl_kv_slots *s) { free(s->at); }
+
+static pl_err forget(void *destroyed, struct pl_kv_entry *entry)
+{
+    PL_REQUIRE(*entry->policy, NAME_UNKNOWN);
+    PL_EACH_SLOT(slot, (const struct pl_kv_slots *)destroyed)
+        pl_kv_slots_remove(&entry->slots, pl_kv_slots_find(&entry->slots, slot->sealed.id));
+    pl_kv_entry_expire_parts(entry);
+    return PL_OK;
+}
+
+pl_err pl_kv_tidy_entry(const struct pl_kv_writer *w, struct pl_kv_entry *entry)
+{
+    struct pl_kv_slots destroyed PL_CLEANUP(free_slots) = {0};
+    PL_EACH_SLOT(slot, &entry->slots)
+        if (slot->sealed.method == PL_KV_SPLIT && !slot->version &&
+            pl_sealed_discard(entry->hsm, entry->cell.name, &slot->sealed) == PL_OK)
+            PL_TRY(pl_kv_slots_add(&destroyed, *slot));
+    if (!pl_kv_entry_expire_parts(entry) && !destroyed.n)
+        return PL_OK;
+    return pl_kv_update(w, entry, (struct pl_kv_update){.step = forget, .arg = &destroyed});
+}
+
+/* A part was announced before it was listed, unless its path is being converted. */
+static pl_err tidy_record(const struct pl_kv_writer *w, const char *name)
+{
+    struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    uint8_t id[PL_KV_ID_BYTES];
+    PL_TRY(pl_kv_entry_open(&e, w->kv, NULL, name));
+    PL_TRY(pl_kv_entry_read(e));
+    if (!*e->policy && !e->cell.value.removed)
+        return PL_OK;
+    if (pl_kv_part_id(id, name) != PL_OK)
+        return pl_kv_tidy_entry(w, e);
+    return pl_kv_slots_find(&e->slots, id) ? PL_OK : pl_kv_part_write(w, &e->reg, name, PL_LIT(""));
+}
+
+static pl_err tidy(const struct pl_kv_writer *w)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
+    pl_err first = PL_OK;
+    PL_TRY(pl_kv_index_select(&names, w->kv, PL_KV_LEFTOVERS, w->as.name));
+    for (size_t i = 0; i < names->items; i++) {
+        const pl_err e = tidy_record(w, (const char *)names->item[i]->bytes);
+        first = first == PL_OK && pl_err_code(e) != PL_E_NAME_UNKNOWN ? e : first;
+    }
+    PL_TRY(pl_register_open(&reg, w->kv->hsm, 0));
+    PL_TRY(pl_guarded_sweep(&w->kv->sweep, &reg, &w->as));
+    return first;
+}
+
+pl_err pl_kv_tidy(struct pl_kv *kv)
+{
+    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    pl_hsm_enter();
+    if (pl_kv_writer_open(&w, kv, pl_wr_span(&kv->policy)) != PL_OK ||
+        pl_kv_writer_check(&w) != PL_OK) {
+        pl_hsm_enter();
+        return PL_OK;
+    }
+    pthread_mutex_lock(&kv->tidying);
+    const pl_err e = tidy(&w);
+    pthread_mutex_unlock(&kv->tidying);
+    return pl_err_code(e) == PL_E_RECORD_UNSUPPORTED ? PL_OK : e;
+}

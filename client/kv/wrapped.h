@@ -1,0 +1,124 @@
+/* New mounts, whose values are encrypted in guarded records (client/records/guarded.h).
+ *
+ * A value's *box* is a vec of its wrapped data key, followed by its ciphertext. The box lies in the
+ * path's record, or is cut into further records, its parts. Those are announced as kv.h describes,
+ * unless the path's record is still plain. */
+#ifndef PL_CLIENT_KV_WRAPPED_H
+#define PL_CLIENT_KV_WRAPPED_H
+
+#include "client/kv/kv.h"
+
+enum { PL_KV_INLINE_BYTES = 32 * 1024, PL_KV_PART_BYTES = 64 * 1024, PL_KV_WRAPPED_MAX = 8192 };
+
+/* ---- writer.c -------------------------------------------------------------------------------- */
+
+/* The handle's caller under an approved policy. */
+struct pl_kv_writer {
+    struct pl_kv *kv;
+    struct pl_writer as;
+    struct pl_wr text;
+    char key_prefix[PL_HSM_NAME_MAX - 16];
+};
+/* TEAM_CONSENT unless the roster approves the policy. Free a zeroed *out in any case. */
+PL_CHECKED pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv,
+                                    struct pl_span policy);
+void pl_kv_writer_free(struct pl_kv_writer *w);
+/* RECORD_WRITER unless the caller may write. POLICY_UNUSABLE if the policy has terms that would
+ * mean something else for one key than they do for each value. */
+PL_CHECKED pl_err pl_kv_writer_check(const struct pl_kv_writer *w);
+
+struct pl_kv_update {
+    /* Changes the newest entry. It may be called several times, and its last call counts. */
+    pl_err (*step)(void *arg, struct pl_kv_entry *entry);
+    void *arg;
+    struct pl_meanwhile meanwhile;
+};
+/* Writes the entry as a guarded record, at most once, and removes the parts that it has lost. */
+PL_CHECKED pl_err pl_kv_update(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
+                               struct pl_kv_update update);
+/* Writes one part, or removes it if `bytes` is empty. */
+PL_CHECKED pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_register *reg,
+                                   const char *name, struct pl_span bytes);
+/* The same for all parts of a box. */
+PL_CHECKED pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
+                                    const struct pl_sealed *s, struct pl_span box);
+
+/* ---- key.c ----------------------------------------------------------------------------------- */
+
+/* Opens the key, or takes it from the cache. ANCHOR_KEY unless the vaults have generated it as a KV
+ * key of the policy with this name; NAME_UNKNOWN. The caller closes *out. */
+PL_CHECKED pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span name,
+                                 const char *policy);
+/* The writer's first key with a number above that of `after`, which may be NULL. It is created if
+ * there is none. */
+PL_CHECKED pl_err pl_kv_key_find(struct pl_hsm_key **out, const struct pl_kv_writer *w,
+                                 const struct pl_hsm_key *after);
+/* Whether a new key would have as many members or replicas. */
+bool pl_kv_key_suits(const struct pl_hsm_key *key, const struct pl_kv_writer *w);
+/* Removes a key from the cache, or with NULL all of them. */
+void pl_kv_key_forget(struct pl_kv *kv, const struct pl_hsm_key *key);
+
+/* ---- box.c ----------------------------------------------------------------------------------- */
+
+/* A value on its way into a box. */
+struct pl_kv_boxing {
+    struct pl_kv_slot slot; /* the caller sets its id; it borrows from `box` and the key */
+    struct pl_wr box, ciphertext;
+    struct pl_waiter waiter;
+    pl_err started; /* NULL unless the vaults are being asked */
+};
+/* Encrypts the value, and asks the vaults to wrap its data key. */
+PL_CHECKED pl_err pl_kv_box_start(struct pl_kv_boxing *b, const struct pl_kv_entry *entry,
+                                  struct pl_hsm_key *key, struct pl_span value);
+/* Waits for them, and completes the slot for a box that lies in the entry. */
+PL_CHECKED pl_err pl_kv_box_finish(struct pl_kv_boxing *b);
+void pl_kv_box_use_parts(struct pl_kv_boxing *b); /* changes the slot accordingly */
+void pl_kv_boxing_free(struct pl_kv_boxing *b);
+/* Appends the value of a slot under the policy with this name. NAME_UNKNOWN if a part is gone. */
+PL_CHECKED pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
+                              const struct pl_kv_slot *slot, const char *policy);
+
+/* Caches the wrapped data key of the entry's highest version, if that is this slot. With NULL, it
+ * removes the entry's. */
+void pl_kv_remember(const struct pl_kv_entry *entry, const struct pl_kv_slot *slot);
+/* Reads the entry, and meanwhile unwraps the cached data key, unless it is of another version. */
+PL_CHECKED pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t version);
+
+/* ---- mount.c --------------------------------------------------------------------------------- */
+
+/* What the record of the path MOUNT/ says. */
+struct pl_kv_mount {
+    enum pl_kv_state state;
+    char policy[PL_POLICY_NAME + 1], key[PL_HSM_NAME_MAX + 1];
+    bool stays_old; /* this handle has found old secrets in it */
+};
+/* pl_kv_entry_open() for the mount of this path. */
+PL_CHECKED pl_err pl_kv_mount_entry(struct pl_kv_entry **out, struct pl_kv *kv, const char *path);
+/* Caches what an entry says about its mount, if it is a mount's. */
+void pl_kv_mount_note(struct pl_kv *kv, const struct pl_kv_entry *entry);
+/* The mount of a path, if it was read at most age_ms ago. Otherwise *out is that of an old one. */
+bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *path,
+                        int64_t age_ms);
+PL_CHECKED pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *path);
+/* The key under which this writer puts the mount's new values. The caller closes *out. */
+PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_writer *w,
+                                  const struct pl_kv_mount *mount);
+/* Records the key and the writer's policy. The state never goes back. */
+PL_CHECKED pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path,
+                                    enum pl_kv_state state, const struct pl_hsm_key *key);
+/* Makes an old mount new if it is empty, and that is the team's default. */
+PL_CHECKED pl_err pl_kv_mount_begin(struct pl_kv_mount *mount, struct pl_kv *kv, const char *path);
+void pl_kv_mounts_free(struct pl_kv *kv);
+
+/* ---- convert.c, tidy.c ----------------------------------------------------------------------- */
+
+/* A converted value keeps so many bytes of its id, by which its writer can recognise it. */
+enum { PL_KV_KEPT_ID_BYTES = PL_KV_ID_BYTES / 2 };
+/* Makes a path's record guarded, with all its values under the key's newest known version. */
+PL_CHECKED pl_err pl_kv_convert(bool *out_changed, const struct pl_kv_writer *w,
+                                struct pl_hsm_key *key, const char *path);
+/* Destroys the former shares of a guarded entry that has been read, and removes them and abandoned
+ * announcements from it. */
+PL_CHECKED pl_err pl_kv_tidy_entry(const struct pl_kv_writer *w, struct pl_kv_entry *entry);
+
+#endif

@@ -1,0 +1,176 @@
+/* Writing entries and parts as guarded records. */
+#include "client/kv/wrapped.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+#include "policy/rights.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+/* ---- The policy ------------------------------------------------------------------------------ */
+
+static const char *approved_as(const struct pl_hsm *hsm, const uint8_t digest[static 32])
+{
+    const struct pl_api_roster *m = &pl_anchor_roster(hsm->anchor)->m;
+    for (size_t i = 0; i < m->policies.n; i++)
+        if (memcmp(m->policies.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
+            return m->policies.v[i].name;
+    return NULL;
+}
+
+pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    uint8_t digest[PL_SHA256_BYTES];
+    char digits[9];
+    *out = (struct pl_kv_writer){.kv = kv, .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES)};
+    if (!policy.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no policy for new values is given");
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_team_fill(&out->text, pl_without_bom(policy), kv->hsm->anchor->owner_sha256));
+    PL_TRY(pl_policy_common(c, digest, pl_wr_span(&out->text)));
+    if (!approved_as(kv->hsm, digest))
+        pl_hsm_refresh_urgently(kv->hsm);
+    out->as = (struct pl_writer){approved_as(kv->hsm, digest), pl_wr_span(&out->text)};
+    if (!out->as.name)
+        return pl_hsm_explain(PL_FAIL(TEAM_CONSENT), "the team has not approved this policy; see "
+                                                     "`pleiad team add --policy`");
+    pl_hex(digits, pl_span(digest, sizeof(digits) / 2));
+    snprintf(out->key_prefix, sizeof(out->key_prefix), PL_KV_KEY_PREFIX "%s.%s-", out->as.name,
+             digits);
+    return PL_OK;
+}
+
+void pl_kv_writer_free(struct pl_kv_writer *w) { pl_wr_free(&w->text); }
+
+static const char *unfit_term(const struct pl_policy *p)
+{
+    if (pl_policy_quotas(p))
+        return "quotas, which count for each value";
+    if (pl_policy_approved_ops(p))
+        return "approvals, which are given for one value";
+    if (pl_policy_lifecycle(p)->expires_s != INT64_MAX)
+        return "an expiry, which ends each value";
+    if (pl_json_member(pl_policy_text(p), "vault_profiles").n <= strlen("{}"))
+        return "no vault_profiles, by which the members of a key verify each other";
+    return NULL;
+}
+
+pl_err pl_kv_writer_check(const struct pl_kv_writer *w)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    const struct pl_anchor *anchor = w->kv->hsm->anchor;
+    const struct pl_roster_member *member = pl_anchor_member(anchor, w->kv->hsm->app);
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_policy_load(&p, c, w->as.policy, NULL));
+    const uint64_t is = pl_member_principals(p, pl_anchor_roster(anchor), member);
+    PL_REQUIRE(pl_member_creates(member) && (is & pl_policy_group(p, PL_GROUP_CLIENTS)),
+               RECORD_WRITER);
+    if (unfit_term(p))
+        return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
+                              "the policy %s has %s; keep this mount in the old format", w->as.name,
+                              unfit_term(p));
+    return PL_OK;
+}
+
+/* ---- Parts ----------------------------------------------------------------------------------- */
+
+static pl_err set_part(void *bytes, struct pl_wr *out, const struct pl_value *now, unsigned attempt)
+{
+    (void)now;
+    (void)attempt;
+    pl_wr_bytes(out, *(const struct pl_span *)bytes);
+    return pl_wr_end(out);
+}
+
+pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_register *reg, const char *name,
+                        struct pl_span bytes)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_edit edit = {.writer = w->as, .apply = set_part, .arg = &bytes};
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    return pl_guarded_edit(reg, &cell, &edit);
+}
+
+pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
+                         const struct pl_sealed *s, struct pl_span box)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    struct pl_rd r = pl_rd(box);
+    for (unsigned i = 0; i < s->parts; i++) {
+        const size_t n = pl_rd_left(&r) < PL_KV_PART_BYTES ? pl_rd_left(&r) : PL_KV_PART_BYTES;
+        pl_kv_part_name(name, entry->cell.name, s->id, i);
+        PL_TRY(pl_kv_part_write(w, &entry->reg, name, pl_rd_bytes(&r, n)));
+    }
+    return PL_OK;
+}
+
+/* ---- Entries --------------------------------------------------------------------------------- */
+
+struct attempts {
+    struct pl_kv_entry *entry;
+    struct pl_kv_update update;
+    struct pl_value base[PL_EDIT_ATTEMPTS]; /* what each has edited */
+    unsigned last;
+    struct pl_kv_slots in_parts; /* the values of the last base that have parts */
+};
+
+static void attempts_free(struct attempts *a)
+{
+    for (size_t i = 0; i < PL_EDIT_ATTEMPTS; i++)
+        pl_value_free(&a->base[i]);
+    free(a->in_parts.at);
+}
+
+static pl_err run_step(struct attempts *a, unsigned attempt)
+{
+    struct pl_kv_entry *e = a->entry;
+    a->last = attempt;
+    a->in_parts.n = 0;
+    PL_TRY(pl_kv_entry_parse(e, &a->base[attempt]));
+    PL_EACH_SLOT(slot, &e->slots)
+        if (slot->sealed.method == PL_KV_WRAPPED && slot->sealed.parts)
+            PL_TRY(pl_kv_slots_add(&a->in_parts, *slot));
+    return a->update.step(a->update.arg, e);
+}
+
+static pl_err apply(void *arg, struct pl_wr *out, const struct pl_value *now, unsigned attempt)
+{
+    struct attempts *a = arg;
+    struct pl_value *base = &a->base[attempt];
+    pl_value_free(base);
+    *base = (struct pl_value){.removed = now->removed, .plain = pl_wr_heap(now->payload.n)};
+    memcpy(base->name, now->name, sizeof(base->name));
+    memcpy(base->policy, now->policy, sizeof(base->policy));
+    pl_wr_bytes(&base->plain, now->payload);
+    PL_TRY(pl_wr_end(&base->plain));
+    base->payload = pl_wr_span(&base->plain);
+    PL_TRY(run_step(a, attempt));
+    return pl_kv_entry_write_guarded(out, a->entry);
+}
+
+pl_err pl_kv_update(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
+                    struct pl_kv_update update)
+{
+    struct attempts a PL_CLEANUP(attempts_free) = {.entry = entry, .update = update};
+    struct pl_edit edit = {
+        .writer = w->as, .meanwhile = update.meanwhile, .apply = apply, .arg = &a};
+    pthread_mutex_t *lock = pl_kv_lock_of(entry);
+    pthread_mutex_lock(lock);
+    const pl_err e = pl_guarded_edit(&entry->reg, &entry->cell, &edit);
+    pthread_mutex_unlock(lock);
+    PL_TRY(e);
+    /* The caller keeps the result of the last call, so that must be the one that took effect. */
+    PL_REQUIRE(edit.effective == a.last || run_step(&a, edit.effective) == PL_OK, RECORD_OUTCOME);
+    PL_TRY(pl_kv_entry_parse(entry, &entry->cell.value));
+    PL_EACH_SLOT(slot, &a.in_parts)
+        if (!pl_kv_slots_find(&entry->slots, slot->sealed.id)) /* or else pl_kv_tidy() does it */
+            (void)!pl_kv_parts_write(w, entry, &slot->sealed, PL_LIT(""));
+    pl_hsm_enter();
+    return PL_OK;
+}
