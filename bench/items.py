@@ -42,7 +42,7 @@ def measure_status(w: Any, home: str, items: int) -> tuple[float, float]:
     """Seconds, and peak memory in MiB, of a run that finds every item healthy."""
     printed, seconds, memory = observe(w, ['pleiad', 'status', '--json', '--dir', home])
     status = json.loads(printed)
-    if (status['keys']['ok'], status['secrets']['ok']) != (keys_among(items), secrets_among(items)):
+    if (status['keys']['ok'], status['secrets']['ok']) != (keys_among(items) + 1, secrets_among(items)):  # the KV key
         raise RuntimeError(f'of {items} items, status counts the keys {status["keys"]} and secrets {status["secrets"]}')
     return seconds, memory
 

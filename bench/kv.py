@@ -16,8 +16,10 @@ import deployment
 import profiles
 import transit
 from report import Row
+from world import memory_kib
 
-CONNECTIONS, LARGE, FILLERS = 16, 32, 6
+CONNECTIONS, LARGE, FILLERS = 16, 32, 2
+MANY, CHURN = int(os.environ.get('BENCH_SECRETS', 100000)), int(os.environ.get('BENCH_CHURN', 20000))
 FEW, READS, ROUNDS = 100, 400, 3
 POLICY = 'path "secret/*" { capabilities = ["create", "update", "read", "list"] }'
 
@@ -40,9 +42,9 @@ class Server:
                                     {'X-Vault-Token': self.token})
         response = self.connections[i].getresponse()
         text = response.read()
-        if response.status != 200:
+        if response.status not in (200, 204):
             raise RuntimeError(f'{method} {path}: {response.status} {text[:300]!r}')
-        return json.loads(text)[member]
+        return json.loads(text)[member] if text else None
 
     def write(self, i: int, n: int) -> None:
         self.request(i, 'POST', f'secret/data/{n % 100}/{n}', {'data': {'password': f'{n:032}'}})
@@ -92,9 +94,8 @@ def agent(w: Any, home: str, connections: int = CONNECTIONS, name: str = 'kv-age
 
 
 def fill(w: Any, home: str, numbers: range) -> None:
-    """Writes through several agents, since each splits only a few values at a time."""
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(FILLERS) as pool:
-        servers = [stack.enter_context(agent(w, home, 6, f'kv-filler-{i}', 'agent2')) for i in range(FILLERS)]
+        servers = [stack.enter_context(agent(w, home, name=f'kv-filler-{i}', member='agent2')) for i in range(FILLERS)]
         list(pool.map(lambda i: servers[i].rate(servers[i].write, numbers[i::FILLERS]), range(FILLERS)))
 
 
@@ -171,4 +172,42 @@ def large_requests(b: Any) -> Row:
     return row
 
 
-ROWS = {'kv-requests': against_vault, 'kv-memory': large_requests}
+def largest_mib(pids: list[int]) -> float:
+    return max(float(memory_kib(pid)) for pid in pids) / 1024  # type: ignore[no-untyped-call]
+
+
+def many_secrets(b: Any) -> Row:
+    row = Row('kv-many', 'A large KV store, on the reference deployment', ['pleiad-agent --kv secret'],
+              'a read among 100,000 secrets costs what it does among 100, and a vault needs at most 200 MiB more')
+    few, many, reads = (10, 40, 20) if b.quick else (FEW, MANY, READS)
+    with deployment.reference(b.w) as home, agent(b.w, home) as server:
+        for before, secrets, prefix in (0, few, ''), (few, many, 'pleiad, '):
+            for first in range(before, secrets, 5000):
+                print(f'  {first:,} secrets are stored', file=sys.stderr)
+                server.rate(server.write, range(first, min(first + 5000, secrets)))
+            column = f'{prefix}{secrets:,} secrets'
+            row.put('processor time of a read', column, 'us',
+                    [1e6 / server.read_rate(secrets, reads) for _ in range(ROUNDS)])
+            row.put('memory of a vault', column, 'MiB', [largest_mib(server.pids[1:])])
+            row.put('memory of the agent', column, 'MiB', [largest_mib(server.pids[:1])])
+    return row
+
+
+def churn(b: Any) -> Row:
+    row = Row('kv-churn', 'Writing and removing KV secrets, on the reference deployment', ['pleiad-agent --kv secret'],
+              'memory and the number of records stay flat, without a repair')
+    step = 5 if b.quick else CHURN // 4
+    with deployment.reference(b.w) as home, agent(b.w, home) as server:
+        def write_and_remove(i: int, n: int) -> None:
+            server.write(i, n)
+            server.request(i, 'DELETE', f'secret/metadata/{n % 100}/{n}')
+        for done in range(step, 5 * step, step):
+            server.rate(write_and_remove, range(done - step, done))
+            status = json.loads(b.w.run(['pleiad', 'status', '--json', '--dir', home]))
+            row.put(f'after {done:,}: in a vault', 'pleiad', 'records', [status['secret_records']])
+            row.put(f'after {done:,}: memory of a vault', 'pleiad', 'MiB', [largest_mib(server.pids[1:])])
+            row.put(f'after {done:,}: memory of the agent', 'pleiad', 'MiB', [largest_mib(server.pids[:1])])
+    return row
+
+
+ROWS = {'kv-requests': against_vault, 'kv-memory': large_requests, 'kv-many': many_secrets, 'kv-churn': churn}

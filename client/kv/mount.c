@@ -150,7 +150,8 @@ pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path, enum pl
 
 static bool prefers_new_mounts(const struct pl_hsm *hsm)
 {
-    return pl_roster_has_group(pl_anchor_roster(hsm->anchor), PL_LIT("pleiad.agents"));
+    return pl_hsm_prefers_threshold(hsm) ||
+           pl_roster_has_group(pl_anchor_roster(hsm->anchor), PL_LIT("pleiad.agents"));
 }
 
 static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)

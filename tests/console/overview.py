@@ -53,11 +53,12 @@ def test():
     team.does('ann', 'team', 'add', 'console=' + team.join('server'), '--group', 'auditors', *team.quorum())
     populate(team)
     page = agrees("the overview has an administrator's totals", team)
-    ok('it counts new keys, the KV secret and the disk',
-       [page['summary'][kind]['ok'] for kind in ('keys', 'secrets', 'disks')] == [3, 1, 1], page)
+    ok('it counts new keys, the KV secret with its key, and the disk',
+       [page['summary'][kind]['ok'] for kind in ('keys', 'secrets', 'disks')] == [4, 1, 1], page)
+    kv_key = next(key['name'] for key in page['keys'] if key['name'].startswith('pleiad.kv.'))
     ok('only named keys have pages',
-       {key['name'] for key in page['keys'] if key['named']} == {'joint', 'single', 'excluded'}, page)
-    ok('it advises a backup', page['summary']['not_backed_up'] == 4 and
+       {key['name'] for key in page['keys'] if key['named']} == {'joint', 'single', 'excluded', kv_key}, page)
+    ok('it advises a backup', page['summary']['not_backed_up'] == 5 and
        any('constellation backup' in advice['command'] for advice in page['summary']['advice']), page)
 
     team.does('ann', 'team', 'remove', 'console', '--group', 'auditors', *team.quorum())
@@ -67,7 +68,7 @@ def test():
     page = overview()
     ok('and covers the rest', page['summary']['backup_time'] and page['summary']['not_backed_up'] == 0, page)
     ok('a threshold key that the console may not describe is unknown',
-       page['counts'] == {'ok': 3, 'at_risk': 1, 'unknown': 1, 'degraded': 0, 'unavailable': 0}, page)
+       page['counts'] == {'ok': 2, 'at_risk': 1, 'unknown': 3, 'degraded': 0, 'unavailable': 0}, page)
 
     team.does('ann', 'team', 'add', 'console', '--group', 'auditors', *team.quorum())
     team.does('ann', 'key', 'rotate', '--key', 'joint')

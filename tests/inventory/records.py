@@ -81,6 +81,7 @@ def invented(team):
 
 def test():
     team = Reference()
+    team.keep_mount_old()
     tracked(team)
     damaged(team)
     invented(team)

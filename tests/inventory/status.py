@@ -63,7 +63,8 @@ def healthy(team):
     ok('somebody outside the team is not told that all is well', done.returncode == 3 and 'no member' in said(done),
        said(done))
     team.does('ann', *shlex.split(advice(status, 'AT RISK')['command'])[1:])
-    ok('after the advised backup, all is well', 'all is well' in team.does('ann', 'status'))
+    left = [piece['text'] for piece in team.status()['advice']]
+    ok('after the advised backup, only the old mount is left', len(left) == 1 and 'kv migrate' in left[0], left)
     team.does('ann', 'team', 'custodians', '--quorum', '3', HOME + '/custodians.asc', *team.quorum())
     ok('until the custodians change', team.status()['not_backed_up'] == 5)
     team.does('ann', 'constellation', 'backup', 'backups')
@@ -153,6 +154,7 @@ def lost(team):
 
 def test():
     team = Reference()
+    team.keep_mount_old()
     tracking(team)
     team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'data', '--threshold', '2')
     team.does('ann', 'key', 'split', '--name', 'split', input='secret')

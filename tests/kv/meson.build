@@ -4,3 +4,7 @@ foreach name, more : {'kv': ['kv.py', ['plain']], 'kv_faults': ['faults.py', ['l
   test(name, find_program(more[0]), env: custody_env + {'LATER': agent_later.full_path()}, suite: ['e2e'] + more[1],
     depends: typed_programs + [pleiad_agent, agent_later], protocol: 'tap', timeout: 600)
 endforeach
+foreach name : ['mounts', 'migration']
+  test('kv_' + name, find_program(name + '.py'), env: reference_env, suite: ['e2e', 'long'],
+    depends: reference_programs, protocol: 'tap', timeout: 600)
+endforeach

@@ -11,7 +11,7 @@ import advice
 import on_things
 import vault_host
 from checks import must_work
-from model import ACTIVE, FROZEN, LOST, TOLERATED, Violation
+from model import ACTIVE, FROZEN, LOST, Violation
 from reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
@@ -202,9 +202,6 @@ def destroy(life, admin, hosts):
 
 def lose(count):
     def happen(life, thing, admin):
-        for each in () if life.expects_failure else life.model.having(ACTIVE):
-            if each.missing + count == TOLERATED:
-                life.team.insist(each.prepare_for_loss, admin, count)
         destroy(life, admin, victims(life, thing, count))
         finish_exchange(life, admin, count)
     return happen

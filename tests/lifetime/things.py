@@ -51,9 +51,6 @@ class Thing(Promises):
     def follow_up(self, admin):
         """What the guides ask for after a creation or a reshare."""
 
-    def prepare_for_loss(self, admin, count):
-        """Makes sure that it was promised to survive the loss of so many vaults."""
-
     def repairer(self):
         """The member who must run `repair --all`, if not every administrator can."""
 
@@ -406,14 +403,6 @@ class KvSecret(Served):
 
     def holders(self):
         return self.written_to
-
-    def prepare_for_loss(self, admin, count):
-        """A write leaves out a vault that is down or slow, and no repair adds its share (see waiting.tsv). If the
-        status shows that, the value is written again and the earlier ones are destroyed."""
-        if not any(item['name'] == self.label and item['spare'] >= count for item in self.team.status(admin)['items']):
-            self.results = [self.use()]
-            self.call('PUT', 'secret/destroy/' + self.name, versions=list(range(1, self.results[0][1])))
-            raise Failed(3, 'a value had too few shares')
 
     def verify(self, result):
         self.expect(self.team.request(self.reader, 'GET', f'{self.route}?version={result[1]}')['data'], result[0])

@@ -2,9 +2,7 @@
 """Logins of each kind, their tokens at both agents, and what is refused."""
 import base64
 import copy
-import glob
 import json
-import re
 import signal
 import time
 
@@ -145,10 +143,9 @@ def vaults_log(site):
         ok(f"the vaults' log of {key} names the workload",
            any(name in line and 'wrap' in line for line in log.stdout.splitlines()), answer, said(log))
     site.ask(1, SECRET, token)
-    site.at('ann', 'repair', '--all', '--dry-run')  # fetches the value's descriptor
-    known = ' '.join(glob.glob(HOME + '/**', recursive=True))
-    log = said(site.at('ann', 'audit', 'read', '--key', re.search(r'kv-\w+-\w+-00', known)[0]))
-    ok("and so does that of a secret's value", name in log, log)
+    key = next(item['name'] for item in site.status()['items'] if item['name'].startswith('pleiad.kv.'))
+    log = said(site.at('ann', 'audit', 'read', '--key', key))
+    ok('and so does that of the KV key', name in log, log)
 
 
 def test():

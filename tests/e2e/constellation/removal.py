@@ -42,7 +42,7 @@ def guards():
          *(name + ' would be lost' for name in names))
     replace(team, 3, '--force', '--out', 'forced')
     ok('the second signer reads of a forced loss',
-       'LOSES 3' in said(team.at('ben', 'approval', 'sign', 'forced', '--yes', '--out', 'signed')))
+       'LOSES 4' in said(team.at('ben', 'approval', 'sign', 'forced', '--yes', '--out', 'signed')))
     ok('so the secret is still there', until(lambda: 'password' in str(agent.http('GET', '/v1/secret/data/db'))))
     says('dev forces the change, and names each loss', team.at('ann', 'dev', 'up', '--replace', '3'), 0,
          *(name + ' is lost' for name in names))

@@ -1,0 +1,149 @@
+#!/usr/bin/python3
+"""`pleiad kv migrate` under load and after kills, and who may do what with a KV key. TAP."""
+import itertools
+import json
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from store import PLEIAD, start
+from writers import Team, end, ok, play, policy, read, until, write
+
+TEXTS = {f'app/{n}': [f'{n}-first', f'{n}-second'] for n in range(6)} | {'large': ['x' * 70000, 'small']}
+
+
+def is_intact(agent):
+    return all(agent.value(name, n) == text for name in TEXTS for n, text in enumerate(TEXTS[name], 1))
+
+
+def load(agent, name, stopped):
+    """Returns the acknowledged versions, each of which was read back at once."""
+    written = {}
+    for n in itertools.count():
+        status, data = agent.store(name, f'text {n}')
+        assert status == 200 and data['version'] == n + 1, (n, status, data)
+        written[n + 1] = agent.value(name)
+        assert written[n + 1] == f'text {n}', written
+        if stopped.wait(0.5 * n):
+            return written
+
+
+def interrupt(team):
+    """Kills the command once the first path has changed its format."""
+    command = start(PLEIAD, 'kv', 'migrate', 'secret', '--dir', team.folder('agent1'), stderr=subprocess.DEVNULL)
+    until(lambda: any(item['name'] == 'secret/app/0' and 'threshold' in item['custody']
+                      for item in team.status()['items']))
+    command.kill()
+    command.wait()
+
+
+def migration(team, agent):
+    agent.call('PUT', 'secret/config', max_versions=1000)
+    for name, texts in TEXTS.items():
+        for text in texts:
+            agent.store(name, text)
+    before = [agent.call('GET', 'secret/' + route) for route in ('config', 'metadata/app/0')]
+    planter = team.store('cy', write('own.json', team.does('cy', 'policy', 'new', 'secret', '--client', 'creators')))
+    ok('an administrator can plant a value in an old mount, and status warns of that',
+       planter.store('planted', 'chosen')[0] == 200 and 'pleiad kv migrate' in team.advice())
+    command = 'kv', 'migrate', 'secret'
+    team.refuses('only a writer migrates', 'RECORD_WRITER', 'cy', *command, '--policy', policy('kv'))
+    team.refuses('only under an approved policy', 'not approved', 'cy', *command, '--policy', 'own.json')
+    team.refuses('it waits for a backup of the key', 'constellation backup', 'agent1', *command)
+    team.back_up()
+    stopped = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        busy = pool.submit(load, agent, 'busy', stopped)
+        try:
+            interrupt(team)
+            ok('a killed migration loses nothing', is_intact(agent))
+            team.refuses('a value of another policy is named and skipped', 'secret/planted: it has another policy',
+                         'agent1', *command)
+            ok('its writer removes it', planter.call('DELETE', 'secret/metadata/planted')[0] == 204, read(planter.log))
+            team.migrate()
+        finally:
+            stopped.set()
+    ok('every write under load has acted once', all(agent.value('busy', n) == text for n, text in busy.result().items()))
+    ok('values, numbers, times and settings stay', is_intact(agent) and agent.names() == ['app/', 'busy', 'large'] and
+       before == [agent.call('GET', 'secret/' + route) for route in ('config', 'metadata/app/0')], agent.names())
+    repair = team.at('agent1', 'repair', '--all').stdout
+    ok('no split key is left but the planted one', '2 keys' in repair and team.status()['unaccounted'] == 0, repair)
+    ok('the warning is gone, and a further run changes nothing',
+       'pleiad kv migrate' not in team.advice() and team.migrate()['changed'] == 0)
+
+
+def erasing(team, agent):
+    key = '--key', team.migrate()['key']
+    team.refuses('the key is never exported', 'export', 'agent1', 'key', 'export', *key, '--out', 'exported')
+    team.refuses('an administrator cannot wrap', 'DENIED', 'cy', 'wrap', *key, input='x')
+    kept = team.does('agent1', 'wrap', *key, input='a data key')
+    team.does('cy', 'key', 'freeze', *key)
+    ok('a freeze stops reads, despite the cache', agent.value('app/0')[0] == 403)
+    team.does('ann', 'key', 'unfreeze', *key, *team.approval('ann', 'approval', 'request', '--op', 'unfreeze', *key))
+    team.does('cy', 'key', 'rotate', '--fresh', *key)
+    team.back_up()
+    retire = 'key', 'rotate', *key, '--min-version', '2'
+    approval = team.approval('ann', *retire)
+    team.refuses('no version is retired while a secret needs it', 'still needs', 'ann', *retire, *approval)
+    team.refuses('nor is the key deleted', 'still needs', 'ann', 'key', 'delete', *key,
+                 *team.approval('ann', 'approval', 'request', '--op', 'delete', *key))
+    ok('a migration moves every secret to the newest version', team.migrate()['changed'] == len(TEXTS) + 1)
+    for who in 'cy', 'agent1':
+        team.refuses(f'{who} alone retires nothing', 'DENIED', who, *retire)
+    team.does('ann', *retire, *approval)
+    team.refuses('a kept copy no longer opens', 'RETIRED', 'agent1', 'unwrap', *key, input=kept)
+    ok('the secrets do', is_intact(agent))
+
+
+def other_policies(team):
+    document = json.loads(read(policy('kv')))
+    document['lifecycle']['expires'] = '2999-01-01T00:00:00Z'
+    team.does('ann', 'team', 'add', '--policy', write('ends.json', json.dumps(document)), 'ends', *team.quorum())
+    team.refuses('a policy with an expiry keeps its mount old', 'an expiry', 'agent1', 'kv', 'migrate', 'other',
+                 '--policy', 'ends.json')
+    write('second.json', team.does('ann', 'policy', 'new', 'kv', '--client', 'agent2'))
+    team.does('ann', 'team', 'add', '--policy', 'second.json', 'second', *team.quorum())
+    digest = next(p['sha256'] for p in json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['policies']
+                  if p['name'] == 'second')
+    name = f'pleiad.kv.second.{digest[:8]}-'
+    create = 'key', 'create', '--type', 'aes256_gcm', '--name', name + '1', '--policy'
+    team.refuses('only a writer creates a KV key', 'TEAM_CONSENT', 'cy', *create, 'second.json')
+    team.refuses('and no exportable one', 'USE_MEMBER', 'agent2', *create, 'second.json', '--exportable')
+    team.does('agent1', *create, policy('kv'))
+    done = json.loads(team.does('agent2', 'kv', 'migrate', 'other', '--policy', 'second.json', '--json'))
+    ok('a key of another policy under the expected name is passed over', done['key'] == name + '2', done)
+    team.refuses('a writer cannot delete the key', 'DENIED', 'agent2', 'key', 'delete', '--key', done['key'])
+
+
+def two_vaults(team):
+    team.does('small', 'team', 'init', 'dan', '--no-passphrase')
+    try:
+        team.does('small', 'dev', 'up', '--vaults', '2')
+        team.does('small', 'team', 'add', '--role', 'creator', 'job=' + team.join('job', 'small'))
+        team.does('small', 'team', 'add', '--policy',
+                  write('job.json', team.does('small', 'policy', 'new', 'kv', '--client', 'job')), 'kv')
+        team.does('job', 'kv', 'put', 'secret/db', input='{"a":1}')
+        first = team.migrate(who='job')
+        copies = json.loads(team.does('small', 'drill', '--key', first['key'], '--json'))['vaults']
+        ok('two vaults hold replicas of the key', first['changed'] == 1 and len(copies) == 2, first, copies)
+        team.does('small', 'dev', 'up', '--add', '2')
+        second = team.migrate(who='job')
+        team.does('small', 'key', 'delete', '--key', first['key'])
+        ok('four get a new key, and the old one can go', second['key'] != first['key'] and
+           team.does('job', 'kv', 'get', 'secret/db') == '{"a":1}\n', second)
+    finally:
+        team.at('small', 'dev', 'down')
+
+
+def test():
+    team = Team()
+    team.keep_mount_old()
+    agent = team.store()
+    migration(team, agent)
+    erasing(team, agent)
+    other_policies(team)
+    ok('the agent ends cleanly', agent.stop(), read(agent.log))
+    two_vaults(team)
+
+
+play(test, end)

@@ -1,0 +1,75 @@
+#!/usr/bin/python3
+"""New mounts: Vault's answers, large values, `pleiad kv`, and what an administrator cannot do. TAP."""
+import json
+import signal
+
+import comparison
+from store import RECORDED, differences
+from writers import Team, end, ok, play, read, until
+
+
+def values(one, two):
+    wrong = differences(json.loads(read(RECORDED)), list(comparison.answers(one.send)))
+    ok(f'{len(comparison.REQUESTS)} requests get the answers that Vault gave', not wrong, *wrong[:12])
+    one.store('db', 'first')
+    first = two.value('db')
+    one.store('db', 'second')
+    ok('a cached data key never gives an outdated value', (first, two.value('db')) == ('first', 'second'))
+    texts = [letter * size for letter, size in zip('abcd', (20000, 20000, 140000, 5))]
+    stored = [agent.store('large', text)[0] for agent, text in zip((one, two) * 2, texts)]
+    ok('two members write values in a record and beyond it', [two.value('large', n) for n in (1, 2, 3, 4)] == texts,
+       stored)
+
+
+def commands(team, agent):
+    text = '{"n":12345678901234567890.50,"value":"é\\n"}'
+    team.does('agent1', 'kv', 'put', 'secret/cli/db', input='\ufeff' + text + '\r\n')
+    ok('get prints what put stored, and an agent serves it',
+       team.does('agent2', 'kv', 'get', 'secret/cli/db') == text + '\n' and agent.value('cli/db') == 'é\n')
+    team.does('agent2', 'kv', 'put', 'secret/cli/db', '--field', 'value', '--cas', '1', input='"007"')
+    ok('a field stays text', team.does('agent1', 'kv', 'get', 'secret/cli/db', '--field', 'value') == '"007"')
+    for words, given, *more in ('check-and-set', '{}', '--cas', '1'), ('line 1', '{"a": hunter2}'), ('empty', ''):
+        team.refuses(f'put refuses with "{words}"', words, 'agent1', 'kv', 'put', 'secret/cli/db', *more, input=given)
+    ok('any member lists paths', team.does('cy', 'kv', 'list', 'secret/cli') == 'db\n')
+    team.does('agent1', 'kv', 'delete', 'secret/cli/db')
+    ok('delete hides one version', agent.value('cli/db')[0] == 404 and agent.value('cli/db', 1) == 'é\n')
+    team.does('agent1', 'kv', 'delete', 'secret/cli/db', '--all')
+    ok('with --all it removes the path', agent.names('cli') == [])
+
+
+def administrator(team, agent):
+    team.refuses('an administrator reads no secret', 'DENIED', 'cy', 'kv', 'get', 'secret/db')
+    own = team.store('cy')
+    answers = own.store('db', 'chosen')[0], own.call('DELETE', 'secret/metadata/db')[0], own.store('unused', 'x')[0]
+    ok('nor writes or removes one', answers == (403, 403, 403) and agent.value('db') == 'second', answers)
+    status = team.status('cy')
+    keys = [item['name'] for item in status['items'] if item['name'].startswith('pleiad.kv.')]
+    ok('status shows healthy secrets under one key', len(keys) == 1 and status['secrets']['ok'] > 2 and
+       all(item['verdict'] == 'ok' for item in status['items']), status)
+    ok('they are in no backup', status['not_backed_up'] == len(status['items']), status)
+    team.back_up()
+    ok('after one, all is well', 'all is well' in team.does('ann', 'status'), team.advice())
+    answer = agent.put('encrypt/' + keys[0], plaintext='aGk=')
+    ok('Transit does not serve that key', answer[0] >= 400, answer)
+
+
+def room(team, agent):
+    before = team.status()['secret_records']
+    agent.call('DELETE', 'secret/metadata/large')
+    agent.process.send_signal(signal.SIGHUP)
+    ok('an agent frees a removed secret with its four parts, and the one removed earlier',
+       until(lambda: team.status()['secret_records'] <= before - 6), before, read(agent.log))
+    ok('the path can be used again', agent.store('large', 'again')[1]['version'] == 1 and 'large' in agent.names())
+
+
+def test():
+    team = Team()
+    one, two = team.store('agent1'), team.store('agent2')
+    values(one, two)
+    commands(team, one)
+    administrator(team, one)
+    room(team, two)
+    ok('both agents end cleanly', one.stop() and two.stop(), read(one.log), read(two.log))
+
+
+play(test, end)
