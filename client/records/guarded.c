@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { REREADS = 2, LONGEST_PAUSE = 5, FAILURES = 4 };
+enum { REREADS = 2, LONGEST_PAUSE = 5, COPIES = 4, RESTART_MS = 4000 };
 
 void pl_guarded_pause(const struct pl_register *reg, unsigned attempt)
 {
@@ -11,18 +11,26 @@ void pl_guarded_pause(const struct pl_register *reg, unsigned attempt)
         reg->pause(reg, attempt - 1 < LONGEST_PAUSE ? attempt - 1 : LONGEST_PAUSE);
 }
 
-/* The first attempt skips vaults that were down, so it is repeated once with them. */
+/* The first attempt skips vaults that were down, so it is always repeated with them. After that,
+ * the vaults get the time for a restart, as they do when a key is used. */
 bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err e,
-                         unsigned *failures)
+                         struct pl_failures *failures)
 {
-    if (++*failures > FAILURES)
+    const unsigned patience_ms = reg->deadline_ms < RESTART_MS ? reg->deadline_ms : RESTART_MS;
+    if (++failures->n >= PL_EDIT_ATTEMPTS)
         return false;
     if (reg->reopen && reg->reopen(reg, cell, e)) {
         cell->dropped = 0;
         return true;
     }
-    return pl_err_code(e) == PL_E_RECORD_ROSTER ||
-           (pl_err_code(e) == PL_E_RECORD_FEW && *failures == 1);
+    if (pl_err_code(e) != PL_E_RECORD_ROSTER && pl_err_code(e) != PL_E_RECORD_FEW)
+        return false;
+    if (failures->n == 1)
+        return true;
+    if (pl_now_ms() - failures->start_ms >= patience_ms)
+        return false;
+    reg->pause(reg, LONGEST_PAUSE + 1);
+    return true;
 }
 
 /* ---- Copying --------------------------------------------------------------------------------- */
@@ -64,7 +72,7 @@ pl_err pl_guarded_copy_until(const struct pl_register *reg, struct pl_cell *cell
         pl_guarded_pause(reg, attempt);
         PL_TRY(copy_once(&done, &p, goal, body));
         /* A vault with a higher promise would otherwise stay without the value. */
-        if (done && (!p.thorough || !*cell->value.policy || !cell->lacking || attempt >= FAILURES))
+        if (done && (!p.thorough || !*cell->value.policy || !cell->lacking || attempt >= COPIES))
             return PL_OK;
     }
     return pl_hsm_explain(PL_FAIL(RECORD_FEW), "other writers were always in the way");
@@ -99,9 +107,9 @@ pl_err pl_guarded_read(struct pl_register *reg, struct pl_cell *cell,
     struct pl_proposal p = {.reg = reg, .cell = cell};
     if (meanwhile)
         p.meanwhile = *meanwhile;
-    for (;;) {
+    for (struct pl_failures failures = {.start_ms = pl_now_ms()};; p.attempt++) {
         const pl_err e = read_committed(&p);
-        if (e == PL_OK || !pl_guarded_recovers(reg, cell, e, &p.attempt))
+        if (e == PL_OK || !pl_guarded_recovers(reg, cell, e, &failures))
             return e;
     }
 }

@@ -172,7 +172,7 @@ static void leave_joint(const struct pl_register *reg, const struct pl_cell *wri
 pl_err pl_guarded_edit(struct pl_register *reg, struct pl_cell *cell, struct pl_edit *edit)
 {
     struct editor ed = {.edit = edit};
-    unsigned failures = 0;
+    struct pl_failures failures = {.start_ms = pl_now_ms()};
     PL_REQUIRE(*edit->writer.name && strlen(edit->writer.name) < PL_POLICY_NAME_SIZE,
                RECORD_WRITER);
     PL_TRY(pl_hsm_check_name(cell->name));

@@ -65,10 +65,13 @@ PL_CHECKED pl_err pl_proposal_accept(struct pl_proposal *p, const struct pl_valu
 /* ---- guarded.c ------------------------------------------------------------------------------- */
 
 void pl_guarded_pause(const struct pl_register *reg, unsigned attempt);
-/* Whether an operation should go on after this error. It follows a new roster, and counts in
- * *failures. */
+struct pl_failures {
+    int64_t start_ms; /* of the operation */
+    unsigned n;
+};
+/* Whether an operation should go on after this error. It follows a new roster. */
 bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err e,
-                         unsigned *failures);
+                         struct pl_failures *failures);
 
 enum pl_copy_goal {
     PL_COPY_COMMIT,     /* ends as soon as any value is known to be committed */

@@ -118,7 +118,7 @@ static pl_err take_answer(struct pl_poll *v, size_t i)
     return PL_OK;
 }
 
-/* Whether this vault's value is, or follows from, the newest one that has a right MAC. */
+/* Whether this vault's value yields to the newest one that has a right MAC, or includes it. */
 static bool loses_nothing(const struct pl_poll *v, size_t vault)
 {
     const uint64_t proven = v->answered & ~v->unproven;
@@ -127,6 +127,7 @@ static bool loses_nothing(const struct pl_poll *v, size_t vault)
     const size_t top = pl_votes_tally(pl_register_voters(v->p->reg), v->vote, proven).top;
     const struct pl_span newest = pl_changes_of(&v->reply[top].value).ids;
     return !v->vote[top].ballot.serial ||
+           pl_ballot_compare(v->vote[vault].ballot, v->vote[top].ballot) < 0 ||
            (newest.n && pl_value_follows(&v->reply[vault].value, newest.p));
 }
 

@@ -2,6 +2,7 @@
  * so on, with the policy from standard input. `get` fails unless each has TEXT; an empty TEXT
  * removes them. It prints the name of the first error, or else the room that is left. */
 #include "client/records/guarded.h"
+#include "client/vault_list/team.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -60,7 +61,7 @@ static pl_err print_room(void)
     struct pl_guarded_room room;
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_guarded_room(&room, &reg));
-    printf("%llu\n", (unsigned long long)room.records);
+    printf("%llu %llu\n", (unsigned long long)room.records, (unsigned long long)room.bytes);
     return PL_OK;
 }
 
@@ -69,9 +70,13 @@ int main(int argc, char **argv)
     static uint8_t policy[PL_LIMIT_BODY_BYTES];
     pthread_t thread[THREADS];
     size_t started = 0;
-    if (argc != 6 || pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1])) != PL_OK)
+    if (argc != 6 ||
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true)) != PL_OK)
         return 2;
-    writer = (struct pl_writer){argv[2], pl_span(policy, fread(policy, 1, sizeof(policy), stdin))};
+    struct pl_wr filled PL_CLEANUP(pl_wr_free) = pl_wr_heap(sizeof(policy));
+    check(pl_team_fill(&filled, pl_span(policy, fread(policy, 1, sizeof(policy), stdin)),
+                       hsm->anchor->owner_sha256));
+    writer = (struct pl_writer){argv[2], pl_wr_span(&filled)};
     action = argv[3];
     count = strtoull(argv[4], NULL, 10);
     text = pl_span_str(argv[5]);

@@ -21,7 +21,7 @@ CLIENTS, PATHS = 4, 2
 ANSWERS = 40  # before, during and after each fault
 HANG_S = 300
 ABSENT = 0, None  # a state is the newest version, and its value unless that is deleted
-UNKNOWN = 'unknown'
+UNKNOWN, FAILED = 'unknown', 'failed'  # a request that has failed must never take effect
 
 Call = collections.namedtuple('Call', 'start end kind value cas result')
 
@@ -81,7 +81,7 @@ def request(agent, path, kind, value, cas):
         return UNKNOWN
     if status >= 500:
         print(f'# {kind} {path}: {status} {answer}', flush=True)
-        return UNKNOWN
+        return FAILED if kind == 'get' or '[RECORD_FEW]' in str(answer) else UNKNOWN
     if status == 200:
         data = answer['data']
         return data['version'] if kind == 'put' else (data['metadata']['version'], data['data']['v'])
@@ -103,6 +103,9 @@ class Load:
             kind, = dice.choices(('get', 'put', 'delete', 'remove'), (5, 5, 1, 1))
             value, cas, start = str(next(self.values)), dice.choice((None, versions[path])), time.monotonic()
             result = request(self.agents[number % len(self.agents)], path, kind, value, cas)
+            if result == FAILED:
+                self.stop.wait(1)
+                continue
             self.calls[path].append(
                 Call(start, math.inf if result == UNKNOWN else time.monotonic(), kind, value, cas, result))
             self.answers += result != UNKNOWN
@@ -208,7 +211,9 @@ def test():
     check_the_check()
     team = Hosted()
     agents = [team.agent(who) for who in ('agent1', 'agent2')]
-    ok('the first write makes a new mount', request(agents[0], 'first', 'put', 'x', None) == 1)
+    if team.at('agent1', 'kv', 'migrate', 'secret').returncode:  # its new key needs a backup
+        team.insist('ann', 'constellation', 'backup', 'backups')
+        team.insist('agent1', 'kv', 'migrate', 'secret')
     for fault in killed, stopped, replaced, cut_off:
         for path, calls in record(team, agents, fault).items():
             unknown = sum(call.result == UNKNOWN for call in calls)

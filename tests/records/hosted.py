@@ -5,7 +5,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
-from reference import CUSTODIANS, Failed, Host, Reference, end, ok, play, policy, write  # noqa: E402,F401
+from reference import CUSTODIANS, Failed, Host, Reference, end, ok, play, policy, read, write  # noqa: E402,F401
 import vault_host  # noqa: E402
 
 ATTEMPTS = 5

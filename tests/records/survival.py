@@ -4,25 +4,15 @@ import json
 import os
 import subprocess
 
-from hosted import CUSTODIANS, Hosted, end, ok, play, policy, write
+from hosted import CUSTODIANS, Hosted, end, ok, play, policy, read, write
 
 RECORDS = 70  # more than one page of a listing
 LIMIT = 262144
 
 
-def stored_policy(team):
-    """The KV policy as a vault has it."""
-    team.does('agent1', 'key', 'split', '--name', 'sample', '--policy', policy('kv'), '-k', '2', '-n', '4',
-              input='x')
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', 'sample', '--json'))[0]['policy']
-    team.does('agent1', 'key', 'delete', '--key', 'sample')
-    return document
-
-
 def test():
     team = Hosted()
-    approved = stored_policy(team)
-    widened = json.loads(json.dumps(approved))
+    approved, widened = (json.loads(read(policy('kv'))) for _ in range(2))
     widened['principals']['clients']['agents']['group'] = 'creators'
 
     def expect(name, result, who, action, text, under=approved):
@@ -73,5 +63,4 @@ def test():
     expect('and a sweep frees their room', LIMIT, 'ann', 'sweep', '', widened)
 
 
-if __name__ == '__main__':
-    play(test, end)
+play(test, end)
