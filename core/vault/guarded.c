@@ -110,8 +110,8 @@ static pl_err check_value(const struct site *s, const struct pl_register_call *c
     return PL_OK;
 }
 
-static pl_err accept(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
-                     const struct site *s, const struct pl_register_call *call)
+static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
+                           const struct site *s, const struct pl_register_call *call)
 {
     struct cell c = promised_cell(s, call);
     PL_TRY(check_value(s, call));
@@ -163,7 +163,8 @@ pl_err pl_guarded_change(bool *out_granted, struct pl_vault *v, const struct pl_
         return drop(out_granted, v, log, &s, call);
     PL_REQUIRE(call->m.round >= PL_ROUND_FIRST && !pl_span_zero(PL_ARR(call->m.address)),
                RECORD_FORM);
-    return (call->op == PL_REGISTER_PREPARE ? prepare : accept)(out_granted, v, log, &s, call);
+    return (call->op == PL_REGISTER_PREPARE ? prepare : accept_value)(out_granted, v, log, &s,
+                                                                      call);
 }
 
 /* The address was the predecessor's, so the record gets its own with the next copy or write. */
