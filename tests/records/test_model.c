@@ -302,7 +302,13 @@ static void write_as_older_client(struct desk *d, unsigned name)
         conclude(op, *op->move);
 }
 
-static uint64_t most_vaults(void) { return ~(uint64_t)(roll(32) & roll(32) & roll(32)); }
+static uint64_t most_vaults(void)
+{
+    uint64_t left_out = UINT64_MAX;
+    for (int i = 0; i < 3; i++)
+        left_out &= roll(32);
+    return ~left_out;
+}
 
 /* The member keeps values that it sees, committed or not, and offers them again at any time. */
 static void abuse(unsigned name)
