@@ -490,6 +490,9 @@ const struct pl_roster_member *pl_register_member(const struct pl_register *reg,
 {
     const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
     struct pl_register_caller by;
+    /* Agents share a maker, and each counts their records as its own. */
+    if (roster && reg->by.member && memcmp(reg->by.maker, maker, sizeof(by.maker)) == 0)
+        return pl_anchor_member(reg->anchor, ((const struct pl_hsm *)reg->arg)->app);
     for (size_t i = 0; roster && i < roster->m.members.n; i++)
         if (pl_register_caller(&by, reg->crypto, roster, &roster->member[i]) == PL_OK &&
             memcmp(by.maker, maker, sizeof(by.maker)) == 0)

@@ -4,6 +4,16 @@
 
 #include <string.h>
 
+/* The agents of `pleiad team agents` stand in for each other, so their group is the maker of their
+ * records. No member has the name of a group. */
+static struct pl_span maker_name(const struct pl_roster *roster, const struct pl_roster_member *who)
+{
+    const struct pl_span agents = PL_LIT("pleiad.agents");
+    const bool shares = pl_roster_has_annex(roster) && who->role == PL_API_ROLE_CREATOR &&
+                        pl_roster_in_group(roster, who, agents);
+    return shares ? agents : pl_span_str(who->name);
+}
+
 pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
                           const struct pl_roster *roster, const struct pl_roster_member *who)
 {
@@ -17,7 +27,7 @@ pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
         memcpy(out->roster, roster->sha256, sizeof(out->roster));
     if (!who)
         return PL_OK;
-    PL_TRY(pl_sha256_one(c, digest, pl_span_str(who->name)));
+    PL_TRY(pl_sha256_one(c, digest, maker_name(roster, who)));
     memcpy(out->maker, digest, sizeof(out->maker));
     return PL_OK;
 }

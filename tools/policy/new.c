@@ -43,8 +43,9 @@ struct draft {
     struct tool *t;
     const struct purpose *purpose;
     struct pl_wr text;
-    struct tool_team team; /* open if the folder is a team's */
-    char approvals[128];   /* the member that asks for approvals; empty without approvers */
+    struct tool_team team;    /* open if the folder is a team's */
+    const char *client_group; /* if set, it is the only principal, and no option is read */
+    char approvals[128];      /* the member that asks for approvals; empty without approvers */
 };
 
 struct member {
@@ -71,10 +72,17 @@ __attribute__((format(printf, 2, 3))) static void put(struct draft *d, const cha
     pl_wr_str(&d->text, line);
 }
 
+static const char *nth_value(const struct draft *d, const struct group *g, unsigned i)
+{
+    if (!d->client_group)
+        return tool_nth(d->t, g->option, i);
+    return g == &clients && i == 0 ? d->client_group : NULL;
+}
+
 static unsigned count(const struct draft *d, const struct group *g)
 {
     unsigned n = 0;
-    while (tool_nth(d->t, g->option, n))
+    while (nth_value(d, g, n))
         n++;
     return n;
 }
@@ -88,7 +96,7 @@ static const char *admins(const struct draft *d)
 /* Parses NAME=FILE, or FILE, whose base name up to the first dot is then the name. */
 static int parse_member(struct draft *d, struct member *out, const struct group *g, unsigned i)
 {
-    const char *value = tool_nth(d->t, g->option, i), *name = value;
+    const char *value = nth_value(d, g, i), *name = value;
     const char *equals = tool_exists(value) ? NULL : strchr(value, '=');
     out->path = equals ? equals + 1 : value;
     for (const char *at = value; !equals && *at; at++)
@@ -137,6 +145,8 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
         return PL_OK;
     }
     const char *kind = d->team.team ? tool_team_kind(&d->team, m->path) : NULL;
+    if (d->client_group)
+        kind = "group";
     if (kind) {
         put(d, "{ \"kind\": \"team\", \"%s\": \"%s\", \"team\": \"%064d\" }", kind, m->path, 0);
         return PL_OK;
@@ -152,7 +162,7 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
 static bool option_names_auditors(const struct draft *d, const struct group *g)
 {
     const char *value;
-    for (unsigned i = 0; (value = tool_nth(d->t, g->option, i)); i++) {
+    for (unsigned i = 0; (value = nth_value(d, g, i)); i++) {
         const char *equals = strchr(value, '=');
         if (strcmp(equals ? equals + 1 : value, "auditors") == 0 ||
             strstr(value, "auditors=") == value)
@@ -392,12 +402,33 @@ static int check_policy(struct draft *d)
                           has_cause ? why.text : "", has_cause ? " " : "", why.pointer);
 }
 
+static const struct purpose *find_purpose(const char *word)
+{
+    for (size_t i = 0; i < sizeof(purposes) / sizeof(*purposes); i++)
+        if (strcmp(word, purposes[i].word) == 0)
+            return &purposes[i];
+    return NULL;
+}
+
+int tool_policy_for_group(struct tool *t, struct pl_wr *out, const struct tool_team *team,
+                          const char *kind, const char *group)
+{
+    struct draft d = {.t = t,
+                      .purpose = find_purpose(kind),
+                      .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES),
+                      .team = *team,
+                      .client_group = group};
+    PL_ASSERT(d.purpose);
+    const int code = write_policy(&d);
+    put(&d, "\n");
+    *out = d.text;
+    return code < 0 ? check_policy(&d) : code;
+}
+
 static int read_options(struct draft *d)
 {
     struct tool *t = d->t;
-    for (size_t i = 0; i < sizeof(purposes) / sizeof(*purposes); i++)
-        if (strcmp(t->args[0], purposes[i].word) == 0)
-            d->purpose = &purposes[i];
+    d->purpose = find_purpose(t->args[0]);
     if (!d->purpose)
         return tool_usage(t,
                           "KIND is owner, disk, secret, kv, transit, signing, encryption or mac");

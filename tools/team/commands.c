@@ -383,7 +383,7 @@ static const struct tool_opt custodians_opts[] = {
     TOOL_HOME_OPT,
     {0},
 };
-static const struct tool_opt upgrade_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
+static const struct tool_opt request_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
                                                TOOL_SIGN_WITH_OPT,     TOOL_CONSOLE_OPTS,
                                                TOOL_HOME_OPT,          {0}};
 static const struct tool_opt apply_opts[] = {
@@ -436,6 +436,8 @@ const struct tool_cmd tool_team[] = {
      tool_team_init},
     {"add", "add members, or change their key, role or groups", "NAME[=KEY]...", 1, 64, add_opts,
      "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
+    {"agents", "add agents, each with its own key, and approve their policies", "NAME=KEY...", 1,
+     64, request_opts, "pleiad team agents web1=web1.pub web2=web2.pub", tool_team_agents},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
      remove_},
     {"set", "change the quorum or the defaults for new keys", "", 0, 0, set_opts,
@@ -444,7 +446,7 @@ const struct tool_cmd tool_team[] = {
      "[KEYRING...]", 0, 64, custodians_opts, "pleiad team custodians --quorum 2 custodians.asc",
      tool_custodians_set},
     {"upgrade", "switch on the protections that a team of an earlier release lacks", "", 0, 0,
-     upgrade_opts, "pleiad team upgrade --out request.json", tool_team_upgrade},
+     request_opts, "pleiad team upgrade --out request.json", tool_team_upgrade},
     {"apply", "bring a signed request into force, or send the roster to vaults that lack it",
      "[REQUEST]", 0, 1, apply_opts, "pleiad team apply signed.json", apply},
     {"show", "show the members, vaults and builds", "", 0, 0, show_opts, "pleiad team show", show},

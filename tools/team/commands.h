@@ -4,6 +4,7 @@
 
 #include "tools/team/team.h"
 
+int tool_team_agents(struct tool *t);
 int tool_team_init(struct tool *t);
 int tool_team_upgrade(struct tool *t);
 

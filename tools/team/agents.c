@@ -1,0 +1,125 @@
+/* pleiad team agents: the members, groups and policies that agents need, in one roster. */
+#include "platform/platform.h"
+#include "tools/input/input.h"
+#include "tools/policy_new.h"
+#include "tools/team/commands.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define CLIENTS "agents"
+#define SHARERS "pleiad.agents" /* its members may change each other's records */
+
+enum { NAME_SIZE = 128, POLICY_MAX = 256 * 1024 };
+
+/* The entry with this name in one of the roster's lists, or an empty span. */
+static struct pl_span find_named(const struct tool_team *team, const char *list, const char *name)
+{
+    char quoted[NAME_SIZE + 2];
+    struct pl_json in;
+    struct pl_span entry;
+    snprintf(quoted, sizeof(quoted), "\"%s\"", name);
+    pl_json_init(&in, tool_roster_field(team, list));
+    pl_json_array(&in);
+    while (pl_json_item(&in) && pl_json_raw(&in, &entry))
+        if (pl_span_is(pl_json_member(entry, "name"), quoted))
+            return entry;
+    return (struct pl_span){0};
+}
+
+static bool is_agent(const struct tool_team *team, const char *name)
+{
+    char quoted[NAME_SIZE + 2];
+    const struct pl_span group = find_named(team, "groups", SHARERS);
+    snprintf(quoted, sizeof(quoted), "\"%s\"", name);
+    return group.n && pl_text_from(pl_json_member(group, "members"), quoted).n;
+}
+
+static pl_err draft_agent(struct pl_team *team, const char *name, struct pl_bytes key)
+{
+    PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .role = "creator", .key = key)));
+    PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = CLIENTS)));
+    return pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = SHARERS));
+}
+
+static int add_agent(struct tool *t, struct tool_team *team, const char *argument)
+{
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    char name[NAME_SIZE];
+    const char *key = strchr(argument, '=');
+    size_t n = 0;
+    if (!key)
+        return tool_usage(t,
+                          "%s: write NAME=FILE, with the public key that `pleiad join` made on "
+                          "the agent's machine",
+                          argument);
+    snprintf(name, sizeof(name), "%.*s", (int)(key - argument), argument);
+    if (tool_team_kind(team, name) && !is_agent(team, name))
+        return tool_usage(t, "%s is already a member or a group; give the agent a new name", name);
+    pl_err e = pl_public_key_read(spki, &n, key + 1);
+    if (e != PL_OK)
+        return tool_use_fail(t, key + 1, e);
+    e = draft_agent(team->team, name, (struct pl_bytes){spki, n});
+    return e == PL_OK ? -1 : tool_use_fail(t, name, e);
+}
+
+static int write_policy(struct tool *t, const struct tool_team *team, const char *kind,
+                        const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char folder[PATH_MAX];
+    const int code = tool_policy_for_group(t, &text, team, kind, CLIENTS);
+    if (code >= 0)
+        return code;
+    tool_path(folder, &team->h, "policies");
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+        return tool_fail(t, folder, pl_file_err(errno));
+    const pl_err e = pl_file_write(path, pl_wr_span(&text), 0644, PL_FILE_NEW);
+    return e == PL_OK ? -1 : tool_fail(t, path, e);
+}
+
+/* Running agents depend on a policy that is approved already, so it is never replaced. */
+static int add_policy(struct tool *t, struct tool_team *team, const char *kind, const char *option)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX];
+    if (find_named(team, "policies", kind).n) {
+        tool_note(t, "the approved policy %s stays as it is", kind);
+        return -1;
+    }
+    tool_path(path, &team->h, "policies/%s.json", kind);
+    const int code = tool_exists(path) ? -1 : write_policy(t, team, kind, path);
+    if (code >= 0)
+        return code;
+    pl_err e = tool_document_read(&text, path, POLICY_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, path, e);
+    e = pl_team_change(team->team,
+                       &PL_TEAM_CHANGE(.policy_name = kind, .policy = {text.p, text.n}));
+    if (e != PL_OK)
+        return tool_use_fail(t, path, e);
+    tool_note(t, "give each agent a copy of %s as its %s", path, option);
+    return -1;
+}
+
+int tool_team_agents(struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    if (tool_text(t, "to") && tool_text(t, "out"))
+        return tool_usage(t, "give --to or --out, not both");
+    int code = tool_team_begin(t, &team);
+    if (code < 0 && !find_named(&team, "policies", "pleiad.annex").n)
+        return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
+                              "agents can share keys only in a team with vaults of this release; "
+                              "add the vaults first, or run `pleiad team upgrade`");
+    for (unsigned i = 0; code < 0 && i < t->n_args; i++)
+        code = add_agent(t, &team, t->args[i]);
+    if (code < 0)
+        code = add_policy(t, &team, "transit", "--policy");
+    if (code < 0)
+        code = add_policy(t, &team, "kv", "--kv-policy");
+    if (code < 0)
+        code = tool_team_commit(t, &team);
+    return code >= 0 ? code : tool_team_print(t, &team, false);
+}
