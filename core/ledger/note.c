@@ -1,4 +1,5 @@
 #include "ledger/internal.h"
+#include "crypto/signer.h"
 
 /* ---- lines ---------------------------------------------------------------------------------- */
 
@@ -244,6 +245,23 @@ pl_err pl_note_verify(struct pl_signed *out, const struct pl_note *note,
     return e;
 }
 
+/* Deriving the public key costs as much as signing, so the known one is tried first. A signature
+ * that is faulty, or made with the wrong public key, would reveal the seed's scalar; it fails the
+ * check. */
+static pl_err sign_as(uint8_t out[static PL_ED25519_SIG_BYTES], const struct pl_note_key *key,
+                      const uint8_t seed[static PL_ED25519_SEED_BYTES], struct pl_span text)
+{
+    uint8_t pair[PL_ED25519_PAIR_BYTES];
+    memcpy(pair, seed, PL_ED25519_SEED_BYTES);
+    memcpy(pair + PL_ED25519_SEED_BYTES, key->pub, sizeof(key->pub));
+    const pl_err e = pl_ed25519_pair_sign(out, pair, text);
+    pl_wipe(pair, sizeof(pair));
+    if (e == PL_OK && pl_ed25519_verify(key->pub, text, out) == PL_OK)
+        return PL_OK;
+    pl_wipe(out, PL_ED25519_SIG_BYTES);
+    return pl_ed25519_sign(out, seed, text);
+}
+
 pl_err pl_note_sign(struct pl_signed *out, const struct pl_note_key *key,
                     const uint8_t seed[static PL_ED25519_SEED_BYTES], struct pl_span text,
                     uint64_t time_s)
@@ -251,7 +269,7 @@ pl_err pl_note_sign(struct pl_signed *out, const struct pl_note_key *key,
     struct message m;
     PL_ASSERT(key->kind == PL_NOTE_SIGN || (time_s > 0 && time_s <= INT64_MAX));
     *out = (struct pl_signed){.time_s = key->kind == PL_NOTE_SIGN ? 0 : time_s};
-    PL_TRY(pl_ed25519_sign(out->sig, seed, message(&m, key->kind, text, time_s)));
+    PL_TRY(sign_as(out->sig, key, seed, message(&m, key->kind, text, time_s)));
     out->valid = true;
     return PL_OK;
 }

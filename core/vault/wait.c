@@ -46,6 +46,16 @@ bool pl_wait_roster(const struct pl_turn *t)
            pl_policy_names_team(t->policy->policy);
 }
 
+bool pl_wait_continues(const struct pl_turn *t)
+{
+    const enum pl_op op = t->call.op;
+    if (!t->record)
+        return false;
+    if (op == PL_OP_ROTATE)
+        return t->version == 0;
+    return (op == PL_OP_ACTIVATE || op == PL_OP_CEREMONY) && t->record->state == PL_STATE_PREPARED;
+}
+
 uint64_t pl_turn_roster(const struct pl_turn *t) { return t->roster ? t->roster->m.serial : 0; }
 
 bool pl_wait_in_vain(const struct pl_turn *t, bool away)

@@ -59,6 +59,10 @@ bool pl_wait_timed(const struct pl_turn *t);
  * the roster is current, or a former member's host could keep the new one away meanwhile. This
  * includes changes that only take away; see pl_wait_suspend. */
 bool pl_wait_roster(const struct pl_turn *t);
+/* May the round that the connection's previous request waited for confirm the roster instead? Only
+ * for the later steps of a creation and for adding a version, which neither give nor take access.
+ */
+bool pl_wait_continues(const struct pl_turn *t);
 /* After commit: the value for struct pl_wait. */
 uint64_t pl_turn_roster(const struct pl_turn *t);
 /* Would it use up what is good once, and then be refused for want of witnesses? */

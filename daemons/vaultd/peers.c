@@ -12,6 +12,7 @@
 struct verdict {
     uint8_t leaf_sha256[32];
     struct pl_claims claims;
+    struct pl_trust_set *trust; /* only in vault_verdicts: a reference to the set that judged it */
 };
 
 static unsigned slot_of(const uint8_t *leaf_sha256)
@@ -46,8 +47,16 @@ static void remember(struct vaultd *vd, const uint8_t *leaf_sha256, const struct
     free(old);
 }
 
+static void vault_verdict_free(struct verdict **v)
+{
+    pl_trust_free(*v ? (*v)->trust : NULL);
+    free(*v);
+}
+
 void verdicts_free(struct vaultd *vd)
 {
+    for (unsigned i = 0; i < VAULT_VERDICTS; i++)
+        vault_verdict_free(&vd->vault_verdicts[i]);
     for (unsigned i = 0; i < VERDICTS; i++)
         free(vd->verdicts[i]);
 }
@@ -58,7 +67,6 @@ bool peers_known(void *arg, const uint8_t leaf_sha256[static 32])
     return recall(arg, leaf_sha256, &claims);
 }
 
-/* Not cached, so that a key is never sealed to a vault that newer collateral has revoked. */
 static pl_err claims_at(struct vaultd *vd, struct pl_crypto *c, struct pl_chain_cache *chains,
                         struct pl_claims *out, struct pl_span certificate, struct pl_interval now)
 {
@@ -92,10 +100,45 @@ void peers_vault_line(void *arg, struct pl_vault_line *out, const uint8_t vault_
     lines_get(out, ((struct worker *)arg)->vd, vault_id);
 }
 
+/* A verdict counts only under the collateral that led to it, so that a key is never sealed to a
+ * vault that newer collateral has revoked. */
+static bool recall_vault(struct pl_claims *out, struct vaultd *vd, const struct verdict *wanted)
+{
+    const struct pl_interval now = vaultd_now(vd);
+    bool found = false;
+    pthread_mutex_lock(&vd->verdict_mutex);
+    for (size_t i = 0; !found && i < VAULT_VERDICTS && vd->vault_verdicts[i]; i++) {
+        const struct verdict *v = vd->vault_verdicts[i];
+        found = v->trust == wanted->trust && memcmp(v->leaf_sha256, wanted->leaf_sha256, 32) == 0 &&
+                now.earliest_s >= v->claims.earliest_s && now.latest_s <= v->claims.latest_s;
+        if (found)
+            *out = v->claims;
+    }
+    pthread_mutex_unlock(&vd->verdict_mutex);
+    return found;
+}
+
+/* Each new key brings the same few certificates. */
 pl_err peers_vault_claims(void *arg, struct pl_claims *out, struct pl_span certificate)
 {
     struct worker *w = arg;
-    return vaultd_claims(w->vd, w->env.crypto, &w->chains, out, certificate);
+    struct vaultd *vd = w->vd;
+    struct verdict *v PL_CLEANUP(vault_verdict_free) = malloc(sizeof(*v));
+    PL_REQUIRE(v, NO_MEMORY);
+    v->trust = pl_trust_hold(&vd->trust);
+    PL_TRY(pl_sha256_one(w->env.crypto, v->leaf_sha256, certificate));
+    if (recall_vault(out, vd, v))
+        return PL_OK;
+    PL_TRY(vaultd_claims(vd, w->env.crypto, &w->chains, out, certificate));
+    v->claims = *out;
+    pthread_mutex_lock(&vd->verdict_mutex);
+    for (size_t i = 0; i < VAULT_VERDICTS; i++) { /* leaves the oldest in `v` */
+        struct verdict *older = vd->vault_verdicts[i];
+        vd->vault_verdicts[i] = v;
+        v = older;
+    }
+    pthread_mutex_unlock(&vd->verdict_mutex);
+    return PL_OK;
 }
 
 static struct worker *worker_of(struct pl_conn *c) { return pl_worker_arg(pl_conn_worker(c)); }

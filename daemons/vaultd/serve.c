@@ -34,6 +34,15 @@ static bool crowds(const struct pl_conn *c, const struct worker *w)
     return w->parked_of[pl_conn_address(c)] > (PARKED_BYTES - w->parked_bytes) / 2;
 }
 
+static void note_round(const struct worker *w, struct client *cl, const struct parked *p)
+{
+    enum { ROUND_LIFE_MS = 5000 };
+    if (!cl || p->held || !p->on.witnessed || p->on.size <= witnesses_cosigned(w->vd))
+        return;
+    cl->round_size = p->on.size;
+    cl->round_until_ms = pl_worker_now_ms(w->w) + ROUND_LIFE_MS;
+}
+
 /* Takes the body over; without memory to wait with, the outcome stays unknown to the caller. */
 static void park(struct worker *w, struct pl_conn *c, uint32_t stream, const struct parked *what)
 {
@@ -52,6 +61,7 @@ static void park(struct worker *w, struct pl_conn *c, uint32_t stream, const str
         return;
     }
     *p = *what;
+    note_round(w, pl_conn_user(c), p);
     w->parked_bytes += p->body.cap;
     p->address = pl_conn_address(c);
     w->parked_of[p->address] += (uint32_t)p->body.cap;
@@ -182,11 +192,21 @@ static void decide_held(struct worker *w)
 /* Is the latest that it can be only assumed? */
 static bool assumed(const struct worker *w) { return !w->proved && vaultd_witnessed(w->vd); }
 
+static bool spend_round(const struct worker *w, struct client *cl)
+{
+    if (!pl_wait_continues(w->turn) || pl_worker_now_ms(w->w) >= cl->round_until_ms ||
+        cl->round_size > witnesses_cosigned(w->vd))
+        return false;
+    cl->round_until_ms = 0;
+    return true;
+}
+
 /* Must the prepared request wait for a fresh round of cosignatures? */
-static bool needs_round(const struct worker *w)
+static bool needs_round(const struct worker *w, struct client *cl)
 {
     return !w->proved && w->vd->witnesses.running &&
-           (team_awaits_round(w->vd, w->turn) || (assumed(w) && pl_wait_timed(w->turn)));
+           ((team_awaits_round(w->vd, w->turn) && !spend_round(w, cl)) ||
+            (assumed(w) && pl_wait_timed(w->turn)));
 }
 
 /* ---- turns ---- */
@@ -208,19 +228,19 @@ static pl_err prepare_env(struct worker *w)
 }
 
 /* begin, prepare, commit; again when the record changed in between. On return the turn is begun. */
-static pl_err decide(struct worker *w, const struct pl_call *call, const struct pl_peer *peer,
+static pl_err decide(struct worker *w, const struct pl_call *call, struct client *cl,
                      uint64_t *out_wait)
 {
     struct vaultd *vd = w->vd;
     for (int i = 0;; i++) {
         *out_wait = 0;
         pthread_mutex_lock(&vd->mutex);
-        pl_turn_begin(vd->vault, w->turn, call, peer);
+        pl_turn_begin(vd->vault, w->turn, call, &cl->peer);
         pthread_mutex_unlock(&vd->mutex);
         pl_err e = prepare_env(w);
         if (e == PL_OK)
             e = pl_turn_prepare(w->turn, &w->env);
-        if (e == PL_OK && needs_round(w))
+        if (e == PL_OK && needs_round(w, cl))
             return PL_FAIL(TIME_UNKNOWN);
         if (e == PL_OK && pl_wait_in_vain(w->turn, witnesses_away(vd)))
             e = PL_FAIL(WITNESSES_AWAY);
@@ -383,7 +403,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
         answer_error(w, pl_conn_id_of(c), stream, e);
         return;
     }
-    e = decide(w, call, &cl->peer, &p.on.size);
+    e = decide(w, call, cl, &p.on.size);
     p.on.now.latest_s = w->latest_s;
     p.on.roster = pl_turn_roster(w->turn);
     p.repeatable = call->op == PL_OP_EXPORT || call->op == PL_OP_REPLICATE || looks(call);

@@ -48,6 +48,7 @@ enum {
     QUOTE_QUEUE_STRANGERS = QUOTE_QUEUE / 2, /* so long that callers without evidence may join it */
     QUOTE_TIMEOUT_MS = 10000,
     VERDICTS = 1024,
+    VAULT_VERDICTS = 16,
     ROOT_ARENA_BYTES = 96 * 1024 + PL_SHARE_MAX,
     WORKER_ARENA_BYTES = PL_TURN_SECRETS + 4096, /* and a struct pl_generation */
     UPKEEP_MS = 1000,
@@ -254,6 +255,7 @@ struct vaultd {
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];
+    struct verdict *vault_verdicts[VAULT_VERDICTS]; /* of other vaults' offers; the newest first */
 
     struct pl_server *server;
     atomic_bool open; /* for all requests; before that it is a witness, and shows who it is */
@@ -325,6 +327,9 @@ struct client {
     struct pl_issued *issued; /* what a CA says of it; NULL: its certificate signed itself */
     struct pl_certified certified;
     int64_t used_ns; /* of a processor, not paid yet */
+    /* The log size that its last witnessed answer waited for, and until when that round may confirm
+     * the roster for one more request. */
+    uint64_t round_size, round_until_ms;
 };
 pl_err peers_established(struct pl_conn *c, bool *out_resumable);
 void peers_closed(struct pl_conn *c, pl_err why);
