@@ -19,6 +19,7 @@ import languages
 import logins
 import locksmith as quorum
 import registry
+import trips
 import typed
 from report import Row
 from world import Silent, memory_kib, tell
@@ -665,6 +666,7 @@ ROWS = {
     **console.ROWS,
     **kv.ROWS,
     **logins.ROWS,
+    **trips.ROWS,
     **items.ROWS,
     **generations.ROWS,
     'cold-start': p1,
