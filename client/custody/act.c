@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
@@ -350,6 +351,51 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
     if ((rewrites && !forged) || is_local(e))
         return e;
     fail(c, a.kind, a.at, e);
+    return PL_OK;
+}
+
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+static pl_err read_rotated(const struct pl_hsm_result *answer)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_rotated m;
+    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    return pl_parse(&memory, PL_API_rotated, &m, pl_span(answer->bytes, answer->n));
+}
+
+pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, size_t n,
+                          uint32_t version)
+{
+    struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
+    struct reply r PL_CLEANUP(reply_free) = {.round = {.replica = replica,
+                                                       .method = "POST",
+                                                       .path = "/rotate",
+                                                       .as = c->order.as,
+                                                       .deadline_ms = c->order.deadline_ms},
+                                             .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    PL_REQUIRE(replica, NO_MEMORY);
+    for (size_t i = 0; i < n && !c->order.approvals; i++) {
+        if (!copy[i] || copy[i]->state != PL_COPY_ACTIVE || copy[i]->version + 1 != version)
+            continue;
+        replica[i] = pl_location_of(c, copy[i])->replica;
+        r.round.vaults |= UINT64_C(1) << i;
+    }
+    PL_TRY(pl_api_write_rotate(&r.body,
+                               &(struct pl_api_rotate){.has_version = true, .version = version}));
+    r.round.body = pl_wr_span(&r.body);
+    PL_TRY(pl_custody_hold(c, false));
+    PL_TRY(pl_round_run(&r.round, c->run->hsm));
+    for (size_t i = 0; i < n; i++) {
+        if (!r.round.answer[i])
+            continue;
+        const pl_err e = read_rotated(r.round.answer[i]);
+        if (e == PL_OK)
+            pl_plan_apply(&c->plan, (struct pl_action){PL_DO_ROTATE, .at = copy[i]});
+        else
+            fail(c, PL_DO_ROTATE, copy[i], e);
+    }
+    pl_hsm_enter();
     return PL_OK;
 }
 

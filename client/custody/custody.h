@@ -215,6 +215,10 @@ void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const
 PL_CHECKED pl_err pl_custody_settle(struct pl_custody *c);
 /* The same for one action. */
 PL_CHECKED pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a);
+/* PL_DO_ROTATE at once at those of these copies that are active and lack only `version`. Entries
+ * may be NULL. It leaves an order with approvals to the loop, since those differ between vaults. */
+PL_CHECKED pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, size_t n,
+                                     uint32_t version);
 /* Records a new policy as wanted, and sets it at this holder. The loop gives it to the others. */
 PL_CHECKED pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first,
                                            struct pl_span policy);
@@ -339,8 +343,8 @@ PL_CHECKED pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_
                                     struct pl_hsm_result **out);
 
 /* replicate.c. Records that a key which is being created at `path` is to have replicas. */
-PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, const char *path,
-                                      size_t copies);
+PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
+                                      const char *path, size_t copies);
 /* Adds the replicas that a new key lacks: `copies`, or with 0 as many as are recorded. With
  * `pending` it then renames DESCRIPTOR.pending, also when some could not be made. NAME_TAKEN if the
  * key has been complete before. */
@@ -354,6 +358,9 @@ PL_CHECKED pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], s
 void pl_custody_inform(struct pl_hsm_key *key);
 /* Before a key makes something that depends on it: adds the replicas that its creation lacks. */
 PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
+
+/* first_replicas.c. Runs between the survey and the loop. It may leave the record deferred. */
+PL_CHECKED pl_err pl_custody_first_replicas(struct pl_custody *c);
 
 /* reshare.c. Gives a split key new shares in place of those that do not stay or do not answer. */
 PL_CHECKED pl_err pl_custody_reshare(struct pl_custody *c);

@@ -269,14 +269,17 @@ static pl_err read_wanted(struct pl_wanted *out, struct pl_crypto **crypto,
     return pl_wanted_read(out, *crypto, key->hsm->app, key->anchor, path, PL_ARR(key->handle));
 }
 
-pl_err pl_custody_announce(const struct pl_hsm_key *key, const char *path, size_t copies)
+pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record, const char *path,
+                           size_t copies)
 {
     struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     PL_TRY(read_wanted(&w, &crypto, key, path));
     w.m.copies = copies;
     w.m.creating = true;
-    return pl_wanted_write(&w); /* it reaches a team's record with DESCRIPTOR.pending */
+    w.record = record;
+    w.precedes_key = true;
+    return pl_wanted_write(&w);
 }
 
 static pl_err complete(struct pl_custody *c, size_t copies)
@@ -288,6 +291,7 @@ static pl_err complete(struct pl_custody *c, size_t copies)
     if (pl_plan_staying(&c->plan) >= c->plan.copies)
         return pl_custody_record(c);
     PL_TRY(pl_custody_survey(c));
+    PL_TRY(pl_custody_first_replicas(c));
     PL_TRY(pl_custody_settle(c));
     return outcome(c);
 }
@@ -305,10 +309,11 @@ pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, 
     pl_run_begin(&run, hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
     const pl_err e = complete(&c, copies);
+    pl_sync_defer(c.record, false);
     if (pending)
         PL_TRY(pl_hsm_explain(pl_file_move(c.file, c.path), "%s", c.path));
     if (pending)
-        PL_TRY(pl_sync_keep(c.record));
+        PL_TRY(copies ? pl_sync_finish(c.record) : pl_sync_keep(c.record));
     return e;
 }
 

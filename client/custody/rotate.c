@@ -18,6 +18,7 @@ static pl_err rotate_unseen(uint32_t *out_version, struct pl_custody *c, uint32_
 {
     const enum pl_action_kind kind = min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE;
     pl_err e = PL_OK;
+    PL_TRY(pl_custody_hold(c, false));
     c->plan.min_version = min_version;
     PL_EACH_COPY(copy, &c->plan) {
         if (!pl_copy_stays(copy))
@@ -114,6 +115,21 @@ static pl_err withdraw(struct pl_custody *c, uint32_t version)
     return pl_custody_record(c);
 }
 
+/* The record has the intent, so the outcome can wait for the write that ends the lease. */
+static pl_err advance_replicas(struct pl_custody *c)
+{
+    struct pl_copy *deriving[PL_VAULTS_MAX];
+    size_t n = 0;
+    if (pl_plan_next(&c->plan).kind != PL_DO_ROTATE)
+        return PL_OK;
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_stays(copy) && copy->derives && n < PL_VAULTS_MAX)
+            deriving[n++] = copy;
+    PL_TRY(pl_custody_advance(c, deriving, n, c->plan.version));
+    pl_sync_defer(c->record, !pl_plan_next(&c->plan).kind);
+    return PL_OK;
+}
+
 static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t min_version)
 {
     struct pl_plan *p = &c->plan;
@@ -131,6 +147,9 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
     pl_plan_want_versions(p, newest + adds, min_version);
     pl_plan_observe(p);
     PL_TRY(pl_custody_record(c));
+    PL_TRY(pl_custody_hold(c, false));
+    c->order.lazy = false;
+    PL_TRY(adds ? advance_replicas(c) : PL_OK);
     PL_TRY(pl_custody_settle(c));
     const pl_err e = outcome(&none, c);
     if (none && !unfinished)
@@ -174,8 +193,10 @@ static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_option
                    : PL_OK;
 }
 
-pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
-                         struct pl_hsm_result **out)
+/* With *lazy, one write takes the lease and records the intent. It stays set only if that write has
+ * not succeeded. */
+static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm_key *key,
+                           const struct pl_hsm_options *options)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -183,6 +204,7 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
         .key = key->path,
         .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
         .mode = PL_CUSTODY_PATIENT,
+        .lazy = *lazy,
         .goals = PL_GOAL_VERSIONS,
         .insists = true,
         .approval = options->approval,
@@ -193,6 +215,7 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     bool seen = false;
     PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
     pl_run_begin(&run, key->hsm);
+    *lazy = false;
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_survey(&c));
     if (pl_plan_has_members(&c.plan) && !options->min_version)
@@ -206,5 +229,18 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
         if (seen && pl_copy_stays(copy) && copy->version == c.plan.version)
             version = copy->version;
     pl_hsm_key_saw_version(key, version);
+    *lazy = c.order.lazy;
     return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
+}
+
+pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
+                         struct pl_hsm_result **out)
+{
+    bool lazy = !key->threshold && !options->min_version;
+    const pl_err e = try_rotation(out, &lazy, key, options);
+    if (!lazy || pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+        return e;
+    lazy = false;
+    pl_hsm_enter();
+    return try_rotation(out, &lazy, key, options);
 }

@@ -81,6 +81,12 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
         memcpy(copy->policy, o->common, sizeof(copy->policy));
 }
 
+static bool only_adds_version(const struct pl_custody *c)
+{
+    return c->order.goals == PL_GOAL_VERSIONS && c->order.approved == PL_DO_ROTATE &&
+           !c->plan.changing && !pl_plan_has_members(&c->plan);
+}
+
 static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t n)
 {
     struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
@@ -98,7 +104,7 @@ static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t
                              pl_plan_has_members(&c->plan) || pl_custody_binds_all(c);
         policies |= (uint64_t)(matters && s.at[i].error == PL_OK) << i;
     }
-    PL_TRY(pl_survey_policies_of(&s, policies));
+    PL_TRY(only_adds_version(c) ? PL_OK : pl_survey_policies_of(&s, policies));
     for (size_t i = 0; i < n; i++)
         take(c, copy[i], &s.at[i]);
     return PL_OK;

@@ -51,6 +51,9 @@ static pl_err advance(struct rotation *r, uint32_t version, unsigned needed)
                !(copy->failed >> PL_DO_ROTATE & 1))
             PL_TRY(pl_custody_perform(c, (struct pl_action){PL_DO_ROTATE, .at = copy}));
     }
+    PL_EACH_COPY(copy, &c->plan) /* agents catch up the members that the record names */
+        copy->versions_due |=
+            pl_copy_stays(copy) && copy->version < version && count_with(r, version) >= r->view.m.k;
     (void)!pl_custody_record(c); /* or else the next repair does it */
     const struct pl_failure *f = &c->failure[PL_DO_ROTATE];
     const unsigned have = count_with(r, version);
@@ -72,6 +75,8 @@ static pl_err derive(uint32_t *out_version, struct rotation *r)
                               "a new version needs %u members, and %u can take part; start the "
                               "others, or run `pleiad repair`",
                               quorum_of(r), count_with(r, 1));
+    PL_TRY(pl_custody_advance(r->c, r->view.copy, r->view.m.n, *out_version));
+    pl_sync_defer(r->c->record, true);
     return advance(r, *out_version, quorum_of(r));
 }
 

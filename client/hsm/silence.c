@@ -39,6 +39,14 @@ void pl_silence_free(struct pl_hsm *hsm)
     }
 }
 
+bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place)
+{
+    for (const struct pl_silence *s = hsm->silence; s; s = s->next)
+        if (strcmp(s->endpoint, place->endpoint) == 0)
+            return s->down != NULL;
+    return false;
+}
+
 void pl_silence_begin(struct pl_silence *s)
 {
     if (!s->since_ms && pl_now_ms() < s->until_ms)

@@ -21,6 +21,8 @@ struct pl_silence {
 /* Finds or adds the entry in hsm->silence. NULL without memory. */
 struct pl_silence *pl_silence_of(struct pl_hsm *hsm, const struct pl_place *place);
 void pl_silence_free(struct pl_hsm *hsm);
+/* Whether pl_hsm_unreachable() would report the vault. Any thread may ask. */
+bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place);
 
 /* Watches the vault for a request of a round. */
 void pl_silence_watch(struct pl_silence *s, unsigned timeout_ms);

@@ -77,7 +77,8 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
         warn_of_gap(h, e, "a change of its policy is unfinished");
     if (has_listed(h, m->state_due))
         warn_of_gap(h, e, "a change of its state is unfinished");
-    if (has_listed(h, m->versions_due))
+    /* A member that lacks only a version is reported when the versions are judged. */
+    if (has_listed(h, m->versions_due) && (!e->key.threshold || m->min_version))
         warn_of_gap(h, e, "a change of its versions is unfinished");
     if (m->has_incoming || m->has_leaving)
         pl_health_note_transfer(h, e);

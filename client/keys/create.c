@@ -194,8 +194,34 @@ static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
 static pl_err claim(struct pl_sync *record, struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const pl_err e = pl_sync_take(record, hsm->deadline_ms);
-    PL_TRY(record && pl_err_code(e) == PL_E_RECORD_DENIED ? PL_FAIL(NAME_TAKEN) : e);
-    return record ? check_spec(hsm, spec) : PL_OK;
+    PL_TRY(pl_err_code(e) == PL_E_RECORD_DENIED ? PL_FAIL(NAME_TAKEN) : e);
+    return check_spec(hsm, spec);
+}
+
+/* Takes the lease, if that is still to do, with the same write of the record. */
+static pl_err announce(struct files *out, struct pl_sync *record, const struct pl_hsm_key *key,
+                       const struct pl_hsm_key_spec *spec)
+{
+    PL_TRY(find_files(out, key->hsm, spec));
+    PL_REQUIRE(!pl_file_there(out->pending), NAME_TAKEN);
+    PL_TRY(pl_sync_stage(record, PL_STORE_PENDING, pl_wr_span(&key->descriptor)));
+    return spec->replicas > 1 ? pl_custody_announce(key, record, out->final, spec->replicas)
+                              : pl_sync_keep(record);
+}
+
+/* A name is usually free, so waiting for other desks is left to a second attempt. */
+static pl_err reserve(struct files *out, struct pl_sync *record, const struct pl_hsm_key *key,
+                      const struct pl_hsm_key_spec *spec)
+{
+    const pl_err e = announce(out, record, key, spec);
+    const enum pl_code code = pl_err_code(e);
+    if (!record ||
+        (code != PL_E_DESCRIPTOR_BUSY && code != PL_E_RECORD_DENIED && code != PL_E_NAME_TAKEN))
+        return e;
+    pl_sync_restart(record);
+    pl_hsm_enter();
+    PL_TRY(claim(record, key->hsm, spec));
+    return announce(out, record, key, spec);
 }
 
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
@@ -213,9 +239,7 @@ pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
     PL_TRY(open_record(&record, hsm, spec));
-    PL_TRY(claim(record, hsm, spec));
-    PL_TRY(find_files(&f, hsm, spec));
-    PL_TRY(spec->replicas > 1 ? pl_custody_announce(key, f.final, spec->replicas) : PL_OK);
+    PL_TRY(reserve(&f, record, key, spec));
     const pl_err written = pl_file_write(f.pending, pl_wr_span(&text), 0600, PL_FILE_NEW);
     PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
     PL_TRY(pl_hsm_explain(written, "%s", f.pending));
@@ -226,7 +250,7 @@ pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
         return pl_hsm_key_open(out, hsm, f.final);
     }
     PL_TRY(pl_hsm_explain(pl_file_move(f.pending, f.final), "%s", f.final));
-    PL_TRY(pl_sync_keep(record));
+    PL_TRY(pl_sync_finish(record));
     pl_hsm_key_watch(key, f.final);
     *out = key;
     key = NULL;

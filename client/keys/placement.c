@@ -1,5 +1,6 @@
 /* Where a new key may go, and its policy and owner certificate there. */
 #include "client/custody/custody.h"
+#include "client/hsm/silence.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
 #include "client/store/kv_names.h"
@@ -229,6 +230,17 @@ static bool has_prefix(const struct pl_place *place, const char *prefix)
     return !prefix || strncasecmp(id, prefix, strlen(prefix)) == 0;
 }
 
+static void put_silent_last(struct pl_place *place, size_t n, const struct pl_hsm *hsm)
+{
+    for (size_t i = n; i-- > 0;) {
+        const struct pl_place moved = place[i];
+        if (!pl_silence_is_down(hsm, &moved))
+            continue;
+        place[i] = place[--n];
+        place[n] = moved;
+    }
+}
+
 pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                              struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
@@ -245,6 +257,7 @@ pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *
         if (has_prefix(place, spec->vault) && (!g || granted(g, place)))
             out[(*out_n)++] = *place;
     }
+    put_silent_last(out, *out_n, hsm);
     if (*out_n)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "none of the %zu listed vaults %s", hsm->places,

@@ -96,6 +96,23 @@ static bool predates_upgrade(const struct inquiry *q, const struct pl_hsm_key *k
 
 static void free_selves(struct pl_vault_self **self) { free(*self); }
 
+/* A round that stops early closes the other vaults' connections, and each new one costs a handshake
+ * and two quotes. One vault's answer usually suffices. */
+static bool is_accepted_by_one(struct inquiry *q, const struct pl_hsm_key *key)
+{
+    struct pl_hsm_result *answer PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_exchange x = {.replica = key->replica,
+                            .replicas = key->replicas,
+                            .method = "GET",
+                            .path = "?provenance",
+                            .repeatable = true,
+                            .no_redial = true,
+                            .deadline_ms = pl_now_ms() + pl_round_ms(key->hsm, 0)};
+    const bool answered = pl_hsm_exchange(key->hsm, &x, &answer) == PL_OK;
+    pl_hsm_enter();
+    return answered && take_answer(q, answer) == PL_OK && q->accepted;
+}
+
 static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
 {
     struct pl_vault_self *self PL_CLEANUP(free_selves) = calloc(key->replicas, sizeof(*self));
@@ -108,7 +125,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                                                        .user = q,
                                                        .self = self};
     PL_REQUIRE(self, NO_MEMORY);
-    PL_TRY(pl_round_run(&round, key->hsm));
+    PL_TRY(is_accepted_by_one(q, key) ? PL_OK : pl_round_run(&round, key->hsm));
     if (q->accepted || (!q->refused && predates_upgrade(q, key, self)))
         return PL_OK;
     if (!q->refused && q->failure)

@@ -94,6 +94,7 @@ static void record_free(struct pl_sync *r)
         close(r->lock);
     pl_bundle_free(&r->cached.bundle);
     pl_bundle_free(&r->noted);
+    pl_bundle_free(&r->staged);
     pl_cell_free(&r->cell);
     pl_register_close(&r->reg);
     free(r);
@@ -361,6 +362,8 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
 static pl_err read_files(struct pl_bundle *out, struct pl_sync *r)
 {
     PL_TRY(pl_files_read(out, r));
+    for (const struct pl_bundled *f = r->staged.file; f < r->staged.file + r->staged.n; f++)
+        PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
     if (!pl_bundle_has_key(out) || r->removing)
         pl_bundle_free(out);
     return PL_OK;
@@ -399,7 +402,8 @@ static pl_err keep(struct pl_sync *r)
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, pl_wr_span(&key->bytes)), "%s", path));
     }
     const int64_t age_s = time(NULL) - r->renewed_s;
-    if (r->held && age_s >= 0 && age_s < RENEW_S && pl_bundle_equal(&local, &r->cached.bundle))
+    if (r->held && age_s >= 0 && age_s < RENEW_S &&
+        (r->deferred || pl_bundle_equal(&local, &r->cached.bundle)))
         return PL_OK;
     return push(r, &local, true);
 }
@@ -411,9 +415,40 @@ pl_err pl_sync_keep(struct pl_sync *r)
     if (r->failure)
         return pl_hsm_explain(r->failure, "%s", r->detail);
     const pl_err e = keep(r);
+    pl_bundle_free(&r->staged);
     r->failure = e == PL_OK ? NULL : e;
     snprintf(r->detail, sizeof(r->detail), "%s", pl_hsm_detail());
     return e;
+}
+
+pl_err pl_sync_stage(struct pl_sync *r, enum pl_store_kind kind, struct pl_span text)
+{
+    if (!r || r->held || r->failure)
+        return PL_OK;
+    return pl_bundle_put(&r->staged, r->reg.crypto, pl_store_row(kind)->suffix, text);
+}
+
+void pl_sync_restart(struct pl_sync *r)
+{
+    pl_bundle_free(&r->staged);
+    r->failure = NULL;
+    r->pulled = r->held;
+}
+
+void pl_sync_defer(struct pl_sync *r, bool deferred)
+{
+    if (r)
+        r->deferred = deferred;
+}
+
+pl_err pl_sync_finish(struct pl_sync *r)
+{
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    pl_sync_defer(r, false);
+    if (!r || !r->held || r->failure)
+        return pl_sync_keep(r);
+    PL_TRY(read_files(&local, r));
+    return push(r, &local, false);
 }
 
 pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms)

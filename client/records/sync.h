@@ -46,6 +46,16 @@ bool pl_sync_is_writable(const struct pl_sync *r);
 /* Needs a majority. DESCRIPTOR_BUSY if another desk has the lease, or has changed the record; the
  * files are then that desk's. Once it has failed, it fails again. RECORD_*. */
 PL_CHECKED pl_err pl_sync_keep(struct pl_sync *r);
+/* Adds a file that the caller is about to write to the next pl_sync_keep(), so that one write of
+ * the record both takes the lease and announces the change. */
+PL_CHECKED pl_err pl_sync_stage(struct pl_sync *r, enum pl_store_kind kind, struct pl_span text);
+/* Drops the staged files and a failure of pl_sync_keep(), for a caller that starts again. */
+void pl_sync_restart(struct pl_sync *r);
+/* While this is set, pl_sync_keep() only holds the lease, and changed files wait for its end. Use
+ * it only for changes that another desk could find out from the vaults. */
+void pl_sync_defer(struct pl_sync *r, bool deferred);
+/* The last pl_sync_keep(), which gives the lease up in the same write. */
+PL_CHECKED pl_err pl_sync_finish(struct pl_sync *r);
 /* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
 PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);
 /* After a pull: writes the record to all vaults if one that answers lacks it or its pin. */

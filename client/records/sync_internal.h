@@ -31,7 +31,8 @@ struct pl_sync {
     struct pl_cell cell; /* it has the name */
     struct pl_cached cached;
     struct pl_bundle noted; /* only the suffixes */
-    struct pl_lease lease;  /* in the record, as far as it is known */
+    struct pl_bundle staged;
+    struct pl_lease lease; /* in the record, as far as it is known */
 
     int lock;
     unsigned depth;
@@ -43,7 +44,7 @@ struct pl_sync {
     bool lacking;   /* the files are to be uploaded although they have not changed */
     bool removing;  /* a missing descriptor is not restored */
     bool overruled; /* the files follow the pins, and the newest value does not */
-    bool held;
+    bool held, deferred;
     int64_t renewed_s;
     pl_err failure; /* of pl_sync_keep(); NULL: none */
     char detail[PL_DETAIL_SIZE];

@@ -180,7 +180,6 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
     PL_TRY(pl_api_write_wanted(&wanted, m));
     if (pl_span_eq(pl_wr_span(&wanted), pl_wr_span(&w->written)))
         return PL_OK;
-    PL_TRY(keep_record(w));
     m->serial++;
     wanted.n = 0;
     PL_TRY(pl_api_write_wanted(&wanted, m));
@@ -191,12 +190,14 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
                            pl_span(&signed_part, sizeof(signed_part))));
     PL_TRY(pl_api_write_wanted_file(&text, &file));
     pl_wr_u8(&text, '\n');
+    PL_TRY(w->urgent ? PL_OK : pl_sync_stage(w->record, PL_STORE_WANTED, pl_wr_span(&text)));
+    PL_TRY(keep_record(w));
     PL_TRY(pl_store_replace(w->descriptor, PL_STORE_WANTED, pl_wr_span(&text)));
     w->m.serial = m->serial;
     w->exists = true;
     w->written.n = 0;
     pl_wr_bytes(&w->written, file.wanted);
-    return keep_record(w);
+    return w->precedes_key ? PL_OK : keep_record(w);
 }
 
 /* Whether the record says no more than the descriptor and the vaults do. */

@@ -1,6 +1,7 @@
 /* The requests of a call, from its start to its result. */
 #include "client/records/sync.h"
 #include "client/base/behalf.h"
+#include "client/hsm/silence.h"
 #include "client/threshold/call.h"
 #include "threshold/rsa.h"
 
@@ -427,6 +428,19 @@ static void advance(struct joint *j)
         deliver(j);
 }
 
+/* Whether a newer descriptor may name a successor, or fill a vacancy. The latter is unlikely while
+ * a listed vault is down, and the search would wait for that vault with the pl_hsm locked. */
+static bool may_have_new_member(const struct pl_hsm_key *key)
+{
+    for (size_t m = 0; m < key->replicas; m++)
+        if (key->replica[m].successor)
+            return true;
+    for (size_t i = 0; key->vacancies && i < key->hsm->places; i++)
+        if (pl_silence_is_down(key->hsm, &key->hsm->place[i]))
+            return false;
+    return key->vacancies > 0;
+}
+
 static void on_start(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
 {
     struct joint *j = (struct joint *)(void *)x;
@@ -439,10 +453,8 @@ static void on_start(struct pl_exchange *x, pl_err e, struct pl_api_in *in, cons
         item->result = begun == PL_OK ? NULL : pl_result_failed(begun, "");
         open |= begun == PL_OK;
     }
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        if (j->located->replica[m].successor ||
-            j->located->vacancies) /* a newer descriptor may name it */
-            pl_hsm_key_doubt(j->key);
+    if (may_have_new_member(j->located))
+        pl_hsm_key_doubt(j->key);
     if (open)
         ask(j, pl_members_all((unsigned)pl_joint_members(j)));
     advance(j);

@@ -50,7 +50,9 @@ bool pl_joint_is_refused(const struct joint *j, const struct item *item)
     return pl_joint_members(j) - refusals < j->needed;
 }
 
-/* While a rotation has reached only some members, all of them have the version before it. */
+/* While a rotation has reached only some members, all of them have the version before it. Once
+ * fewer than k lack it, the rotation has succeeded, and a handle that knows this does not go back.
+ */
 static pl_member_set agree_on_version(const struct joint *j, struct item *item)
 {
     uint32_t newest = 0;
@@ -66,6 +68,10 @@ static pl_member_set agree_on_version(const struct joint *j, struct item *item)
             }
         }
     }
+    const bool rotated = pl_hsm_key_newest_version(j->key) >= newest &&
+                         pl_members_count(behind) < j->located->threshold;
+    if (rotated)
+        return behind;
     if (behind && newest > 1 && !item->use.has_version) {
         item->use.has_agreed_version = true;
         item->use.agreed_version = newest - 1;

@@ -1,12 +1,13 @@
 /* The files that lie beside a key's descriptor NAME.key, and the deletion of a key with them. */
 #include "daemons/agent/internal.h"
+#include "pleiad/access.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
-enum { FILE_MAX = 1 << 20, SYNC_MS = 5000 };
+enum { FILE_MAX = 1 << 20, SYNC_MS = 4000, STALE_MS = 5000, PAUSE_MS = 5 };
 
 pl_err agent_file_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
                        const char *suffix)
@@ -68,14 +69,34 @@ pl_err agent_key_sync(const char *name)
     return agent_sdk(pl_hsm_sync(session->hsm, name));
 }
 
+static bool is_older(const struct agent_key *key, int64_t age_ms)
+{
+    return !key->synced_ms || pl_clock_mono_ms() >= key->synced_ms + age_ms;
+}
+
+/* One request reads the record. The others wait for it only if the key has been idle, so that a
+ * silent vault does not hold up a busy key. */
 void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key)
 {
-    const int64_t now_ms = pl_clock_mono_ms();
-    int64_t due_ms = key->sync_after_ms;
-    if (now_ms < due_ms ||
-        !atomic_compare_exchange_strong(&key->sync_after_ms, &due_ms, now_ms + SYNC_MS))
+    uint32_t oldest = 0;
+    if (!is_older(key, SYNC_MS))
         return;
-    agent_log_failure(c, "sync", key->name, agent_key_sync(key->name));
+    if (atomic_exchange(&key->syncing, true)) {
+        while (key->syncing && is_older(key, STALE_MS))
+            poll(NULL, 0, PAUSE_MS);
+        return;
+    }
+    if (!is_older(key, STALE_MS))
+        key->synced_ms = INT64_MAX - STALE_MS;
+    const pl_err e = agent_key_sync(key->name);
+    agent_log_failure(c, "sync", key->name, e);
+    if (e == PL_OK) {
+        agent_log_failure(c, "catch-up", key->name,
+                          agent_sdk(pl_hsm_key_catch_up(key->handle, &oldest)));
+        key->oldest = oldest;
+    }
+    key->synced_ms = pl_clock_mono_ms();
+    key->syncing = false;
     agent_detail_clear();
 }
 

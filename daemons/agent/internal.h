@@ -222,10 +222,24 @@ struct agent_key {
     _Atomic uint32_t newest;
     _Atomic bool inactive, frozen, exportable;
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
-    _Atomic int64_t describe_after_ms, sync_after_ms;
+    _Atomic int64_t describe_after_ms;
+    _Atomic int64_t synced_ms; /* when its record was last read; 0: never */
+    _Atomic bool syncing;
+    _Atomic uint32_t oldest;            /* see pl_hsm_key_catch_up() */
     _Atomic int64_t rotation_due_s;     /* when Transit next checks the age of its newest version */
     _Atomic uint32_t rotation_period_s; /* for which that was computed */
 };
+
+/* Excludes the other locks with the same name and purpose. Unlocking one that is not held is
+ * allowed. */
+struct agent_name_lock {
+    const char *name;
+    enum { AGENT_CONFIGURING = 1, AGENT_CREATING } purpose;
+    bool held;
+    struct agent_name_lock *next;
+};
+void agent_name_lock(struct agent_name_lock *l);
+void agent_name_unlock(struct agent_name_lock *l);
 
 struct agent_keys {
     struct agent_key **key;
@@ -389,7 +403,8 @@ PL_CHECKED pl_err agent_file_write(const struct agent *agent, const char *name, 
                                    struct pl_span contents);
 /* Brings a key's files up to date with a team's record, which another agent may have changed. */
 PL_CHECKED pl_err agent_key_sync(const char *name);
-/* The same for a key in use, every few seconds. A failure is only logged. */
+/* The same for a key in use, every few seconds, which also catches up its copies. A failure is only
+ * logged. */
 void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key);
 /* Fetches a team's key that the folder lacks. It is no error if there is none. */
 PL_CHECKED pl_err agent_key_fetch(const struct agent *agent, const char *name);

@@ -339,6 +339,44 @@ void agent_keys_free(struct agent_keys *keys)
     free((void *)keys->key);
 }
 
+/* ---- Locks of names -------------------------------------------------------------------------- */
+
+static pthread_cond_t name_unlocked = PTHREAD_COND_INITIALIZER;
+static struct agent_name_lock *locked_names; /* under `lock` */
+
+static bool is_locked(const struct agent_name_lock *wanted)
+{
+    for (const struct agent_name_lock *l = locked_names; l; l = l->next)
+        if (l->purpose == wanted->purpose && strcmp(l->name, wanted->name) == 0)
+            return true;
+    return false;
+}
+
+void agent_name_lock(struct agent_name_lock *l)
+{
+    pthread_mutex_lock(&lock);
+    while (is_locked(l))
+        pthread_cond_wait(&name_unlocked, &lock);
+    l->next = locked_names;
+    l->held = true;
+    locked_names = l;
+    pthread_mutex_unlock(&lock);
+}
+
+void agent_name_unlock(struct agent_name_lock *l)
+{
+    if (!l->held)
+        return;
+    pthread_mutex_lock(&lock);
+    struct agent_name_lock **link = &locked_names;
+    while (*link != l)
+        link = &(*link)->next;
+    *link = l->next;
+    l->held = false;
+    pthread_cond_broadcast(&name_unlocked);
+    pthread_mutex_unlock(&lock);
+}
+
 /* ---- Creating -------------------------------------------------------------------------------- */
 
 pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
@@ -371,8 +409,7 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
                         const struct pl_type_row *type, enum agent_custody custody,
                         uint32_t prior_versions)
 {
-    /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
-    static pthread_mutex_t creating = PTHREAD_MUTEX_INITIALIZER;
+    struct agent_name_lock creating = {.name = name, .purpose = AGENT_CREATING};
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key_spec spec = session->new_key;
     struct pl_hsm_key *handle = NULL;
@@ -386,9 +423,10 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
                          ? 1
                          : 0;
     spec.prior_versions = prior_versions;
-    pthread_mutex_lock(&creating);
+    /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
+    agent_name_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, session->hsm, &spec));
-    pthread_mutex_unlock(&creating);
+    agent_name_unlock(&creating);
     agent_key_log_caveat(handle, &spec);
     pl_hsm_key_close(handle);
     PL_TRY(e);
@@ -398,5 +436,6 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     recall(out, name, &(struct stat){0});
     PL_TRY(agent_key_get(out, c, name));
     (*out)->exportable = spec.exportable;
+    (*out)->synced_ms = pl_clock_mono_ms();
     return PL_OK;
 }

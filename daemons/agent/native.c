@@ -326,6 +326,8 @@ static pl_err perform(struct exchange *x, const struct operation *operation)
         PL_TRY(agent_name_read(x->name, x->request.name));
     if (operation->on_key)
         PL_TRY(agent_key_get(&x->key, x->client, x->name));
+    if (operation->on_key)
+        agent_key_sync_when_due(x->client, x->key);
     x->op = operation->op;
     PL_TRY(operation->run(x));
     return pl_wr_end(&x->data);

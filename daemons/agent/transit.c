@@ -2,7 +2,6 @@
 #include "daemons/agent/kv.h"
 #include "daemons/agent/logins.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,44 +18,13 @@ pl_err transit_name_key(struct transit_exchange *x, const char *name)
     return agent_name_read(x->request.name, pl_span_str(full));
 }
 
-/* ---- One change to a key's settings at a time ------------------------------------------------ */
-
-static pthread_mutex_t changers_lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t changer_left = PTHREAD_COND_INITIALIZER;
-static struct transit_exchange *changers;
-
-static bool is_being_changed(const char *name)
-{
-    for (const struct transit_exchange *x = changers; x; x = x->next_changer)
-        if (strcmp(x->request.name, name) == 0)
-            return true;
-    return false;
-}
-
 void transit_exclusively(struct transit_exchange *x)
 {
-    pthread_mutex_lock(&changers_lock);
-    while (is_being_changed(x->request.name))
-        pthread_cond_wait(&changer_left, &changers_lock);
-    x->next_changer = changers;
-    x->is_changer = true;
-    changers = x;
-    pthread_mutex_unlock(&changers_lock);
+    x->exclusion = (struct agent_name_lock){.name = x->request.name, .purpose = AGENT_CONFIGURING};
+    agent_name_lock(&x->exclusion);
 }
 
-void transit_end_exclusion(struct transit_exchange *x)
-{
-    if (!x->is_changer)
-        return;
-    pthread_mutex_lock(&changers_lock);
-    struct transit_exchange **link = &changers;
-    while (*link != x)
-        link = &(*link)->next_changer;
-    *link = x->next_changer;
-    x->is_changer = false;
-    pthread_cond_broadcast(&changer_left);
-    pthread_mutex_unlock(&changers_lock);
-}
+void transit_end_exclusion(struct transit_exchange *x) { agent_name_unlock(&x->exclusion); }
 
 /* ---- Responses ------------------------------------------------------------------------------- */
 

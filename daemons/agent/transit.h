@@ -227,8 +227,7 @@ struct transit_exchange {
     struct transit_request request; /* its name is that in the folder, with the prefix */
     const char *prefix;             /* of the mount */
     struct transit_settings settings;
-    bool is_changer;
-    struct transit_exchange *next_changer;
+    struct agent_name_lock exclusion;
     unsigned status;
     json_t *data, *auth;            /* the response's members of these names */
     const char *warning[2];         /* static texts, or NULL */

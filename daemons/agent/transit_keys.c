@@ -285,6 +285,8 @@ static pl_err call_rotate(struct pl_hsm_result **out, struct transit_exchange *x
     const uint32_t before = newest_version(key);
     agent_detail_clear();
     const pl_err e = agent_call(out, x->client, key, call, 1);
+    if (e != PL_OK || call->options->min_version)
+        key->synced_ms = 0;
     if (pl_err_code(e) != PL_E_REPLICA_LAGS)
         return e;
     if (x->settings.older)

@@ -267,6 +267,8 @@ static pl_err prepare(const struct pass *p, struct transit_item *item)
                    KEY_VERSION_RETIRED);
         return PL_OK;
     }
+    PL_REQUIRE(item->version <= s->older || item->version - s->older >= p->key->oldest,
+               KEY_VERSION_RETIRED);
     if (!transit_is_aes(p->key->type))
         return PL_OK;
     if (p->op == PL_HSM_WRAP && item->data.n > PL_HSM_WRAP_MAX)

@@ -66,6 +66,12 @@ PL_API_CHECKED pl_err pl_approval_check_pins(const struct pl_approval *a,
  * pl_hsm_key_check_provenance() accepts every key. It contacts no vault. */
 PL_API bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy);
 
+/* For a program that keeps a team's key open, after pl_hsm_sync(). The handle then requires the
+ * recorded version, and copies that have missed a rotation or retirement get it. While some copy
+ * may lack a retirement, *out_oldest is the oldest version that the caller should use; otherwise it
+ * may be 0. It is set after an error too. Contacts vaults only if a copy lags, and blocks. */
+PL_API_CHECKED pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest);
+
 #ifdef __cplusplus
 }
 #endif

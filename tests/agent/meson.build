@@ -24,3 +24,5 @@ test('agent_threshold', find_program('threshold.py'),
     + (get_option('b_sanitize') == 'none' ? {'MODULE': pkcs11_module.full_path()} : {}),
   depends: [pleiad, pleiad_agent, simd, vaultd_sim, vaultd_lying, registryd, pkcs11_module], suite: 'e2e',
   protocol: 'tap', timeout: 240)
+test('agent_fleet', find_program('fleet.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+  depends: reference_programs, protocol: 'tap', timeout: 600)

@@ -4,11 +4,12 @@ import contextlib
 import http.client
 import os
 import random
+import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from store import Store, at, end, found, ok, parts, paused, play, pleiad, read, said, stop, until, vaults
+from store import Store, at, end, found, join, ok, parts, paused, play, pleiad, read, said, stop, until, vaults
 from world import LATER
 
 
@@ -70,6 +71,21 @@ def killed(survivor):
         survivor.call('DELETE', 'secret/metadata/' + name)
 
 
+def unlisted(agents):
+    agents[0].store('kept', 'x')
+    pleiad('team', 'add', '--role', 'admin', '--quorum', '2', join('cy'), '--sign-with', 'cy/identity.pem')
+    outsider = Store('outsider', '.pleiad')
+    outsider.call('DELETE', 'secret/metadata/kept')
+    outsider.stop()
+    done = at('app2', 'repair', '--all')
+    remedy = re.search(r'keep a value .*`pleiad (.*?)`', said(done))
+    ok('a repair keeps a value that an administrator without rights has removed from its secret',
+       remedy and 'destroy a value' not in said(done), said(done))
+    deleted = at('app2', *remedy[1].split(), '--yes')
+    ok('and destroys it once a client has deleted it', 'destroy a value' in said(at('app2', 'repair', '--all')),
+       said(deleted))
+
+
 def vault_down(agents):
     victim = next(iter(vaults()))
     agents[0].store('doomed', 'x')
@@ -121,7 +137,7 @@ def emptied(agents):
 def test():
     found()
     agents = Store('first', 'app'), Store('second', 'app2')
-    for part in concurrent, large, lambda both: killed(both[1]), vault_down, vaults_lost, emptied:
+    for part in concurrent, large, lambda both: killed(both[1]), vault_down, vaults_lost, emptied, unlisted:
         part(agents)
     ok('both agents end cleanly', agents[0].stop() and agents[1].stop(), read(agents[0].log))
 
