@@ -127,12 +127,12 @@ def measure(b: Any) -> Row:
     w, relay = b.w, Relay()
     round_trip_s, rounds = (QUICK_ROUND_TRIP_S, 1) if b.quick else (ROUND_TRIP_S, ROUNDS)
     with deployment.reference(w) as home, contextlib.ExitStack() as stack:
+        agent, other = (stack.enter_context(kv.agent(w, home, 1, f'run-{member}', member, ['--client-timeout', '600']))
+                        for member in ('agent1', 'agent2'))
         for vault in json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))['vaults']:
             stack.enter_context(relayed(w, home, vault, relay))
         wait_until(lambda: subprocess.run(['pleiad', 'status', '--dir', home], env=w.env,
                                           capture_output=True).returncode == 0, 'restarting the vaults')
-        agent, other = (stack.enter_context(kv.agent(w, home, 1, f'run-{member}', member, ['--client-timeout', '600']))
-                        for member in ('agent1', 'agent2'))
         for name, prepare in requests(agent, other).items():
             prepare()()  # opens the connections
             row.put(name, 'pleiad', 'round trips', [count(relay, prepare(), round_trip_s) for _ in range(rounds)])
