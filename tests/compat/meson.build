@@ -30,6 +30,8 @@ test('compat_records', find_program('records.py'), env: compat_env, depends: com
   protocol: 'tap', timeout: 240)
 test('compat_kv', find_program('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_kv_new', find_program('secrets_by_path.py'), args: '--new', env: compat_env,
+  depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_from_vault', find_program('from_vault.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup', find_program('backup.py'), env: compat_env, depends: compat_depends + [pleiad_secret],

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""The KV secrets that the agent of commit 58247a4f stored still open. TAP.
+"""The KV secrets that earlier agents stored still open. TAP.
 
-    secrets_by_path.py            opens 58247a4f/kv.tar.gz
-    secrets_by_path.py --write    wrote it, with the programs of that commit; never write it again
+    secrets_by_path.py [--new]            opens 58247a4f/kv.tar.gz, or the new mounts of f139162b/kv.tar.gz
+    secrets_by_path.py [--new] --write    wrote it, with the first programs of that format; never write it again
 """
 import json
 import os
@@ -15,16 +15,19 @@ sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "58247a4f", "kv.tar.gz")
+NEW = "--new" in sys.argv
+ARCHIVE = os.path.join(HERE, "f139162b" if NEW else "58247a4f", "kv.tar.gz")
 LARGE = {"text": "two parts " * 6600}
 AGENT = "--kv", "secret", "--kv-v1", "old", "--kv-policy", "kv.json"
 
 
 def write(c):
     c.must("team", "init", "--no-passphrase", "ann")
-    c.must("dev", "up", "--vaults", "2")
+    c.must("dev", "up", "--vaults", "3" if NEW else "2")
     c.must("policy", "new", "kv", "--client", "ann", "--out", "kv.json")
     c.must("team", "add", "--policy", "kv.json", "kv")
+    for mount in ("secret", "old") if NEW else ():
+        c.must("kv", "migrate", mount)
     with c.agent(*AGENT) as call:
         call("PUT", "secret/config", max_versions=7)
         for data in {"n": 1}, {"n": 2}, LARGE:
@@ -55,7 +58,7 @@ def test():
        done.stderr)
 
 
-if sys.argv[1:] == ["--write"]:
+if "--write" in sys.argv:
     with Commands(work, os.environ["PLEIAD"]) as commands:
         write(commands)
 else:
