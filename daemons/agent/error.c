@@ -42,6 +42,7 @@ enum pl_agent_status agent_status(pl_err e)
         {PL_E_INPUT_SIZE, PL_AGENT_TOO_LARGE},
         {PL_E_NAME_UNKNOWN, PL_AGENT_NO_KEY},
         {PL_E_NAME_TAKEN, PL_AGENT_EXISTS},
+        {PL_E_RECORD_OUTCOME, PL_AGENT_UNAVAILABLE},
         {PL_E_STATE, PL_AGENT_DENIED},
     };
     const enum pl_class kind = pl_err_class(e);

@@ -71,7 +71,7 @@ def test():
        page['counts'] == {'ok': 2, 'at_risk': 1, 'unknown': 3, 'degraded': 0, 'unavailable': 0}, page)
 
     team.does('ann', 'team', 'add', 'console', '--group', 'auditors', *team.quorum())
-    team.does('ann', 'key', 'rotate', '--key', 'joint')
+    team.does('ann', 'key', 'rotate', '--fresh', '--key', 'joint')
     constellation.stop(*constellation.holders('single'))
     done, named = back_up(team)
     ok('a backup without one vault is written, and names the key that only that vault has',

@@ -95,7 +95,7 @@ def degraded(team):
     status = team.status()
     ok('a silent vault is the one problem, and its copies may exist', status['may_fail'] == 0
        and [piece['command'] for piece in status['advice'] if 'former quorum' not in piece['text']] ==
-       ['pleiad dev up']
+       ['pleiad dev up', ''] and advice(status, 'kv migrate')['command'] == ''
        and all(item['spare'] >= 2 for item in status['items']), status)
     constellation.replace(constellation.holders('release')[0])
     status = team.status()

@@ -2,10 +2,20 @@
 """New mounts: Vault's answers, large values, `pleiad kv`, and what an administrator cannot do. TAP."""
 import json
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import comparison
 from store import RECORDED, differences
 from writers import Team, end, ok, play, read, until
+
+
+def first_writes(agents):
+    with ThreadPoolExecutor(8) as pool:
+        answers = list(pool.map(lambda n: agents[n % 2].store('raced', n), range(8)))
+    stored = {data['version']: n for n, (status, data) in enumerate(answers) if status == 200}
+    ok('simultaneous first writes agree on a key, and each gets its own version',
+       stored == {version: agents[0].value('raced', version) for version in range(1, 9)}, answers)
+    agents[0].call('DELETE', 'secret/metadata/raced')
 
 
 def values(one, two):
@@ -65,6 +75,7 @@ def room(team, agent):
 def test():
     team = Team()
     one, two = team.store('agent1'), team.store('agent2')
+    first_writes((one, two))
     values(one, two)
     commands(team, one)
     administrator(team, one)

@@ -7,6 +7,8 @@ SAME_POLICY = 'already in this state'
 
 
 def create(life, thing, admin):
+    if thing.shares_key and life.model.unrepaired:  # Other things may be beyond this repair.
+        life.team.at(admin, 'repair', '--all')
     life.team.insist(thing.create, already='exists already|already exists')
     if not life.omits:
         life.team.insist(thing.follow_up, admin)

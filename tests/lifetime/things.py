@@ -24,6 +24,7 @@ from world import must
 class Thing(Promises):
     """use() returns a result that verify() must accept from then on. attempt() only tries somebody's right."""
     owner = None  # by default, the administrator who creates it
+    shares_key = False  # Then a new one lacks the vaults that have left since the last repair.
     omissions = ()  # the events in which a guide asks for a further step
     derives = False  # It is a threshold key whose members derive its versions.
 
@@ -392,6 +393,8 @@ class TransitKey(Served, Key):
 
 
 class KvSecret(Served):
+    shares_key = True
+
     def create(self):
         self.label, self.route = 'secret/' + self.name, 'secret/data/' + self.name
         self.call('PUT', 'secret/metadata/' + self.name, max_versions=1000)
