@@ -46,6 +46,8 @@ test('compat_rsa', find_program('rsa_keys.py'), env: compat_env, depends: compat
   protocol: 'tap', timeout: 240)
 test('compat_threshold', find_program('threshold_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_threshold_epochs', find_program('threshold_epochs.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_threshold_team', find_program('threshold_team.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_other_files', find_program('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Memberships of format 2 and derived versions, as commit 4ad56d13 stores them. TAP.
+"""Memberships of format 2 and derived versions, as commit 288d343b stores them. TAP.
 
-    threshold_epochs.py            opens 4ad56d13/threshold-epochs.tar.gz
+    threshold_epochs.py            opens 288d343b/threshold-epochs.tar.gz
     threshold_epochs.py --write    wrote it; never write it again
 
 Each key has a vacancy and a rule on vendors. The Ed25519 and AES keys also have a derived version.
@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "4ad56d13", "threshold-epochs.tar.gz")
+ARCHIVE = os.path.join(HERE, "288d343b", "threshold-epochs.tar.gz")
 TEXT = b"a message"
 AGREE = "agree", "--key", "x25519", "peer.pem"
 
