@@ -292,11 +292,33 @@ static void set_vendors(struct reshare *r)
     m->has_latest |= m->has_vendors;
 }
 
+static uint32_t version_at(const struct reshare *r, const struct pl_copy *copy)
+{
+    return copy ? pl_observed_version(&pl_location_of(r->c, copy)->seen) : 0;
+}
+
+/* A member that has voted derives nothing more, so a forced reshare goes back to a version that k
+ * members have. No later one can have been used among them. */
+static void lower_latest(struct reshare *r)
+{
+    struct pl_api_terms *m = &r->ceremony.m;
+    for (; m->latest > 1; m->latest--) {
+        unsigned have = 0;
+        for (unsigned i = 0; i < r->view.m.n; i++)
+            have += version_at(r, r->view.copy[i]) >= m->latest;
+        if (have >= r->view.m.k)
+            break;
+    }
+    for (unsigned i = 0; i < r->view.m.n; i++)
+        m->has_latest |= version_at(r, r->view.copy[i]) > m->latest;
+}
+
 static bool can_deal(const struct reshare *r, unsigned number, bool forced)
 {
     const struct pl_copy *copy = r->view.copy[number - 1];
+    const uint64_t own = version_at(r, copy), latest = r->ceremony.m.latest;
     return copy && copy->state == PL_COPY_ACTIVE && (forced || !copy->unusable) &&
-           pl_observed_version(&pl_location_of(r->c, copy)->seen) == r->ceremony.m.latest &&
+           (forced && r->o.force ? own >= latest : own == latest) &&
            !(r->distrusted & pl_member(number)) && (copy->accepted || !copy->eligible) &&
            place_of(r, copy) < r->c->run->places;
 }
@@ -400,6 +422,8 @@ static pl_err make_terms(struct reshare *r)
     const char *owner;
     PL_TRY(pl_members_begin(&r->ceremony, r->c, &r->view, PL_API_CEREMONY_RESHARE));
     set_vendors(r);
+    if (r->o.force)
+        lower_latest(r);
     list_dates(r);
     PL_TRY(pl_custody_owner_name(&owner, r->c, first_member(r)));
     const struct pl_policy *policy = pl_location_of(r->c, first_member(r))->seen.policy;

@@ -45,10 +45,11 @@ void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
     }
     e->lost_versions = e->wanted_version > version;
     if (e->lost_versions)
-        pl_health_warn(
-            h, e,
-            pl_health_text(h, "its members have lost %s, which only a newer backup can restore",
-                           range_text(h, version + 1, e->wanted_version)));
+        pl_health_warn(h, e,
+                       pl_health_text(h,
+                                      "its members have lost %s, although blobs of derived ones "
+                                      "may still open; a newer backup can restore all",
+                                      range_text(h, version + 1, e->wanted_version)));
 }
 
 static bool is_nearly_spent(uint32_t used, uint32_t limit) { return 4 * used >= 3 * limit; }

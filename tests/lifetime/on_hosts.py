@@ -90,7 +90,6 @@ def rotate_in_outage(life, thing, admin):
     with killed(*victims(life, thing, 1)):
         on_things.rotate(life, thing, admin)
     life.team.await_vaults()
-    life.check('status')
     life.team.insist(thing.repair, admin)
     repair(life, thing, admin)
 

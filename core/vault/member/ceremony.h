@@ -65,7 +65,8 @@ PL_CHECKED pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env);
 /* Whether the terms fit the membership that they replace. */
 PL_CHECKED pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old);
-/* A dealer's newest version is the one that the terms assume. CEREMONY_STATE. */
+/* A dealer's newest version is the one that the terms assume, or a later one if they are forced.
+ * CEREMONY_STATE. */
 PL_CHECKED pl_err pl_ceremony_check_latest(const struct pl_turn *t);
 /* That version, and the one that a rotation adds. */
 static inline uint32_t pl_terms_latest(const struct pl_terms *terms,

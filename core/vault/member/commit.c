@@ -45,7 +45,9 @@ pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(verify_certificates(t, env));
     if (has_committed(c))
         return PL_OK;
-    PL_TRY(pl_ceremony_check_latest(t));
+    /* Other dealers may have given up their shares, so nothing may hold up a reshare. It keeps the
+     * epoch, from which any later version can be derived again. */
+    PL_TRY(c->terms.m.kind == PL_API_CEREMONY_ROTATE ? pl_ceremony_check_latest(t) : PL_OK);
     PL_TRY(pl_api_write_ceremony(&proof, &c->m));
     next.voted = true;
     /* Subkeys stay as they are, so only a member that leaves stops using them. */

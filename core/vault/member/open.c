@@ -186,7 +186,9 @@ static pl_err check_epochs(const struct pl_terms *terms, const struct pl_members
 pl_err pl_ceremony_check_latest(const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
-    PL_REQUIRE(pl_terms_latest(&c->terms, &c->member.of) == t->record->birth.typed.versions,
+    const uint32_t latest = pl_terms_latest(&c->terms, &c->member.of);
+    const uint32_t own = t->record->birth.typed.versions;
+    PL_REQUIRE(own == latest || (own > latest && c->terms.m.has_absent && c->terms.m.has_latest),
                CEREMONY_STATE);
     return PL_OK;
 }

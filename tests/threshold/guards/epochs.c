@@ -96,6 +96,29 @@ TEST(a_member_either_derives_a_number_or_votes_to_generate_it)
     stop();
 }
 
+TEST(a_derivation_between_two_votes_loses_no_key)
+{
+    struct relay r;
+    start();
+    plan_key(&r, "ed25519", 2, "12");
+    CHECK_OK(run_all(&r));
+    plan_reshare(&r, 2, "12", "12");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    CHECK_OK(step(&r, VOTE, 1));
+    CHECK_OK(advance("2", 2));
+    CHECK_OK(run(&r, VOTE, COMMIT));
+    CHECK_OK(sign_with("12"));
+    plan_rotation(&r, 2, "12");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    CHECK_OK(step(&r, VOTE, 1));
+    CHECK_OK(advance("2", 2));
+    plan_forced(&r, 2, "12", "12");
+    set_latest(&r, 1);
+    CHECK_OK(run_all(&r));
+    CHECK_OK(sign_with("12"));
+    stop();
+}
+
 /* ---- Vacancies ------------------------------------------------------------------------------ */
 
 static void leave_vacant(struct relay *r, const char *vaults)
