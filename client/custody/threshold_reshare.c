@@ -302,6 +302,7 @@ static uint32_t version_at(const struct reshare *r, const struct pl_copy *copy)
 static void lower_latest(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
+    const uint64_t before = m->latest;
     for (; m->latest > 1; m->latest--) {
         unsigned have = 0;
         for (unsigned i = 0; i < r->view.m.n; i++)
@@ -309,8 +310,12 @@ static void lower_latest(struct reshare *r)
         if (have >= r->view.m.k)
             break;
     }
-    for (unsigned i = 0; i < r->view.m.n; i++)
-        m->has_latest |= version_at(r, r->view.copy[i]) > m->latest;
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        const struct pl_copy *copy = r->view.copy[i];
+        m->has_latest |= version_at(r, copy) > m->latest;
+        if (copy && m->latest < before && version_at(r, copy) == m->latest)
+            m->min_version = pl_location_of(r->c, copy)->seen.key.min_version;
+    }
 }
 
 static bool can_deal(const struct reshare *r, unsigned number, bool forced)

@@ -63,7 +63,8 @@ def migration(team, agent):
             team.migrate()
         finally:
             stopped.set()
-    ok('every write under load has acted once', all(agent.value('busy', n) == text for n, text in busy.result().items()))
+    ok('every write under load has acted once',
+       all(agent.value('busy', n) == text for n, text in busy.result().items()))
     ok('values, numbers, times and settings stay', is_intact(agent) and agent.names() == ['app/', 'busy', 'large'] and
        before == [agent.call('GET', 'secret/' + route) for route in ('config', 'metadata/app/0')], agent.names())
     repair = team.at('agent1', 'repair', '--all').stdout

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from model import Promises, Violation
-from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, Failed, b64, policy, read, write
+from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, b64, policy, read, write
 from roles import Role
 from smuggling import Smuggled
 from world import must

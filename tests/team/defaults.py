@@ -44,7 +44,8 @@ def creates(title, team, options, wanted, warning=None, who='ann'):
 
 
 def approved(team, kind):
-    return '--policy ' + write(kind + '.json', team.does('ann', 'policy', 'new', kind, '--client=ann', '--approver=ben'))
+    return '--policy ' + write(kind + '.json',
+                               team.does('ann', 'policy', 'new', kind, '--client=ann', '--approver=ben'))
 
 
 def commands():
@@ -54,13 +55,15 @@ def commands():
     creates("so is an application's key", team, 'own aes256_gcm --grant ' + policy('encryption'), (2, 4), who=APP)
     creates('an ECDSA key is whole', team, 'ecdsa p256', (1, 3), WHOLE + 'its type has no threshold form')
     creates('so is an exportable one', team, 'loose ed25519 --exportable', (1, 3), WHOLE + 'it is exportable')
-    creates('with approvals, any two sets of signers overlap', team, 'once ed25519 ' + approved(team, 'signing'), (2, 3))
+    creates('with approvals, any two sets of signers overlap', team, 'once ed25519 ' + approved(team, 'signing'),
+            (2, 3))
     creates('four vaults are too few for that if the key encrypts', team,
             'twice aes256_gcm ' + approved(team, 'encryption'), (2, 4), 'one approval is not one use')
 
     status = team.at('ann', 'status').stdout
     attestation = team.does('ann', 'key', 'attest', '--key', 'signer')
-    for command, text in {'creation': created, 'status': status, 'a drill': team.does('ann', 'drill', '--key', 'signer'),
+    for command,
+    text in {'creation': created, 'status': status, 'a drill': team.does('ann', 'drill', '--key', 'signer'),
                           'an attestation': team.does('ann', 'key', 'verify-attestation', input=attestation)}.items():
         ok(f'{command} names the vendor that could use the key', vendors in text, text)
     listed = team.does('ann', 'key', 'list')
@@ -96,7 +99,8 @@ def transit_uses(agent, other):
        other.put('decrypt/derived', ciphertext=second, context=two)[1]['plaintext'] == TEXT and
        other.put('decrypt/derived', ciphertext=first, context=two)[0] == 400)
     again = agent.put('rewrap/derived', ciphertext=first, context=one)[1]['ciphertext']
-    ok('a rewrapped ciphertext decrypts', other.put('decrypt/derived', ciphertext=again, context=one)[1]['plaintext'] == TEXT)
+    ok('a rewrapped ciphertext decrypts',
+       other.put('decrypt/derived', ciphertext=again, context=one)[1]['plaintext'] == TEXT)
     data_key = agent.put('datakey/plaintext/cluster')[1]
     ok('so does a data key',
        other.put('decrypt/cluster', ciphertext=data_key['ciphertext'])[1]['plaintext'] == data_key['plaintext'])
@@ -113,7 +117,8 @@ def agents():
                                ('keys/loose', {'exportable': True}, 'it is exportable')):
         got = agent.http('PUT', '/v1/transit/' + route, json.dumps(body))
         ok(f'{route} makes a {"whole key, and warns" if cause else "threshold key"}', got[0] == 200 and
-           (size(route.split('/')[1], folder), got[1]['warnings']) == (((1, 3), [WHOLE + cause]) if cause else ((2, 4), None)),
+           (size(route.split('/')[1], folder),
+            got[1]['warnings']) == (((1, 3), [WHOLE + cause]) if cause else ((2, 4), None)),
            got)
     for name, kind in ('token-signer', ED25519), ('token-cipher', AES):
         agent.native(CREATE, name, data=bytes([kind]))
@@ -126,7 +131,8 @@ def agents():
     transit_uses(agent, team.agent('agent2'))
     client = kms.Client(agent)
     sealed = client.call('Encrypt', kms.encode({1: bytes(32)}))[1]
-    ok('KMS encrypts and decrypts', client.call('Decrypt', kms.encode({1: sealed[1], 3: sealed[2]})) == (0, {1: bytes(32)}))
+    ok('KMS encrypts and decrypts',
+       client.call('Decrypt', kms.encode({1: sealed[1], 3: sealed[2]})) == (0, {1: bytes(32)}))
     os.environ['SSH_AUTH_SOCK'] = agent.env['SSH_AUTH_SOCK']
     done = run('ssh-add', '-T', write('login.pub', run('ssh-add', '-L').stdout))
     ok('ssh-agent signs', done.returncode == 0, said(done))

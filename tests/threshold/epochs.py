@@ -50,7 +50,8 @@ def with_a_vault_down(team):
     ok('an explicit number of members needs them all', 'SPLIT_FEW' in done.stderr, said(done))
     for key, kind in KEYS.items():
         done = team.at('ann', 'key', 'create', '--type', kind, '--name', key, '--diversity', 'vendor:2')
-        ok(f'three vaults create {key}, with a warning', not done.returncode and '3 of its 4' in done.stderr, said(done))
+        ok(f'three vaults create {key}, with a warning', not done.returncode and '3 of its 4' in done.stderr,
+           said(done))
         done = [rotate(team, key) for _ in range(2)][-1]
         ok('and derive two versions', versions(team, key) == {1: False, 2: True, 3: True}, said(done))
     result = use(team)
@@ -59,7 +60,8 @@ def with_a_vault_down(team):
     ok('status names the vacancies', '3 of 4 shares' in status(team), status(team))
     team.does('cy', 'repair', '--all')
     stop(2)
-    ok('after one administrator has repaired, another vault may fail', all(holds(team, result) + holds(team, use(team))))
+    ok('after one administrator has repaired, another vault may fail',
+       all(holds(team, result) + holds(team, use(team))))
     ok('the first rotation after that is fresh', 'after a reshare' in rotate(team, 'orders').stderr)
     team.does('ann', 'dev', 'up')
     for key in KEYS:
@@ -76,7 +78,8 @@ def lagging(team):
     team.does('ann', 'dev', 'up')
     ok('status names a member that lags', 'missed a rotation' in status(team), status(team))
     team.does('cy', 'repair', '--all')
-    ok('a repair catches it up, and the backup is still complete', not team.at('ann', 'status').returncode, status(team))
+    ok('a repair catches it up, and the backup is still complete', not team.at('ann', 'status').returncode,
+       status(team))
 
 
 def other_keys(team):
@@ -105,7 +108,8 @@ def restore(team, early):
     team.does('ann', 'constellation', 'confirm', *team.quorum())
     done = team.at('ann', 'repair', '--all')
     ok('a backup has the versions that were derived later', all(holds(team, early) + holds(team, derived)), said(done))
-    ok('status names the fresh one as lost', not any(holds(team, lost)) and 'lost version 7' in status(team), status(team))
+    ok('status names the fresh one as lost', not any(holds(team, lost)) and 'lost version 7' in status(team),
+       status(team))
     for key in KEYS:
         done = team.at('ann', 'key', 'rotate', '--fresh', '--key', key)
         ok('whose number is not used again', sorted(versions(team, key)) == [1, 2, 3, 4, 5, 6, 8], said(done))

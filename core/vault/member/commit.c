@@ -132,7 +132,7 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     t->change.use.version = pl_membership_range(m, m->epochs).last;
     if (!c->self->dealer)
         t->change.min_version = (uint32_t)c->terms.m.min_version;
-    /* A dealer that did not vote may have added versions since, which nobody could use. */
+    /* A dealer may have derived versions since the terms were made, which this commit drops. */
     if (t->change.min_version > t->change.use.version)
         t->change.min_version = t->change.use.version;
     return PL_OK;

@@ -1,7 +1,7 @@
 /* The versions that a member derives from an epoch. A version can be used once k members have added
  * it. A member that has voted for a ceremony adds none, and one that has added a version since the
- * terms were made does not vote for a new epoch. So no number that was used gets other material,
- * except after a restore. */
+ * terms were made does not vote for a new epoch. A reshare drops such versions, as a restore does;
+ * the wanted state then says which to derive again. */
 #include "threshold/derive.h"
 #include "threshold/terms.h"
 #include "vault/member/member.h"

@@ -310,11 +310,13 @@ static pl_err check_as_dealer(struct pl_turn *t)
     PL_TRY(pl_ceremony_may_deal(c));
     PL_TRY(pl_ceremony_check_latest(t));
     PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of));
-    PL_REQUIRE(c->terms.m.min_version == typed->min_version, CEREMONY_STATE);
+    /* Only the owners take a member back to an earlier version. */
+    const bool goes_back = typed->versions > pl_terms_latest(&c->terms, &c->member.of);
+    PL_REQUIRE(goes_back || c->terms.m.min_version == typed->min_version, CEREMONY_STATE);
     for (unsigned i = 1; i <= c->member.of.n; i++)
         if (c->terms.dealers & pl_member(i))
             PL_REQUIRE(stands_for(t, pl_terms_dealer(&c->terms, i), i), CEREMONY_TERMS);
-    c->forced = c->terms.m.has_absent && !absent_are_given_up(t);
+    c->forced = c->terms.m.has_absent && (goes_back || !absent_are_given_up(t));
     t->facts.beyond_transfer = t->asked == PL_OP_HAND_OVER &&
                                pl_policy_names_team(t->policy->policy) && is_beyond_one_member(t);
     return PL_OK;

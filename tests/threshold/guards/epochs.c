@@ -112,6 +112,7 @@ TEST(a_derivation_between_two_votes_loses_no_key)
     CHECK_OK(run(&r, OPEN, CERTIFY));
     CHECK_OK(step(&r, VOTE, 1));
     CHECK_OK(advance("2", 2));
+    CHECK_OK(post(2, "/rotate", "{\"min_version\":2}"));
     plan_forced(&r, 2, "12", "12");
     set_latest(&r, 1);
     CHECK_OK(run_all(&r));
