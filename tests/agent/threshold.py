@@ -217,8 +217,8 @@ def test():
     print('# With one vault of four stopped:')
     uses(agent, transit, first)
     got = agent.put('keys/orders/rotate')
-    ok('a rotation needs every member, and changes nothing', got[0] == 503
-       and transit.encrypt_data('orders', HELLO)['data']['key_version'] == 2, got)
+    ok('three members derive the next version', got[0] == 200
+       and transit.encrypt_data('orders', HELLO)['data']['key_version'] == 3, got)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
     ok('and has blamed no other member', {e['vault'] for e in agent.events('faulty-member')} == {liar['vault_id']},
        agent.events('faulty-member'))

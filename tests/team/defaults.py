@@ -62,8 +62,8 @@ def commands():
 
     status = team.at('ann', 'status').stdout
     attestation = team.does('ann', 'key', 'attest', '--key', 'signer')
-    for command,
-    text in {'creation': created, 'status': status, 'a drill': team.does('ann', 'drill', '--key', 'signer'),
+    for command, text in {'creation': created, 'status': status,
+                          'a drill': team.does('ann', 'drill', '--key', 'signer'),
                           'an attestation': team.does('ann', 'key', 'verify-attestation', input=attestation)}.items():
         ok(f'{command} names the vendor that could use the key', vendors in text, text)
     listed = team.does('ann', 'key', 'list')

@@ -33,8 +33,8 @@ def outages():
        application.failures[:2])
     stop(silent)
     ok('so is one that is down', all(key.works() for key in keys) and application.goes_on(), application.failures[:2])
-    done = keys[0].call('key', 'rotate')
-    ok('a rotation needs every member', refused(done, 'THRESHOLD_FEW') and silent[:8] in done.stderr, said(done))
+    done = keys[0].call('key', 'rotate', '--fresh')
+    ok('a fresh rotation needs every member', refused(done, 'THRESHOLD_FEW') and silent[:8] in done.stderr, said(done))
     pleiad('dev', 'up')
     for key in keys:
         pleiad('key', 'rotate', '--key', key.name)
