@@ -12,7 +12,7 @@ static bool canonicalise(struct pl_wr *out, struct pl_span file)
 
 bool pl_transit_is_same(struct pl_span a, struct pl_span b)
 {
-    static const char *const fixed[] = {"cipher", "derived", "older", "unfinished"};
+    static const char *const fixed[] = {"cipher", "derived", "hmac", "older", "unfinished"};
     struct pl_wr x PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr y PL_CLEANUP(pl_wr_free) = {0};
     if (pl_span_eq(a, b))

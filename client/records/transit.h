@@ -1,6 +1,7 @@
 /* The part of NAME.transit that belongs to the key itself: the versions that came from HashiCorp
- * Vault, their cipher, and whether keys are derived. It never changes, and ciphertexts are lost
- * without it, so pins protect it as they do the descriptor. An empty span is an absent file. */
+ * Vault, their cipher and HMAC keys, and whether keys are derived. It never changes, and
+ * ciphertexts are lost without it, so pins protect it as they do the descriptor. An empty span is
+ * an absent file. */
 #ifndef PL_CLIENT_RECORDS_TRANSIT_H
 #define PL_CLIENT_RECORDS_TRANSIT_H
 

@@ -28,6 +28,8 @@ static const struct route {
     {2, "PUT", "/metadata", "configure", kv_write_metadata},
     {2, "PATCH", "/metadata", "configure", kv_patch_metadata},
     {2, "DELETE", "/metadata", "destroy", kv_remove},
+    {2, "GET", "/restore", "list", kv_read_restore},
+    {2, "PUT", "/restore", "configure", kv_restore},
     {2, "GET", "/config", "list", kv_read_config},
     {2, "PUT", "/config", "configure", kv_write_config},
 };

@@ -55,6 +55,12 @@ struct kv_settings {
     bool cas_required;
 };
 
+static inline bool kv_settings_equal(const struct kv_settings *a, const struct kv_settings *b)
+{
+    return a->max_versions == b->max_versions && a->delete_after_s == b->delete_after_s &&
+           a->cas_required == b->cas_required;
+}
+
 struct kv_version {
     uint32_t number;
     int64_t created_us, deleted_us; /* 0: it is not to be deleted */
@@ -70,6 +76,7 @@ struct kv_secret {
     json_t *custom;             /* NULL or an object of strings */
     struct kv_version *version; /* ascending, with room for one more */
     size_t versions;
+    json_t *copy; /* the mark of kv_restore.c, borrowed; it is stored, but not read back */
 };
 void kv_secret_free(struct kv_secret *s);
 static inline void kv_entry_free(struct pl_kv_entry **e) { pl_kv_entry_free(*e); }
@@ -123,6 +130,16 @@ PL_CHECKED pl_err kv_write_metadata(struct kv_exchange *x);
 PL_CHECKED pl_err kv_patch_metadata(struct kv_exchange *x);
 PL_CHECKED pl_err kv_read_config(struct kv_exchange *x);
 PL_CHECKED pl_err kv_write_config(struct kv_exchange *x);
+
+/* ---- kv_restore.c ---------------------------------------------------------------------------- */
+
+/* These two read the `data` of Vault's responses into a zeroed *out. Free a secret in any case. */
+PL_CHECKED pl_err kv_settings_read(struct kv_settings *out, const json_t *object);
+PL_CHECKED pl_err kv_history_read(struct kv_secret *out, const json_t *metadata);
+/* Whether both are the same secret, by their times of creation. */
+bool kv_history_continues(const struct kv_secret *later, const struct kv_secret *earlier);
+PL_CHECKED pl_err kv_restore(struct kv_exchange *x);
+PL_CHECKED pl_err kv_read_restore(struct kv_exchange *x);
 
 /* ---- kv_tidy.c: pl_kv_tidy() in the background ----------------------------------------------- */
 

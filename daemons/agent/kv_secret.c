@@ -89,7 +89,8 @@ static pl_err store(struct pl_kv_entry *entry, const struct kv_secret *s)
                   (json_int_t)s->settings.max_versions, "delete_after",
                   (json_int_t)s->settings.delete_after_s, "cas_required", s->settings.cas_required,
                   "unversioned", s->unversioned, "custom", s->custom, "versions", versions);
-    PL_REQUIRE(document, NO_MEMORY);
+    PL_REQUIRE(document && (!s->copy || json_object_set(document, "copy", s->copy) == 0),
+               NO_MEMORY);
     if (!transit_json_write(&text, document))
         return TRANSIT_INVALID("the secret's metadata is too large; lower max_versions");
     return pl_kv_set_metadata(entry, agent_bytes(pl_wr_span(&text)));

@@ -148,9 +148,9 @@ static pl_err perform(struct transit_exchange *x)
 static json_t *warnings_of(const struct transit_exchange *x)
 {
     const char *caveat = *x->caveat ? x->caveat : NULL;
-    if (!x->warning[0] && !caveat)
+    if (!x->warning[0] && !x->warning[2] && !caveat)
         return NULL;
-    return json_pack("[s* s* s*]", x->warning[0], x->warning[1], caveat);
+    return json_pack("[s* s* s* s*]", x->warning[0], x->warning[1], x->warning[2], caveat);
 }
 
 struct transit_response transit_success(const struct transit_exchange *x)

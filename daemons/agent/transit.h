@@ -165,8 +165,9 @@ void transit_rotate_when_due(const struct transit_exchange *x, struct agent_key 
 /* ---- transit_backup.c ------------------------------------------------------------------------ */
 
 struct transit_version {
-    struct pl_wr key; /* empty if the version is missing */
-    bool is_pem;      /* and not raw */
+    struct pl_wr key;      /* empty if the version is missing */
+    bool is_pem;           /* and not raw */
+    struct pl_wr hmac_key; /* empty in an export, and for the type hmac */
     int64_t created_s;
 };
 
@@ -183,6 +184,17 @@ struct transit_backup {
 /* Reads the field `backup` or `export` of a body. Free *out in any case. */
 PL_CHECKED pl_err transit_backup_read(struct transit_backup *out, const json_t *body);
 void transit_backup_free(struct transit_backup *b);
+
+/* ---- transit_hmac.c: the HMAC keys that came from Vault with a key of another type ------------
+ */
+
+/* Whether the request is for them. This and the following need x->settings. */
+bool transit_hmac_is_wanted(const struct transit_exchange *x);
+/* Checks the item's version, and replaces 0 by the last that has an HMAC key. */
+PL_CHECKED pl_err transit_hmac_choose(struct transit_item *item, const struct transit_exchange *x);
+PL_CHECKED pl_err transit_hmac_key(struct agent_key **out, const struct transit_exchange *x,
+                                   uint32_t version);
+PL_CHECKED pl_err transit_hmac_delete(const struct transit_exchange *x);
 
 /* ---- transit_cipher.c. A writer `out` of a function that can fail is set to a new one. ------- */
 
@@ -230,7 +242,7 @@ struct transit_exchange {
     struct agent_name_lock exclusion;
     unsigned status;
     json_t *data, *auth;            /* the response's members of these names */
-    const char *warning[2];         /* static texts, or NULL */
+    const char *warning[3];         /* static texts, or NULL */
     char caveat[AGENT_CAVEAT_SIZE]; /* a further warning, about a new key; may be "" */
 };
 

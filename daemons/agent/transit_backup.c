@@ -1,6 +1,7 @@
 /* Reads a key as Vault's transit/backup or transit/export returns it, without I/O. */
 #include "daemons/agent/transit.h"
 
+#include <openssl/asn1.h>
 #include <openssl/bn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,8 @@ enum {
     VERSIONS_MAX = 1024,
     INTEGER_DIGITS_MAX = 18, /* that jansson reads */
     SCALAR_DIGITS_MAX = 160,
+    RSA_DIGITS_MAX = 1240,
+    RSA_DER_MAX = 8192,
     ED25519_SEED_BYTES = 32,
     ED25519_PAIR_DIGITS = 86, /* of the seed and the public key in base64 */
     HKDF_SHA256 = 1,
@@ -22,13 +25,15 @@ static const char *const type_names[] = {
 
 void transit_backup_free(struct transit_backup *b)
 {
-    for (size_t i = 0; b->version && i < b->versions; i++)
+    for (size_t i = 0; b->version && i < b->versions; i++) {
         pl_wr_free(&b->version[i].key);
+        pl_wr_free(&b->version[i].hmac_key);
+    }
     free(b->version);
     json_decref(b->document);
 }
 
-/* Go writes the numbers of an elliptic-curve key in full. They become strings here. */
+/* Go writes the numbers of an elliptic-curve or RSA key in full. They become strings here. */
 static pl_err parse(json_t **out, struct pl_span text, const char *field)
 {
     struct pl_wr quoted PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)TRANSIT_BODY_MAX);
@@ -86,6 +91,44 @@ static pl_err read_scalar(struct pl_wr *out, const json_t *digits, size_t n)
     return PL_OK;
 }
 
+static void free_integer(ASN1_INTEGER **n) { ASN1_STRING_clear_free(*n); }
+
+static bool put_integer(struct pl_wr *der, const json_t *value)
+{
+    BIGNUM *number PL_CLEANUP(free_number) = NULL;
+    const char *digits = json_is_integer(value) ? pl_num((uint64_t)json_integer_value(value))
+                                                : json_string_value(value);
+    if (!digits || strlen(digits) > RSA_DIGITS_MAX || !BN_dec2bn(&number, digits))
+        return false;
+    ASN1_INTEGER *integer PL_CLEANUP(free_integer) = BN_to_ASN1_INTEGER(number, NULL);
+    const int n = integer ? i2d_ASN1_INTEGER(integer, NULL) : 0;
+    uint8_t *at = n > 0 ? pl_wr_take(der, (size_t)n) : NULL;
+    return at && i2d_ASN1_INTEGER(integer, &at) == n;
+}
+
+/* Writes an RSAPrivateKey (RFC 8017, A.1.2), whose numbers the import checks. */
+static pl_err read_rsa_key(struct transit_version *v, const json_t *key)
+{
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(RSA_DER_MAX);
+    const json_t *primes = json_object_get(key, "Primes"),
+                 *crt = json_object_get(key, "Precomputed");
+    const json_t *const numbers[] = {json_object_get(key, "N"),  json_object_get(key, "E"),
+                                     json_object_get(key, "D"),  json_array_get(primes, 0),
+                                     json_array_get(primes, 1),  json_object_get(crt, "Dp"),
+                                     json_object_get(crt, "Dq"), json_object_get(crt, "Qinv")};
+    static const uint8_t head[] = {0x30, 0x82, 0, 0, 0x02, 1, 0}; /* a length, and version 0 */
+    pl_wr_bytes(&der, PL_ARR(head));
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++)
+        if (!put_integer(&der, numbers[i]))
+            return TRANSIT_INVALID("a version has no complete rsa_key; restore the key's export");
+    der.p[2] = (uint8_t)((der.n - 4) >> 8);
+    der.p[3] = (uint8_t)(der.n - 4);
+    v->is_pem = true;
+    v->key = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    pl_wr_pem(&v->key, pl_wr_span(&der), "RSA PRIVATE KEY");
+    return pl_wr_end(&v->key);
+}
+
 /* Vault appends an Ed25519 key's public half to its seed. */
 static pl_err read_raw_key(struct transit_version *v, const struct transit_backup *b,
                            const char *text)
@@ -105,10 +148,12 @@ static pl_err read_entry(struct transit_version *v, const struct transit_backup 
                          const json_t *entry)
 {
     v->created_s = json_integer_value(json_object_get(entry, "creation_time"));
+    if (b->type->type != PL_KEY_HMAC_SHA256)
+        PL_TRY(transit_bytes(&v->hmac_key, entry, "hmac_key", false));
     if (pl_type_is_ecdsa(b->type))
         return read_scalar(&v->key, json_object_get(entry, "ec_d"), b->type->raw_max);
-    if (json_is_object(json_object_get(entry, "rsa_key")))
-        return TRANSIT_INVALID("restore an RSA key from its export");
+    if (b->type->family == PL_FAMILY_RSA)
+        return read_rsa_key(v, json_object_get(entry, "rsa_key"));
     return read_raw_key(v, b, json_string_value(json_object_get(entry, "key")));
 }
 

@@ -378,6 +378,7 @@ pl_err transit_delete(struct transit_exchange *x)
         if (transit_older_key(&older, x, v) == PL_OK)
             PL_TRY(agent_key_delete(x->client, older));
     }
+    PL_TRY(transit_hmac_delete(x));
     x->status = TRANSIT_NO_CONTENT;
     return agent_key_delete(x->client, key);
 }

@@ -2,7 +2,8 @@
  *
  * An encryption key becomes a newly generated key, whose first version follows Vault's last. It
  * wraps Vault's versions. A signing or HMAC key must stay the same for those who verify, so its
- * last version is imported under its name, and each older one as a key of its own.
+ * last version is imported under its name, and each older one as a key of its own. So is the
+ * HMAC key that each version of a backup has besides.
  *
  * The settings mark the key as unfinished until all of that is done. It serves no Transit request
  * meanwhile, and the same request continues an interrupted one. */
@@ -19,7 +20,8 @@ enum { FINGERPRINT_BYTES = 8 };
 struct restore {
     struct transit_exchange *x;
     struct transit_backup backup;
-    char fingerprint[2 * FINGERPRINT_BYTES + 1]; /* tells this backup from any other */
+    char fingerprint[2 * FINGERPRINT_BYTES + 1];      /* tells this backup from any other */
+    char hmac_fingerprint[2 * FINGERPRINT_BYTES + 1]; /* "" if no HMAC keys are restored */
     struct agent_key *key;
 };
 
@@ -29,15 +31,17 @@ static void restore_free(struct restore *r)
     agent_key_put(&r->key);
 }
 
-static pl_err take_fingerprint(struct restore *r)
+static pl_err take_fingerprint(struct restore *r, bool of_hmac_keys)
 {
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)TRANSIT_BODY_MAX);
     uint8_t digest[EVP_MAX_MD_SIZE];
-    pl_wr_str(&all, "pleiad transit restore 1");
-    for (uint32_t i = 0; i < r->backup.versions; i++)
-        pl_wr_vec(&all, pl_wr_span(&r->backup.version[i].key));
+    pl_wr_str(&all, of_hmac_keys ? "pleiad transit hmac 1" : "pleiad transit restore 1");
+    for (uint32_t i = 0; i < r->backup.versions; i++) {
+        const struct transit_version *v = &r->backup.version[i];
+        pl_wr_vec(&all, pl_wr_span(of_hmac_keys ? &v->hmac_key : &v->key));
+    }
     PL_REQUIRE(!all.bad && EVP_Digest(all.p, all.n, digest, NULL, EVP_sha256(), NULL), NO_MEMORY);
-    pl_hex(r->fingerprint, pl_span(digest, FINGERPRINT_BYTES));
+    pl_hex(of_hmac_keys ? r->hmac_fingerprint : r->fingerprint, pl_span(digest, FINGERPRINT_BYTES));
     return PL_OK;
 }
 
@@ -56,6 +60,49 @@ static pl_err older_name(char out[static PL_HSM_NAME_MAX + 1], const struct rest
     const int n = snprintf(out, PL_HSM_NAME_MAX + 1, "%s" TRANSIT_OLDER_INFIX "%u-%s",
                            r->x->request.name, version, r->fingerprint);
     return n <= PL_HSM_NAME_MAX ? PL_OK : TRANSIT_INVALID("restore the key under a shorter name");
+}
+
+static bool hmac_name(char out[static PL_HSM_NAME_MAX + 1], const struct restore *r,
+                      uint32_t version)
+{
+    return snprintf(out, PL_HSM_NAME_MAX + 1, "%s" TRANSIT_OLDER_INFIX "%u-%s", r->x->request.name,
+                    version, r->hmac_fingerprint) <= PL_HSM_NAME_MAX;
+}
+
+static pl_err read_hmac_material(struct pl_import_key **out, const struct restore *r,
+                                 uint32_t version)
+{
+    const pl_err e =
+        pl_import_key_read(out, pl_type_row(PL_KEY_HMAC_SHA256)->word,
+                           agent_bytes(pl_wr_span(&r->backup.version[version - 1].hmac_key)),
+                           &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW));
+    return agent_explain(e, "the HMAC key of version %u: %s", version, pl_hsm_detail());
+}
+
+/* Decides whether the HMAC keys come along, and warns if they cannot. */
+static pl_err plan_hmac_keys(struct restore *r)
+{
+    struct transit_exchange *x = r->x;
+    char name[PL_HSM_NAME_MAX + 1];
+    bool wanted = true;
+    PL_TRY(transit_flag(&wanted, x->request.body, "hmac_keys"));
+    if (!wanted || r->backup.type->type == PL_KEY_HMAC_SHA256)
+        return PL_OK;
+    if (!r->backup.version[r->backup.versions - 1].hmac_key.n) {
+        x->warning[2] = "the key's HMAC keys are left behind, because only a backup has them";
+        return PL_OK;
+    }
+    PL_TRY(take_fingerprint(r, true));
+    if (!hmac_name(name, r, r->backup.versions)) {
+        x->warning[2] = "the key's HMAC keys are left behind, because its name is too long";
+        *r->hmac_fingerprint = '\0';
+    }
+    for (uint32_t v = 1; *r->hmac_fingerprint && v <= r->backup.versions; v++) {
+        struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+        if (r->backup.version[v - 1].hmac_key.n)
+            PL_TRY(read_hmac_material(&material, r, v));
+    }
+    return PL_OK;
 }
 
 /* Finds what can fail without a vault, before anything is changed. */
@@ -175,6 +222,22 @@ static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version
     return PL_OK;
 }
 
+/* Appends the name of the version's HMAC key, or null. */
+static pl_err keep_hmac_key(json_t *names, const struct restore *r, uint32_t version)
+{
+    struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+    char name[PL_HSM_NAME_MAX + 1];
+    const bool exists = r->backup.version[version - 1].hmac_key.n && hmac_name(name, r, version);
+    PL_REQUIRE(json_array_append_new(names, exists ? json_string(name) : json_null()) == 0,
+               NO_MEMORY);
+    if (!exists)
+        return PL_OK;
+    PL_TRY(read_hmac_material(&material, r, version));
+    const pl_err e =
+        agent_key_import(r->x->client, name, pl_type_row(PL_KEY_HMAC_SHA256), material, false, 0);
+    return pl_err_code(e) == PL_E_NAME_TAKEN ? finish_import(name) : e;
+}
+
 /* The key is that of an earlier attempt, unless somebody has created it since the first one began.
  * Any AES key will do that has served no Transit request, which the mark in its settings ensures.
  */
@@ -226,6 +289,7 @@ static pl_err perform(struct restore *r)
     struct transit_exchange *x = r->x;
     const uint32_t older = older_versions(r);
     json_auto_t *list = json_array();
+    json_auto_t *hmac = *r->hmac_fingerprint ? json_array() : NULL;
     PL_TRY(begin(r));
     PL_TRY(create_key(r));
     for (uint32_t v = 1; v <= older; v++) {
@@ -233,8 +297,11 @@ static pl_err perform(struct restore *r)
         PL_TRY(keep_older(&entry, r, v));
         PL_REQUIRE(json_array_append_new(list, entry) == 0, NO_MEMORY);
     }
+    for (uint32_t v = 1; *r->hmac_fingerprint && v <= r->backup.versions; v++)
+        PL_TRY(keep_hmac_key(hmac, r, v));
     json_decref(x->settings.file);
-    x->settings.file = json_pack("{ss* sO}", "cipher", r->backup.cipher, "older", list);
+    x->settings.file =
+        json_pack("{ss* sO sO*}", "cipher", r->backup.cipher, "older", list, "hmac", hmac);
     x->settings.older = older;
     PL_REQUIRE(x->settings.file, NO_MEMORY);
     return transit_settings_write(x);
@@ -247,9 +314,10 @@ pl_err transit_restore(struct transit_exchange *x)
     if (!*x->request.name)
         PL_TRY(transit_name_key(x, r.backup.name));
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
-    PL_TRY(take_fingerprint(&r));
+    PL_TRY(take_fingerprint(&r, false));
     PL_TRY(check_versions(&r));
     PL_TRY(check_sample(&r));
+    PL_TRY(plan_hmac_keys(&r));
     transit_exclusively(x);
     PL_TRY(perform(&r));
     agent_key_caveat(x->caveat, r.key);

@@ -244,6 +244,29 @@ static pl_err run_older(const struct pass *p)
     return e;
 }
 
+/* Each version's HMAC key takes all items of that version in one pass. */
+static pl_err run_hmac_keys(struct transit_exchange *x, struct transit_items *items)
+{
+    struct pass p = {x, NULL, items, x->request.op == TRANSIT_HMAC ? PL_HSM_MAC : PL_HSM_MAC_VERIFY,
+                     .older = true};
+    struct transit_item *const end = items->item + items->n;
+    for (struct transit_item *item = items->item; item < end; item++)
+        if (item->error == PL_OK)
+            PL_TRY(settle(&p, item, transit_hmac_choose(item, x)));
+    for (const struct transit_item *next = items->item; next < end; next++) {
+        struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
+        if (next->output)
+            continue;
+        PL_TRY(transit_hmac_key(&key, x, next->version));
+        for (struct transit_item *item = items->item; item < end; item++)
+            item->older = item->version == next->version;
+        p.key = key;
+        p.offset = next->version - 1;
+        PL_TRY(ask_vault(p));
+    }
+    return PL_OK;
+}
+
 /* ---- Requests -------------------------------------------------------------------------------- */
 
 static bool produces(enum pl_hsm_op op)
@@ -361,8 +384,10 @@ pl_err transit_use(struct transit_exchange *x)
     if (agent_status(e) == PL_AGENT_NO_KEY && x->request.op == TRANSIT_ENCRYPT)
         e = transit_key_ensure(&key, x);
     PL_TRY(e);
-    PL_TRY(transit_items_read(&items, &x->request, key->type));
-    PL_TRY(perform(x, key, &items));
+    const bool hmac = transit_hmac_is_wanted(x);
+    PL_TRY(transit_items_read(&items, &x->request,
+                              hmac ? pl_type_row(PL_KEY_HMAC_SHA256) : key->type));
+    PL_TRY(hmac ? run_hmac_keys(x, &items) : perform(x, key, &items));
     if (items.batch)
         return collect_batch(x, &items);
     x->data = json_incref(items.item->output);

@@ -1,5 +1,6 @@
 """Keys from HashiCorp Vault. check() takes what a real Vault produced: live, or as recorded in from-vault.json."""
 import base64
+import hmac
 import json
 import os
 
@@ -69,6 +70,23 @@ def check(agent, recorded):
         ok(f'{name} gives the same results as in Vault', results == recorded[name]['results'], results)
 
 
+def hmac_keys(agent, recorded):
+    def tag(name, version):
+        archive = json.loads(base64.b64decode(recorded[name]['backup']))['archived_keys']['keys']
+        return f'vault:v{version}:' + b64(hmac.digest(base64.b64decode(archive[version]['hmac_key']),
+                                                      base64.b64decode(HELLO), 'sha256'))
+    for name in 'aes', 'ed25519':
+        tags = [agent.put(f'hmac/{name}', input=HELLO, key_version=v)[1].get('hmac') for v in (1, 2, 0)]
+        ok(f"{name} computes Vault's HMACs", tags == [tag(name, v) for v in (1, 2, 3)], tags)
+    given = tag('p256', 3), tag('p256', 1), tag('aes', 3), tag('p256', 3).replace('v3', 'v4', 1)
+    results = agent.put('verify/p256', batch_input=[{'input': HELLO, 'hmac': text} for text in given])[1]
+    ok('a batch verifies each with its own version',
+       [item['valid'] for item in results['batch_results']] == [True, True, False, False], results)
+    agent.put('keys/aes128/config', min_decryption_version=4)
+    refused('a retired version has no HMAC', agent.put('hmac/aes128', input=HELLO, key_version=2), 'retired')
+    ok("but Vault's last keeps it", agent.put('hmac/aes128', input=HELLO)[1].get('hmac') == tag('aes128', 3))
+
+
 def moving_on(agent, recorded):
     old = [{'ciphertext': text, **CONTEXT} for text in recorded['chacha']['results']]
     new = agent.put('rewrap/chacha', batch_input=old + [{'ciphertext': old[0]['ciphertext'], 'context': HELLO}])[1]
@@ -136,9 +154,10 @@ def wrong_exports(agent, recorded):
                          ('a derived key that is not said to be', derived),
                          ('a missing version', {**plain, 'ciphertext': 'vault:v9:' + HELLO})):
         refused(f'a ciphertext exposes {name}', agent.put('restore/wrong', **fields), 'does not decrypt')
-    ok('and the name stays free for the right export', warnings('wrong', **plain) is None)
+    ok('and the name stays free for the right export, which warns that it has no HMAC keys',
+       ['HMAC' in text for text in warnings('wrong', **plain)] == [True])
     ok('a derived export warns that it is not convergent',
-       ['convergent' in text for text in warnings('warned', **derived, derived=True)] == [True])
+       ['convergent' in text for text in warnings('warned', **derived, derived=True)] == [True, False])
     ok('and one without a ciphertext that it is unchecked', 'unchecked' in warnings('bare', export=plain['export'])[0])
 
 
@@ -179,4 +198,5 @@ def test(agent):
     wrong_exports(agent, recorded)
     lost_settings(agent, recorded)
     name_taken(agent, recorded)
+    hmac_keys(agent, recorded)
     moving_on(agent, recorded)

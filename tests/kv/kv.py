@@ -61,6 +61,29 @@ def rights(agent, second):
        and not attempt(anonymous.read, 'sys/mounts/secret/tune'))
 
 
+def restores(agent, second):
+    """The route of `pleiad move`, whose whole path move.py tests."""
+    def restore(name, version, **changes):
+        return agent.call('PUT', 'secret/restore/' + name, metadata={**history, **changes}, version=version,
+                          data={'value': version})[0]
+    time = '2020-02-03T04:05:06.700000Z'
+    live = {'created_time': time, 'deletion_time': '', 'destroyed': False}
+    history = {'created_time': time, 'updated_time': time, 'current_version': 7, 'oldest_version': 5,
+               'versions': {'5': {**live, 'destroyed': True}, '6': live, '7': live}}
+    ok('a restore keeps numbers and times', [restore('moved', v) for v in (7, 6)] == [204, 204]
+       and [second.value('moved', v) for v in (0, 6)] == [7, 6]
+       and second.call('GET', 'secret/metadata/moved')[1]['versions'] == history['versions'])
+    refused = [restore('moved', 5), restore('moved', 8), restore('moved', 7, created_time='2021-01-01T00:00:00Z'),
+               restore('unused', 7, updated_time='soon'), restore('unused', 7, current_version=6), restore('web/db', 7)]
+    ok('it refuses impossible histories, and other secrets', refused == [400] * 6, refused)
+    second.call('DELETE', 'secret/data/moved')
+    ok('and one that a client has changed', restore('moved', 7) == 400 and agent.value('moved')[0] == 404)
+    url = 'http://' + agent.events('listening')[0]['address']
+    ok('no single right allows it', not [right for right in RIGHTS if attempt(
+        hvac.Client(url, token(right)).write, 'secret/restore/web/new', metadata=history)])
+    agent.call('DELETE', 'secret/metadata/moved')
+
+
 def bad_input(agent):
     for name in 'web/../x', 'web/%2e%2e/x', 'web//x', 'web/.', 'a%00b', 'a%0ab', 'a%', 'a%zz', '%ff', 'x' * 1020, '':
         ok(f'the path "{name[:20]}" is refused', agent.store(name, 1)[0] == 400, agent.store(name, 1))
@@ -198,7 +221,8 @@ def transit_keys():
     ok('with its files renamed back, it is restored for all agents',
        until(lambda: one.put('decrypt/aes', **old)[0] == 200), *map(said, done), read(one.log))
     one.http('DELETE', '/v1/transit/keys/aes')
-    ok('a deletion frees the name', one.put('restore/aes', backup=made['aes']['backup'])[0] == 200, read(one.log))
+    ok('a deletion frees the name', one.put('restore/aes', backup=made['aes']['backup'])[0] == 200
+       and one.put('hmac/aes', input='')[0] == 200, read(one.log))
     ok('those agents end cleanly', one.stop() and two.stop() and other.stop(), read(one.log), read(two.log))
 
 
@@ -209,6 +233,7 @@ def test():
     wrong = differences(json.loads(read(RECORDED)), list(comparison.answers(agent.send)))
     ok(f'{len(comparison.REQUESTS)} requests get the answers that Vault gave', not wrong, *wrong[:12])
     rights(agent, second)
+    restores(agent, second)
     bad_input(second)
     key_names(second)
     namespaces(second)

@@ -23,6 +23,7 @@ def older_versions(team):
     for what, text in {'no file': None,
                        'other versions': json.dumps({**genuine, 'older': genuine['older'][::-1]}),
                        'a second list of versions': json.dumps(genuine)[:-1] + ', "older": []}',
+                       'other HMAC keys': json.dumps({**genuine, 'hmac': genuine['hmac'][::-1]}),
                        'no derivation': json.dumps({**genuine, 'derived': False}),
                        'an unfinished restore': json.dumps({**genuine, 'unfinished': '00'})}.items():
         overwrite(team, 'legacy', descriptor, '--pin', transit=text, version=1000)
