@@ -23,7 +23,7 @@ subdir('custody')
 subdir('team')
 subdir('access')
 tool_sources += files('cli/launch.c', 'cli/tracking.c', 'agent/command.c', 'agent/kv_command.c', 'agent/launch.c',
-  'agent/waiting.c')
+  'agent/waiting.c', 'move/command.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
 tool_sources += files('secret/commands.c')
 subdir('custodian')
@@ -45,8 +45,10 @@ endif
 if get_option('agent')
   pleiad_agent = executable('pleiad-agent', tool_input_parts, tool_input_sources, 'args.c', 'help.c', 'output.c',
     'prompt.c', 'cli/noun_main.c', 'agent/command.c', 'agent/kv.c', 'agent/kv_command.c', 'agent/main.c',
-    'console/config.c',
-    include_directories: root_inc, link_with: core_libs, dependencies: agent_dep, install: true)
+    'console/config.c', 'collateral/http.c',
+    'move/answer.c', 'move/command.c', 'move/history.c', 'move/keys.c', 'move/report.c', 'move/run.c', 'move/secrets.c',
+    'move/server.c',
+    include_directories: root_inc, link_with: core_libs, dependencies: [agent_dep, libcurl_headers], install: true)
 endif
 # And `pleiad console`.
 if get_option('console')

@@ -38,7 +38,7 @@ TOOL_FAMILIES = [
     'attest/ collateral/ attest.c attest.h evidence_files.h',
     'audit/ audit.c audit.h audit_compare.c audit_follow.c audit_key.c audit_key.h audit_read.c audit_verify.c',
     'share/ share.c share_text.h',
-    'agent/',
+    'agent/ move/',
     'console/',
     'secret/',
 ]
@@ -55,6 +55,7 @@ TOOL_SEES = {
     'dev/': 'core/policy/',
     'image/': 'core/attest/',
     'luks/': 'integrations/luks/',
+    'move/': 'daemons/agent/',
     'policy/': 'core/policy/',
     'secret/': 'core/api/ core/attest/ core/policy/ integrations/locksmith/',
     'sim/': 'daemons/simd/',

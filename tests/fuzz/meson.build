@@ -92,6 +92,7 @@ fuzz_more = {
   'logins': {'deps': [client_sim_dep], 'wraps': ['pl_http_get', 'time'], 'any_signature': true},
   'agent_messages': {'deps': [agent_dep]},
   'agent_transit': {'deps': [agent_dep]},
+  'move': {'deps': [agent_dep], 'sources': '../../tools/move/answer.c'},
   'locksmith_bundle': {'deps': [locksmith_dep]},
   'locksmith_pgp': {'deps': [locksmith_dep]},
   'locksmith_text': {'deps': [locksmith_dep]},
@@ -124,7 +125,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
-  'logins', 'rsa_parts', 'subkeys', 'threshold',
+  'logins', 'move', 'rsa_parts', 'subkeys', 'threshold',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'devices', 'pkcs11', 'servers', 'tool_files', 'web',
   'documents', 'host', 'manage', 'options',

@@ -35,7 +35,7 @@ def fill_vault():
         old.secrets.kv.v2.create_or_update_secret(name, data)
     old.secrets.kv.v2.delete_latest_version_of_secret('deleted')
     old.secrets.transit.create_key('cards', exportable=True)
-    return old, [old.secrets.transit.encrypt_data(key, HELLO)['data']['ciphertext'] for key in ('orders', 'cards')]
+    return [old.secrets.transit.encrypt_data(key, HELLO)['data']['ciphertext'] for key in ('orders', 'cards')]
 
 
 def test():
@@ -43,7 +43,7 @@ def test():
         return skip('the guide', 'there is no vault on PATH' if not shutil.which('vault') else
                     'no network of its own can be made here')
     os.environ['PATH'] = os.path.dirname(PLEIAD) + ':' + os.environ['PATH']
-    old, (stored, card) = fill_vault()
+    stored, card = fill_vault()
     pleiad('team', 'init', 'ann', '--no-passphrase')
     pleiad('dev', 'up', '--witnesses')
     certify('tls-ca', issuer=None)
@@ -59,12 +59,6 @@ def test():
     copied = {name: json.loads(must('curl', '-s', '--unix-socket', 'run/transit.sock',
                                     'http://agent/v1/secret/data/' + quote(name)))['data']['data'] for name in SECRETS}
     ok('the secrets are copied exactly', copied == SECRETS, copied)
-    for name in 'field', 'object ':
-        old.secrets.kv.v2.create_or_update_secret(name, {'changed': 'later'})
-    functions = re.search(r'^old\(\).*', script, re.M)[0] + re.search(r'\nvalue\(\).*?\n\)\n', script, re.S)[0]
-    done = run('sh', '-c', functions + 'copy secret/', env=local)
-    ok('a repetition names those that differ or cannot be copied, and fails', done.returncode == 1
-       and re.findall('not copied: secret/(.*)', done.stderr) == ['field', 'object '], done.stderr)
 
     shop = {'VAULT_ADDR': NEW, 'VAULT_CACERT': 'tls-ca.crt'}
     must('vault', 'login', '-', input=read('shop.token').strip(), env=shop)
@@ -83,7 +77,7 @@ def test():
        [done.stdout for done in reads] == ['one two'] * 2, *(done.stderr for done in reads))
     ok('and the keys go on decrypting', all(
         HELLO in run('vault', 'write', 'transit/decrypt/' + key, 'ciphertext=' + text, env=env).stdout
-        for key, text, env in (('orders', moved, shop), ('cards', card, local))))
+        for key, text, env in (('orders', moved, shop), ('cards-copy', card, local))))
 
 
 def finish():

@@ -8,3 +8,5 @@ foreach name : ['mounts', 'migration']
   test('kv_' + name, find_program(name + '.py'), env: reference_env, suite: ['e2e', 'long'],
     depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach
+test('kv_move', find_program('move.py'), args: full_size ? '1000' : '40', env: reference_env, suite: ['e2e', 'long', 'plain'],
+  depends: reference_programs, protocol: 'tap', timeout: full_size ? 3600 : 600)

@@ -5,6 +5,7 @@
 #include "tools/cli/noun_main.h"
 #include "tools/console/send.h"
 #include "tools/input/input.h"
+#include "tools/move/command.h"
 
 #include <limits.h>
 #include <pwd.h>
@@ -17,6 +18,7 @@ enum { APPROVAL_WAIT_S = 120, CLIENT_TIMEOUT_S = 10, DOCUMENT_MAX = 1 << 20, PAR
 const struct tool_noun tool_nouns[] = {
     {"agent", "serve keys to ssh, Transit and PKCS#11 clients", tool_agent},
     {"kv", "read and write the secrets of KV mounts, and migrate a mount", tool_kv},
+    {"move", "copy the keys and secrets of a HashiCorp Vault to an agent", tool_move},
     {0},
 };
 
@@ -236,5 +238,6 @@ int tool_agent_run(struct tool *t)
 
 int main(int argc, char **argv)
 {
-    return tool_main_of_noun(argc > 1 && strcmp(argv[1], "kv") == 0 ? "kv" : "agent", argc, argv);
+    const bool other = argc > 1 && (strcmp(argv[1], "kv") == 0 || strcmp(argv[1], "move") == 0);
+    return tool_main_of_noun(other ? argv[1] : "agent", argc, argv);
 }

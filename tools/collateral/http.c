@@ -57,6 +57,9 @@ static bool configure(struct http *h)
            h->set(c, CURLOPT_WRITEDATA, h) == CURLE_OK &&
            h->set(c, CURLOPT_HEADERFUNCTION, on_header) == CURLE_OK &&
            h->set(c, CURLOPT_HEADERDATA, h) == CURLE_OK &&
+           (!h->options.socket ||
+            h->set(c, CURLOPT_UNIX_SOCKET_PATH, h->options.socket) == CURLE_OK) &&
+           (!h->options.direct || h->set(c, CURLOPT_PROXY, "") == CURLE_OK) &&
            (!h->options.ca_file || h->set(c, CURLOPT_CAINFO, h->options.ca_file) == CURLE_OK);
 }
 
@@ -139,4 +142,39 @@ pl_err http_get(struct http *h, const struct http_request *r)
         tool_note(h->t, "%s: %s; trying again in %d s", r->url, h->detail, (int)wait_s);
         sleep((unsigned)wait_s);
     }
+}
+
+static bool set_body(struct http *h, struct pl_span body)
+{
+    if (body.n == 0)
+        return h->set(h->curl, CURLOPT_HTTPGET, 1L) == CURLE_OK;
+    return h->set(h->curl, CURLOPT_POSTFIELDSIZE, (long)body.n) == CURLE_OK &&
+           h->set(h->curl, CURLOPT_POSTFIELDS, body.p) == CURLE_OK;
+}
+
+pl_err http_send(struct http *h, const struct http_request *r, const struct http_message *m,
+                 long *out_status)
+{
+    char type[] = "Content-Type: application/json";
+    struct curl_slist lines[3] = {{type, NULL}}, *last = lines; /* libcurl only borrows them */
+    for (size_t i = 0; i < sizeof(m->header) / sizeof(*m->header); i++)
+        if (m->header[i]) {
+            last[1].data = m->header[i];
+            last->next = last + 1;
+            last++;
+        }
+    h->request = r;
+    h->detail[0] = 0;
+    *out_status = 0;
+    PL_REQUIRE(h->set(h->curl, CURLOPT_URL, r->url) == CURLE_OK && set_body(h, m->body) &&
+                   h->set(h->curl, CURLOPT_HTTPHEADER, lines) == CURLE_OK,
+               FETCH_REFUSED);
+    const CURLcode code = h->perform(h->curl);
+    PL_REQUIRE(h->set(h->curl, CURLOPT_HTTPHEADER, NULL) == CURLE_OK &&
+                   h->info(h->curl, CURLINFO_RESPONSE_CODE, out_status) == CURLE_OK,
+               FETCH_LIBRARY);
+    PL_REQUIRE(!is_temporary(code), FETCH_UNREACHABLE);
+    PL_REQUIRE(code != CURLE_WRITE_ERROR, FETCH_ANSWER);
+    PL_REQUIRE(code == CURLE_OK, FETCH_REFUSED);
+    return PL_OK;
 }

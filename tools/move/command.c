@@ -1,0 +1,48 @@
+/* The options of `pleiad move`. */
+#include "tools/move/command.h"
+
+static const struct tool_opt opts[] = {
+    {.name = "from",
+     .arg = TOOL_TEXT,
+     .meta = "URL",
+     .required = true,
+     .help = "the address of Vault's active node"},
+    {.name = "socket-dir",
+     .arg = TOOL_DIR,
+     .meta = "DIR",
+     .required = true,
+     .help = "the socket directory of the running agent that takes the keys and secrets"},
+    {.name = "token-file",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the file with Vault's token (default: ~/.vault-token)"},
+    {.name = "ca-file",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the authorities that issue Vault's certificate (default: the system's)"},
+    {.name = "namespace",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "the namespace to move, which has the same name at the agent"},
+    {.name = "dry-run",
+     .arg = TOOL_FLAG,
+     .help = "only compare both sides, and show what would be moved"},
+    {.name = "undelete",
+     .arg = TOOL_FLAG,
+     .help = "also move the values of deleted versions, by undeleting each in Vault for a moment"},
+    {.name = "yes",
+     .arg = TOOL_FLAG,
+     .help = "set exportable and allow_plaintext_backup on Vault's keys without asking"},
+    {0},
+};
+
+const struct tool_cmd tool_move[] = {
+    {.verb = "",
+     .summary = "copy the Transit keys and KV secrets of a HashiCorp Vault, and compare both sides",
+     .args = "[MOUNT...]",
+     .max_args = TOOL_VALUES_MAX,
+     .opts = opts,
+     .example = "pleiad move --from https://vault.example.org:8200 --socket-dir run --dry-run",
+     .run = tool_move_run},
+    {0},
+};

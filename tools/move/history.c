@@ -1,0 +1,232 @@
+/* Moves one secret of version 2 through the agent's route `restore` (daemons/agent/kv_restore.c).
+ * The newest value goes first, so that no client of the agent takes an older one for current. */
+#include "tools/move/move.h"
+
+#include <string.h>
+
+#define REMEDY "; to take Vault's, run `pleiad kv delete --all` on it and repeat the move"
+
+struct secret {
+    struct move *m;
+    struct move_address at;
+    struct move_answer metadata; /* Vault's */
+    struct kv_secret old, new;
+    bool is_copy;        /* no client has changed it at the agent */
+    uint32_t undeleting; /* the version that an interrupted run may have left undeleted in Vault */
+};
+
+static void secret_free(struct secret *s)
+{
+    move_answer_free(&s->metadata);
+    kv_secret_free(&s->old);
+    kv_secret_free(&s->new);
+}
+
+static struct move_address route(const struct secret *s, const char *name)
+{
+    return (struct move_address){.mount = s->at.mount, name, s->at.name};
+}
+
+/* ---- Reading both sides ---------------------------------------------------------------------- */
+
+static pl_err read_histories(struct secret *s)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    kv_secret_free(&s->old);
+    kv_secret_free(&s->new);
+    PL_TRY(move_get(&s->metadata, &s->m->vault, route(s, "metadata/")));
+    if (!s->metadata.data)
+        return TRANSIT_INVALID("Vault lists it, but has no metadata for it; repeat the command");
+    PL_TRY(kv_history_read(&s->old, s->metadata.data));
+    PL_TRY(move_get(&a, &s->m->agent, route(s, "metadata/")));
+    return a.data ? kv_history_read(&s->new, a.data) : PL_OK;
+}
+
+static pl_err read_mark(struct secret *s)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    PL_TRY(s->new.exists ? move_get(&a, &s->m->agent, route(s, "restore/")) : PL_OK);
+    s->is_copy = a.data && kv_history_continues(&s->old, &s->new);
+    return s->is_copy ? transit_number(&s->undeleting, a.data, "undeleting") : PL_OK;
+}
+
+static pl_err read_value(struct pl_wr *out, const struct secret *s, struct move_server *server,
+                         uint32_t version)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    char query[32];
+    snprintf(query, sizeof(query), "?version=%u", version);
+    PL_TRY(move_get(&a, server,
+                    (struct move_address){.mount = s->at.mount, "data/", s->at.name, query}));
+    return move_answer_value(out, &a, true);
+}
+
+/* ---- Comparing ------------------------------------------------------------------------------- */
+
+static bool lacks_value(const struct secret *s, const struct kv_version *v)
+{
+    const struct kv_version *copy = kv_version_find(&s->new, v->number);
+    return !v->destroyed && (!copy || copy->destroyed);
+}
+
+static size_t lacking_deleted(const struct secret *s)
+{
+    size_t n = 0;
+    for (const struct kv_version *v = s->old.version; v < s->old.version + s->old.versions; v++)
+        n += lacks_value(s, v) && !kv_version_is_readable(v);
+    return n;
+}
+
+/* --undelete gives a version in Vault a later time of deletion than the one that was copied. */
+static bool is_same_version(const struct kv_version *old, const struct kv_version *new)
+{
+    if (old->number != new->number || old->created_us != new->created_us ||
+        (old->destroyed && !new->destroyed))
+        return false;
+    if (kv_version_is_readable(old) || kv_version_is_readable(new))
+        return !new->destroyed && old->deleted_us == new->deleted_us;
+    return !old->deleted_us == !new->deleted_us;
+}
+
+static bool is_same_history(const struct kv_secret *old, const struct kv_secret *new)
+{
+    bool same =
+        new->exists && old->created_us == new->created_us && old->updated_us == new->updated_us &&
+        old->current == new->current && old->oldest == new->oldest &&
+        old->versions == new->versions &&kv_settings_equal(&old->settings, &new->settings) &&
+        (old->custom == new->custom || json_equal(old->custom, new->custom));
+    for (size_t i = 0; same && i < old->versions; i++)
+        same = is_same_version(&old->version[i], &new->version[i]);
+    return same;
+}
+
+static pl_err compare_values(bool *out_same, const struct secret *s)
+{
+    *out_same = true;
+    for (size_t i = 0; *out_same && i < s->old.versions; i++) {
+        struct pl_wr old PL_CLEANUP(pl_wr_free) = {0}, new PL_CLEANUP(pl_wr_free) = {0};
+        if (!kv_version_is_readable(&s->old.version[i]))
+            continue;
+        PL_TRY(read_value(&old, s, &s->m->vault, s->old.version[i].number));
+        PL_TRY(read_value(&new, s, &s->m->agent, s->old.version[i].number));
+        *out_same = pl_span_eq(pl_wr_span(&old), pl_wr_span(&new));
+    }
+    return PL_OK;
+}
+
+/* ---- Copying --------------------------------------------------------------------------------- */
+
+/* Sends Vault's metadata, with a version's value or with a version that is about to be undeleted.
+ */
+static pl_err restore(const struct secret *s, uint32_t version, struct pl_span value)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(MOVE_ANSWER_MAX);
+    pl_wr_str(&body, value.n ? "{\"version\":" : "{\"undeleting\":");
+    pl_wr_decimal(&body, version);
+    pl_wr_str(&body, value.n ? ",\"data\":" : "");
+    pl_wr_bytes(&body, value);
+    pl_wr_str(&body, ",\"metadata\":");
+    PL_REQUIRE(transit_json_write(&body, s->metadata.data), NO_MEMORY);
+    pl_wr_u8(&body, '}');
+    PL_TRY(pl_wr_end(&body));
+    return move_call(&a, &s->m->agent, route(s, "restore/"), pl_wr_span(&body));
+}
+
+static pl_err change_in_vault(const struct secret *s, const char *action, uint32_t version)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    return move_post(&a, &s->m->vault, route(s, action),
+                     json_pack("{s[I]}", "versions", (json_int_t)version));
+}
+
+static pl_err delete_again(const struct secret *s, uint32_t version)
+{
+    return agent_explain(change_in_vault(s, "delete/", version),
+                         "version %u may be undeleted in Vault until the move is repeated: %s",
+                         version, agent_detail());
+}
+
+/* Vault shows a deleted value only after it is undeleted. The first call changes nothing, and
+ * proves that the token may delete. The agent then stores which version is undeleted, so that the
+ * next run deletes it again if this one is killed. */
+static pl_err copy_deleted(const struct secret *s, uint32_t version)
+{
+    struct pl_wr value PL_CLEANUP(pl_wr_free) = {0};
+    char why[AGENT_DETAIL_SIZE];
+    PL_TRY(change_in_vault(s, "delete/", version));
+    PL_TRY(restore(s, version, (struct pl_span){0}));
+    pl_err e = change_in_vault(s, "undelete/", version);
+    if (e == PL_OK)
+        e = read_value(&value, s, &s->m->vault, version);
+    snprintf(why, sizeof(why), "%s", agent_detail());
+    PL_TRY(delete_again(s, version));
+    if (e == PL_OK)
+        return restore(s, version, pl_wr_span(&value));
+    PL_TRY(restore(s, 0, (struct pl_span){0}));
+    return agent_explain(e, "%s", why);
+}
+
+static pl_err copy(const struct secret *s, bool undeletes)
+{
+    bool sent = false;
+    for (size_t i = s->old.versions; i-- > 0;) {
+        struct pl_wr value PL_CLEANUP(pl_wr_free) = {0};
+        const struct kv_version *v = &s->old.version[i];
+        if (!lacks_value(s, v) || !kv_version_is_readable(v))
+            continue;
+        PL_TRY(read_value(&value, s, &s->m->vault, v->number));
+        PL_TRY(restore(s, v->number, pl_wr_span(&value)));
+        sent = true;
+    }
+    PL_TRY(sent ? PL_OK : restore(s, 0, (struct pl_span){0}));
+    for (size_t i = s->old.versions; undeletes && i-- > 0;) {
+        const struct kv_version *v = &s->old.version[i];
+        if (lacks_value(s, v) && !kv_version_is_readable(v))
+            PL_TRY(copy_deleted(s, v->number));
+    }
+    return PL_OK;
+}
+
+static pl_err report(const struct secret *s, enum move_outcome outcome)
+{
+    const size_t lacking = lacking_deleted(s);
+    bool same = outcome == MOVE_PLANNED;
+    if (!same && is_same_history(&s->old, &s->new))
+        PL_TRY(compare_values(&same, s));
+    if (!same && outcome == MOVE_MOVED)
+        move_report(s->m, MOVE_DIFFERS, s->at, "it changed while it was moved; repeat the command");
+    else if (!same || (lacking && s->new.exists && !s->is_copy))
+        move_report(s->m, MOVE_DIFFERS, s->at,
+                    s->old.created_us == s->new.created_us
+                        ? "it has been changed at the agent since it was moved" REMEDY
+                        : "the agent has another secret at this path" REMEDY);
+    else
+        move_report(s->m, outcome, s->at, NULL);
+    if (same && lacking && !tool_flag(s->m->t, "undelete"))
+        return TRANSIT_INVALID("the values of its deleted versions (%zu) count as destroyed at the "
+                               "agent; --undelete moves them",
+                               lacking);
+    return PL_OK;
+}
+
+pl_err move_history(struct move *m, const char *mount, const char *name)
+{
+    struct secret s PL_CLEANUP(secret_free) = {.m = m, {.mount = mount, .name = name}};
+    PL_TRY(read_histories(&s));
+    PL_TRY(read_mark(&s));
+    if (s.undeleting && !m->dry_run) {
+        PL_TRY(delete_again(&s, s.undeleting));
+        PL_TRY(read_histories(&s));
+    }
+    const bool undeletes = tool_flag(m->t, "undelete") && lacking_deleted(&s);
+    const bool behind = !is_same_history(&s.old, &s.new) || undeletes || s.undeleting;
+    if (!behind || (s.new.exists && !s.is_copy))
+        return report(&s, MOVE_SAME);
+    if (m->dry_run)
+        return report(&s, MOVE_PLANNED);
+    PL_TRY(copy(&s, undeletes));
+    s.is_copy = true;
+    PL_TRY(read_histories(&s));
+    return report(&s, MOVE_MOVED);
+}

@@ -1,0 +1,252 @@
+/* Moves Transit keys by their backups. Neither side shows a key, so two keys count as the same if
+ * they have the same settings and give the same results. */
+#include "tools/move/move.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define PROBE    "cGxlaWFkIG1vdmU=" /* "pleiad move" */
+#define SETTINGS "exportable and allow_plaintext_backup"
+
+struct key {
+    struct move *m;
+    struct move_address at;
+    struct move_answer old_answer, new_answer;
+    struct move_key old, new;
+    const char *difference; /* NULL: none has been found */
+};
+
+static void key_free(struct key *k)
+{
+    move_answer_free(&k->old_answer);
+    move_answer_free(&k->new_answer);
+}
+
+static struct move_address route(const struct key *k, const char *name)
+{
+    return (struct move_address){.mount = k->at.mount, name, k->at.name};
+}
+
+/* ---- Comparing ------------------------------------------------------------------------------- */
+
+/* The agent answers 400 if the key or its version cannot give this result. */
+static pl_err expect(struct key *k, const char *operation, json_t *request, const char *field,
+                     const json_t *wanted)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    const pl_err e = move_post(&a, &k->m->agent, route(k, operation), request);
+    PL_TRY(a.status == 400 ? PL_OK : e);
+    if (!json_is_string(wanted) || !json_equal(json_object_get(a.data, field), wanted))
+        k->difference = strcmp(field, "hmac") == 0
+                            ? "the agent's key does not compute Vault's HMACs"
+                            : "the agent's key does not decrypt Vault's ciphertexts";
+    return PL_OK;
+}
+
+static pl_err compare_ciphertext(struct key *k, uint32_t version)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    json_auto_t *plaintext = json_string(PROBE);
+    const char *context = k->old.derived ? PROBE : NULL;
+    PL_TRY(move_post(&a, &k->m->vault, route(k, "encrypt/"),
+                     json_pack("{ss ss* sI}", "plaintext", PROBE, "context", context, "key_version",
+                               (json_int_t)version)));
+    return expect(k, "decrypt/",
+                  json_pack("{sO* ss*}", "ciphertext", json_object_get(a.data, "ciphertext"),
+                            "context", context),
+                  "plaintext", plaintext);
+}
+
+static pl_err compare_hmac(struct key *k, uint32_t version)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    json_auto_t *request = json_pack("{ss sI}", "input", PROBE, "key_version", (json_int_t)version);
+    PL_TRY(move_post(&a, &k->m->vault, route(k, "hmac/"), json_incref(request)));
+    return expect(k, "hmac/", json_incref(request), "hmac", json_object_get(a.data, "hmac"));
+}
+
+static const json_t *public_key(const struct move_key *key, uint32_t version)
+{
+    return json_object_get(json_object_get(key->versions, pl_num(version)), "public_key");
+}
+
+static const char *other_setting(const struct move_key *old, const struct move_key *new)
+{
+    if (strcmp(transit_cipher_key_bytes(old->type) ? "aes256-gcm96" : old->type, new->type) != 0 ||
+        old->derived != new->derived)
+        return "the agent has a key of another kind with this name";
+    if (new->latest < old->latest)
+        return "the agent's key lacks Vault's latest version";
+    if (old->min_decryption != new->min_decryption || old->min_encryption != new->min_encryption)
+        return "min_decryption_version or min_encryption_version is not the same";
+    if (old->deletable != new->deletable || old->rotation_s != new->rotation_s)
+        return "deletion_allowed or auto_rotate_period is not the same";
+    return NULL;
+}
+
+/* Vault encrypts and computes HMACs only from min_encryption_version on. */
+static pl_err compare(struct key *k)
+{
+    PL_TRY(move_key_read(&k->new, &k->new_answer));
+    k->difference = other_setting(&k->old, &k->new);
+    for (uint32_t v = k->old.latest; !k->difference && v >= k->old.min_decryption; v--) {
+        const json_t *old = public_key(&k->old, v);
+        if (old && !json_equal(old, public_key(&k->new, v)))
+            k->difference = "the agent's key has another public key";
+        if (!k->difference && v >= k->old.min_encryption && k->old.encrypts)
+            PL_TRY(compare_ciphertext(k, v));
+        if (!k->difference && v >= k->old.min_encryption)
+            PL_TRY(compare_hmac(k, v));
+    }
+    return PL_OK;
+}
+
+/* ---- Finding the keys to move ---------------------------------------------------------------- */
+
+static pl_err read_old(struct key *k)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    if (agent_name_read(name, pl_span_str(k->at.name)) != PL_OK ||
+        strstr(k->at.name, TRANSIT_OLDER_INFIX))
+        return TRANSIT_INVALID(
+            "Pleiad does not allow this name; restore the key's backup under another");
+    PL_TRY(move_get(&k->old_answer, &k->m->vault, k->at));
+    PL_TRY(move_key_read(&k->old, &k->old_answer));
+    return move_key_check(&k->old);
+}
+
+static void report_certificates(const struct key *k)
+{
+    for (uint32_t v = k->old.min_decryption; v <= k->old.latest; v++)
+        if (json_string_length(json_object_get(json_object_get(k->old.versions, pl_num(v)),
+                                               "certificate_chain"))) {
+            move_report(k->m, MOVE_NOTE, k->at, "its certificate chains are not moved");
+            return;
+        }
+}
+
+static void report_comparison(const struct key *k, enum move_outcome otherwise)
+{
+    char reason[AGENT_DETAIL_SIZE];
+    snprintf(reason, sizeof(reason), "%s; see DIFFERENCES in pleiad-move(1)", k->difference ?: "");
+    move_report(k->m, k->difference ? MOVE_DIFFERS : otherwise, k->at,
+                k->difference ? reason : NULL);
+}
+
+static pl_err examine(json_t *missing, struct key *k)
+{
+    PL_TRY(read_old(k));
+    report_certificates(k);
+    const pl_err e = move_get(&k->new_answer, &k->m->agent, k->at);
+    PL_TRY(k->new_answer.status == 400 && strstr(agent_detail(), "is unfinished") ? PL_OK : e);
+    if (!k->new_answer.data) {
+        PL_REQUIRE(
+            json_array_append_new(missing, json_pack("[ssb]", k->at.mount, k->at.name,
+                                                     !k->old.exportable || !k->old.backs_up)) == 0,
+            NO_MEMORY);
+        return PL_OK;
+    }
+    PL_TRY(compare(k));
+    report_comparison(k, MOVE_SAME);
+    return PL_OK;
+}
+
+void move_find_keys(json_t *missing, struct move *m, const char *mount)
+{
+    struct move_answer list PL_CLEANUP(move_answer_free) = {0};
+    const struct move_address keys = {.mount = mount, "keys", .suffix = "?list=true"};
+    const json_t *names = NULL;
+    pl_err e = move_get(&list, &m->vault, keys);
+    if (e == PL_OK)
+        e = move_answer_names(&names, &list);
+    move_report_error(m, keys, e);
+    if (json_array_size(names))
+        move_report(m, MOVE_NOTE, (struct move_address){.mount = mount},
+                    "the agent computes HMACs only with sha2-256; keep Vault if a client uses "
+                    "another algorithm");
+    for (size_t i = 0; e == PL_OK && !m->stopped && i < json_array_size(names); i++) {
+        struct key k PL_CLEANUP(key_free) = {
+            .m = m, {.mount = mount, "keys/", json_string_value(json_array_get(names, i))}};
+        move_report_error(m, k.at, examine(missing, &k));
+    }
+}
+
+/* ---- Moving ---------------------------------------------------------------------------------- */
+
+static struct move_address address_of(const json_t *entry)
+{
+    return (struct move_address){.mount = json_string_value(json_array_get(entry, 0)),
+                                 "keys/",
+                                 json_string_value(json_array_get(entry, 1))};
+}
+
+static bool needs_settings(const json_t *entry) { return json_is_true(json_array_get(entry, 2)); }
+
+static bool consents(const struct move *m, const json_t *missing)
+{
+    char answer[8] = "";
+    size_t n = 0;
+    if (tool_flag(m->t, "yes") || m->dry_run || m->stopped || !isatty(STDIN_FILENO))
+        return tool_flag(m->t, "yes");
+    for (size_t i = 0; i < json_array_size(missing); i++) {
+        const struct move_address at = address_of(json_array_get(missing, i));
+        if (!needs_settings(json_array_get(missing, i)))
+            continue;
+        fputs(n++ ? "  " : "Vault hands out these keys only if " SETTINGS " are set:\n  ", stderr);
+        tool_put(stderr, at.mount);
+        fprintf(stderr, "%s%s\n", at.route, at.name);
+    }
+    if (n)
+        fputs("That cannot be undone, and applies to every token that may read their exports or "
+              "backups.\n"
+              "Change these settings in Vault? Type yes: ",
+              stderr);
+    return n && fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
+}
+
+static void report_warnings(struct key *k, const struct move_answer *restored)
+{
+    const json_t *warnings = json_object_get(restored->document, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        move_report(k->m, MOVE_NOTE, k->at, json_string_value(json_array_get(warnings, i)));
+}
+
+static pl_err copy(struct key *k, bool changes_settings)
+{
+    struct move_answer backup PL_CLEANUP(move_answer_free) = {0};
+    struct move_answer restored PL_CLEANUP(move_answer_free) = {0};
+    struct move *m = k->m;
+    if (changes_settings)
+        PL_TRY(
+            move_post(&backup, &m->vault,
+                      (struct move_address){.mount = k->at.mount, "keys/", k->at.name, "/config"},
+                      json_pack("{sb sb}", "exportable", true, "allow_plaintext_backup", true)));
+    PL_TRY(move_get(&backup, &m->vault, route(k, "backup/")));
+    const pl_err e =
+        move_post(&restored, &m->agent, route(k, "restore/"),
+                  json_pack("{sO*}", "backup", json_object_get(backup.data, "backup")));
+    /* The agent may just have finished the request of an interrupted run. */
+    PL_TRY(restored.status == 400 && strstr(agent_detail(), "already exists") ? PL_OK : e);
+    report_warnings(k, &restored);
+    PL_TRY(read_old(k));
+    PL_TRY(move_get(&k->new_answer, &m->agent, k->at));
+    PL_TRY(compare(k));
+    report_comparison(k, MOVE_MOVED);
+    return PL_OK;
+}
+
+void move_keys(struct move *m, const json_t *missing)
+{
+    const bool consent = consents(m, missing);
+    for (size_t i = 0; !m->stopped && i < json_array_size(missing); i++) {
+        struct key k PL_CLEANUP(key_free) = {.m = m, address_of(json_array_get(missing, i))};
+        const bool changes = needs_settings(json_array_get(missing, i));
+        if (m->dry_run)
+            move_report(m, MOVE_PLANNED, k.at, changes ? "this needs " SETTINGS " in Vault" : NULL);
+        else if (changes && !consent)
+            move_report(m, MOVE_LEFT, k.at,
+                        "it needs " SETTINGS " in Vault; agree at a terminal, or give --yes");
+        else
+            move_report_error(m, k.at, copy(&k, changes));
+    }
+}

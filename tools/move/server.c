@@ -1,0 +1,177 @@
+/* Requests to Vault and to the agent. */
+#include "platform/input/input.h"
+#include "tools/collateral/http.h"
+#include "tools/move/move.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The agent imports a key for each version before it answers a restore. */
+enum {
+    VAULT_TIMEOUT_S = 60,
+    AGENT_TIMEOUT_S = 900,
+    ATTEMPTS = 4,
+    FAILURES_MAX = 3,
+    TOKEN_MAX = 8192
+};
+
+static pl_err set_header(struct pl_wr *out, const char *start, struct pl_span value)
+{
+    *out = pl_wr_heap((size_t)2 * TOKEN_MAX);
+    PL_REQUIRE(value.n > 0, ENCODING);
+    for (size_t i = 0; i < value.n; i++)
+        PL_REQUIRE(value.p[i] > ' ' && value.p[i] <= '~', ENCODING);
+    pl_wr_str(out, start);
+    pl_wr_bytes(out, value);
+    pl_wr_u8(out, 0);
+    return pl_wr_end(out);
+}
+
+/* The message omits the file's name, which may be a token that was given in its place. */
+static pl_err read_token(struct move *m)
+{
+    struct pl_wr token PL_CLEANUP(pl_wr_free) = {0};
+    char usual[PATH_MAX];
+    snprintf(usual, sizeof(usual), "%s/.vault-token", getenv("HOME") ?: ".");
+    if (pl_input_read_token(&token, tool_text(m->t, "token-file") ?: usual, TOKEN_MAX) == PL_OK &&
+        set_header(&m->vault.token_header, "X-Vault-Token: ", pl_wr_span(&token)) == PL_OK)
+        return PL_OK;
+    return TRANSIT_INVALID("%s cannot be read, or does not hold one token; give --token-file a "
+                           "file that does, or run `vault login`",
+                           tool_text(m->t, "token-file") ? "the file of --token-file"
+                                                         : "~/.vault-token");
+}
+
+static pl_err read_address(bool *out_local, struct move *m)
+{
+    const char *url = tool_text(m->t, "from");
+    const size_t scheme = strncmp(url, "https://", 8) == 0  ? 8
+                          : strncmp(url, "http://", 7) == 0 ? 7
+                                                            : 0;
+    const char *host = url + scheme;
+    size_t n = strlen(url);
+    while (n > scheme && url[n - 1] == '/')
+        n--;
+    if (!scheme || n == scheme || n >= sizeof(m->vault.base) || strpbrk(url, "@?#\\ "))
+        return TRANSIT_INVALID("--from takes a URL, such as https://vault.example.org:8200");
+    const struct pl_span name = pl_span(host, strcspn(host, ":/"));
+    *out_local = pl_span_is(name, "localhost") || pl_span_is(name, "127.0.0.1") ||
+                 strncmp(host, "[::1]", 5) == 0;
+    if (scheme == 7 && !*out_local)
+        return TRANSIT_INVALID(
+            "http:// would send the token and the secrets unencrypted; use https:// or localhost");
+    snprintf(m->vault.base, sizeof(m->vault.base), "%.*s", (int)n, url);
+    return PL_OK;
+}
+
+static pl_err open_server(struct move_server *s, struct http_options options)
+{
+    const char *name_space = tool_text(s->move->t, "namespace");
+    if (name_space &&
+        set_header(&s->namespace_header, "X-Vault-Namespace: ", pl_span_str(name_space)) != PL_OK)
+        return TRANSIT_INVALID("--namespace takes a path without spaces, such as prod");
+    return http_open(&s->http, s->move->t, options);
+}
+
+pl_err move_connect(struct move *m)
+{
+    char socket[PATH_MAX];
+    bool local = false;
+    m->vault = (struct move_server){.move = m, "Vault"};
+    m->agent = (struct move_server){.move = m, "the agent", .base = "http://localhost"};
+    snprintf(socket, sizeof(socket), "%s/transit.sock", tool_text(m->t, "socket-dir"));
+    PL_TRY(read_address(&local, m));
+    PL_TRY(read_token(m));
+    if (access(socket, F_OK) != 0)
+        return TRANSIT_INVALID(
+            "there is no socket %s; start `pleiad agent` with the same --socket-dir", socket);
+    PL_TRY(open_server(&m->vault, (struct http_options){.ca_file = tool_text(m->t, "ca-file"),
+                                                        .timeout_s = VAULT_TIMEOUT_S,
+                                                        .direct = local}));
+    return open_server(
+        &m->agent,
+        (struct http_options){.timeout_s = AGENT_TIMEOUT_S, .socket = socket, .direct = true});
+}
+
+static void close_server(struct move_server *s)
+{
+    http_close(s->http);
+    pl_wr_free(&s->token_header);
+    pl_wr_free(&s->namespace_header);
+}
+
+void move_disconnect(struct move *m)
+{
+    close_server(&m->vault);
+    close_server(&m->agent);
+}
+
+static void put_encoded(struct pl_wr *url, const char *text)
+{
+    static const char plain[] =
+        "/-._~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    for (const char *p = text ?: ""; *p; p++) {
+        char escape[4];
+        snprintf(escape, sizeof(escape), "%%%02X", (uint8_t)*p);
+        pl_wr_bytes(url, strchr(plain, *p) ? pl_span(p, 1) : pl_span_str(escape));
+    }
+}
+
+/* FETCH_UNREACHABLE if another attempt may succeed. */
+static pl_err attempt(struct move_answer *out, struct move_server *s, char *url,
+                      struct pl_span body)
+{
+    move_answer_free(out);
+    out->text = pl_wr_heap(MOVE_ANSWER_MAX);
+    const pl_err sent = http_send(
+        s->http, &(struct http_request){.url = url, .body = &out->text},
+        &(struct http_message){body, {(char *)s->token_header.p, (char *)s->namespace_header.p}},
+        &out->status);
+    if (sent != PL_OK && !out->text.bad)
+        return agent_explain(sent, "%s", http_detail(s->http));
+    const pl_err e = move_answer_parse(out);
+    const bool busy = out->status == 412 || out->status == 429 || out->status > 501;
+    return e != PL_OK && busy ? PL_FAIL(FETCH_UNREACHABLE) : e;
+}
+
+pl_err move_call(struct move_answer *out, struct move_server *s, struct move_address a,
+                 struct pl_span body)
+{
+    struct pl_wr url PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)8 * MOVE_PATH_SIZE);
+    PL_REQUIRE(!s->move->stopped, FETCH_UNREACHABLE);
+    pl_wr_str(&url, s->base);
+    pl_wr_str(&url, "/v1/");
+    put_encoded(&url, a.mount);
+    put_encoded(&url, a.route);
+    put_encoded(&url, a.name);
+    pl_wr_str(&url, a.suffix ?: "");
+    pl_wr_u8(&url, 0);
+    if (url.bad)
+        return TRANSIT_INVALID("its path is too long");
+    pl_err e = attempt(out, s, (char *)url.p, body);
+    for (unsigned n = 1; n < ATTEMPTS && pl_err_code(e) == PL_E_FETCH_UNREACHABLE; n++) {
+        sleep(n);
+        e = attempt(out, s, (char *)url.p, body);
+    }
+    /* One key or secret may be unavailable while others are not, so one failure does not end the
+     * run. */
+    s->failures = pl_err_code(e) == PL_E_FETCH_UNREACHABLE ? s->failures + 1 : 0;
+    s->move->stopped = e != PL_OK && (!out->status || s->failures >= FAILURES_MAX);
+    return agent_explain(e, "%s %s: %s", s->name, out->status ? "answered" : "cannot be reached",
+                         agent_detail());
+}
+
+pl_err move_get(struct move_answer *out, struct move_server *s, struct move_address a)
+{
+    return move_call(out, s, a, (struct pl_span){0});
+}
+
+pl_err move_post(struct move_answer *out, struct move_server *s, struct move_address a,
+                 json_t *body)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(MOVE_ANSWER_MAX);
+    json_auto_t *own = body;
+    PL_REQUIRE(own && transit_json_write(&text, own), NO_MEMORY);
+    return move_call(out, s, a, pl_wr_span(&text));
+}
