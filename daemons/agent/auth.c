@@ -11,9 +11,12 @@ enum {
     REPORTED_TTL_S = 3600,
     REFUSAL_MS = 250,
     NAME_SIZE = 512,
+    /* Whoever has a child token can read how it names its parent. This much of the parent's digest
+     * tells when that is replaced, and is too little to find it by trying candidates offline. */
+    PARENT_DIGITS = 8,
 };
 
-#define DIGEST_PARENT "token:"
+#define CLIENT_PARENT "client:"
 
 static const char *text_of(const json_t *object, const char *member)
 {
@@ -37,11 +40,12 @@ static bool name_credential(char out[static NAME_SIZE], const struct agent_clien
     } else if (*text_of(c->peer, "certificate")) {
         snprintf(out, NAME_SIZE, "certificate:%s", text_of(c->peer, "certificate"));
     } else if (c->peer) {
-        snprintf(out, NAME_SIZE, DIGEST_PARENT "%s", text_of(c->peer, "token_sha256"));
-        for (char *p = out; *p; p++)
+        snprintf(out, NAME_SIZE, CLIENT_PARENT "%.*s:%s", PARENT_DIGITS,
+                 text_of(c->peer, "token_sha256"), text_of(c->peer, "name"));
+        for (char *p = out + strlen(CLIENT_PARENT); *p != ':'; p++)
             *p = (char)tolower(*p);
     } else if (agent_token_digest(own, c->agent->token)) {
-        snprintf(out, NAME_SIZE, "listen:%s", own);
+        snprintf(out, NAME_SIZE, "listen:%.*s", PARENT_DIGITS, own);
     } else {
         return false;
     }
@@ -52,8 +56,9 @@ static bool name_credential(char out[static NAME_SIZE], const struct agent_clien
 static pl_err take_parents_rights(struct agent_client *c, const char *parent)
 {
     char present[NAME_SIZE];
-    if (strncmp(parent, DIGEST_PARENT, strlen(DIGEST_PARENT)) == 0)
-        c->peer = agent_peer_of_digest(parent + strlen(DIGEST_PARENT));
+    const size_t before_name = strlen(CLIENT_PARENT) + PARENT_DIGITS + 1;
+    if (strncmp(parent, CLIENT_PARENT, strlen(CLIENT_PARENT)) == 0 && strlen(parent) >= before_name)
+        c->peer = agent_peer_of_name(parent + before_name);
     else if (strncmp(parent, "certificate:", strlen("certificate:")) == 0)
         c->peer = agent_peer_of_certificate(agent_tls_client_names(c));
     if (name_credential(present, c) && strcmp(present, parent) == 0)
@@ -170,27 +175,13 @@ pl_err auth_revoke(struct transit_exchange *x)
 
 /* ---- Child tokens ---------------------------------------------------------------------------- */
 
-/* Clients send the fields that they do not use too, with such values. */
-static bool is_unset(const json_t *value)
+/* The shortest that the body gives, or 0. */
+static pl_err read_lifetime(uint32_t *out_s, const json_t *body)
 {
-    const char *text = json_string_value(value);
-    if (text)
-        return !*text || agent_name_matches("0, 0s, false", text);
-    return !json_is_true(value) && json_number_value(value) == 0 && !json_array_size(value) &&
-           !json_object_size(value);
-}
-
-static pl_err read_lifetime(uint32_t *out_s, json_t *body)
-{
-    static const char harmless[] = "display_name, meta, renewable, type, no_default_policy";
-    for (void *it = json_object_iter(body); it; it = json_object_iter_next(body, it)) {
-        const char *field = json_object_iter_key(it);
+    static const char *const fields[] = {"ttl", "explicit_max_ttl", "lease"};
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
         uint32_t s = 0;
-        if (agent_name_matches("ttl, explicit_max_ttl, lease", field))
-            PL_TRY(transit_duration(&s, body, field));
-        else if (!agent_name_matches(harmless, field) && !is_unset(json_object_iter_value(it)))
-            return TRANSIT_INVALID("%.64s is not supported: a child token has its parent's rights",
-                                   field);
+        PL_TRY(transit_duration(&s, body, fields[i]));
         if (s && (!*out_s || s < *out_s))
             *out_s = s;
     }
@@ -235,11 +226,13 @@ struct pl_span auth_login_mount(const char *path)
     return pl_span(mount, logs_in ? (size_t)(last - mount) : 0);
 }
 
-static pl_err log_in(json_t **out, const char *mount, struct pl_span text)
+static pl_err log_in(json_t **out, struct transit_exchange *x, const char *mount)
 {
     json_auto_t *body = NULL;
-    PL_TRY(transit_json_read(&body, text, JSON_REJECT_DUPLICATES));
+    PL_TRY(transit_json_read(&body, x->http->body, JSON_REJECT_DUPLICATES));
     const bool by_id = *text_of(body, "role_id");
+    const struct transit_fields fields = {.body = by_id ? "role_id secret_id" : "role jwt"};
+    PL_TRY(transit_fields_check(x->ignored, &fields, x->http, body));
     return agent_token_of_login(out, mount, text_of(body, by_id ? "role_id" : "role"),
                                 text_of(body, by_id ? "secret_id" : "jwt"));
 }
@@ -248,15 +241,17 @@ struct transit_response auth_log_in(struct agent_client *c, const struct transit
 {
     const struct pl_span name = auth_login_mount(http->path);
     json_auto_t *token = NULL;
+    struct transit_exchange x = {.http = http};
     char mount[NAME_SIZE];
     if (strcmp(http->method, "PUT") != 0 && strcmp(http->method, "POST") != 0)
         return transit_failure(PL_FAIL(METHOD));
     snprintf(mount, sizeof(mount), "%s%.*s", http->name_space, (int)name.n, (const char *)name.p);
-    pl_err e = log_in(&token, mount, http->body);
+    pl_err e = log_in(&token, &x, mount);
     if (e == PL_OK) {
         pl_event(PL_LOG_INFO, "login", "client", text_of(token, "name"), "address", c->address,
                  NULL);
-        return transit_success(&(struct transit_exchange){.auth = lease_of(token, true)});
+        x.auth = lease_of(token, true);
+        return transit_success(&x);
     }
     if (pl_err_code(e) != PL_E_ROSTER_UNCONFIRMED && pl_err_code(e) != PL_E_DENIED)
         e = agent_explain(PL_FAIL(DENIED), "%s%s%s", pl_error_name(e), *agent_detail() ? ": " : "",

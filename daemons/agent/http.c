@@ -175,12 +175,21 @@ static enum MHD_Result receive(struct agent_client *c, struct MHD_Connection *co
 static pl_err check_request(struct MHD_Connection *connection, const char *path,
                             const struct upload *u)
 {
+    /* Vault's other headers choose a node of its cluster, or satisfy checks that the agent lacks.
+     */
+    static const struct {
+        const char *name, *feature;
+    } refused[] = {{"X-Vault-Wrap-TTL", "response wrapping"},
+                   {"X-Vault-Recover-Snapshot-Id", "recovery from a snapshot"},
+                   {"X-Vault-Recover-Source-Path", "recovery from a snapshot"}};
     PL_TRY(transit_is_public(path) ? PL_OK : u->refusal);
     if (u->body.bad)
         return too_large();
-    /* Ignoring this header would hand the client a plaintext that it meant to pass on wrapped. */
-    if (header(connection, "X-Vault-Wrap-TTL"))
-        return agent_explain(PL_FAIL(CALL_ARGUMENT), "response wrapping is not supported");
+    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
+        const char *value = header(connection, refused[i].name);
+        if (value && *value && strcmp(value, "0") != 0)
+            return TRANSIT_INVALID("%s is not supported", refused[i].feature);
+    }
     return PL_OK;
 }
 
@@ -189,11 +198,15 @@ static const char *argument(struct MHD_Connection *connection, const char *name)
     return MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, name);
 }
 
-static const char *method_of(struct MHD_Connection *connection, const char *method)
+static enum MHD_Result add_parameter(void *query, enum MHD_ValueKind kind, const char *name,
+                                     const char *value)
 {
-    const char *list = argument(connection, "list");
-    const bool lists = list && (strcasecmp(list, "true") == 0 || strcmp(list, "1") == 0);
-    return lists && strcmp(method, MHD_HTTP_METHOD_GET) == 0 ? "LIST" : method;
+    json_auto_t *text = json_string_nocheck(value ? value : "");
+    const json_t *earlier = json_object_get(query, name);
+    const bool conflicts = earlier && !json_equal(earlier, text);
+    (void)kind;
+    return json_object_set_nocheck(query, name, conflicts ? json_null() : text) == 0 ? MHD_YES
+                                                                                     : MHD_NO;
 }
 
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, const char *path,
@@ -223,7 +236,10 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         return send_response(
             connection,
             transit_failure(pl_err_code(e) == PL_E_INPUT_SIZE ? PL_FAIL(NET_REQUEST_SIZE) : e));
-    const struct transit_http http = {.method = method_of(connection, method),
+    json_auto_t *query = json_object();
+    MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add_parameter, query);
+    const struct transit_http http = {.method = method,
+                                      .query = query,
                                       .path = path,
                                       .token = token_of(connection),
                                       .name_space = header(connection, "X-Vault-Namespace"),

@@ -124,7 +124,7 @@ void agent_peers_forget(void);
 bool agent_token_digest(char out[static AGENT_TOKEN_DIGITS + 1], const char *token);
 /* Each returns a reference to the client's entry, or NULL. */
 json_t *agent_peer_of_token(const char *token);
-json_t *agent_peer_of_digest(const char *digits);
+json_t *agent_peer_of_name(const char *name);
 json_t *agent_peer_of_certificate(const json_t *names);
 bool agent_peer_permits(const json_t *peer, const char *name, const char *operation);
 bool agent_peer_permits_path(const json_t *peer, const char *path, const char *right);

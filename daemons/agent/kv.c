@@ -4,34 +4,51 @@
 #include <stdio.h>
 #include <string.h>
 
+#define SETTINGS "max_versions cas_required delete_version_after"
+
+static const struct transit_fields none = {0};
+static const struct transit_fields anything = {.body = "*"};
+static const struct transit_fields listing = {.refused = "exclude_deleted"};
+static const struct transit_fields reading = {.query = "version"};
+static const struct transit_fields subkeys = {.query = "version depth"};
+static const struct transit_fields writing = {
+    .body = "data options", .inner = "options", .members = "cas"};
+/* Vault ignores these, and so removes other versions than the client has named. */
+static const struct transit_fields removal = {.refused = "version versions"};
+static const struct transit_fields versions = {.body = "versions"};
+static const struct transit_fields metadata = {.body = SETTINGS " custom_metadata"};
+static const struct transit_fields copy = {.body = "metadata version data undeleting"};
+static const struct transit_fields settings = {.body = SETTINGS};
+
 /* PUT stands for POST too. */
 static const struct route {
     unsigned version;
     const char *method, *segment; /* that follows the mount's path */
     const char *right;
     pl_err (*perform)(struct kv_exchange *x);
+    const struct transit_fields *fields;
 } routes[] = {
-    {1, "GET", "", "read", kv_read_v1},
-    {1, "PUT", "", "write", kv_write_v1},
-    {1, "DELETE", "", "delete", kv_remove},
-    {1, "LIST", "", "list", kv_list},
-    {2, "GET", "/data", "read", kv_read},
-    {2, "PUT", "/data", "write", kv_write},
-    {2, "PATCH", "/data", "write", kv_patch},
-    {2, "DELETE", "/data", "delete", kv_delete_latest},
-    {2, "GET", "/subkeys", "read", kv_read_subkeys},
-    {2, "PUT", "/delete", "delete", kv_delete},
-    {2, "PUT", "/undelete", "delete", kv_undelete},
-    {2, "PUT", "/destroy", "destroy", kv_destroy},
-    {2, "LIST", "/metadata", "list", kv_list},
-    {2, "GET", "/metadata", "list", kv_read_metadata},
-    {2, "PUT", "/metadata", "configure", kv_write_metadata},
-    {2, "PATCH", "/metadata", "configure", kv_patch_metadata},
-    {2, "DELETE", "/metadata", "destroy", kv_remove},
-    {2, "GET", "/restore", "list", kv_read_restore},
-    {2, "PUT", "/restore", "configure", kv_restore},
-    {2, "GET", "/config", "list", kv_read_config},
-    {2, "PUT", "/config", "configure", kv_write_config},
+    {1, "GET", "", "read", kv_read_v1, &none},
+    {1, "PUT", "", "write", kv_write_v1, &anything},
+    {1, "DELETE", "", "delete", kv_remove, &removal},
+    {1, "LIST", "", "list", kv_list, &listing},
+    {2, "GET", "/data", "read", kv_read, &reading},
+    {2, "PUT", "/data", "write", kv_write, &writing},
+    {2, "PATCH", "/data", "write", kv_patch, &writing},
+    {2, "DELETE", "/data", "delete", kv_delete_latest, &removal},
+    {2, "GET", "/subkeys", "read", kv_read_subkeys, &subkeys},
+    {2, "PUT", "/delete", "delete", kv_delete, &versions},
+    {2, "PUT", "/undelete", "delete", kv_undelete, &versions},
+    {2, "PUT", "/destroy", "destroy", kv_destroy, &versions},
+    {2, "LIST", "/metadata", "list", kv_list, &listing},
+    {2, "GET", "/metadata", "list", kv_read_metadata, &none},
+    {2, "PUT", "/metadata", "configure", kv_write_metadata, &metadata},
+    {2, "PATCH", "/metadata", "configure", kv_patch_metadata, &metadata},
+    {2, "DELETE", "/metadata", "destroy", kv_remove, &removal},
+    {2, "GET", "/restore", "list", kv_read_restore, &none},
+    {2, "PUT", "/restore", "configure", kv_restore, &copy},
+    {2, "GET", "/config", "list", kv_read_config, &none},
+    {2, "PUT", "/config", "configure", kv_write_config, &settings},
 };
 
 static bool is_config(const struct route *r) { return strcmp(r->segment, "/config") == 0; }
@@ -95,14 +112,14 @@ static struct transit_response success(const struct kv_exchange *x)
         pl_wr_str(&r.text, strcmp(x->http->method, "PATCH") == 0 ? "{}" : "{\"errors\":[]}");
         return r;
     }
-    json_auto_t *warnings = x->warning ? json_pack("[s]", x->warning) : NULL;
+    json_auto_t *warnings = json_pack("[s* o*]", x->warning, transit_ignored_warning(x->ignored));
     pl_wr_str(&r.text,
               "{\"request_id\":\"\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":");
     pl_wr_decimal(&r.text, x->lease_s);
     pl_wr_str(&r.text, ",\"data\":");
     pl_wr_bytes(&r.text, x->data.n ? pl_wr_span(&x->data) : PL_LIT("null"));
     pl_wr_str(&r.text, ",\"wrap_info\":null,\"warnings\":");
-    transit_json_write(&r.text, warnings ? warnings : json_null());
+    transit_json_write(&r.text, json_array_size(warnings) ? warnings : json_null());
     pl_wr_str(&r.text, ",\"auth\":null,\"mount_type\":\"kv\"}");
     return r;
 }
@@ -118,7 +135,9 @@ static pl_err perform(struct kv_exchange *x, const struct route *route, const ch
     if (strcmp(route->method, "PATCH") == 0 && (!type || strncmp(type, patch, strlen(patch)) != 0))
         return TRANSIT_INVALID("a PATCH needs the Content-Type %s", patch);
     PL_TRY(transit_json_read(&x->body, x->http->body, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL));
+    PL_TRY(transit_fields_check(x->ignored, route->fields, x->http, x->body));
     PL_TRY(route->perform(x));
+    transit_log_ignored(x->client, route->right, x->ignored);
     return pl_wr_end(&x->data);
 }
 

@@ -18,6 +18,7 @@ struct kv_exchange {
     struct pl_wr data; /* the JSON text of the response's member; empty: it has none */
     uint32_t lease_s;
     const char *warning;
+    char ignored[TRANSIT_IGNORED_SIZE];
 };
 
 /* ---- kv.c ------------------------------------------------------------------------------------ */

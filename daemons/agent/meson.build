@@ -3,7 +3,7 @@ agent_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: '>
   nghttp2, dependency('libprotobuf-c')]
 lib_agent = static_library('pl_agent',
   'approvals.c', 'auth.c',
-  'catalog.c', 'certificates.c', 'clients.c', 'error.c', 'faulty.c', 'files.c', 'frames.c', 'health.c',
+  'catalog.c', 'certificates.c', 'clients.c', 'error.c', 'faulty.c', 'fields.c', 'files.c', 'frames.c', 'health.c',
   'http.c', 'import.c', 'input.c', 'keys.c', 'kms.c', 'kv.c', 'kv_data.c', 'kv_json.c', 'kv_metadata.c', 'kv_secret.c',
   'kv_tidy.c', 'labels.c', 'logins.c', 'mounts.c', 'native.c', 'peers.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c', 'tls.c',
   'transit.c', 'transit_backup.c', 'transit_cipher.c', 'transit_keys.c', 'transit_request.c', 'transit_restore.c',

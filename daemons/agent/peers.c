@@ -9,8 +9,8 @@
 
 enum { FILE_MAX = 4 << 20, DIGEST_BYTES = 32, DIGEST_DIGITS = 2 * DIGEST_BYTES };
 
-/* Maps "token_sha256" and "certificate" to objects, from a value of that member to its client. A
- * reload replaces it, and nothing in it changes. */
+/* Maps "name", "token_sha256" and "certificate" to objects, from a value of that member to its
+ * client. A reload replaces it, and nothing in it changes. */
 static json_t *credentials;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -89,6 +89,7 @@ static pl_err add_client(json_t *index, const char *name, json_t *client)
         PL_TRY(agent_explain(check_rule(json_array_get(rules, i)), "rule %zu: %s", i + 1,
                              agent_detail()));
     PL_REQUIRE(json_object_set_new(client, "name", json_string(name)) == 0, NO_MEMORY);
+    PL_TRY(add_credential(index, "name", name, client));
     return token ? add_token(index, token, client)
                  : add_credential(index, "certificate", certificate, client);
 }
@@ -126,7 +127,7 @@ static void replace(json_t *index)
 pl_err agent_peers_load(const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    json_auto_t *index = json_pack("{s{} s{}}", "token_sha256", "certificate");
+    json_auto_t *index = json_pack("{s{} s{} s{}}", "name", "token_sha256", "certificate");
     PL_REQUIRE(index, NO_MEMORY);
     PL_TRY(agent_explain(pl_input_read(&text, path, FILE_MAX), "%s", path));
     if (index_clients(index, pl_wr_span(&text)) != PL_OK)
@@ -157,12 +158,12 @@ bool agent_token_digest(char out[static AGENT_TOKEN_DIGITS + 1], const char *tok
     return true;
 }
 
-json_t *agent_peer_of_digest(const char *digits) { return find("token_sha256", digits); }
+json_t *agent_peer_of_name(const char *name) { return find("name", name); }
 
 json_t *agent_peer_of_token(const char *token)
 {
     char digits[AGENT_TOKEN_DIGITS + 1];
-    return agent_token_digest(digits, token) ? agent_peer_of_digest(digits) : NULL;
+    return agent_token_digest(digits, token) ? find("token_sha256", digits) : NULL;
 }
 
 json_t *agent_peer_of_certificate(const json_t *names)

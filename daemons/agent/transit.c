@@ -41,18 +41,33 @@ static json_t *status_document(enum transit_op op)
 }
 
 /* An agent that is cut off from its vaults answers as a sealed Vault does. */
-static struct transit_response health(void)
+static pl_err health(struct transit_response *out, const struct transit_http *http)
 {
+    uint32_t active = 200, cut_off = 503;
+    PL_TRY(transit_number(&active, http->query, "activecode"));
+    PL_TRY(transit_number(&cut_off, http->query, "sealedcode"));
+    if (active < 200 || active > 599 || cut_off < 200 || cut_off > 599)
+        return TRANSIT_INVALID("activecode and sealedcode must be 200 to 599");
     const bool sealed = !agent_is_healthy();
-    return (struct transit_response){
-        .status = sealed ? 503 : 200,
-        .body = json_pack("{sb sb sb ss+}", "initialized", true, "sealed", sealed, "standby", false,
-                          "version", API_VERSION, pl_library_version())};
+    out->status = sealed ? cut_off : active;
+    out->body = json_pack("{sb sb sb ss+}", "initialized", true, "sealed", sealed, "standby", false,
+                          "version", API_VERSION, pl_library_version());
+    return PL_OK;
 }
 
-static struct transit_response status_of(enum transit_op op)
+static struct transit_response status_of(struct transit_exchange *x)
 {
-    return op == TRANSIT_HEALTH ? health() : (struct transit_response){.body = status_document(op)};
+    const enum transit_op op = x->request.op;
+    struct transit_response r = {0};
+    pl_err e = transit_fields_check(x->ignored, transit_fields_of(op), x->http, NULL);
+    if (e == PL_OK && op == TRANSIT_HEALTH)
+        e = health(&r, x->http);
+    else if (e == PL_OK)
+        r.body = status_document(op);
+    if (e == PL_OK && *x->ignored)
+        json_object_set_new(r.body, "warnings",
+                            json_pack("[o]", transit_ignored_warning(x->ignored)));
+    return e == PL_OK ? r : transit_failure(e);
 }
 
 struct transit_response transit_failure(pl_err e)
@@ -116,6 +131,17 @@ static pl_err read_route(struct transit_exchange *x, const struct agent_mount *m
     return *name ? transit_name_key(x, name) : PL_OK;
 }
 
+/* As in Vault, creating a key that exists succeeds and changes nothing. */
+static pl_err create(struct transit_exchange *x)
+{
+    const bool existed = agent_key_exists(x->client->agent, x->request.name);
+    PL_TRY(transit_create(x));
+    if (existed)
+        x->warning[x->warning[0] != NULL] =
+            "the key already existed, and keeps its type and settings";
+    return PL_OK;
+}
+
 static pl_err perform(struct transit_exchange *x)
 {
     static pl_err (*const handlers[])(struct transit_exchange *) = {
@@ -132,7 +158,7 @@ static pl_err perform(struct transit_exchange *x)
         [TRANSIT_HASH] = transit_hash,
         [TRANSIT_LIST] = transit_list,
         [TRANSIT_READ] = transit_read,
-        [TRANSIT_CREATE] = transit_create,
+        [TRANSIT_CREATE] = create,
         [TRANSIT_ROTATE] = transit_rotate,
         [TRANSIT_CONFIGURE] = transit_configure,
         [TRANSIT_DELETE] = transit_delete,
@@ -140,6 +166,7 @@ static pl_err perform(struct transit_exchange *x)
     };
     const enum transit_op op = x->request.op;
     PL_TRY(transit_body_read(&x->request, x->http->body));
+    PL_TRY(transit_fields_check(x->ignored, transit_fields_of(op), x->http, x->request.body));
     PL_TRY(op >= TRANSIT_ENCRYPT ? transit_use(x) : handlers[op](x));
     PL_REQUIRE(x->data || x->auth || x->status, NO_MEMORY);
     return PL_OK;
@@ -148,9 +175,10 @@ static pl_err perform(struct transit_exchange *x)
 static json_t *warnings_of(const struct transit_exchange *x)
 {
     const char *caveat = *x->caveat ? x->caveat : NULL;
-    if (!x->warning[0] && !x->warning[2] && !caveat)
+    if (!x->warning[0] && !x->warning[2] && !caveat && !*x->ignored)
         return NULL;
-    return json_pack("[s* s* s* s*]", x->warning[0], x->warning[1], x->warning[2], caveat);
+    return json_pack("[s* s* s* s* o*]", x->warning[0], x->warning[1], x->warning[2], caveat,
+                     transit_ignored_warning(x->ignored));
 }
 
 struct transit_response transit_success(const struct transit_exchange *x)
@@ -179,7 +207,7 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
         return auth_log_in(c, http);
     pl_err e = read_route(&x, mount);
     if (e == PL_OK && transit_is_public(http->path))
-        return status_of(x.request.op);
+        return status_of(&x);
     c->operation = x.request.operation;
     if (e == PL_OK)
         e = perform(&x);
@@ -187,6 +215,7 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
     transit_settings_free(&x.settings);
     json_decref(x.request.body);
     if (e == PL_OK) {
+        transit_log_ignored(c, x.request.operation, x.ignored);
         agent_log_success(c, x.request.operation, x.request.name);
         return transit_success(&x);
     }
@@ -195,18 +224,31 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
     return transit_failure(e);
 }
 
-static pl_err check_address(const struct transit_http *http)
+static pl_err check_text(const char *part)
 {
-    const char *const parts[] = {http->path, http->after, http->limit, http->version, http->depth};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
-        const struct pl_span text = pl_span_str(parts[i]);
-        bool valid = pl_utf8_ok(text);
-        for (size_t k = 0; k < text.n; k++)
-            valid &= text.p[k] >= ' ' && text.p[k] != 0x7f;
-        if (!valid)
-            return TRANSIT_INVALID("an address must be UTF-8 without control characters, and two "
+    const struct pl_span text = pl_span_str(part);
+    bool valid = pl_utf8_ok(text);
+    for (size_t k = 0; k < text.n; k++)
+        valid &= text.p[k] >= ' ' && text.p[k] != 0x7f;
+    return valid ? PL_OK
+                 : TRANSIT_INVALID("an address must be UTF-8 without control characters, and two "
                                    "hex digits must follow each %%");
+}
+
+/* A GET with ?list=true becomes a LIST. */
+static pl_err read_address(struct transit_http *http)
+{
+    bool lists = false;
+    PL_TRY(check_text(http->path));
+    for (void *it = json_object_iter(http->query); it;
+         it = json_object_iter_next(http->query, it)) {
+        const char *value = json_string_value(json_object_iter_value(it));
+        if (!value)
+            return TRANSIT_INVALID("the query gives one parameter several values");
+        PL_TRY(check_text(value));
     }
+    PL_TRY(strcmp(http->method, "GET") == 0 ? transit_flag(&lists, http->query, "list") : PL_OK);
+    http->method = lists ? "LIST" : http->method;
     return PL_OK;
 }
 
@@ -230,7 +272,7 @@ struct transit_response transit_respond(struct agent_client *c, const struct tra
     request.name_space = name_space;
     agent_act_for(c);
     agent_detail_clear();
-    const pl_err e = check_address(http);
+    const pl_err e = read_address(&request);
     agent_log_failure(c, "receive", "", e);
     return e == PL_OK ? dispatch(c, &request) : transit_failure(e);
 }

@@ -9,6 +9,7 @@ enum {
     TRANSIT_PLAINTEXT_MAX = 760 * 1024, /* so that a request can also hold its ciphertext */
     TRANSIT_RESPONSE_MAX = 16 << 20,
     TRANSIT_NO_CONTENT = 204,
+    TRANSIT_IGNORED_SIZE = 256,
     TRANSIT_ITEMS_MAX = 4096,
     /* A parsed value takes a hundred times as much memory as its shortest text, and more if it is
      * an object or an array. */
@@ -224,6 +225,7 @@ struct transit_http {
     const char *token; /* "" if absent */
     const char *after, *limit, *version, *depth; /* from the query; NULL if absent */
     const char *content_type;                    /* likewise, of the header */
+    json_t *query; /* all of its parameters, as strings; null for one with conflicting values */
     struct pl_span body;
 };
 
@@ -244,6 +246,7 @@ struct transit_exchange {
     json_t *data, *auth;            /* the response's members of these names */
     const char *warning[3];         /* static texts, or NULL */
     char caveat[AGENT_CAVEAT_SIZE]; /* a further warning, about a new key; may be "" */
+    char ignored[TRANSIT_IGNORED_SIZE];
 };
 
 /* Whether a request logs in or asks for the agent's status, and so needs no token. */
@@ -286,5 +289,28 @@ PL_CHECKED pl_err transit_use(struct transit_exchange *x);
 PL_CHECKED pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x);
 /* A JSON string of the bytes in base64, after "vault:vN:" unless the version is 0. */
 json_t *transit_encode(struct pl_span bytes, uint32_t version, bool url_safe);
+
+/* ---- fields.c -------------------------------------------------------------------------------- */
+
+/* The parameters of a route, as names with spaces between them. NAME=VALUE stands only for that
+ * value, and * for every name. */
+struct transit_fields {
+    const char *query, *body;
+    /* A field that is an object or a list of objects, and their members. The members of
+     * `batch_input` are fields of a body that lacks it. */
+    const char *inner, *members;
+    const char *refused; /* anywhere in the request, because ignoring them changes its meaning */
+};
+
+const struct transit_fields *transit_fields_of(enum transit_op op);
+/* Refuses a request, or lists the names of the parameters that its route will ignore. A parameter
+ * that is empty, zero or false counts as absent. */
+PL_CHECKED pl_err transit_fields_check(char ignored[static TRANSIT_IGNORED_SIZE],
+                                       const struct transit_fields *f,
+                                       const struct transit_http *http, json_t *body);
+/* A response's warning about that list; NULL if it is empty. */
+json_t *transit_ignored_warning(const char *ignored);
+/* Some responses have no body for a warning, so the log has the list too. */
+void transit_log_ignored(const struct agent_client *c, const char *operation, const char *ignored);
 
 #endif

@@ -362,13 +362,13 @@ static bool is_sha2(const struct hash *hash)
     return strncmp(hash->name, "sha2-", strlen("sha2-")) == 0;
 }
 
-static pl_err check_padding(const struct transit_request *request)
+static pl_err check_padding(const json_t *object)
 {
     static const char *const fields[] = {"padding_scheme", "decrypt_padding_scheme",
                                          "encrypt_padding_scheme"};
     for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
         const char *padding = "oaep";
-        PL_TRY(transit_text(&padding, request->body, fields[i]));
+        PL_TRY(transit_text(&padding, object, fields[i]));
         if (strcmp(padding, "oaep") != 0)
             return TRANSIT_INVALID("%s must be oaep", fields[i]);
     }
@@ -403,7 +403,7 @@ static pl_err read_settings(struct settings *s, const struct transit_request *re
     PL_TRY(check_type(request, s->type));
     PL_TRY(transit_number(&s->key_version, request->body, "key_version"));
     if (is_cipher(s->op))
-        return s->type->family == PL_FAMILY_RSA ? check_padding(request) : PL_OK;
+        return check_padding(request->body);
     PL_TRY(transit_flag(&s->prehashed, request->body, "prehashed"));
     PL_TRY(transit_text(&marshaling, request->body, "marshaling_algorithm"));
     s->jws = s->type->public_n && strcmp(marshaling, "jws") == 0;
@@ -444,6 +444,7 @@ static pl_err read_cipher_item(struct transit_item *item, const struct settings 
 {
     if (field_of(input, "nonce"))
         return TRANSIT_INVALID("provided nonce not allowed for this key");
+    PL_TRY(check_padding(input));
     PL_TRY(read_context(item, input));
     if (s->op == TRANSIT_ENCRYPT)
         return transit_bytes(&item->data, input, "plaintext", true);
@@ -495,6 +496,8 @@ static pl_err read_message_item(struct transit_item *item, const struct settings
 {
     if (field_of(input, "signature_context"))
         return TRANSIT_INVALID("signature_context is not supported");
+    if (field_of(input, "signature") && field_of(input, "hmac"))
+        return TRANSIT_INVALID("give either a signature or an hmac");
     PL_TRY(transit_bytes(&item->data, input, "input", true));
     PL_TRY(digest_input(item, s));
     return s->op == TRANSIT_VERIFY ? read_proof(item, s, input) : PL_OK;

@@ -39,6 +39,9 @@ static void request(struct agent_client *c, const char *method, char *rest, stru
                                 .content_type = "application/merge-patch+json",
                                 .body = body};
     http.after = http.limit = http.version = http.depth = rest;
+    json_auto_t *query = json_object();
+    json_object_set_new_nocheck(query, "version", json_string_nocheck(rest));
+    http.query = query;
     struct transit_response r = transit_respond(c, &http);
     json_auto_t *json = r.body;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = r.text;

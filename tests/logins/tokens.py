@@ -2,6 +2,7 @@
 """Logins of each kind, their tokens at both agents, and what is refused."""
 import base64
 import copy
+import hashlib
 import json
 import signal
 import time
@@ -53,6 +54,7 @@ def logins(site):
     body = {'role': 'nested', 'jwt': jwt(groups=['a', 'ops-eu'], run={'protected': True})}
     ok('a namespace prefixes the mount, and claims may be lists, prefixes, nested or boolean',
        site.ask(0, 'auth/ci/login', body=body, headers={'X-Vault-Namespace': 'prod'})[0] == 200)
+    ok('a field that a login ignores is named', '[name]' in site.log_in('prod/ci', **body, name='a')[1]['warnings'][0])
     ok('a login of more than 16 KiB gets 413', site.log_in('jwt', role='deploy', jwt='a' * 16384)[0] == 413)
     return token
 
@@ -97,9 +99,12 @@ def children(site, token):
     child = site.child(STATIC)
     ok("a static client's child has its rights", site.ask(1, SECRET, child)[0] == 200
        and site.ask(1, 'secret/data/other', child) == DENIED)
-    write('clients.json', '{"clients": {}}')
+    digest = hashlib.sha256(STATIC.encode()).hexdigest()
+    ok("and does not show its parent's digest",
+       digest[:9].encode() not in base64.urlsafe_b64decode(child.removeprefix('plt1.') + '==').lower())
+    write('clients.json', read('clients.json').lower().replace(digest, digest[::-1]))
     site.agents[1].process.send_signal(signal.SIGHUP)
-    ok('until that client is removed', until(lambda: site.statuses(child) == [200, 403]))
+    ok("it ends when that token is replaced", until(lambda: site.statuses(child) == [200, 403]))
     local = site.agents[0].http('PUT', '/v1/auth/token/create')[1]['auth']['client_token']
     ok("a local user's child does not work over the network", site.statuses(local) == [403, 403]
        and site.agents[0].http('GET', '/v1/' + SELF, headers={'X-Vault-Token': local})[0] == 200)
