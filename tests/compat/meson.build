@@ -26,6 +26,8 @@ test('compat_custodians', find_program('custodians.py'), env: compat_env, depend
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_annex', find_program('annex.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_logins', find_program('logins.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_records', find_program('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_kv', find_program('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
