@@ -10,7 +10,7 @@ import deployment
 import kv
 from report import Row
 
-REQUESTS, ROUNDS, LOGINS = 8000, 7, 1000000
+REQUESTS, ROUNDS, LOGINS = 3000, 20, 1000000
 STATIC = 'the-token-of-a-static-client'
 RULES = [{'keys': ['orders'], 'operations': ['create', 'encrypt']}]
 
@@ -46,11 +46,13 @@ def token_cost(b: Any) -> Row:
         rates: dict[str, list[float]] = {name: [] for name in tokens}
         encrypt(0, 0)
         server.rate(encrypt, range(100))
-        for _ in range(1 if b.quick else ROUNDS):
-            for name, server.token in tokens.items():
+        for n in range(2 if b.quick else ROUNDS):
+            for name, server.token in sorted(tokens.items(), reverse=n % 2 == 1):
                 rates[name].append(server.rate(encrypt, range(32 if b.quick else REQUESTS)))
     for name in tokens:
         row.put(f'encrypt with {name}', 'pleiad', '1/cpu-s', rates[name])
+    row.put("cost that a login's token adds", 'pleiad', '%',
+            [100 * (static / login - 1) for static, login in zip(*rates.values())])
     return row
 
 
