@@ -1,6 +1,6 @@
 #!/bin/bash
 # Pleiad as users install it, on a clean Debian 12: from its packages, and from a clone with meson.
-# usage: long.sh [packages|bindings|boot|source|measurement|alerts]...
+# usage: long.sh [packages|bindings|boot|source|measurement|alerts|kubernetes]...
 cd "$(dirname "$0")/../.." || exit 1
 unshare -m true 2> /dev/null || { echo 'ok - installation # SKIP nothing can be mounted here' && exit; }
 PLEIAD=none
@@ -186,15 +186,30 @@ measurement() {
     run 0 pleiad dev down
 }
 
+kubernetes() {
+    local package program
+    for program in kube-apiserver helm; do
+        command -v $program > /dev/null || { ok "the image and the chart # SKIP there is no $program on PATH" true && return; }
+    done
+    build_debs
+    ok "a folder without the packages is refused" run 1 packaging/kubernetes/build-oci "$work" "$work/image.tar"
+    ok "the image builds" run 0 packaging/kubernetes/build-oci build/debs "$work/image.tar"
+    for package in build/debs/pleiad*.deb; do dpkg-deb -x "$package" "$work/programs"; done
+    ok "the chart runs it" run 0 env PLEIAD="$work/programs/usr/bin/pleiad" PYTHONDONTWRITEBYTECODE=1 \
+        PATH="$work/programs/usr/bin:$work/programs/usr/sbin:$PATH" tests/packaging/kubernetes.py "$work/image.tar"
+    sed 's/^/# /' "$work/out"
+}
+
 alerts() {
     ok "promtool accepts the alert rules" run 0 promtool check rules packaging/prometheus/pleiad.rules.yml
     ok "each fires when it should, and only then" run 0 promtool test rules tests/packaging/alerts.yml
 }
 
-[[ $# -gt 0 ]] || set -- alerts packages bindings boot source measurement
+[[ $# -gt 0 ]] || set -- alerts packages kubernetes bindings boot source measurement
 for part; do
     case $part in
     alerts) alerts ;;
+    kubernetes) kubernetes ;;
     packages) packages ;;
     bindings) bindings ;;
     boot) boot ;;
