@@ -220,6 +220,15 @@ def consent(agent):
        and 'billing/keys/cards' in found['stderr'] and 'billing/keys/cards' in found['moved'], found)
 
 
+def lost_agent(team):
+    agent = team.agent('agent1', *MOUNTS)
+    process = start(*command(agent, '--yes', 'transit'), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    until(lambda: agent.events('key-imported'))
+    agent.process.kill()
+    text = process.communicate()[1]
+    ok('if the agent is killed within a key, the command stops', process.returncode == 3 and 'repeat' in text, text)
+
+
 def kills(agent):
     ok('the command is killed among the keys', killed(agent, 'backup/ed25519', '--yes'))
     ok('and within a history', killed(agent, r'data/long\?version=9', '--yes'))
@@ -271,6 +280,7 @@ def test():
     new(one, 'PUT', 'plain/taken', {'password': 'own'})
     refusals(one)
     consent(one)
+    lost_agent(team)
     kills(one)
 
     found = move(one, '--yes', '--undelete')

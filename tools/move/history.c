@@ -142,9 +142,10 @@ static pl_err change_in_vault(const struct secret *s, const char *action, uint32
 
 static pl_err delete_again(const struct secret *s, uint32_t version)
 {
-    return agent_explain(change_in_vault(s, "delete/", version),
-                         "version %u may be undeleted in Vault until the move is repeated: %s",
-                         version, agent_detail());
+    return agent_explain(
+        change_in_vault(s, "delete/", version),
+        "version %u of %s%s may be undeleted in Vault until the move is repeated: %s", version,
+        s->at.mount, s->at.name, agent_detail());
 }
 
 /* Vault shows a deleted value only after it is undeleted. The first call changes nothing, and
