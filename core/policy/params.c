@@ -270,6 +270,14 @@ pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *out, enum pl_
     return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
 }
 
+pl_err pl_params_of_skip(struct pl_crypto *c, struct pl_params *out, uint64_t first)
+{
+    struct pl_wr w = summary_of(out);
+    pl_wr_str(&w, "skip to version ");
+    pl_wr_decimal(&w, first);
+    return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
+}
+
 static pl_err say_source(struct pl_crypto *c, struct pl_wr *w, const struct pl_api_create *m)
 {
     uint8_t source[32];

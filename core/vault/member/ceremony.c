@@ -152,6 +152,8 @@ pl_err pl_read_ceremony(struct pl_turn *t, struct pl_spans *out_statements,
         return PL_OK;
     *out_statements = c->m.statements;
     t->asked = c->terms.m.kind == PL_API_CEREMONY_ROTATE ? PL_OP_ROTATE : PL_OP_HAND_OVER;
+    if (c->terms.m.has_first)
+        return pl_params_of_skip(env->crypto, &t->act.params, c->terms.m.first);
     return t->asked == PL_OP_ROTATE
                ? PL_OK
                : pl_params_of_reshare(env->crypto, &t->act.params, &c->terms.m);
@@ -289,6 +291,9 @@ pl_err pl_check_ceremony(struct pl_vault *v, const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
     if (c->forced)
+        PL_REQUIRE(allows(t, PL_OP_ACTIVATE), RESHARE_OWNERS);
+    /* A quota counts one rotation, whereas a skip uses up any number of versions. */
+    if (t->asked == PL_OP_ROTATE && c->terms.m.has_first && t->counted)
         PL_REQUIRE(allows(t, PL_OP_ACTIVATE), RESHARE_OWNERS);
     if (t->call.op == PL_OP_CREATE && c->terms.m.kind != PL_API_CEREMONY_GENERATE)
         PL_REQUIRE(allows(t, t->received ? PL_OP_RECEIVE : PL_OP_IMPORT), DENIED);
