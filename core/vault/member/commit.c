@@ -45,8 +45,8 @@ pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(verify_certificates(t, env));
     if (has_committed(c))
         return PL_OK;
-    /* Other dealers may have given up their shares, so nothing may hold up a reshare. It keeps the
-     * epoch, from which any later version can be derived again. */
+    /* Other dealers may have given up their shares, so nothing may hold up a reshare. Its commit
+     * keeps the versions that this dealer has derived meanwhile. */
     PL_TRY(c->terms.m.kind == PL_API_CEREMONY_ROTATE ? pl_ceremony_check_latest(t) : PL_OK);
     PL_TRY(pl_api_write_ceremony(&proof, &c->m));
     next.voted = true;
@@ -114,6 +114,20 @@ static pl_err install_epoch(struct pl_turn *t, const struct pl_env *env,
     return PL_OK;
 }
 
+/* A dealer may have derived versions since the terms were made. A reshare keeps their epoch, and so
+ * keeps them, unless it is forced: that is the owners' way back to an earlier version. Appends
+ * them, and returns the newest version. */
+static uint32_t keep_later_versions(struct pl_turn *t, uint32_t last)
+{
+    const struct ceremony *c = t->ceremony;
+    const uint32_t own = t->record->birth.typed.versions;
+    if (c->terms.m.kind != PL_API_CEREMONY_RESHARE || c->terms.m.has_absent || !has_dealt(c))
+        return last;
+    for (uint32_t number = own; number > last; number--)
+        pl_member_keep_version(t, number);
+    return own > last ? own : last;
+}
+
 static pl_err install(struct member *next, struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
@@ -122,6 +136,7 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     const struct pl_membership *m = &next->of;
     const size_t each = (size_t)SUBKEY_SEED_BYTES * (m->encrypts ? pl_subkeys_held(m->k, m->n) : 1);
     const uint32_t kept = m->epochs - (uint32_t)(secrets.n / each);
+    t->change.use.version = keep_later_versions(t, pl_membership_range(m, m->epochs).last);
     for (uint32_t epoch = m->epochs; epoch > 0; epoch--)
         PL_TRY(install_epoch(t, env, m, epoch,
                              epoch > kept ? pl_span_sub(secrets, (epoch - kept - 1) * each, each)
@@ -129,10 +144,9 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     next->number = (unsigned)c->self->member;
     next->joined =
         c->terms.m.kind == PL_API_CEREMONY_RESHARE && (c->member.joined || !has_dealt(c));
-    t->change.use.version = pl_membership_range(m, m->epochs).last;
     if (!c->self->dealer)
         t->change.min_version = (uint32_t)c->terms.m.min_version;
-    /* A dealer may have derived versions since the terms were made, which this commit drops. */
+    /* A forced reshare or a new epoch may have dropped the versions that were left usable. */
     if (t->change.min_version > t->change.use.version)
         t->change.min_version = t->change.use.version;
     return PL_OK;

@@ -1,7 +1,7 @@
 /* The versions that a member derives from an epoch. A version can be used once k members have added
  * it. A member that has voted for a ceremony adds none, and one that has added a version since the
- * terms were made does not vote for a new epoch. A reshare drops such versions, as a restore does;
- * the wanted state then says which to derive again. */
+ * terms were made does not vote for a new epoch. The dealers of a reshare keep such versions, and
+ * the other members then lag. */
 #include "threshold/derive.h"
 #include "threshold/terms.h"
 #include "vault/member/member.h"
