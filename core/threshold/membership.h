@@ -33,7 +33,8 @@ struct pl_membership {
     unsigned format;
     enum pl_key_type type;
     bool encrypts; /* it has subkeys, and otherwise shares; this follows from the type */
-    bool reshared; /* the last ceremony was a reshare; in format 1, some ceremony was */
+    /* The last ceremony was a reshare that did more than fill vacancies; in format 1, any was. */
+    bool reshared;
     bool imported; /* version 1 was dealt by a machine that had it whole */
     unsigned k, n;
     unsigned vacancies;     /* the last members, who have never had a share */

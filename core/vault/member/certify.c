@@ -99,6 +99,17 @@ static pl_err write_ranges(struct pl_wr *out, const struct ceremony *c)
     return pl_wr_end(out);
 }
 
+/* Giving the vacancies to the vaults that they were kept for replaces nobody, so it is no reason
+ * for a fresh version. */
+static bool only_fills_vacancies(const struct ceremony *c)
+{
+    bool only = c->old.vacancies > 0 && c->terms.k == c->old.k && c->terms.n == c->old.n;
+    for (unsigned i = 1; only && i <= c->old.n; i++)
+        only = memcmp(pl_terms_member(&c->terms, i)->vault_id, pl_membership_id(&c->old, i),
+                      HOLDER_BYTES) == 0;
+    return only;
+}
+
 static pl_err write_head(struct pl_wr *out, const struct ceremony *c,
                          const uint8_t transcript[static 32])
 {
@@ -106,18 +117,18 @@ static pl_err write_head(struct pl_wr *out, const struct ceremony *c,
     struct pl_wr ranges PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
     const struct pl_api_terms *m = &c->terms.m;
     uint8_t ids[PL_MEMBERS_MAX][HOLDER_BYTES];
-    struct pl_membership next = {.format = pl_terms_format(&c->terms),
-                                 .type = c->terms.type,
-                                 .encrypts = !pl_type_has_shares(c->terms.type),
-                                 .reshared = m->kind == PL_API_CEREMONY_RESHARE,
-                                 .vacancies = (unsigned)m->vacancies.n,
-                                 .vendors = m->has_vendors ? (unsigned)m->vendors : c->old.vendors,
-                                 .imported =
-                                     c->old.imported || c->terms.m.kind == PL_API_CEREMONY_IMPORT,
-                                 .k = c->terms.k,
-                                 .n = c->terms.n,
-                                 .generation = c->old.generation + 1,
-                                 .ids = pl_span(ids, (size_t)c->terms.n * HOLDER_BYTES)};
+    struct pl_membership next = {
+        .format = pl_terms_format(&c->terms),
+        .type = c->terms.type,
+        .encrypts = !pl_type_has_shares(c->terms.type),
+        .reshared = m->kind == PL_API_CEREMONY_RESHARE && !only_fills_vacancies(c),
+        .vacancies = (unsigned)m->vacancies.n,
+        .vendors = m->has_vendors ? (unsigned)m->vendors : c->old.vendors,
+        .imported = c->old.imported || c->terms.m.kind == PL_API_CEREMONY_IMPORT,
+        .k = c->terms.k,
+        .n = c->terms.n,
+        .generation = c->old.generation + 1,
+        .ids = pl_span(ids, (size_t)c->terms.n * HOLDER_BYTES)};
     for (unsigned i = 1; i <= c->terms.present; i++)
         memcpy(ids[i - 1], pl_terms_member(&c->terms, i)->vault_id, HOLDER_BYTES);
     for (size_t i = 0; i < m->vacancies.n; i++)

@@ -1,4 +1,5 @@
 /* Derived versions beside ceremonies, vacancies, and the rule on vendors. */
+#include "policy/params.h"
 #include "relay.h"
 #include "threshold/membership.h"
 
@@ -107,16 +108,93 @@ TEST(a_derivation_between_two_votes_loses_no_key)
     CHECK_OK(step(&r, VOTE, 1));
     CHECK_OK(advance("2", 2));
     CHECK_OK(run(&r, VOTE, COMMIT));
+    CHECK_OK(advance("1", 2));
     CHECK_OK(sign_with("12"));
     plan_rotation(&r, 2, "12");
+    set_latest(&r, 2);
     CHECK_OK(run(&r, OPEN, CERTIFY));
     CHECK_OK(step(&r, VOTE, 1));
-    CHECK_OK(advance("2", 2));
-    CHECK_OK(post(2, "/rotate", "{\"min_version\":2}"));
+    CHECK_OK(advance("2", 3));
+    CHECK_OK(post(2, "/rotate", "{\"min_version\":3}"));
     plan_forced(&r, 2, "12", "12");
-    set_latest(&r, 1);
+    set_latest(&r, 2);
     CHECK_OK(run_all(&r));
+    CHECK(described(2).versions.n == 2);
     CHECK_OK(sign_with("12"));
+    stop();
+}
+
+TEST(a_late_reshare_keeps_derived_versions_and_their_retirement)
+{
+    struct relay r, rotation;
+    start_with_key("ed25519");
+    plan_reshare(&r, 2, "0123", "0124");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    CHECK_OK(advance("0123", 2));
+    CHECK_OK(advance("0123", 3));
+    EACH_VAULT(v, "0123")
+    CHECK_OK(post(v, "/rotate", "{\"min_version\":3}"));
+    const struct pl_span third = newest_key(1);
+    CHECK_OK(run(&r, VOTE, COMMIT));
+    CHECK(described(1).versions.n == 3 && described(1).min_version == 3);
+    CHECK_OK(sign_with("12"));
+    plan_rotation(&rotation, 2, "0124"); /* it would use number 2 again */
+    CHECK_ERR(step(&rotation, OPEN, 1), CEREMONY_STATE);
+    CHECK_OK(advance("4", 2));
+    CHECK_OK(advance("4", 3));
+    CHECK(pl_span_eq(newest_key(1), third) && pl_span_eq(newest_key(4), third));
+    CHECK_OK(sign_with("14"));
+    stop();
+}
+
+/* ---- Skipping versions ---------------------------------------------------------------------- */
+
+static void plan_skip(struct relay *r, uint32_t first)
+{
+    plan_rotation(r, 2, "0123");
+    set_latest(r, 1);
+    r->m.has_first = true;
+    r->m.first = first;
+}
+
+/* The owner lets the application rotate the key once, at vault 1. */
+static const char *request_rotation(uint32_t first)
+{
+    struct pl_act act = world_act(&vault[1], key_path(""), PL_OP_ROTATE, 1);
+    CHECK_OK(first ? pl_params_of_skip(vault->c, &act.params, first) : PL_OK);
+    return (const char *)kept(pl_span_str(world_request(&vault[1], &act, vault->app_spki))).p;
+}
+
+TEST(a_rotation_skips_only_to_the_approved_version)
+{
+    struct relay r;
+    start_with_key("ed25519");
+    caller = &app;
+    plan_skip(&r, 1024);
+    r.statement = request_rotation(0);
+    CHECK_ERR(step(&r, OPEN, 1), STATEMENT_PARAMS);
+    r.statement = request_rotation(5);
+    CHECK_ERR(step(&r, OPEN, 1), STATEMENT_PARAMS);
+    r.m.first = 5;
+    CHECK_OK(step(&r, OPEN, 1));
+    stop();
+}
+
+TEST(under_a_quota_only_the_owners_skip_versions)
+{
+    struct relay r;
+    start();
+    choose_policy(COUNTED_ROTATION);
+    plan_key(&r, "ed25519", 2, "0123");
+    CHECK_OK(run_all(&r));
+    caller = &manager;
+    plan_skip(&r, 1024);
+    CHECK_ERR(step(&r, OPEN, 1), RESHARE_OWNERS);
+    r.m.has_first = false;
+    CHECK_OK(step(&r, OPEN, 1));
+    caller = &owner;
+    plan_skip(&r, 5);
+    CHECK_OK(run_all(&r));
     stop();
 }
 
@@ -170,6 +248,27 @@ TEST(a_vacancy_deals_nothing_and_only_a_creation_leaves_one)
     CHECK_OK(run_all(&r));
     CHECK_OK(sign_with("13"));
     stop();
+}
+
+static bool counts_as_reshared(const char *members)
+{
+    struct relay r;
+    struct pl_membership m;
+    start();
+    plan_vacant_key(&r, "ed25519");
+    CHECK_OK(run_all(&r));
+    plan_reshare(&r, 2, "012-", members);
+    set_latest(&r, 1);
+    CHECK_OK(run_all(&r));
+    CHECK_OK(pl_membership_read(&m, membership_at(1)));
+    stop();
+    return m.reshared;
+}
+
+TEST(filling_a_vacancy_calls_for_a_fresh_version_only_if_a_vault_is_replaced)
+{
+    CHECK(!counts_as_reshared("0123"));
+    CHECK(counts_as_reshared("0124") && counts_as_reshared("0143"));
 }
 
 /* ---- Vendors -------------------------------------------------------------------------------- */

@@ -31,9 +31,9 @@ void stop(void);
 bool was_revealed(struct pl_span secret);
 /* The copy lasts until stop(). */
 struct pl_span kept(struct pl_span bytes);
-/* The policy of keys that are created or updated from now on denies signing, or accepts no vault.
- */
-enum policy { USUAL, NO_SIGNING, OTHER_BUILD };
+/* The policy of keys that are created or updated from now on denies signing, accepts no vault,
+ * or lets the manager rotate under a quota. */
+enum policy { USUAL, NO_SIGNING, OTHER_BUILD, COUNTED_ROTATION };
 void choose_policy(enum policy policy);
 pl_err update_policy(unsigned v, enum policy policy);
 

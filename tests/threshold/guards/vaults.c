@@ -29,13 +29,15 @@ struct pl_span kept(struct pl_span bytes)
 
 /* ---- The policy ----------------------------------------------------------------------------- */
 
-#define BY_OWNER "{\"by\":[\"owner/*\"]}"
+#define BY_OWNER       "{\"by\":[\"owner/*\"]}"
+#define ROTATION_QUOTA "{\"id\":\"q\",\"ops\":[\"rotate\"],\"max\":9,\"per\":\"1d\",\"by\":\"key\"}"
 
 void choose_policy(enum policy policy)
 {
     static char rules[2048], managers[256];
     char hex[65], zeros[65];
     uint8_t build[32];
+    const bool counts = policy == COUNTED_ROTATION;
     pl_hex(hex, PL_ARR(vault->other_spki));
     CHECK(snprintf(managers, sizeof(managers),
                    ",\"managers\":{\"m\":{\"kind\":\"key\",\"spki_sha256\":\"%s\"}}", hex) > 0);
@@ -45,7 +47,7 @@ void choose_policy(enum policy policy)
     CHECK(snprintf(rules, sizeof(rules),
                    ",{\"id\":\"use\",\"allow\":[%s\"verify\",\"wrap\",\"unwrap\",\"rotate\","
                    "\"export\",\"derive\",\"keep\",\"mac\",\"agree\"],\"to\":[\"owner/*\"]},"
-                   "{\"id\":\"read\",\"allow\":[\"unwrap\"],\"to\":[\"managers/m\"]},"
+                   "{\"id\":\"read\",\"allow\":[%s\"unwrap\"],\"to\":[\"managers/m\"]},"
                    "{\"id\":\"app\",\"allow\":[\"sign\",\"unwrap\"],\"to\":[\"apps/app\"],"
                    "\"when\":{\"approvals\":{\"at_least\":1,\"fresh_for\":\"1h\","
                    "\"of\":[\"managers/m\"]}}}],"
@@ -54,8 +56,9 @@ void choose_policy(enum policy policy)
                    ",\"transfer\":{\"by\":[\"owner/*\",\"managers/m\"]}},"
                    "\"vault_profiles\":{\"v\":{\"tee\":\"sim-sgx\",\"platforms\":\"any\","
                    "\"measurements\":{\"mrenclave\":[\"%s\"]},\"config_root\":[\"%s\"]}},"
-                   "\"quotas\":[",
-                   policy == NO_SIGNING ? "" : "\"sign\",", hex, zeros) < (int)sizeof(rules));
+                   "\"quotas\":[%s",
+                   policy == NO_SIGNING ? "" : "\"sign\",", counts ? "\"rotate\"," : "", hex, zeros,
+                   counts ? ROTATION_QUOTA : "") < (int)sizeof(rules));
     for (unsigned v = 0; v < VAULTS; v++) {
         vault[v].rules = rules;
         vault[v].principals = managers;
