@@ -83,6 +83,8 @@ static void name_json(struct pl_jw *j, const struct shown *s, size_t i)
         pl_jw_close(j, ']');
         pl_jw_key(j, "threshold");
         pl_jw_u64(j, row->threshold);
+        pl_jw_key(j, "vacancies");
+        pl_jw_u64(j, row->vacancies);
     }
     if (i > 0 || !s->typed.has_versions)
         return;

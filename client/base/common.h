@@ -14,6 +14,7 @@ enum { PL_DETAIL_SIZE = PL_REPORT_LINE };
 struct pl_hsm_result {
     pl_err error;
     uint32_t version;
+    bool fresh; /* see pl_hsm_result_is_fresh() */
     int status; /* HTTP, of an answer in a round; 0: there was no response */
     struct pl_hsm_result **item;
     size_t items;

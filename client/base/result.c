@@ -1,5 +1,6 @@
 /* Results, error details, and structs that callers fill. */
 #include "client/base/common.h"
+#include "pleiad/threshold.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -130,6 +131,7 @@ const void *pl_hsm_result_bytes(const struct pl_hsm_result *r, size_t *out_n)
 }
 
 uint32_t pl_hsm_result_version(const struct pl_hsm_result *r) { return r->version; }
+bool pl_hsm_result_is_fresh(const struct pl_hsm_result *r) { return r->fresh; }
 
 size_t pl_hsm_result_count(const struct pl_hsm_result *r) { return r->items; }
 

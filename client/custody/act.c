@@ -387,7 +387,7 @@ pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, siz
     PL_TRY(pl_custody_hold(c, false));
     PL_TRY(pl_round_run(&r.round, c->run->hsm));
     for (size_t i = 0; i < n; i++) {
-        if (!r.round.answer[i])
+        if (!copy[i] || !r.round.answer[i])
             continue;
         const pl_err e = read_rotated(r.round.answer[i]);
         if (e == PL_OK)

@@ -77,7 +77,7 @@ pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest)
     PL_TRY(pl_wanted_read(&w, crypto, key->hsm->app, key->anchor, key->path, PL_ARR(key->handle)));
     if (w.m.versions_due.n < pl_hsm_key_follow(key, true)->replicas) {
         pl_hsm_key_saw_version(key, (uint32_t)w.m.version);
-        *out_oldest = (uint32_t)w.m.min_version;
+        *out_oldest = w.m.versions_due.n ? (uint32_t)w.m.min_version : 0;
     }
     const pl_err e = w.m.versions_due.n ? update_copies(out_oldest, key) : PL_OK;
     return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY ? PL_OK : e;

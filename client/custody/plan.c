@@ -280,7 +280,7 @@ static bool may_rotate(const struct pl_plan *p, const struct pl_copy *c)
 {
     if (pl_plan_has_members(p))
         return c->version < pl_plan_usable_version(p) ||
-               (c->epoch == p->epoch && c->version < p->derived);
+               c->version < pl_derived_last(&p->derived, c->epoch);
     return c->derives || (c->versions_due && is_holder(c));
 }
 

@@ -14,6 +14,7 @@
 #define PL_CLIENT_CUSTODY_PLAN_H
 
 #include "client/kinds/kinds.h"
+#include "client/records/derived.h"
 #include "pleiad/key.h"
 
 enum pl_copy_role {
@@ -99,7 +100,8 @@ struct pl_plan {
     enum pl_hsm_change state; /* the last change of state */
     uint8_t policy[32];
     uint32_t version, min_version;
-    uint32_t derived, epoch; /* as in struct pl_derived */
+    uint32_t retired_below; /* the min_version that is no longer due, which a restore may undo */
+    struct pl_derived derived;
     unsigned copies;
     bool moves; /* the transfer is a hand-over from the holder that is leaving */
 

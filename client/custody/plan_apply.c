@@ -48,6 +48,18 @@ static void observe_policy(struct pl_plan *p)
         memcpy(p->policy, first->policy, sizeof(p->policy));
 }
 
+/* A retirement outlasts holders that lack it, and so do those that nothing has recorded. */
+static void observe_retired(struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p) {
+        unsigned agreeing = 0;
+        PL_EACH_COPY(other, p)
+            agreeing += pl_copy_stays(other) && other->min_version >= c->min_version;
+        if (agreeing >= pl_plan_witnesses(p) && c->min_version > p->retired_below)
+            p->retired_below = c->min_version;
+    }
+}
+
 void pl_plan_observe(struct pl_plan *p)
 {
     bool versions_due = false;
@@ -55,7 +67,11 @@ void pl_plan_observe(struct pl_plan *p)
         observe_copy(p, c);
         versions_due |= c->versions_due;
     }
-    p->min_version = versions_due ? p->min_version : 0;
+    if (!versions_due && p->min_version) {
+        p->retired_below = p->min_version;
+        p->min_version = 0;
+    }
+    observe_retired(p);
     p->version = pl_plan_confirmed_version(p, pl_plan_witnesses(p));
     if (pl_plan_has_members(p))
         pl_plan_observe_derived(p);

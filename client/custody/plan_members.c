@@ -50,10 +50,8 @@ uint32_t pl_plan_usable_version(const struct pl_plan *p)
 void pl_plan_observe_derived(struct pl_plan *p)
 {
     const struct pl_copy *c = newest_usable(p);
-    if (c && c->version > c->epoch && c->version > p->derived) {
-        p->derived = c->version;
-        p->epoch = c->epoch;
-    }
+    if (c)
+        pl_derived_note(&p->derived, c->epoch, c->version);
 }
 
 bool pl_plan_member_is_stuck(const struct pl_plan *p)

@@ -241,8 +241,7 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
     struct pl_plan *p = &c->plan;
     pl_custody_take_state(c, m);
     p->version = (uint32_t)m->version;
-    p->derived = pl_wanted_derived(m).version;
-    p->epoch = pl_wanted_derived(m).epoch;
+    p->derived = pl_wanted_derived(m);
     p->min_version = (uint32_t)m->min_version;
     p->reviewed = m->reviewed;
     memcpy(p->policy, m->policy, sizeof(p->policy));
@@ -467,6 +466,13 @@ static void list_copies(struct pl_api_wanted *m, struct lists *l, const struct p
     }
 }
 
+/* An unfinished rotation of replicas is told from a retirement by its lack of this number. */
+static uint32_t settled_min_version(const struct pl_api_wanted *m, const struct pl_plan *p)
+{
+    const bool rotates = m->versions_due.n && !pl_plan_has_members(p);
+    return p->retired_below > 1 && !rotates ? p->retired_below : 0;
+}
+
 static pl_err write_record(struct pl_custody *c, struct lists *l)
 {
     const struct pl_plan *p = &c->plan;
@@ -474,19 +480,19 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
     c->creating &= pl_plan_staying(p) < p->copies;
     m->copies = pl_plan_has_own_handles(p) ? 0 : p->copies;
     m->creating = c->creating;
-    m->min_version = p->min_version;
     m->moves = p->moves;
     m->has_policy = !pl_span_zero(PL_ARR(p->policy));
     m->has_state = p->state != 0;
     m->state = pl_action_word((enum pl_action_kind)p->state);
     m->reviewed = p->reviewed && p->changing;
     m->version = p->version;
-    pl_wanted_set_derived(m, (struct pl_derived){p->derived, p->epoch});
+    pl_wanted_set_derived(m, p->derived);
     memcpy(m->policy, p->policy, sizeof(m->policy));
     if (!p->changing)
         PL_TRY(pl_wanted_set_change(&c->wanted, (struct pl_span){0}));
     PL_TRY(list_formers(m, l, c));
     list_copies(m, l, p);
+    m->min_version = p->min_version ? p->min_version : settled_min_version(m, p);
     PL_TRY(pl_custody_mark(c, m));
     PL_TRY(pl_wanted_write(&c->wanted));
     if (!c->old_journal)

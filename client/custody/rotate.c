@@ -166,16 +166,18 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
 static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_hsm_key *key,
                              struct pl_custody *c, bool fresh)
 {
-    uint32_t version;
-    bool resumed = false;
-    PL_TRY(pl_members_rotate(&version, &resumed, c, fresh));
-    pl_hsm_key_saw_version(key, version);
-    if (!resumed || version > c->plan.version)
-        c->plan.version = version; /* a repair then notices if a restore has lost it */
+    struct pl_rotated rotated;
+    PL_TRY(pl_members_rotate(&rotated, c, fresh));
+    pl_hsm_key_saw_version(key, rotated.version);
+    if (!rotated.resumed || rotated.version > c->plan.version)
+        c->plan.version = rotated.version; /* a repair then notices if a restore has lost it */
     (void)!pl_custody_record(c);
     pl_hsm_enter();
-    return pl_result_deliver(out,
-                             pl_result_new(pl_span_str(resumed ? PL_HSM_CAUGHT_UP : ""), version));
+    struct pl_hsm_result *result =
+        pl_result_new(pl_span_str(rotated.resumed ? PL_HSM_CAUGHT_UP : ""), rotated.version);
+    if (result->error == PL_OK)
+        result->fresh = rotated.fresh;
+    return pl_result_deliver(out, result);
 }
 
 static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_options *options)

@@ -11,16 +11,22 @@
 PL_CHECKED pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct pl_run *run,
                                        const char *key, const struct pl_threshold_order *order);
 
+/* The number to which the next rotation skips, because versions were lost; otherwise 0. */
+PL_CHECKED pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key);
+
 /* ---- The custody loop. Pointers to copies become invalid, except in the first. -------------- */
 
 /* Concludes a survey: which copies have a usable share, and whether a reshare is unfinished. */
 void pl_members_observe(struct pl_custody *c);
 /* Finishes an interrupted ceremony, and replaces the members that do not stay. */
 PL_CHECKED pl_err pl_members_repair(struct pl_custody *c);
-/* Adds a version, or with *out_resumed finishes the rotation that has added it. The version is
- * derived unless `fresh` is set or the key's history rules that out. */
-PL_CHECKED pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c,
-                                    bool fresh);
+struct pl_rotated {
+    uint32_t version;
+    bool resumed; /* an earlier rotation has added that version, and was only finished */
+    bool fresh;   /* the version begins an epoch */
+};
+/* Adds a version, which is derived unless `fresh` is set or the key's history rules that out. */
+PL_CHECKED pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh);
 /* Before a reshare, whose dealers must have the same versions: gives them one that an interrupted
  * rotation left at too few, if the caller may rotate. It surveys again if versions have changed. */
 PL_CHECKED pl_err pl_members_level(bool *out_changed, struct pl_custody *c);
@@ -68,6 +74,8 @@ PL_CHECKED pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c,
 /* Begins the terms of a ceremony that replaces this membership. STATE if no member is active. */
 PL_CHECKED pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
                                    const struct pl_members_view *v, enum pl_api_ceremony_kind kind);
+/* The newest version that this copy's vault has described; 0 for NULL. */
+uint32_t pl_members_latest_at(const struct pl_custody *c, const struct pl_copy *copy);
 /* The first active member among those with which the most others agree; or NULL. */
 const struct pl_copy *pl_members_first(const struct pl_custody *c, const struct pl_members_view *v);
 /* Reads the files and asks the vaults again. */

@@ -316,16 +316,17 @@ pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c, const struct pl
 
 /* ---- What a reshare and a rotation share ---------------------------------------------------- */
 
-static uint32_t latest_at(const struct pl_custody *c, const struct pl_copy *copy)
+uint32_t pl_members_latest_at(const struct pl_custody *c, const struct pl_copy *copy)
 {
-    return pl_observed_version(&pl_location_of(c, copy)->seen);
+    return copy ? pl_observed_version(&pl_location_of(c, copy)->seen) : 0;
 }
 
 static bool have_same_terms(const struct pl_custody *c, const struct pl_copy *a,
                             const struct pl_copy *b)
 {
-    return a && b && latest_at(c, a) == latest_at(c, b) && a->state == PL_COPY_ACTIVE &&
-           b->state == PL_COPY_ACTIVE && memcmp(a->policy, b->policy, sizeof(a->policy)) == 0 &&
+    return a && b && pl_members_latest_at(c, a) == pl_members_latest_at(c, b) &&
+           a->state == PL_COPY_ACTIVE && b->state == PL_COPY_ACTIVE &&
+           memcmp(a->policy, b->policy, sizeof(a->policy)) == 0 &&
            pl_location_of(c, a)->seen.key.min_version == pl_location_of(c, b)->seen.key.min_version;
 }
 
@@ -338,7 +339,8 @@ const struct pl_copy *pl_members_first(const struct pl_custody *c, const struct 
         for (unsigned other = 0; other < v->m.n; other++)
             same += have_same_terms(c, v->copy[i], v->copy[other]);
         /* Of two groups of the same size, the one that has not missed a rotation counts. */
-        const bool newer = same && same == most && latest_at(c, v->copy[i]) > latest_at(c, best);
+        const bool newer = same && same == most &&
+                           pl_members_latest_at(c, v->copy[i]) > pl_members_latest_at(c, best);
         best = same > most || newer ? v->copy[i] : best;
         most = same > most ? same : most;
     }
@@ -368,7 +370,7 @@ pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
                      .approvals = c->order.approvals,
                      .deadline_ms = c->order.deadline_ms},
         .as = c->order.as};
-    out->m.latest = latest_at(c, first);
+    out->m.latest = pl_members_latest_at(c, first);
     out->m.has_latest = v->m.format > 1 || out->m.latest != v->m.epochs;
     memcpy(out->m.handle, first->handle, sizeof(first->handle));
     memcpy(out->m.previous, v->digest, sizeof(v->digest));

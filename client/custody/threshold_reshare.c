@@ -292,11 +292,6 @@ static void set_vendors(struct reshare *r)
     m->has_latest |= m->has_vendors;
 }
 
-static uint32_t version_at(const struct reshare *r, const struct pl_copy *copy)
-{
-    return copy ? pl_observed_version(&pl_location_of(r->c, copy)->seen) : 0;
-}
-
 /* A member that has voted derives nothing more, so a forced reshare goes back to a version that k
  * members have. No later one can have been used among them. */
 static void lower_latest(struct reshare *r)
@@ -306,14 +301,14 @@ static void lower_latest(struct reshare *r)
     for (; m->latest > 1; m->latest--) {
         unsigned have = 0;
         for (unsigned i = 0; i < r->view.m.n; i++)
-            have += version_at(r, r->view.copy[i]) >= m->latest;
+            have += pl_members_latest_at(r->c, r->view.copy[i]) >= m->latest;
         if (have >= r->view.m.k)
             break;
     }
     for (unsigned i = 0; i < r->view.m.n; i++) {
         const struct pl_copy *copy = r->view.copy[i];
-        m->has_latest |= version_at(r, copy) > m->latest;
-        if (copy && m->latest < before && version_at(r, copy) == m->latest)
+        m->has_latest |= pl_members_latest_at(r->c, copy) > m->latest;
+        if (copy && m->latest < before && pl_members_latest_at(r->c, copy) == m->latest)
             m->min_version = pl_location_of(r->c, copy)->seen.key.min_version;
     }
 }
@@ -321,7 +316,7 @@ static void lower_latest(struct reshare *r)
 static bool can_deal(const struct reshare *r, unsigned number, bool forced)
 {
     const struct pl_copy *copy = r->view.copy[number - 1];
-    const uint64_t own = version_at(r, copy), latest = r->ceremony.m.latest;
+    const uint64_t own = pl_members_latest_at(r->c, copy), latest = r->ceremony.m.latest;
     return copy && copy->state == PL_COPY_ACTIVE && (forced || !copy->unusable) &&
            (forced && r->o.force ? own >= latest : own == latest) &&
            !(r->distrusted & pl_member(number)) && (copy->accepted || !copy->eligible) &&
@@ -383,9 +378,11 @@ static pl_err add_dealers(struct reshare *r)
     m->has_absent = regular < m->votes || find_ahead(r);
     m->absent = (struct pl_spans){r->absent, 0};
     for (unsigned i = 1; i <= r->view.m.n; i++) {
-        dealers += can_deal(r, i, m->has_absent);
-        if (can_deal(r, i, m->has_absent))
-            party_of(r, r->view.copy[i - 1])->dealer = i;
+        const struct pl_copy *copy = r->view.copy[i - 1];
+        const bool deals = copy && can_deal(r, i, m->has_absent);
+        dealers += deals;
+        if (deals)
+            party_of(r, copy)->dealer = i;
         else if (m->has_absent)
             r->absent[m->absent.n++] = pl_span(pl_membership_id(&r->view.m, i), PL_ID_BYTES);
     }
@@ -608,8 +605,10 @@ pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c
     /* The owners have given up the versions that cannot be derived again. */
     const struct pl_version_range newest = pl_membership_range(&r->view.m, r->view.m.epochs);
     if (order->force && c->plan.version > newest.last) {
-        c->plan.derived = c->plan.epoch == newest.first ? c->plan.derived : 0;
-        c->plan.version = c->plan.derived > newest.last ? c->plan.derived : newest.last;
+        const uint32_t derived = pl_derived_last(&c->plan.derived, newest.first);
+        c->plan.version = derived > newest.last ? derived : newest.last;
+        c->plan.derived = (struct pl_derived){0};
+        pl_derived_note(&c->plan.derived, newest.first, derived);
     }
     PL_TRY(settle(c, PL_GOAL_FORMERS));
     return pl_custody_remove_files(c, false);

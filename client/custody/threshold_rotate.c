@@ -132,6 +132,11 @@ static pl_err begin_epoch(uint32_t *out_version, struct rotation *r)
     return pl_ceremony_run(&r->ceremony);
 }
 
+static uint32_t newest_epoch(const struct rotation *r)
+{
+    return pl_membership_range(&r->view.m, r->view.m.epochs).first;
+}
+
 static uint32_t oldest_epoch(const struct pl_custody *c)
 {
     uint32_t oldest = UINT32_MAX;
@@ -149,8 +154,9 @@ static uint32_t due_version(const struct rotation *r, bool fresh)
 {
     const struct pl_plan *p = &r->c->plan;
     const uint32_t usable = pl_plan_usable_version(p);
-    if (p->epoch == pl_membership_range(&r->view.m, r->view.m.epochs).first && p->derived > usable)
-        return p->derived;
+    const uint32_t derived = pl_derived_last(&p->derived, newest_epoch(r));
+    if (derived > usable)
+        return derived;
     return usable + (why_fresh(r, fresh) && count_with(r, usable + 1));
 }
 
@@ -168,26 +174,54 @@ static pl_err catch_up(bool *out_resumed, struct rotation *r, bool fresh)
     return pl_members_read(&r->view, r->c);
 }
 
-pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c, bool fresh)
+pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh)
 {
     struct rotation *r PL_CLEANUP(rotation_free) = calloc(1, sizeof(*r));
     const uint32_t before = oldest_epoch(c);
     PL_REQUIRE(r, NO_MEMORY);
     r->c = c;
-    PL_TRY(pl_members_finish(out_resumed, c));
+    *out = (struct pl_rotated){0};
+    PL_TRY(pl_members_finish(&out->resumed, c));
     PL_TRY(pl_members_read(&r->view, c));
     if (!pl_members_first(c, &r->view))
         return pl_hsm_explain(PL_FAIL(STATE),
                               "the key is frozen or deleted; unfreeze or restore it");
     PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);
-    *out_resumed &= pl_membership_range(&r->view.m, r->view.m.epochs).first > before;
-    PL_TRY(*out_resumed ? PL_OK : catch_up(out_resumed, r, fresh));
-    *out_version = pl_plan_usable_version(&c->plan);
-    if (*out_resumed)
+    out->fresh = out->resumed &= newest_epoch(r) > before;
+    PL_TRY(out->resumed ? PL_OK : catch_up(&out->resumed, r, fresh));
+    out->version = pl_plan_usable_version(&c->plan);
+    if (out->resumed)
         return PL_OK;
     const char *why = why_fresh(r, fresh);
+    out->fresh = why != NULL;
     PL_TRY(why ? require_all(r, why) : PL_OK);
-    return why ? begin_epoch(out_version, r) : derive(out_version, r);
+    return why ? begin_epoch(&out->version, r) : derive(&out->version, r);
+}
+
+pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key)
+{
+    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct rotation *r PL_CLEANUP(rotation_free) = calloc(1, sizeof(*r));
+    const struct pl_custody_order order = {.key = key->path,
+                                           .text = pl_wr_span(&key->descriptor),
+                                           .mode = PL_CUSTODY_READING,
+                                           .goals = PL_GOAL_VERSIONS};
+    PL_REQUIRE(r, NO_MEMORY);
+    r->c = &c;
+    *out_version = 0;
+    pl_run_begin(&run, key->hsm);
+    PL_TRY(pl_custody_open(&c, &run, &order));
+    PL_TRY(pl_custody_survey(&c));
+    const uint32_t usable = pl_plan_usable_version(&c.plan);
+    if (!usable || c.plan.version <= usable)
+        return PL_OK;
+    PL_TRY(pl_members_read(&r->view, &c));
+    /* Members that lag spend an approval on catching up, which has no parameters. */
+    if (!r->view.outdated && count_with(r, due_version(r, true)) == count_with(r, 1) &&
+        c.plan.version > due_version(r, true))
+        *out_version = c.plan.version + 1;
+    return PL_OK;
 }
 
 pl_err pl_members_level(bool *out_changed, struct pl_custody *c)

@@ -151,6 +151,14 @@ static void say_lost_versions(struct pl_problem *p, const struct pl_health_entry
     say(p, command, "%s; without one, go on with a fresh version", e->key.warning);
 }
 
+static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    char command[sizeof("pleiad key rotate --min-version 4294967295 --key ") + PL_NAME_MAX];
+    (void)snprintf(command, sizeof(command), "pleiad key rotate --min-version %u --key %s",
+                   (unsigned)e->wanted_min_version, e->key.name);
+    say(p, command, "%s", e->key.warning);
+}
+
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
@@ -206,6 +214,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say_repairable(out, e);
     else if (e->lost_versions)
         say_lost_versions(out, e);
+    else if (e->revived)
+        say_revived(out, e);
     else
         say_other(out, e);
     return *out->text != '\0';
@@ -277,6 +287,14 @@ static bool folder_has(const struct pl_health *h, const char *file)
     return pl_hsm_join(path, h->hsm->folder, file) == PL_OK && pl_file_there(path);
 }
 
+static bool any_answers(const struct pl_health *h)
+{
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (!pl_code_is_silence(pl_err_code(h->vault[i]->error)))
+            return true;
+    return false;
+}
+
 static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
 {
     struct pl_health *h = a->report;
@@ -293,6 +311,11 @@ static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
             pl_error_text(v->error), pl_error_name(v->error));
     else if (folder_has(h, "/machine-0"))
         say(&p, "pleiad dev up", "no answer; start the vault, or add --replace N if it is lost");
+    else if (*h->summary.team && !any_answers(h))
+        say(&p, "",
+            "no vault answers; if they were replaced from another folder, as in a restore, run "
+            "`pleiad team invite` there and `pleiad join` here; otherwise start them, or replace "
+            "lost ones with `pleiad constellation add NEW --replace OLD`");
     else
         say(&p, pl_health_text(h, "pleiad constellation add NEW --replace %s", v->place.endpoint),
             "no answer; start the vault, or replace it if its host is lost");

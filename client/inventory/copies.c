@@ -66,6 +66,7 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed)
 {
     e->wanted_version = (uint32_t)m->version;
+    e->wanted_min_version = (uint32_t)m->min_version;
     e->derived = pl_wanted_derived(m);
     e->wanted_state = m->has_state ? state_after(m->state) : NULL;
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING) && m->copies > e->key.holders)
@@ -150,6 +151,18 @@ static const char *disagreement(const struct pl_copy_health *a, const struct pl_
     if (a->min_version && b->min_version && a->min_version != b->min_version)
         return "the key's minimum version differs between its vaults";
     return NULL;
+}
+
+/* A restore brings back a copy from before a retirement, and a reshare may make one. */
+static void check_retired(struct pl_health *h, struct pl_health_entry *e,
+                          const struct pl_copy_health *c)
+{
+    if (!c->min_version || c->min_version >= e->wanted_min_version || c->version_due)
+        return;
+    e->revived = true;
+    pl_health_warn(h, e,
+                   pl_health_text(h, "the versions below %u were retired, and are still usable",
+                                  (unsigned)e->wanted_min_version));
 }
 
 static void compare(struct pl_health *h, struct pl_health_entry *e, struct pl_copy_health *c)
@@ -345,6 +358,7 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
     for (size_t i = 0; i < k->holders; i++) {
         pl_health_judge(h, e, i);
         compare(h, e, &e->copy[i]);
+        check_retired(h, e, &e->copy[i]);
         compare_with_wanted(h, e, &e->copy[i].holder);
         check_lost(h, e, &e->copy[i]);
         e->copy[i].presence = presence_of(h, &e->copy[i]);

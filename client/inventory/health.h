@@ -117,13 +117,14 @@ struct pl_health_entry {
     bool unfinished;          /* its wanted state has something that is still due */
     bool has_former;          /* a former copy of it is not deleted */
     bool lost_versions;       /* its members cannot derive a version that it once had */
+    bool revived;             /* a copy allows versions that were retired */
     bool lacks_copy;          /* one of its vaults has left */
     bool hidden;              /* some vault has a copy that it does not list to the caller */
     bool is_split;            /* it is a KV secret in the old format */
     uint32_t value_version;   /* of the KV secret that it is a part of */
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
-    uint32_t wanted_version;
+    uint32_t wanted_version, wanted_min_version;
     struct pl_derived derived;
     const char *wanted_state; /* "frozen", "deleted" or "destroyed"; otherwise NULL */
 };

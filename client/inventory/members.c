@@ -64,7 +64,8 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
             e->key.repairable = true;
         }
     }
-    if (e->total > e->key.holders) {
+    e->key.vacancies = e->total > e->key.holders ? e->total - e->key.holders : 0;
+    if (e->key.vacancies) {
         pl_health_warn(h, e, "a vault was down when it was created");
         e->key.repairable = true;
     }

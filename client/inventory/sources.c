@@ -299,6 +299,7 @@ static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
         return take_path(s, named, v);
     if (pl_tracked_parse(&label, &descriptor, v->payload)) {
         PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
+        PL_ASSERT(named->recorded);
         named->recorded->fresh = s->rereading;
         return PL_OK;
     }

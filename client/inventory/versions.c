@@ -23,6 +23,15 @@ static const char *range_text(struct pl_health *h, uint32_t first, uint32_t last
                          : pl_health_text(h, "versions %u to %u", (unsigned)first, (unsigned)last);
 }
 
+/* A vault's list names no epoch, and a repair then finds out more. */
+static uint32_t last_derived(const struct pl_health_entry *e, const struct pl_copy_health *c)
+{
+    for (size_t i = 0; !c->share.epoch && i < PL_DERIVED_EPOCHS; i++)
+        if (e->derived.range[i].epoch <= c->holder.version)
+            return e->derived.range[i].last;
+    return pl_derived_last(&e->derived, c->share.epoch);
+}
+
 void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_copy_health *newest = newest_usable(e);
@@ -34,14 +43,13 @@ void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
             pl_holder_fail(&c->holder, PL_FAIL(REPLICA_LAGS), "it missed a rotation");
             e->key.repairable = true;
         }
-    /* A vault's list names no epoch, and a repair then finds out more. */
-    if (e->derived.version > version &&
-        (!newest->share.epoch || newest->share.epoch == e->derived.epoch)) {
-        pl_health_warn(h, e,
-                       pl_health_text(h, "%s must be derived again",
-                                      range_text(h, version + 1, e->derived.version)));
+    const uint32_t derived = last_derived(e, newest);
+    if (derived > version) {
+        pl_health_warn(
+            h, e,
+            pl_health_text(h, "%s must be derived again", range_text(h, version + 1, derived)));
         e->key.repairable = e->unfinished = true;
-        version = e->derived.version;
+        version = derived;
     }
     e->lost_versions = e->wanted_version > version;
     if (e->lost_versions)

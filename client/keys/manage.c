@@ -1,5 +1,6 @@
 /* Approvals and changes of state, through the functions that split keys use too. */
 #include "client/custody/custody.h"
+#include "client/custody/threshold.h"
 #include "client/lifecycle/lifecycle.h"
 #include "client/threshold/joint.h"
 #include "client/use_document.h"
@@ -36,6 +37,8 @@ static pl_err write_document(struct pl_wr *out, struct pl_crypto *c, const struc
     const enum pl_op op = pl_encoded_op(e);
     if (pl_op_is_use(op))
         PL_TRY(pl_params_of_use(c, &params, e->item, e->items));
+    else if (e->op == PL_HSM_ROTATE && !e->options.min_version && e->options.version)
+        PL_TRY(pl_params_of_skip(c, &params, e->options.version));
     else if (e->op != PL_HSM_DESCRIBE)
         PL_TRY(pl_params_of_version(
             c, &params, op, e->op == PL_HSM_ROTATE ? e->options.min_version : e->options.version));
@@ -95,6 +98,13 @@ static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_k
     return first_failure(pl_approval_request(out_json, app, &order, report), report);
 }
 
+/* Sets the version of a rotation only if it skips some, which its approval must say. */
+static pl_err choose_version(struct pl_hsm_options *o, struct pl_hsm_key *key)
+{
+    o->version = 0;
+    return key->threshold && !o->min_version ? pl_members_skip_to(&o->version, key) : PL_OK;
+}
+
 pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
                                const uint8_t *requester, int64_t life_s, struct pl_hsm_result **out)
 {
@@ -109,6 +119,7 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     /* Each vault records on its own that an approval is spent, so a use is approved at one. */
     if (!key->threshold && (e.op != PL_HSM_ROTATE || key->replicas == 1))
         PL_TRY(pl_hsm_choose_replica(&e.vault, key, NULL));
+    PL_TRY(e.op == PL_HSM_ROTATE ? choose_version(&e.options, key) : PL_OK);
     struct pl_app *app = pl_hsm_lock(key->hsm);
     PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, order)));
     if (!e.options.reason && !e.options.file_name)

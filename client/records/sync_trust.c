@@ -29,6 +29,8 @@ static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text)
                                  .change = m.change,
                                  .copies = m.copies,
                                  .creating = m.creating,
+                                 /* While nothing is due, it makes no loop retire anything. */
+                                 .min_version = m.versions_due.n ? 0 : m.min_version,
                                  .serial = m.serial,
                                  .has_state = freezes,
                                  .state = m.state,

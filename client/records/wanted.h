@@ -7,6 +7,7 @@
 #define PL_CLIENT_RECORDS_WANTED_H
 
 #include "client/hsm/hsm.h"
+#include "client/records/derived.h"
 
 struct pl_sync;
 
@@ -57,13 +58,8 @@ bool pl_change_replaces(const struct pl_api_change_journal *m,
                         const struct pl_api_change_vault *noted, uint64_t policy_version,
                         const uint8_t common_sha256[static 32]);
 
-/* The highest derived version of a threshold key, and the first version of its epoch; or zeros.
- * They tell a repair after a restore which versions it can derive again. Released programs refuse
- * further fields and files but keep the serial, so these two numbers are stored in its high bits.
- */
-struct pl_derived {
-    uint32_t version, epoch;
-};
+/* Released programs refuse further fields and files but keep the serial, which nothing reads. The
+ * derived versions are therefore stored in its high bits. */
 struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m);
 void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived);
 

@@ -83,6 +83,7 @@ struct pl_key_health {
     const char *maker;
     struct pl_bytes descriptor; /* of a tracked item; otherwise empty */
     bool unpinned; /* it has a team's record, and a vault that holds it has not pinned its name */
+    unsigned vacancies; /* in any report: the members of a threshold key beyond its holders */
 };
 
 /* When the things that every key depends on expire, in Unix time; 0: never. */

@@ -19,6 +19,8 @@ PL_API size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
 /* How many bytes longer than its plaintext a blob of this AES key is: 36 for a whole key, and 345
  * for one that is 2 of 4. It never changes. */
 PL_API size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key);
+/* Whether pl_hsm_rotate() has given a threshold key a version that no earlier backup can derive. */
+PL_API bool pl_hsm_result_is_fresh(const struct pl_hsm_result *r);
 
 /* Whether this is an upgraded team whose default is threshold keys. That default then also covers
  * applications' keys, and keys whose uses need approval get a size at which one approval is one use

@@ -8,7 +8,7 @@ import os
 import sys
 
 import reference
-from reference import CUSTODIANS, Reference, constellation, ok, play, said, write
+from reference import CUSTODIANS, Reference, constellation, ok, play, read, said, write
 from world import must
 
 KEYS = {'release': 'ed25519', 'orders': 'aes256_gcm'}
@@ -58,14 +58,21 @@ def with_a_vault_down(team):
     ok('a fresh version needs every member', 'needs every member' in rotate(team, 'orders', '--fresh').stderr)
     team.does('ann', 'dev', 'up')
     ok('status names the vacancies', '3 of 4 shares' in status(team), status(team))
+    listed = team.does('ann', 'key', 'list')
+    ok('and so does the list of keys', '3 of 4' in listed and '(2 of 4)' in listed and 'degraded' in listed, listed)
     team.does('cy', 'repair', '--all')
     stop(2)
     ok('after one administrator has repaired, another vault may fail',
        all(holds(team, result) + holds(team, use(team))))
-    ok('the first rotation after that is fresh', 'after a reshare' in rotate(team, 'orders').stderr)
+    done = rotate(team, 'orders')
+    ok('filling a vacancy calls for no fresh version, which would need all', not done.returncode, said(done))
     team.does('ann', 'dev', 'up')
-    for key in KEYS:
-        ok(f'{key} then needs a backup', 'no backup' in rotate(team, key).stderr and not versions(team, key)[4])
+    team.does('cy', 'key', 'reshare', '--key', 'release')
+    for key, options in ('release', ()), ('orders', ('--fresh',)):
+        done = rotate(team, key, *options)
+        ok(f'a fresh version of {key} needs a backup', 'no backup' in done.stderr, said(done))
+    ok('the first rotation after a reshare is fresh', versions(team, 'release').get(4) is False)
+    rotate(team, 'release', '--fresh')  # Both keys are now at version 5.
     return result
 
 
@@ -96,26 +103,53 @@ def other_keys(team):
 
 
 def restore(team, early):
+    """The backup has version 5. Versions 6 and 7 are derived from it, 8 is fresh, and 9 is derived from that."""
     derived = use(team)
     for key in KEYS:
         rotate(team, key, '--fresh')
     lost = use(team)
     ok('status says that no backup has a fresh version', 'backup' in status(team) and 'orders' in status(team))
+    for key in KEYS:
+        rotate(team, key)
+    team.does('ann', 'key', 'rotate', '--key', 'retiring')
+    team.does('ann', 'key', 'rotate', '--key', 'retiring', '--min-version', '2')
+    for who in 'ann', 'cy':
+        team.at(who, 'repair', '--all')
     team.does('ann', 'dev', 'up', *[word for number in '1234' for word in ('--replace', number)])
     for custodian in CUSTODIANS[:2]:
         team.join(custodian)
         team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
-    team.does('ann', 'constellation', 'confirm', *team.quorum())
+    done = team.at('ann', 'constellation', 'confirm', *team.quorum())
+    ok('a key stays frozen if the backup allows versions that were retired',
+       not done.returncode and 'retires versions' in said(done), said(done))
+    advice = status(team, 'ben')
+    ok('another folder is told to join again, and not to replace the vaults',
+       '`pleiad join`' in advice and 'Run:' not in advice, advice)
+    team.join('ben')
     done = team.at('ann', 'repair', '--all')
     ok('a backup has the versions that were derived later', all(holds(team, early) + holds(team, derived)), said(done))
-    ok('status names the fresh one as lost', not any(holds(team, lost)) and 'lost version 7' in status(team),
-       status(team))
+    ok('status names the later epoch as lost', not any(holds(team, lost)) and
+       all('lost versions 8 to 9' in status(team, who) for who in ('ann', 'ben')), status(team), status(team, 'ben'))
     for key in KEYS:
-        done = team.at('ann', 'key', 'rotate', '--fresh', '--key', key)
-        ok('whose number is not used again', sorted(versions(team, key)) == [1, 2, 3, 4, 5, 6, 8], said(done))
+        request = team.approval('ann', 'approval', 'request', '--op', 'rotate', '--key', key)
+        ok('an approval names the number to which a rotation skips', 'skip to version 10' in read(request[1]))
+        done = team.at('ann', 'key', 'rotate', '--fresh', '--key', key, *request[:2 * (key == 'release')])
+        ok('so no number is used again', sorted(versions(team, key)) == [*range(1, 8), 10], said(done))
     ok('the versions on both sides of the gap work', all(holds(team, derived) + holds(team, use(team))))
     keys = json.loads(team.does('ann', 'key', 'public', '--key', 'release', '--format', 'jwks'))['keys']
-    ok('and are published', len(keys) == 7, keys)
+    ok('and are published', len(keys) == 8, keys)
+
+
+def retire_again(team):
+    team.does('ann', 'key', 'unfreeze', '--key', 'retiring',
+              *team.approval('ann', 'approval', 'request', '--op', 'unfreeze', '--key', 'retiring'))
+    team.does('ann', 'repair', '--key', 'retiring')
+    command = 'key rotate --min-version 2 --key retiring'
+    ok('once it is unfrozen, status asks for the retirement', command in status(team), status(team))
+    team.does('ann', *command.split())
+    ok('until that is repeated', 'retired' not in status(team), status(team))
+    team.does('ann', 'key', 'rotate', '--min-version', '1', '--key', 'retiring')
+    ok('or withdrawn', 'retired' not in status(team), status(team))
 
 
 def last_version(team):
@@ -134,10 +168,13 @@ def test():
     if '--last' in sys.argv:
         return last_version(team)
     early = with_a_vault_down(team)
+    if '--long' in sys.argv:
+        team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'retiring')
     lagging(team)
     if '--long' in sys.argv:
         other_keys(team)
         restore(team, early)
+        retire_again(team)
 
 
 play(test, reference.end)

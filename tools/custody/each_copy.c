@@ -83,7 +83,7 @@ static pl_err rotate(const struct tool_changing *k)
     bool *new_shares = k->arg;
     PL_TRY(pl_hsm_key_open(&key, k->each->use.hsm, k->path));
     PL_TRY(pl_hsm_run(key, &call, &result));
-    *new_shares = *new_shares || (!options.min_version && tool_has_fresh_epoch(key));
+    *new_shares = *new_shares || pl_hsm_result_is_fresh(result);
     return PL_OK;
 }
 

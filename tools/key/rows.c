@@ -106,7 +106,7 @@ static void named_cells(struct tool_table *tab, const struct tool_key_row *row)
     if (!k) {
         tool_cell(tab, "not listed");
         tool_cell(tab, "");
-        tool_cellf(tab, "0 of %u", row->key->holders);
+        tool_cellf(tab, "0 of %u", row->key->holders + row->key->vacancies);
         return;
     }
     pl_hex(vault, PL_ARR(k->vault_id));
@@ -115,14 +115,14 @@ static void named_cells(struct tool_table *tab, const struct tool_key_row *row)
     if (row->key->holders == 1)
         tool_cellf(tab, "%.8s", vault);
     else
-        tool_cellf(tab, "%zu of %u", row->listed, row->key->holders);
+        tool_cellf(tab, "%zu of %u", row->listed, row->key->holders + row->key->vacancies);
 }
 
 static void custody_cells(struct tool_table *tab, const struct pl_key_health *k)
 {
     if (k->needed > 1)
         tool_cellf(tab, "%s(%u of %u)", k->custody, k->threshold ? k->threshold : k->needed,
-                   k->holders);
+                   k->holders + k->vacancies);
     else if (k->holders > 1)
         tool_cellf(tab, "%s(%u)", k->custody, k->holders);
     else

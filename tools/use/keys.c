@@ -147,23 +147,6 @@ static int perform(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
     return e == PL_OK ? -1 : tool_use_fail(t, u->subject, e);
 }
 
-bool tool_has_fresh_epoch(struct pl_hsm_key *key)
-{
-    struct pl_hsm_result *described = NULL;
-    if (!pl_hsm_key_threshold(key))
-        return false;
-    if (pl_hsm_describe(key, NULL, &described) != PL_OK)
-        return true;
-    /* The list has flat objects, newest first. */
-    const struct pl_span list =
-        pl_json_member(pl_span_str(pl_hsm_result_bytes(described, NULL)), "versions");
-    const uint8_t *end = list.n ? memchr(list.p, '}', list.n) : NULL;
-    const bool derived =
-        end && pl_json_member(pl_span_sub(list, 1, (size_t)(end - list.p)), "seed").n > 0;
-    pl_hsm_result_free(described);
-    return !derived;
-}
-
 int tool_key_rotate(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
@@ -174,8 +157,7 @@ int tool_key_rotate(struct tool *t)
         tool_key_changed(t);
     if (code >= 0)
         return code;
-    if (!u.options.min_version && pl_team_is_folder(tool_home_name(t)) &&
-        tool_has_fresh_epoch(u.key))
+    if (pl_hsm_result_is_fresh(u.result) && pl_team_is_folder(tool_home_name(t)))
         tool_note(t, "no backup has this version yet, and none can derive it; run `pleiad "
                      "constellation backup` before data depends on it");
     if (t->json)

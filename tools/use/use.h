@@ -165,7 +165,4 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
     TOOL_PATH_OPT(false), TOOL_KEY_VERSION_OPT
 /* clang-format on */
 
-/* Whether this is a threshold key whose newest version may be one that no backup can derive. */
-bool tool_has_fresh_epoch(struct pl_hsm_key *key);
-
 #endif
