@@ -6,7 +6,7 @@ import advice
 import keepsakes
 import smuggling
 from model import ACTIVE, DELETED, FROZEN, LOST, Violation
-from reference import Failed
+from reference import AGENTS, Failed
 
 EXPECTED_FAILURE_S = 20
 
@@ -96,14 +96,23 @@ def verdicts(status):
     return {item['name']: item['verdict'] for item in status['items']}
 
 
+def expected_verdicts(model, thing):
+    if model.missing():
+        return 'ok', 'degraded', 'unavailable'
+    if thing.behind:  # An agent catches up the members of its keys by itself.
+        return ('ok', 'degraded') if thing.user in AGENTS else ('degraded',)
+    return 'ok',
+
+
 def agreeing_status(life):
     """A slow vault makes the status worse for a moment, so a difference from the model is worth a repetition."""
     status = life.team.status(life.admin())
     for thing in life.model.having(ACTIVE):
         verdict = verdicts(status).get(thing.label)
-        if verdict not in (('ok', 'degraded', 'unavailable') if life.model.missing() else ('ok',)):
+        if verdict not in expected_verdicts(life.model, thing):
             raise Failed(1 if status['serving'] == len(life.team.hosts) else 3, f'{thing.label} is shown as {verdict}')
-    if not life.model.missing() and status['may_fail'] < 1:
+    is_behind = any(thing.behind for thing in life.model.having(ACTIVE))
+    if not life.model.missing() and not is_behind and status['may_fail'] < 1:
         raise Failed(3, 'nothing is missing, yet no vault may fail')
     return status
 

@@ -47,6 +47,7 @@ class Promises:
     old_files: list = field(default_factory=list)  # copies of its earlier descriptors
     kept: tuple = ()  # a target, a parcel that an administrator keeps for it, and the guests of that time
     missing: int = 0  # vaults that have left since its last repair
+    behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
     history: list = field(default_factory=list)  # for each step that concerned it, the names of what happened
 
@@ -74,7 +75,7 @@ class Model:
         self.unrepaired = 0
         for thing in self.having(ACTIVE):
             thing.reshared |= thing.missing > 0
-            thing.missing = 0
+            thing.missing, thing.behind = 0, False
 
     def vaults_left(self, count):
         self.unrepaired += count

@@ -86,12 +86,17 @@ def outage(failure):
     return happen
 
 
+def return_from_outage(life, thing, admin):
+    thing.behind = True
+    life.team.await_vaults()
+    life.check('status')
+    repair(life, thing, admin)
+
+
 def rotate_in_outage(life, thing, admin):
     with killed(*victims(life, thing, 1)):
         on_things.rotate(life, thing, admin)
-    life.team.await_vaults()
-    life.team.insist(thing.repair, admin)
-    repair(life, thing, admin)
+    return_from_outage(life, thing, admin)
 
 
 def create_in_outage(life, thing, admin):
@@ -99,11 +104,8 @@ def create_in_outage(life, thing, admin):
     other = type(thing)(life.team, thing.kind, admin, ' '.join(thing.options))
     with killed(*victims(life, thing, 1)):
         on_things.create(life, other, admin)
-    other.missing = 1
     life.touched.append(other)
-    life.team.await_vaults()
-    life.check('status')
-    repair(life, other, admin)
+    return_from_outage(life, other, admin)
 
 
 # ---- Updates, restarts and time
@@ -210,7 +212,7 @@ def repair(life, _, admin):
     """Everybody repairs what they may. Only the last repair must succeed, unless it has to leave a frozen key."""
     team, model = life.team, life.model
     for thing in model.having(ACTIVE):
-        if thing.missing:
+        if thing.missing or thing.behind:
             team.insist(thing.repair, admin)
 
     def everybody():
@@ -253,5 +255,6 @@ def restore(life, _, admin):
     model.awaits_restore = False
     for thing, (state, saved) in model.backed_up.items():
         thing.state, thing.reshared = state, True
-        thing.unsaved += thing.results[saved:]
+        if not thing.derives:  # A backup has every version that is derived later.
+            thing.unsaved += thing.results[saved:]
     repair(life, None, admin)
