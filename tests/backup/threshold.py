@@ -4,6 +4,8 @@ from disaster import (BEN, ann, backup, deploy, desks, end, lose, ok, play, plei
                       verify)
 from joint import Pair, reshare_by_quorum
 
+FRESH = '--fresh',
+
 
 def restore(vault_ids, custodians, folder):
     lose(vault_ids, *custodians)
@@ -23,6 +25,7 @@ def all_lost(custodians, same, changed):
     same.rotate()
     done = verify(backup('all'))
     ok('a backup has every member', done.returncode == 0 and done.stdout.count(' 4 keys') == 4, said(done))
+    changed.rotate()  # This version is derived, so the repair brings it back.
     restore(list(vaults()), custodians, 'all')
     ok('restored members sign and unwrap at once', same.signs() and same.unwraps())
     repair([same, changed])
@@ -31,7 +34,7 @@ def all_lost(custodians, same, changed):
 def some_outdated(count, custodians, rotated, reshared):
     """Enough members survive with the newest shares."""
     backup(f'of-{count}')
-    rotated.rotate()
+    rotated.rotate(options=FRESH)
     pleiad('key', 'reshare', '--key', reshared.signer)
     restore(list(vaults())[:count], custodians, f'of-{count}')
     ok('the keys stay usable', reshared.signs() and rotated.unwraps() and (count > 1 or rotated.signs()))
@@ -43,7 +46,7 @@ def some_outdated(count, custodians, rotated, reshared):
 
 def survivor_ahead(custodians, keys):
     backup('of-3')
-    keys.rotate()
+    keys.rotate(options=FRESH)
     restore(list(vaults())[:3], custodians, 'of-3')
     keys.forget_rotation()
     for name in keys.names:
@@ -63,7 +66,7 @@ def all_outdated(custodians, keys):
     """The descriptors are newer than anything that the vaults have."""
     pleiad('dev', 'up', '--add', '1', *BEN)
     backup('of-5')
-    keys.rotate()
+    keys.rotate(options=FRESH)
     keys.forget_rotation()
     done = [reshare_by_quorum(name, '--replace', desks.holders(name)[0]) for name in keys.names]
     done.append(reshare_by_quorum(keys.signer, '--threshold', '3'))

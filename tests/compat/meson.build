@@ -50,6 +50,8 @@ test('compat_threshold', find_program('threshold_keys.py'), env: compat_env, dep
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_threshold_epochs', find_program('threshold_epochs.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_threshold_backup', find_program('threshold_backup.py'), env: compat_env,
+  depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 test('compat_threshold_team', find_program('threshold_team.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_other_files', find_program('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],

@@ -46,9 +46,9 @@ class Pair:
         self.public.append(load_pem_public_key(does(self.member, 'key', 'public', '--key', self.signer).encode()))
         self.blobs.append(binary(self.member, 'wrap', '--key', self.data, data=MESSAGE))
 
-    def rotate(self, member=None):
+    def rotate(self, member=None, options=()):
         for key in self.names:
-            does(member or self.member, 'key', 'rotate', '--key', key)
+            does(member or self.member, 'key', 'rotate', '--key', key, *options)
         self.remember()
 
     def forget_rotation(self):

@@ -3,7 +3,7 @@
 import json
 import os
 
-from members import PLEIAD, Key, end, ok, play, pleiad, replace, run, said, stop, vaults
+from members import PLEIAD, Key, end, ok, play, pleiad, refused, replace, run, said, stop, vaults, write
 
 
 def interrupted_after_one_vote(name):
@@ -41,8 +41,30 @@ def newcomers_are_lost():
     ok('a reshare to lost vaults is not finished', done.returncode == 0 and key.is_whole(), said(done))
 
 
+def survivors_differ():
+    """Two members are left, of which one has missed two rotations and a retirement that nothing records."""
+    key = Key('apart', 'ed25519', '-n', '4')
+    lagging, _, *lost = key.members()
+    stop(lagging)
+    for options in (), (), ('--min-version', '2'):
+        key.call('key', 'rotate', *options)
+    os.remove('.pleiad/keys/apart.key.wanted')
+    pleiad('dev', 'up')
+    for vault in lost:
+        stop(vault)
+    leaving = [f'--replace={vault}' for vault in lost]
+    done = key.reshare(*leaving)
+    ok('a reshare does not go back unasked', refused(done, 'THRESHOLD_FEW'), said(done))
+    done = key.reshare('--force', *leaving)
+    newest = json.loads(key.call('sign', '--json', write('message', 'text')).stdout or '{}').get('version')
+    ok('a forced one goes back to the version that both have', not done.returncode and newest == 1 and key.works(),
+       said(done))
+    pleiad('dev', 'up')
+
+
 def test():
     pleiad('dev', 'up', '-n', '6')
+    survivors_differ()
     voter_is_down()
     newcomers_are_lost()
 
