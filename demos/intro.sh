@@ -35,7 +35,7 @@ run pleiad key create --type ed25519 --name release
 echo "acme $(pleiad key public --key release --format ssh)" > allowed_signers
 sign_and_verify 'version 1.0'
 
-step "Store a secret through the agent, which speaks HashiCorp Vault's API and gives each vault one share."
+step "Store a secret through the agent, which speaks HashiCorp Vault's API. No single vault can decrypt it."
 start_agent
 quietly "${secret[@]}" -d '{"data": {"password": "correct horse"}}'
 expect_output 0 'correct horse' read_secret
@@ -46,9 +46,8 @@ kill -9 "$(cut -d' ' -f1 .pleiad/run/vault-2.pid)" "$(cut -d' ' -f1 .pleiad/run/
 rm -rf .pleiad/vault-2 .pleiad/machine-2
 expect 1 '3 of 4 serving' pleiad status
 
-step "Replace the host and repair. The agent repairs the secret, because no administrator may read it."
+step "Replace the host and repair. One administrator can do that, and needs no right to read the secret."
 run pleiad dev up --replace 2
-run pleiad repair --all --dir .pleiad/agent1
 run pleiad repair --all
 run pleiad constellation backup backups
 echo '    $ pleiad status | head -n 1'

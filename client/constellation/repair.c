@@ -64,12 +64,16 @@ static const char *other_maker(const struct pl_health *h, const struct pl_health
     return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
 }
 
+static bool is_administrator(const struct pl_health *h)
+{
+    return strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) == 0;
+}
+
 /* Only an administrator may write another member's record. What a former member has left is
  * everybody's concern. */
 static bool is_out_of_reach(const struct pl_health *h, const struct pl_health_entry *item)
 {
-    return other_maker(h, item) && *item->key.maker &&
-           strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) != 0 &&
+    return other_maker(h, item) && *item->key.maker && !is_administrator(h) &&
            (item->hidden || item->key.is_path || item->key.outside);
 }
 
@@ -110,8 +114,12 @@ static void report_error(struct job *j, const char *what, const struct pl_left *
 {
     char text[2 * PL_DETAIL_SIZE];
     const char *maker = other_maker(j->repair->inventory, j->item);
-    if (maker && left->failed == PL_DO_RESHARE && !j->item->key.threshold &&
-        pl_err_code(left->error) == PL_E_DENIED)
+    const bool denied =
+        j->item && left->failed == PL_DO_RESHARE && pl_err_code(left->error) == PL_E_DENIED;
+    if (denied && j->item->key.threshold && *j->repair->inventory->summary.member &&
+        !is_administrator(j->repair->inventory))
+        snprintf(text, sizeof(text), "%sask an administrator to run `pleiad repair --all`", what);
+    else if (denied && maker && !j->item->key.threshold)
         snprintf(text, sizeof(text),
                  "%sthat needs the right to read it; run `pleiad repair --all` as %s", what,
                  *maker ? maker : "a new member with the name of its writer, who has left");
