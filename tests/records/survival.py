@@ -62,5 +62,13 @@ def test():
     expect('they can be removed', room, 'ann', 'put', '', widened)
     expect('and a sweep frees their room', LIMIT, 'ann', 'sweep', '', widened)
 
+    former = team.hosts[0]
+    former.kill()
+    team.insist('ann', 'constellation', 'remove', '--yes', '--force', team.ids[former.endpoint], *team.quorum())
+    former.start()
+    done = team.at('ann', 'constellation', 'add', '--yes', former.endpoint, *team.quorum())
+    ok('a former vault, whose data could bring them back, is not added again',
+       done.returncode == 1 and 'already initialised' in done.stderr, done.stderr)
+
 
 play(test, end)

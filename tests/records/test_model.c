@@ -432,6 +432,11 @@ static bool heals(void)
     world_publish(world.roster[world.serial], true);
     learn_roster(d);
     const pl_err e = repair(d);
+    /* An interrupted conversion and a later plain write can each be left with half of the vaults.
+     * If the vault that would decide between them has left, a person must accept the loss. */
+    if (h.kind == CONVERTED && pl_err_code(e) == PL_E_RECORD_LOST &&
+        (world.roster[1] & ~world.roster[world.serial]) && strstr(pl_hsm_detail(), "rival"))
+        return true;
     if (e != PL_OK && h.changes == REPAIRED)
         printf("# the repair fails with %s: %s\n", pl_error_name(e), pl_hsm_detail());
     if (e != PL_OK)
