@@ -27,8 +27,11 @@ struct pl_chain;
  * quorum may replace a name's policy, and the keys from before stay with that name. */
 bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[static 32],
                            const char *name);
-/* ANCHOR_KEY unless the vaults have generated it as a KV key of the policy with this name. */
-PL_CHECKED pl_err pl_hsm_key_check_kv(const struct pl_hsm_key *key, const char *policy);
+enum { PL_KV_POLICY_ID = 31 };
+/* The start of the digest of the policy for which the vaults generated this KV key. ANCHOR_KEY if
+ * it is no KV key. */
+PL_CHECKED pl_err pl_hsm_key_kv_policy(uint8_t out[static PL_KV_POLICY_ID],
+                                       const struct pl_hsm_key *key);
 
 /* ---- format.c -------------------------------------------------------------------------------- */
 

@@ -174,8 +174,8 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
 
 struct kv_inquiry {
     struct inquiry inquiry;
-    const char *policy;
-    size_t confirmed;
+    uint8_t said[PL_VAULTS_MAX][PL_KV_POLICY_ID];
+    size_t answers;
 };
 
 static void kv_inquiry_free(struct kv_inquiry *q) { inquiry_free(&q->inquiry); }
@@ -186,23 +186,28 @@ static bool on_kv_answer(struct pl_round *round, size_t i)
     const struct pl_hsm_result *answer = round->answer[i];
     struct kv_inquiry *q = round->user;
     struct pl_api_key_statement m;
+    size_t agreeing = 0;
     pl_err e = answer->error;
     if (e == PL_OK)
         e = read_statement(&m, &memory, &q->inquiry,
                            pl_json_member(pl_span(answer->bytes, answer->n), "statement"));
-    if (e == PL_OK && !(m.kv && m.has_approved_policy && strcmp(m.approved_policy, q->policy) == 0))
+    if (e == PL_OK && !m.has_kv)
         e = PL_FAIL(ANCHOR_KEY);
     /* A key is taken for another only if no vault that failed could have confirmed it. */
     if (e != PL_OK && (!q->inquiry.failure || !pl_is_refusal(e)))
         q->inquiry.failure = e;
-    q->confirmed += e == PL_OK;
-    round->stop = q->confirmed >= round->need;
+    if (e != PL_OK || q->inquiry.accepted)
+        return false;
+    memcpy(q->said[q->answers++], m.kv, sizeof(m.kv));
+    for (size_t j = 0; j < q->answers; j++)
+        agreeing += memcmp(q->said[j], m.kv, sizeof(m.kv)) == 0;
+    round->stop = q->inquiry.accepted = agreeing >= round->need;
     return false;
 }
 
-pl_err pl_hsm_key_check_kv(const struct pl_hsm_key *key, const char *policy)
+pl_err pl_hsm_key_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl_hsm_key *key)
 {
-    struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {.policy = policy};
+    struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {0};
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "GET",
@@ -212,9 +217,9 @@ pl_err pl_hsm_key_check_kv(const struct pl_hsm_key *key, const char *policy)
                                                        .user = &q};
     PL_TRY(pl_crypto_new(&q.inquiry.crypto));
     PL_TRY(pl_round_run(&round, key->hsm));
-    if (q.confirmed >= round.need)
-        return PL_OK;
-    return pl_hsm_explain(q.inquiry.failure ? q.inquiry.failure : PL_FAIL(ANCHOR_KEY),
-                          "too few vaults confirm that %s is the KV key of the policy %s",
-                          key->name, policy);
+    if (!q.inquiry.accepted)
+        return pl_hsm_explain(q.inquiry.failure ? q.inquiry.failure : PL_FAIL(ANCHOR_KEY),
+                              "too few vaults confirm that %s is a KV key", key->name);
+    memcpy(out, q.said[q.answers - 1], PL_KV_POLICY_ID);
+    return PL_OK;
 }

@@ -58,8 +58,7 @@ static pl_err admit(struct change *c, struct pl_kv_entry *e)
     PL_TRY(pl_kv_mount_read(&c->mount, e->kv, e->path));
     c->is_plain = c->mount.state != PL_KV_NEW;
     PL_REQUIRE(!c->is_plain, STATE);
-    e->metadata.n = e->slots.n = 0;
-    return PL_OK;
+    return pl_kv_mount_discard_plain(&c->mount, e);
 }
 
 static pl_err only_edit(void *arg, struct pl_kv_entry *e)

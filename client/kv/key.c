@@ -13,20 +13,23 @@ enum { NAMES_TRIED = 16, THRESHOLD = 2 };
 struct pl_kv_key {
     struct pl_kv_key *next;
     struct pl_hsm_key *key;
-    char policy[PL_POLICY_NAME + 1];
+    uint8_t policy[PL_KV_POLICY_ID];
 };
 
 /* ---- The cache ------------------------------------------------------------------------------- */
 
-static struct pl_hsm_key *recall(struct pl_kv *kv, struct pl_span name, const char *policy)
+static struct pl_hsm_key *recall(uint8_t out_policy[static PL_KV_POLICY_ID], struct pl_kv *kv,
+                                 struct pl_span name)
 {
-    struct pl_hsm_key *key = NULL;
     pthread_mutex_lock(&kv->caches);
-    for (const struct pl_kv_key *k = kv->keys; k && !key; k = k->next)
-        if (pl_span_is(name, k->key->name) && strcmp(k->policy, policy) == 0)
-            key = k->key;
-    if (key)
+    const struct pl_kv_key *k = kv->keys;
+    while (k && !pl_span_is(name, k->key->name))
+        k = k->next;
+    struct pl_hsm_key *key = k ? k->key : NULL;
+    if (k) {
         key->references++;
+        memcpy(out_policy, k->policy, sizeof(k->policy));
+    }
     pthread_mutex_unlock(&kv->caches);
     return key;
 }
@@ -46,11 +49,12 @@ void pl_kv_key_forget(struct pl_kv *kv, const struct pl_hsm_key *key)
     pthread_mutex_unlock(&kv->caches);
 }
 
-static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key, const char *policy)
+static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key,
+                       const uint8_t policy[static PL_KV_POLICY_ID])
 {
     struct pl_kv_key *k = calloc(1, sizeof(*k));
     PL_REQUIRE(k, NO_MEMORY);
-    snprintf(k->policy, sizeof(k->policy), "%s", policy);
+    memcpy(k->policy, policy, sizeof(k->policy));
     k->key = key;
     key->references++;
     pl_kv_key_forget(kv, key);
@@ -63,13 +67,13 @@ static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key, const char *pol
 
 /* ---- Opening and creating -------------------------------------------------------------------- */
 
-pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span name,
-                      const char *policy)
+static pl_err open_any(struct pl_hsm_key **out, uint8_t out_policy[static PL_KV_POLICY_ID],
+                       struct pl_kv *kv, struct pl_span name)
 {
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     char text[PL_HSM_NAME_MAX + 1];
-    *out = recall(kv, name, policy);
+    *out = recall(out_policy, kv, name);
     if (*out)
         return PL_OK;
     snprintf(text, sizeof(text), "%.*s", (int)name.n, (const char *)name.p);
@@ -77,11 +81,44 @@ pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span 
     const pl_err e = pl_hsm_key_load(&key, kv->hsm, descriptor.p, descriptor.n, text);
     PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_FAIL(ANCHOR_KEY) : e);
     key->fetched = true;
-    PL_TRY(pl_hsm_key_check_kv(key, policy));
-    PL_TRY(remember(kv, key, policy));
+    PL_TRY(pl_hsm_key_kv_policy(out_policy, key));
+    PL_TRY(remember(kv, key, out_policy));
     *out = key;
     key = NULL;
     return PL_OK;
+}
+
+void pl_kv_key_prefix(char out[static PL_KV_PREFIX_SIZE], const char *policy, const uint8_t *digest)
+{
+    char digits[9];
+    pl_hex(digits, pl_span(digest, sizeof(digits) / 2));
+    snprintf(out, PL_KV_PREFIX_SIZE, PL_KV_KEY_PREFIX "%s.%s-", policy, digits);
+}
+
+static pl_err refuse(struct pl_hsm_key **key, const char *policy)
+{
+    struct pl_hsm_key *other PL_CLEANUP(pl_hsm_key_cleanup) = *key;
+    *key = NULL;
+    return pl_hsm_explain(PL_FAIL(ANCHOR_KEY), "%s was not generated for the policy %s",
+                          other->name, policy);
+}
+
+pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span name,
+                      const char *policy)
+{
+    uint8_t digest[PL_KV_POLICY_ID];
+    PL_TRY(open_any(out, digest, kv, name));
+    char prefix[PL_KV_PREFIX_SIZE];
+    pl_kv_key_prefix(prefix, policy, digest);
+    return strncmp((*out)->name, prefix, strlen(prefix)) == 0 ? PL_OK : refuse(out, policy);
+}
+
+/* The clients of an earlier policy with this name must not be able to read new values. */
+pl_err pl_kv_key_open_own(struct pl_hsm_key **out, const struct pl_kv_writer *w, const char *name)
+{
+    uint8_t digest[PL_KV_POLICY_ID];
+    PL_TRY(open_any(out, digest, w->kv, pl_span_str(name)));
+    return memcmp(digest, w->digest, sizeof(digest)) == 0 ? PL_OK : refuse(out, w->as.name);
 }
 
 static struct pl_hsm_key_spec spec_of(const struct pl_kv_writer *w, const char *name)
@@ -107,13 +144,13 @@ static pl_err open_or_create(struct pl_hsm_key **out, const struct pl_kv_writer 
                              const char *name)
 {
     struct pl_hsm_key *created PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    pl_err e = pl_kv_key_open(out, w->kv, pl_span_str(name), w->as.name);
+    pl_err e = pl_kv_key_open_own(out, w, name);
     if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
         return e;
     const struct pl_hsm_key_spec spec = spec_of(w, name);
     e = pl_hsm_key_create(&created, w->kv->hsm, &spec);
     PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
-    return pl_kv_key_open(out, w->kv, pl_span_str(name), w->as.name);
+    return pl_kv_key_open_own(out, w, name);
 }
 
 /* Any creator can take a name first, so the next one is tried then. */

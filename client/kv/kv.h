@@ -15,6 +15,7 @@ enum { PL_KV_LOCKS = 256, PL_KV_SEEN = 1 << 15 };
 struct pl_kv {
     struct pl_hsm *hsm;
     struct pl_wr policy;
+    uint8_t digest[PL_SHA256_BYTES]; /* by which a roster approves it; zero if it is none */
     /* They only keep this process's threads from outbidding each other for an entry. */
     pthread_mutex_t writing[PL_KV_LOCKS];
     pthread_mutex_t listing; /* guards `index` */

@@ -250,7 +250,8 @@ static bool is_ignored(struct pl_kv *kv, const struct known *k)
 {
     struct pl_kv_mount mount;
     return !*k->policy && strchr(k->path, '/') &&
-           pl_kv_mount_recall(&mount, kv, k->path, INT64_MAX) && mount.state == PL_KV_NEW;
+           pl_kv_mount_recall(&mount, kv, k->path, INT64_MAX) &&
+           pl_kv_mount_ignores_plain(kv, &mount);
 }
 
 static struct pl_span match(const struct search *s, const struct known *k)

@@ -106,15 +106,32 @@ pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
     return PL_OK;
 }
 
+bool pl_kv_mount_ignores_plain(const struct pl_kv *kv, const struct pl_kv_mount *mount)
+{
+    return mount->state == PL_KV_NEW && pl_kv_has_policy(kv, mount->policy);
+}
+
+pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e)
+{
+    if ((e->metadata.n || e->slots.n) && !pl_kv_mount_ignores_plain(e->kv, mount))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "this secret has the old format, but a writer of the policy %s has "
+                              "made its mount new; run `pleiad kv migrate` as the secret's writer",
+                              mount->policy);
+    e->metadata.n = e->slots.n = 0;
+    return PL_OK;
+}
+
 pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_writer *w,
                        const struct pl_kv_mount *mount)
 {
-    if (strcmp(mount->policy, w->as.name) != 0 ||
-        strncmp(mount->key, w->key_prefix, strlen(w->key_prefix)) != 0) {
+    const bool named = strcmp(mount->policy, w->as.name) == 0 &&
+                       strncmp(mount->key, w->key_prefix, strlen(w->key_prefix)) == 0;
+    const pl_err e = named ? pl_kv_key_open_own(out, w, mount->key) : PL_FAIL(ANCHOR_KEY);
+    if (pl_err_code(e) == PL_E_ANCHOR_KEY) {
         PL_TRY(pl_kv_writer_check(w));
         return pl_kv_key_find(out, w, NULL);
     }
-    const pl_err e = pl_kv_key_open(out, w->kv, pl_span_str(mount->key), w->as.name);
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
         return pl_hsm_explain(PL_FAIL(ANCHOR_KEY),
                               "the mount's key %s is gone; `pleiad kv migrate` gives it another",

@@ -28,6 +28,7 @@ pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm, const struct pl_kv_con
     kv->policy = pl_wr_heap(config.policy.n);
     pl_wr_bytes(&kv->policy, pl_span_of(config.policy));
     const pl_err e = pl_wr_end(&kv->policy);
+    pl_kv_digest_policy(kv);
     if (e == PL_OK)
         *out = kv;
     else
@@ -69,9 +70,7 @@ static pl_err check_plain(struct pl_kv_entry *e)
     if (mount.state != PL_KV_NEW)
         return PL_OK;
     PL_TRY(pl_kv_entry_read(e));
-    if (!*e->policy)
-        e->metadata.n = e->slots.n = 0;
-    return PL_OK;
+    return *e->policy ? PL_OK : pl_kv_mount_discard_plain(&mount, e);
 }
 
 static pl_err read_path(struct pl_kv_entry **out, struct pl_kv *kv, const char *path,

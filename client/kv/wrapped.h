@@ -9,6 +9,7 @@
 #include "client/kv/kv.h"
 
 enum { PL_KV_INLINE_BYTES = 32 * 1024, PL_KV_PART_BYTES = 64 * 1024, PL_KV_WRAPPED_MAX = 8192 };
+enum { PL_KV_PREFIX_SIZE = PL_HSM_NAME_MAX - 16 };
 
 /* ---- writer.c -------------------------------------------------------------------------------- */
 
@@ -17,8 +18,13 @@ struct pl_kv_writer {
     struct pl_kv *kv;
     struct pl_writer as;
     struct pl_wr text;
-    char key_prefix[PL_HSM_NAME_MAX - 16];
+    uint8_t digest[PL_SHA256_BYTES];
+    char key_prefix[PL_KV_PREFIX_SIZE];
 };
+/* Sets kv->digest from kv->policy. */
+void pl_kv_digest_policy(struct pl_kv *kv);
+/* Whether the roster approves the handle's policy under this name. */
+bool pl_kv_has_policy(const struct pl_kv *kv, const char *name);
 /* TEAM_CONSENT unless the roster approves the policy. Free a zeroed *out in any case. */
 PL_CHECKED pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv,
                                     struct pl_span policy);
@@ -45,10 +51,17 @@ PL_CHECKED pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_e
 
 /* ---- key.c ----------------------------------------------------------------------------------- */
 
+/* What the names of a policy's keys begin with. It includes four bytes of the policy's digest. */
+void pl_kv_key_prefix(char out[static PL_KV_PREFIX_SIZE], const char *policy,
+                      const uint8_t *digest);
 /* Opens the key, or takes it from the cache. ANCHOR_KEY unless the vaults have generated it as a KV
- * key of the policy with this name; NAME_UNKNOWN. The caller closes *out. */
+ * key, and its name has the prefix for that policy's digest and this name; NAME_UNKNOWN. The caller
+ * closes *out. */
 PL_CHECKED pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span name,
                                  const char *policy);
+/* The same for new values: the key must be that of exactly the writer's policy. */
+PL_CHECKED pl_err pl_kv_key_open_own(struct pl_hsm_key **out, const struct pl_kv_writer *w,
+                                     const char *name);
 /* The writer's first key with a number above that of `after`, which may be NULL. It is created if
  * there is none. */
 PL_CHECKED pl_err pl_kv_key_find(struct pl_hsm_key **out, const struct pl_kv_writer *w,
@@ -100,6 +113,11 @@ void pl_kv_mount_note(struct pl_kv *kv, const struct pl_kv_entry *entry);
 bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *path,
                         int64_t age_ms);
 PL_CHECKED pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *path);
+/* Whether the mount is new by the word of this handle's own policy. A writer of any other policy
+ * could have declared it new in order to hide its old secrets. */
+bool pl_kv_mount_ignores_plain(const struct pl_kv *kv, const struct pl_kv_mount *mount);
+/* Makes a plain entry of a new mount look unused. CALL_ARGUMENT unless the handle may ignore it. */
+PL_CHECKED pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e);
 /* The key under which this writer puts the mount's new values. The caller closes *out. */
 PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_writer *w,
                                   const struct pl_kv_mount *mount);

@@ -22,26 +22,42 @@ static const char *approved_as(const struct pl_hsm *hsm, const uint8_t digest[st
     return NULL;
 }
 
-pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)
+bool pl_kv_has_policy(const struct pl_kv *kv, const char *name)
+{
+    const char *own = approved_as(kv->hsm, kv->digest);
+    return own && strcmp(own, name) == 0;
+}
+
+/* Sets the text and the digest. */
+static pl_err read_policy(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)
 {
     struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    uint8_t digest[PL_SHA256_BYTES];
-    char digits[9];
     *out = (struct pl_kv_writer){.kv = kv, .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES)};
-    if (!policy.n)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no policy for new values is given");
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_team_fill(&out->text, pl_without_bom(policy), kv->hsm->anchor->owner_sha256));
-    PL_TRY(pl_policy_common(c, digest, pl_wr_span(&out->text)));
+    return pl_policy_common(c, out->digest, pl_wr_span(&out->text));
+}
+
+void pl_kv_digest_policy(struct pl_kv *kv)
+{
+    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    if (kv->policy.n && read_policy(&w, kv, pl_wr_span(&kv->policy)) == PL_OK)
+        memcpy(kv->digest, w.digest, sizeof(kv->digest));
+}
+
+pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)
+{
+    const uint8_t *digest = out->digest;
+    if (!policy.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no policy for new values is given");
+    PL_TRY(read_policy(out, kv, policy));
     if (!approved_as(kv->hsm, digest))
         pl_hsm_refresh_urgently(kv->hsm);
     out->as = (struct pl_writer){approved_as(kv->hsm, digest), pl_wr_span(&out->text)};
     if (!out->as.name)
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT), "the team has not approved this policy; see "
                                                      "`pleiad team add --policy`");
-    pl_hex(digits, pl_span(digest, sizeof(digits) / 2));
-    snprintf(out->key_prefix, sizeof(out->key_prefix), PL_KV_KEY_PREFIX "%s.%s-", out->as.name,
-             digits);
+    pl_kv_key_prefix(out->key_prefix, out->as.name, digest);
     return PL_OK;
 }
 

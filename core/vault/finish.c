@@ -101,9 +101,10 @@ static void state_provenance(struct pl_api_key_statement *m, char name[static PL
 {
     memcpy(name, p->policy, sizeof(p->policy));
     name[sizeof(p->policy)] = '\0';
-    m->has_approved_policy = *name != '\0';
+    m->has_kv = p->by == BY_KV_WRITER;
+    memcpy(m->kv, p->policy, sizeof(m->kv));
+    m->has_approved_policy = *name != '\0' && !m->has_kv;
     m->approved_policy = name;
-    m->has_kv = m->kv = p->by == BY_KV_WRITER;
     m->has_provenance = true;
     m->provenance = !p->by               ? PL_API_PROVENANCE_EARLIER
                     : p->by == BY_QUORUM ? PL_API_PROVENANCE_QUORUM

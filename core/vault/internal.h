@@ -58,8 +58,10 @@ struct typed {
  * stored and sent as these 32 bytes. */
 enum { BY_MEMBER = 1, BY_QUORUM = 2, BY_KV_WRITER = 3 /* in any team; see kv_key.h */ };
 struct provenance {
-    uint8_t by;      /* BY_QUORUM also once the quorum has changed its policy */
-    char policy[31]; /* the name of the approved policy of its creation, padded with zeros */
+    uint8_t by; /* BY_QUORUM also once the quorum has changed its policy */
+    /* The name of the approved policy of its creation, padded with zeros. A KV key has the start of
+     * that policy's digest instead, because the quorum can give the name to another policy. */
+    char policy[31];
 };
 
 /* What a CREATE decides once and for all. */

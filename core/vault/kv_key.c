@@ -8,7 +8,7 @@ static bool is_writer(const struct pl_turn *t)
            (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_CLIENTS));
 }
 
-pl_err pl_kv_key_mark(struct pl_turn *t, const char *approved)
+pl_err pl_kv_key_mark(struct pl_turn *t, const uint8_t *approved)
 {
     struct birth *b = &t->change.birth;
     PL_REQUIRE(b->type == PL_KEY_AES256_GCM && b->typed.origin == PL_API_ORIGIN_GENERATED &&
@@ -16,7 +16,7 @@ pl_err pl_kv_key_mark(struct pl_turn *t, const char *approved)
                USE_MEMBER);
     PL_REQUIRE(approved && is_writer(t), TEAM_CONSENT);
     b->provenance = (struct provenance){.by = BY_KV_WRITER};
-    memcpy(b->provenance.policy, approved, strlen(approved));
+    memcpy(b->provenance.policy, approved, sizeof(b->provenance.policy));
     return PL_OK;
 }
 

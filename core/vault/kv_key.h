@@ -5,7 +5,7 @@
  *  - Writers, who are the creators and administrators among the policy's clients, may wrap. They
  *    may also replicate a key that is less than an hour old, and `replicas` does not limit it.
  *  - Whoever may freeze it may add a version. Only the team's quorum deletes it or retires
- * versions.
+ *    versions.
  *
  * The flag is a value of the key's provenance, so it follows parcels, ceremonies and backups. */
 #ifndef PL_VAULT_KV_KEY_H
@@ -24,9 +24,9 @@ static inline uint32_t pl_record_replicas(const struct record *r)
     return pl_is_kv_key(r) ? PL_REPLICAS_MAX : pl_policy_lifecycle(r->policy->policy)->replicas;
 }
 
-/* For a request with `kv`. `approved` is the roster's name for the policy, or NULL. USE_MEMBER
+/* For a request with `kv`. `approved` is the roster's digest of the policy, or NULL. USE_MEMBER
  * unless the vaults generate an AES key that cannot be exported; TEAM_CONSENT. */
-PL_CHECKED pl_err pl_kv_key_mark(struct pl_turn *t, const char *approved);
+PL_CHECKED pl_err pl_kv_key_mark(struct pl_turn *t, const uint8_t *approved);
 /* The operation whose rules and quotas apply to `op` on the turn's key. */
 enum pl_op pl_turn_ruling_op(const struct pl_turn *t, enum pl_op op);
 /* Decides `op` on the turn's key, which may be of any kind. `trace` may be NULL. */

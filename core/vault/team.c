@@ -205,14 +205,14 @@ bool pl_team_could_create(const struct pl_turn *t)
 
 /* An administrator is not enough here: they would know a secret that the policy's application
  * takes for its own. */
-static pl_err find_approved(const char **out_name, const struct pl_turn *t, struct pl_crypto *c)
+static pl_err find_approved(const char **out_name, uint8_t digest[static 32],
+                            const struct pl_turn *t, struct pl_crypto *c)
 {
     const struct pl_policy *p = t->policy->policy;
     const uint64_t users = pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS);
-    uint8_t digest[32];
     PL_TRY(pl_policy_common(c, digest, pl_policy_text(p)));
     for (size_t i = 0; (t->facts.is & users) && i < t->roster->m.policies.n; i++)
-        if (memcmp(t->roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0)
+        if (memcmp(t->roster->m.policies.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
             *out_name = t->roster->m.policies.v[i].name;
     return PL_OK;
 }
@@ -252,13 +252,14 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     consents |= creates && (t->received || pl_policy_is_teams_alone(p, t->roster->team));
     /* The digest of an approved policy does not cover the keys of other owners. */
     const char *approved = NULL;
+    uint8_t digest[PL_SHA256_BYTES];
     if (!t->received && owner == pl_policy_group(p, PL_GROUP_OWNER))
-        PL_TRY(find_approved(&approved, t, env->crypto));
+        PL_TRY(find_approved(&approved, digest, t, env->crypto));
     consents |= approved != NULL;
     note_provenance(t, env, m, (t->facts.is & owner) != 0, approved);
     t->facts.consent |= consents ? owner : 0;
     t->team_consents = consents;
     /* The configuration may let another owner create a key that names the team too. */
     PL_REQUIRE(consents || owner != pl_policy_group(p, PL_GROUP_OWNER), TEAM_CONSENT);
-    return m->kv ? pl_kv_key_mark(t, approved) : PL_OK;
+    return m->kv ? pl_kv_key_mark(t, approved ? digest : NULL) : PL_OK;
 }

@@ -5,8 +5,14 @@ foreach name, more : {'kv': ['kv.py', ['plain']], 'kv_faults': ['faults.py', ['l
     depends: typed_programs + [pleiad_agent, agent_later], protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['mounts', 'migration']
-  test('kv_' + name, find_program(name + '.py'), env: reference_env, suite: ['e2e', 'long'],
-    depends: reference_programs, protocol: 'tap', timeout: 600)
+  test('kv_' + name, find_program(name + '.py'), suite: ['e2e', 'long'],
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
+    depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 600)
 endforeach
 test('kv_move', find_program('move.py'), args: full_size ? '1000' : '40', env: reference_env, suite: ['e2e', 'long', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: full_size ? 3600 : 600)
+vaultd_crowded = executable('pleiad-vaultd-crowded', 'crowded.c', include_directories: root_inc,
+  link_whole: lib_vaultd, link_with: vaultd_libs, dependencies: vaultd_deps + [tee_sim_dep],
+  link_args: '-Wl,--wrap=pl_vault_register')
+test('kv_full', find_program('full.py'), env: reference_env + {'CROWDED_VAULT': vaultd_crowded.full_path()},
+  suite: ['e2e', 'long'], depends: reference_programs + [vaultd_crowded], protocol: 'tap', timeout: 600)

@@ -2,9 +2,11 @@
 """`pleiad kv migrate` under load and after kills, and who may do what with a KV key. TAP."""
 import itertools
 import json
+import os
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from hashlib import sha256
 
 from store import PLEIAD, start
 from writers import Team, end, ok, play, policy, read, until, write
@@ -96,6 +98,11 @@ def erasing(team, agent):
     ok('the secrets do', is_intact(agent))
 
 
+def digest_of(team, name):
+    return next(p['sha256'] for p in json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['policies']
+                if p['name'] == name)
+
+
 def other_policies(team):
     document = json.loads(read(policy('kv')))
     document['lifecycle']['expires'] = '2999-01-01T00:00:00Z'
@@ -104,9 +111,7 @@ def other_policies(team):
                  '--policy', 'ends.json')
     write('second.json', team.does('ann', 'policy', 'new', 'kv', '--client', 'agent2'))
     team.does('ann', 'team', 'add', '--policy', 'second.json', 'second', *team.quorum())
-    digest = next(p['sha256'] for p in json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['policies']
-                  if p['name'] == 'second')
-    name = f'pleiad.kv.second.{digest[:8]}-'
+    name = f'pleiad.kv.second.{digest_of(team, "second")[:8]}-'
     create = 'key', 'create', '--type', 'aes256_gcm', '--name', name + '1', '--policy'
     team.refuses('only a writer creates a KV key', 'TEAM_CONSENT', 'cy', *create, 'second.json')
     team.refuses('and no exportable one', 'USE_MEMBER', 'agent2', *create, 'second.json', '--exportable')
@@ -114,6 +119,39 @@ def other_policies(team):
     done = json.loads(team.does('agent2', 'kv', 'migrate', 'other', '--policy', 'second.json', '--json'))
     ok('a key of another policy under the expected name is passed over', done['key'] == name + '2', done)
     team.refuses('a writer cannot delete the key', 'DENIED', 'agent2', 'key', 'delete', '--key', done['key'])
+
+
+def claimed_mount(team):
+    """The mount `other` is new by the word of agent 2's policy, and has a record in the old format."""
+    secret = b'other/old'
+    payload = b'\1' + b''.join(len(part).to_bytes(4, 'big') + part for part in (secret, b'{}'))
+    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('agent1'), 'kv-' + sha256(secret).hexdigest()[:40]],
+                   input=payload, check=True)
+    own, other = (team.store('agent2', 'second.json', mounts=('--kv', 'other')),
+                  team.store('agent1', mounts=('--kv', 'other')))
+    ok("the mount's own agent ignores that record", own.call('GET', 'other/data/old')[0] == 404 and
+       own.call('LIST', 'other/metadata/')[0] == 404)
+    answers = other.call('GET', 'other/data/old'), other.call('PUT', 'other/data/old', data={'a': 1})
+    ok('that of another policy lists it, and neither hides nor overwrites it',
+       other.call('LIST', 'other/metadata/')[1] == {'keys': ['old']} and
+       all('pleiad kv migrate' in str(answer) for answer in answers), answers)
+    own.stop(), other.stop()
+
+
+def replaced_policy(team):
+    """Agent 2 knows the policy that will exclude it, and prepares a key for that under its present one."""
+    write('third.json', team.does('ann', 'policy', 'new', 'kv', '--client', 'agent1'))
+    team.does('ann', 'team', 'add', '--policy', 'third.json', 'third', *team.quorum())
+    name = f'pleiad.kv.second.{digest_of(team, "third")[:8]}-'
+    team.does('ann', 'team', 'remove', '--policy', 'third', *team.quorum())
+    team.does('agent2', 'kv', 'put', 'other/earlier', input='{"a":1}')
+    team.does('agent2', 'key', 'create', '--type', 'aes256_gcm', '--name', name + '1', '--policy', 'second.json')
+    team.does('ann', 'team', 'add', '--policy', 'third.json', 'second', *team.quorum())
+    team.does('agent1', 'kv', 'put', 'other/later', '--policy', 'third.json', input='{"a":2}')
+    team.refuses('a former writer cannot read later secrets with a key that it made beforehand', 'DENIED',
+                 'agent2', 'kv', 'get', 'other/later')
+    ok('both policies read their own values', [team.does(who, 'kv', 'get', 'other/' + path) for who, path in
+       (('agent2', 'earlier'), ('agent1', 'later'))] == ['{"a":1}\n', '{"a":2}\n'])
 
 
 def two_vaults(team):
@@ -143,6 +181,8 @@ def test():
     migration(team, agent)
     erasing(team, agent)
     other_policies(team)
+    claimed_mount(team)
+    replaced_policy(team)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
     two_vaults(team)
 

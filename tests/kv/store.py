@@ -27,8 +27,8 @@ def found(*options):
 
 
 class Store(Agent):
-    def __init__(self, name, folder, *options, policy=('--kv-policy', 'kv.json'), **more):
-        super().__init__(name, '--dir', folder, *MOUNTS, *policy, *options, **more)
+    def __init__(self, name, folder, *options, policy=('--kv-policy', 'kv.json'), mounts=MOUNTS, **more):
+        super().__init__(name, '--dir', folder, *mounts, *policy, *options, **more)
 
     def send(self, method, route, body=None, headers=None):
         connection = UnixHTTP(self.dir + '/transit.sock')
