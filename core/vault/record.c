@@ -159,7 +159,8 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
     const bool mends = op == PL_OP_UPDATE_POLICY && !pl_record_stale(r, since);
     const enum pl_event event = mends ? PL_EVENT_NARROW : pl_op_row(op)->event;
     *out = r->state;
-    if (op == PL_OP_CEREMONY && r->state == PL_STATE_PREPARED) /* that generates it */
+    /* A ceremony generates a prepared key. Its first parcels are subject to pl_check_transfer(). */
+    if (r->state == PL_STATE_PREPARED && (op == PL_OP_CEREMONY || op == PL_OP_REPLICATE))
         return PL_OK;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));
     return pl_state_next(out, r->state, event);

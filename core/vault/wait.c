@@ -33,17 +33,22 @@ pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away)
 
 /* ---- time ---- */
 
+bool pl_wait_is_provisional(const struct pl_turn *t)
+{
+    return t->call.op == PL_OP_REPLICATE && t->creator && !t->statements;
+}
+
 bool pl_wait_timed(const struct pl_turn *t)
 {
     const struct pl_op_row *op = pl_op_row(t->call.op);
     const bool lasts = op->event == PL_EVENT_LOOK || (op->changes && !op->narrows);
-    return lasts && pl_turn_timed(t);
+    return lasts && !pl_wait_is_provisional(t) && pl_turn_timed(t);
 }
 
 bool pl_wait_roster(const struct pl_turn *t)
 {
     return t->roster && (t->principal || t->team_consents) && pl_op_row(t->call.op)->changes &&
-           pl_policy_names_team(t->policy->policy);
+           pl_policy_names_team(t->policy->policy) && !pl_wait_is_provisional(t);
 }
 
 bool pl_wait_continues(const struct pl_turn *t)

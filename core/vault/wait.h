@@ -53,6 +53,10 @@ struct pl_wait {
  * done. While there is none, what only takes away is done; WITNESSES_AWAY for the rest. */
 PL_CHECKED pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away);
 
+/* Does it only seal a prepared key for its creator? That needs no round before it is decided. The
+ * parcel is withheld if the witnesses show another roster or a later time, and it is of no use
+ * until the key has been activated and the source has confirmed it. */
+bool pl_wait_is_provisional(const struct pl_turn *t);
 /* Where the latest that it can be is only assumed: must it be proved first? */
 bool pl_wait_timed(const struct pl_turn *t);
 /* Would it make a lasting change by a roster's authority? Then witnesses must first confirm that

@@ -137,9 +137,10 @@ static void release_parked(struct worker *w, uint64_t now_ms)
 
 /* Until a head that nobody has seen yet is cosigned. `asked` is NULL, or the job that has
  * started that round already, and has asked the source of the request's parcel. */
-static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, bool narrows,
+static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, enum pl_op op,
                  const struct job *asked)
 {
+    const bool narrows = op != PL_OP_NONE && pl_op_row(op)->narrows;
     const struct pl_told told = {
         .code = vaultd_witnessed(w->vd) ? PL_E_TIME_UNKNOWN : PL_E_WITNESSES_AWAY,
         .detail = narrows ? "a team's key is not changed until witnesses confirm the roster; this "
@@ -156,7 +157,7 @@ static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, bool narr
         p.confirmation = asked->confirmation;
     p.generation = w->generation;
     w->generation = (struct pl_locked){0};
-    witnesses_want(w->vd, p.on.size);
+    witnesses_gather(w, p.on.size, op == PL_OP_CREATE);
     park(w, c, stream, &p);
 }
 
@@ -286,7 +287,7 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
         return *e == PL_OK;
     }
     if (pl_err_code(*e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream, pl_op_row(call->op)->narrows, NULL);
+        hold(w, c, stream, call->op, NULL);
         return true;
     }
     if (pl_err_code(*e) == PL_E_KEY_GENERATING) {
@@ -420,6 +421,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     if (w->place)
         history_release(w->vd);
     p.on.witnessed |= next->witnessed;
+    const bool provisional = pl_wait_is_provisional(w->turn);
     next->due = e == PL_OK && pl_turn_follow_up(w->turn, &next->call);
     pl_wipe(w->env.entropy, sizeof(w->env.entropy));
     pl_wipe(w->env.order->entropy, sizeof(w->env.order->entropy));
@@ -438,7 +440,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     }
     p.on.witnessed &= e == PL_OK;
     if (p.on.witnessed)
-        witnesses_want(w->vd, p.on.size);
+        witnesses_gather(w, p.on.size, provisional);
     park(w, c, stream, &p);
     release_parked(w, pl_worker_now_ms(w->w));
 }
@@ -586,7 +588,7 @@ static void records(struct pl_conn *c, uint32_t stream, const struct pl_request 
     }
     pl_wr_free(&p.body);
     if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream, false, NULL);
+        hold(w, c, stream, PL_OP_NONE, NULL);
         return;
     }
     pl_conn_budget(c, work_of(r->body.n));
@@ -685,7 +687,7 @@ static void on_wake(struct pl_worker *pw)
         }
         pl_address_charge(pw, j->address, j->work);
         if (c && j->confirmation.verdict)
-            hold(w, c, j->stream, false, j);
+            hold(w, c, j->stream, PL_OP_NONE, j);
         else if (c && j->err == PL_OK && j->on.witnessed)
             wait_for_witnesses(w, c, j);
         else if (j->err == PL_OK)
@@ -700,6 +702,7 @@ static void on_wake(struct pl_worker *pw)
 
 static void on_timer(struct pl_worker *pw, uint64_t now_ms)
 {
+    witnesses_want_gathered(pl_worker_arg(pw), now_ms);
     release_parked(pl_worker_arg(pw), now_ms);
 }
 

@@ -390,8 +390,13 @@ struct worker {
     int64_t began_ns;                 /* the last turn, by pl_clock_cpu_ns */
     bool place;                       /* in history's queue, for this request */
     int64_t latest_s;                 /* assumed for the last turn; INT64_MAX: nothing was */
+    uint64_t gathered, gathered_ms;   /* see witnesses_gather(); a size, and when it is wanted */
 };
 extern const struct pl_handler vaultd_handler;
+/* witness.c. Like witnesses_want(), but with `more_follow` it waits a few milliseconds, so that the
+ * requests that a client has sent together share one round. The worker's timer ends that wait. */
+void witnesses_gather(struct worker *w, uint64_t size, bool more_follow);
+void witnesses_want_gathered(struct worker *w, uint64_t now_ms);
 struct pl_span vaultd_openapi(void); /* docs/openapi.json, as it was when this was built */
 
 /* answer.c. These use only w->w. `index` may be NULL. */

@@ -521,6 +521,28 @@ void witnesses_want(struct vaultd *vd, uint64_t size)
     call(ws);
 }
 
+void witnesses_gather(struct worker *w, uint64_t size, bool more_follow)
+{
+    if (!more_follow) {
+        witnesses_want(w->vd, size);
+        return;
+    }
+    if (!w->gathered)
+        w->gathered_ms = (uint64_t)pl_clock_mono_ms() + GATHER_MS;
+    w->gathered = size > w->gathered ? size : w->gathered;
+    pl_worker_timer(w->w, w->gathered_ms);
+}
+
+void witnesses_want_gathered(struct worker *w, uint64_t now_ms)
+{
+    if (w->gathered && now_ms < w->gathered_ms) {
+        pl_worker_timer(w->w, w->gathered_ms);
+        return;
+    }
+    witnesses_want(w->vd, w->gathered);
+    w->gathered = 0;
+}
+
 bool witnesses_away(const struct vaultd *vd) { return atomic_load(&vd->witnesses.away); }
 
 struct pl_known vaultd_known(const struct vaultd *vd)

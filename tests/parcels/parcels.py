@@ -1,18 +1,24 @@
 #!/usr/bin/python3
-"""Ann, one administrator of three, keeps parcels or delivers them without a record. The argument names the part."""
+"""Ann, one administrator of three, keeps parcels or delivers them without a record. The argument names parts."""
 import contextlib
 import json
+import os
+import shutil
+import signal
 import socket
+import subprocess
 import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from reference import Failed, Reference, constellation, end, ok, play, said, until, write
-from parcel import Courier, copies
+from reference import Failed, Reference, constellation, end, ok, play, read, said, until, write
+from parcel import Connection, Courier, copies
+from vault_host import HOME, program
 from world import free_port
 
 CHANGED = 'has changed or deleted the key'
+ROUND_LIFE_S = 5
 
 
 class Key:
@@ -75,6 +81,96 @@ def kept(team):
        done.returncode == 0 and key.ann.state(key.other, key.handle) == 'frozen', said(done))
     ok('and one that could repeat its hand-over',
        'handed_over' not in key.ann.call(key.target, f'keys/{key.handle}?copies'))
+
+
+def refusal(call, *args):
+    try:
+        call(*args)
+    except Failed as failure:
+        return failure.text
+    return ''
+
+
+def creation(key):
+    """A request for another key with this one's policy."""
+    policy = key.ann.call(key.source, f'keys/{key.handle}/policy')['policy']
+    return {'commitment': 'A' * 43, 'policy': policy, 'type': 'ed25519'}
+
+
+def prepared(team):
+    key = Key(team)
+    ann, ben = key.ann, Courier(team, 'ben', key.ann.endpoints)
+    key.handle = ann.call(key.source, 'keys', creation(key))['statement']['statement']['handle']
+    ok('only its creator seals a prepared key', 'denied' in refusal(ben.seal, key.handle, key.source, key.target))
+    ok('and cannot hand it over', refusal(key.seal, 'hand_over'))
+    parcel = key.seal()
+    key.refuses('its parcel is refused before the activation', parcel, CHANGED)
+    ann.call(key.source, f'keys/{key.handle}/activate', {})
+    ann.deliver(key.target, parcel)
+    ok('and accepted afterwards', key.state() == 'active')
+
+    key.handle = ann.call(key.source, 'keys', creation(key))['statement']['statement']['handle']
+    parcel = key.seal()
+    for verb in 'activate', 'freeze':
+        ann.call(key.source, f'keys/{key.handle}/{verb}', {})
+    key.refuses('unless the key has been frozen since', parcel, CHANGED)
+
+
+def rounds(team):
+    """Each request would be decided at once if an earlier round confirmed the roster for it."""
+    key = Key(team)
+    route = f'keys/{key.handle}/'
+    new = key.ann.call(key.source, 'keys', creation(key))['statement']['statement']['handle']
+    transfer = {'offer': key.ann.call(key.target, 'import-key'), 'vault_id': key.target}
+    old, once, narrowing, fresh, sealing = (Connection(key.ann, key.source) for _ in range(5))
+    old.call(route + 'rotate', {})
+    time.sleep(ROUND_LIFE_S)
+    version = [connection.call(route + 'rotate', {}) for connection in (narrowing, once)][-1]['version']
+    witnesses = [v['vault_pid'] for vault, v in team.vaults.items() if vault != key.source]
+    cases = {'a round confirms nothing after five seconds': (old, {}),
+             'nor on another connection': (fresh, {}),
+             'nor a retirement': (narrowing, {'min_version': 2}),
+             'it confirms one rotation': (once, {}),
+             'but no second one': (once, {})}
+    try:
+        for pid in witnesses:
+            os.kill(pid, signal.SIGSTOP)
+        until(lambda: all(map(is_stopped, witnesses)))
+        streams = {what: connection.send(route + 'rotate', body) for what, (connection, body) in cases.items()}
+        sealed = sealing.call(f'keys/{new}/replicate', transfer)
+        answers = {what: cases[what][0].receive(stream) for what, stream in streams.items()}
+    finally:
+        for pid in witnesses:
+            os.kill(pid, signal.SIGCONT)
+    for what, answer in answers.items():
+        ok(what, ('outcome-unknown' in json.dumps(answer)) == what.startswith('it') and 'version' not in answer, answer)
+    ok("a prepared key's parcel is withheld without witnesses", sealed.get('status') == 503, sealed)
+    until(lambda: not refusal(key.ann.call, key.source, route[:-1]))
+    now = key.ann.call(key.source, route[:-1])
+    ok('only that rotation has happened', (now['versions'][0]['version'], now['min_version']) == (version + 1, 1), now)
+
+
+def is_stopped(pid):
+    return all(read(f'/proc/{pid}/task/{task}/stat').rsplit(')', 1)[1].split()[0] == 'T'
+               for task in os.listdir(f'/proc/{pid}/task'))
+
+
+def revoked(team):
+    key = Key(team)
+    request = {'offer': key.ann.call(key.target, 'import-key'), 'vault_id': key.target}
+
+    def seal():
+        return refusal(key.ann.call, key.source, f'keys/{key.handle}/replicate', request)
+
+    ok("the source verifies the target's certificate, and remembers it", not seal() and not seal())
+    number = team.vaults[key.target]['number']
+    shutil.copytree(f'{HOME}/machine-{number}', 'twin', ignore=shutil.ignore_patterns('*.sock'))
+    with subprocess.Popen([program('pleiad-simd'), '--dir', 'twin', '--authority', HOME + '/authority', '--revoked',
+                           '--ready-fd', '1'], stdout=subprocess.PIPE) as machine:
+        machine.stdout.read(1)
+        machine.terminate()
+    os.kill(team.vaults[key.source]['vault_pid'], signal.SIGHUP)
+    ok('it refuses that certificate once the machine is revoked', until(lambda: 'revoked' in seal().lower()), seal())
 
 
 def changes(team):
@@ -179,11 +275,14 @@ def outages(team):
 
 def test():
     team = Reference()
-    team.courier = Courier(team, 'ann', {vault: v['endpoint'] for vault, v in constellation.vaults().items()})
+    team.vaults = constellation.vaults()
+    team.courier = Courier(team, 'ann', {vault: v['endpoint'] for vault, v in team.vaults.items()})
     policy = json.loads(team.does('ben', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))
     policy.setdefault('lifecycle', {})['replicas'] = 4
     write('policy.json', json.dumps(policy))
-    {part.__name__: part for part in (kept, changes, unrecorded, outages)}[sys.argv[1]](team)
+    parts = {part.__name__: part for part in (kept, prepared, rounds, revoked, changes, unrecorded, outages)}
+    for name in sys.argv[1].split('_'):
+        parts[name](team)
 
 
 play(test, end)

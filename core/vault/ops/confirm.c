@@ -40,14 +40,27 @@ static pl_err mac_of(uint8_t out[static 32], struct pl_crypto *c, struct pl_span
 /* Writes what must not change between sealing and confirming. Further replicas and versions may be
  * made meanwhile, but the target must still count as a holder. An aborted hand-over changes
  * `accepted`, so a later one does not make its parcel valid again. */
-static void write_state(struct pl_wr *out, const struct record *r, const uint8_t *target)
+static void write_state(struct pl_wr *out, const struct record *r, enum pl_state state,
+                        const uint8_t *target)
 {
-    const bool replicates = r->state == PL_STATE_ACTIVE;
+    const bool replicates = state == PL_STATE_ACTIVE;
     pl_wr_be64(out, r->born);
-    pl_wr_be64(out, r->state);
+    pl_wr_be64(out, state);
     pl_wr_be64(out, r->policy_version);
     pl_wr_be64(out, r->birth.typed.min_version);
     pl_wr_be64(out, replicates ? pl_holders_have(pl_record_holders(r), target) : r->accepted);
+}
+
+static bool vaults_confirm(const struct pl_turn *t)
+{
+    return pl_roster_has_annex(t->roster) && t->config && t->config->vaults > 0;
+}
+
+bool pl_parcel_needs_confirmation(const struct pl_turn *t)
+{
+    const struct pl_policy *p = t->policy->policy;
+    return vaults_confirm(t) && pl_roster_vault(t->roster, t->act.params.to_vault) &&
+           pl_policy_team_owner(p, t->roster->team) == pl_policy_group(p, PL_GROUP_OWNER);
 }
 
 pl_err pl_parcel_stamp(struct parcel *p, const struct pl_turn *t, const struct pl_env *env,
@@ -64,7 +77,8 @@ pl_err pl_parcel_stamp(struct parcel *p, const struct pl_turn *t, const struct p
     pl_wr_be64(&plain, (uint64_t)pl_ends_after(env->now, STAMP_LIFE_S));
     pl_wr_bytes(&plain, PL_ARR(r->handle));
     pl_wr_bytes(&plain, pl_span(target, HOLDER_BYTES));
-    write_state(&plain, r, target);
+    /* The stamp of a prepared key matches only once that key has been activated. */
+    write_state(&plain, r, r->state == PL_STATE_PREPARED ? PL_STATE_ACTIVE : r->state, target);
     PL_TRY(pl_random_secret(stamp, SALT_BYTES, env, "stamp salt"));
     PL_TRY(derive_keys(&keys, env, stamp));
     memcpy(stamp + PL_STAMP_BYTES, keys.secret, sizeof(keys.secret));
@@ -100,7 +114,7 @@ static enum pl_parcel_verdict judge_stamp(const struct pl_vault *v, const struct
     const struct record *r = pl_vault_find(v, stamp->handle);
     if (!r)
         return PL_PARCEL_OUTDATED;
-    write_state(&now, r, stamp->target);
+    write_state(&now, r, r->state, stamp->target);
     return pl_span_eq(pl_wr_span(&now), PL_ARR(stamp->state)) ? PL_PARCEL_CONFIRMED
                                                               : PL_PARCEL_OUTDATED;
 }
@@ -136,8 +150,7 @@ pl_err pl_arrival_prepare(struct pl_turn *t, const struct pl_env *env, const str
  * so the search for further copies finds it. */
 void pl_arrival_vouched(struct pl_turn *t, const uint8_t source[static HOLDER_BYTES])
 {
-    t->arrival.needed =
-        !t->ceremony && pl_roster_has_annex(t->roster) && t->config && t->config->vaults > 0;
+    t->arrival.needed = !t->ceremony && vaults_confirm(t);
     memcpy(t->arrival.source, source, HOLDER_BYTES);
 }
 

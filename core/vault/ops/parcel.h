@@ -56,4 +56,8 @@ struct parcel_binding {
 void pl_parcel_bind(struct parcel_binding *out, const uint8_t target[static 32],
                     const uint8_t policy_sha256[static 32]);
 
+/* Whether the target of this transfer will ask for a confirmation, unless the quorum delivers it.
+ */
+bool pl_parcel_needs_confirmation(const struct pl_turn *t);
+
 #endif
