@@ -18,6 +18,7 @@ import kv
 from report import Row
 
 ROUND_TRIP_S, QUICK_ROUND_TRIP_S, ROUNDS, WAIT_S = 0.4, 0.01, 3, 120
+WARM_UPS = 30
 Line = queue.SimpleQueue[tuple[float, bytes]]
 
 
@@ -114,7 +115,7 @@ def requests(agent: kv.Server, other: kv.Server) -> dict[str, Callable[[], Any]]
 
 
 def count(relay: Relay, request: Callable[[], Any], round_trip_s: float) -> float:
-    time.sleep(round_trip_s)  # the witnesses finish what came before
+    time.sleep(round_trip_s)  # the agent and the witnesses finish what came before
     relay.round_trip_s, begun = round_trip_s, time.monotonic()
     request()
     relay.round_trip_s = 0
@@ -134,7 +135,8 @@ def measure(b: Any) -> Row:
         wait_until(lambda: subprocess.run(['pleiad', 'status', '--dir', home], env=w.env,
                                           capture_output=True).returncode == 0, 'restarting the vaults')
         for name, prepare in requests(agent, other).items():
-            prepare()()  # opens the connections
+            for _ in range(WARM_UPS if 'create' in name and not b.quick else 1):
+                prepare()()  # opens the connections, also those from each target to each source
             row.put(name, 'pleiad', 'round trips', [count(relay, prepare(), round_trip_s) for _ in range(rounds)])
     return row
 

@@ -356,12 +356,39 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
 
 static void free_replicas(struct pl_replica **r) { free(*r); }
 
-static pl_err read_rotated(const struct pl_hsm_result *answer)
+/* Appends what all replicas must have in common: the number, the seed and any public key. */
+static pl_err read_rotated(struct pl_wr *out, const struct pl_hsm_result *answer)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_rotated m;
     PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
-    return pl_parse(&memory, PL_API_rotated, &m, pl_span(answer->bytes, answer->n));
+    PL_TRY(pl_parse(&memory, PL_API_rotated, &m, pl_span(answer->bytes, answer->n)));
+    pl_wr_be64(out, m.version);
+    pl_wr_bytes(out, pl_span(m.seed, m.has_seed ? sizeof(m.seed) : 0));
+    pl_wr_bytes(out, pl_json_member(pl_json_member(m.statement, "statement"), "public_key"));
+    return PL_OK;
+}
+
+static void take_rotations(struct pl_custody *c, struct pl_copy *const *copy, size_t n,
+                           const struct pl_round *round)
+{
+    struct pl_wr first PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_RESPONSE_MAX);
+    size_t alike = 0;
+    for (size_t i = 0; i < n; i++) {
+        struct pl_wr shown PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_RESPONSE_MAX);
+        if (!copy[i] || !round->answer[i])
+            continue;
+        const pl_err e = read_rotated(&shown, round->answer[i]);
+        if (e != PL_OK) {
+            fail(c, PL_DO_ROTATE, copy[i], e);
+            continue;
+        }
+        pl_plan_apply(&c->plan, (struct pl_action){PL_DO_ROTATE, .at = copy[i]});
+        if (!first.n)
+            pl_wr_bytes(&first, pl_wr_span(&shown));
+        alike += !shown.bad && pl_span_eq(pl_wr_span(&first), pl_wr_span(&shown));
+    }
+    c->advanced_alike = alike == pl_plan_staying(&c->plan);
 }
 
 pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, size_t n,
@@ -385,16 +412,9 @@ pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, siz
                                &(struct pl_api_rotate){.has_version = true, .version = version}));
     r.round.body = pl_wr_span(&r.body);
     PL_TRY(pl_custody_hold(c, false));
+    r.round.meanwhile = c->while_advancing;
     PL_TRY(pl_round_run(&r.round, c->run->hsm));
-    for (size_t i = 0; i < n; i++) {
-        if (!copy[i] || !r.round.answer[i])
-            continue;
-        const pl_err e = read_rotated(r.round.answer[i]);
-        if (e == PL_OK)
-            pl_plan_apply(&c->plan, (struct pl_action){PL_DO_ROTATE, .at = copy[i]});
-        else
-            fail(c, PL_DO_ROTATE, copy[i], e);
-    }
+    take_rotations(c, copy, n, &r.round);
     pl_hsm_enter();
     return PL_OK;
 }

@@ -27,11 +27,12 @@ struct pl_run {
     const struct pl_anchor *anchor; /* the view of the vaults when the run began */
     const struct pl_place *place;
     size_t places;
+    struct pl_meanwhile while_probing;
 
     pthread_mutex_t lock; /* guards the members below while they are filled */
     struct pl_run_vault {
         _Atomic pl_err refusal; /* why it takes no new copy; NULL: it may */
-        bool answered;
+        bool answered, witnessed;
         uint8_t operator_id[32];
         char detail[PL_DETAIL_SIZE];
     } * vault;                   /* one for each place; NULL until pl_run_probe() */
@@ -80,6 +81,7 @@ struct pl_custody_order {
     /* For a team's key, the lease on its record is taken at once unless one of these is set. */
     bool lazy;    /* it is taken before the first write or action */
     bool urgent;  /* likewise, and a freeze is made and noted in the folder even without it */
+    bool unread;  /* with `lazy`: the record is not pulled, since the caller does that */
     bool pending; /* the descriptor is still DESCRIPTOR.pending */
     unsigned goals;
     bool insists;
@@ -132,8 +134,10 @@ struct pl_custody {
     bool old_journal;         /* DESCRIPTOR.replicate exists */
     bool reshared; /* the file has a later generation than the descriptor that the caller gave */
     bool moved;    /* it names other vaults than that one */
-    bool was_finished; /* the descriptor already has the recorded transfer */
-    bool surveyed;     /* and no copy has lost access since */
+    bool was_finished;   /* the descriptor already has the recorded transfer */
+    bool surveyed;       /* and no copy has lost access since */
+    bool advanced_alike; /* every holder has shown pl_custody_advance() the same new version */
+    struct pl_meanwhile while_advancing;
     struct pl_plan plan;
     struct pl_location *location;
     size_t capacity;
@@ -347,9 +351,10 @@ PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sy
                                       const char *path, size_t copies);
 /* Adds the replicas that a new key lacks: `copies`, or with 0 as many as are recorded. With
  * `pending` it then renames DESCRIPTOR.pending, also when some could not be made. NAME_TAKEN if the
- * key has been complete before. */
+ * key has been complete before. `first` may be NULL. */
+struct pl_first_replicas;
 PL_CHECKED pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
-                                      bool pending);
+                                      bool pending, struct pl_first_replicas *first);
 /* The work of pl_hsm_key_replicate(). Returns the descriptor's path. */
 PL_CHECKED pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
                                        const char *name_or_path,
@@ -359,8 +364,13 @@ void pl_custody_inform(struct pl_hsm_key *key);
 /* Before a key makes something that depends on it: adds the replicas that its creation lacks. */
 PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
 
-/* first_replicas.c. Runs between the survey and the loop. It may leave the record deferred. */
-PL_CHECKED pl_err pl_custody_first_replicas(struct pl_custody *c);
+/* report.c. The thread's report, or NULL; see pl_hsm_report_changes(). */
+struct pl_hsm_change_report;
+struct pl_hsm_change_report *pl_change_report(void);
+/* Adds this replica's description to the report, if there is one and the vault answers. */
+void pl_change_report_describe(struct pl_hsm_key *key, const struct pl_replica *replica);
+/* The report's description if it is of this key, or NULL. */
+const struct pl_hsm_result *pl_change_report_of(const struct pl_hsm_key *key);
 
 /* reshare.c. Gives a split key new shares in place of those that do not stay or do not answer. */
 PL_CHECKED pl_err pl_custody_reshare(struct pl_custody *c);

@@ -1,5 +1,5 @@
 /* The commands that decide how many replicas a typed key has, and where. */
-#include "client/custody/custody.h"
+#include "client/custody/first_replicas.h"
 #include "client/vault_list/team.h"
 #include "pleiad/replicas.h"
 
@@ -282,7 +282,7 @@ pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
     return pl_wanted_write(&w);
 }
 
-static pl_err complete(struct pl_custody *c, size_t copies)
+static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_replicas *first)
 {
     if (!c->creating && !c->order.pending)
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", c->path);
@@ -290,13 +290,15 @@ static pl_err complete(struct pl_custody *c, size_t copies)
     c->creating = true;
     if (pl_plan_staying(&c->plan) >= c->plan.copies)
         return pl_custody_record(c);
-    PL_TRY(pl_custody_survey(c));
-    PL_TRY(pl_custody_first_replicas(c));
+    PL_TRY(pl_first_replicas_adopt(c, first));
+    if (!c->surveyed)
+        return pl_custody_record(c);
     PL_TRY(pl_custody_settle(c));
     return outcome(c);
 }
 
-pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending)
+pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
+                           struct pl_first_replicas *first)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -308,12 +310,13 @@ pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, 
                                            .as = PL_AS_OWNER};
     pl_run_begin(&run, hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
-    const pl_err e = complete(&c, copies);
+    const pl_err e = complete(&c, copies, first);
+    const struct pl_meanwhile describe = {first ? pl_first_replicas_describe : NULL, first};
     pl_sync_defer(c.record, false);
     if (pending)
         PL_TRY(pl_hsm_explain(pl_file_move(c.file, c.path), "%s", c.path));
     if (pending)
-        PL_TRY(copies ? pl_sync_finish(c.record) : pl_sync_keep(c.record));
+        PL_TRY(copies ? pl_sync_finish_with(c.record, describe) : pl_sync_keep(c.record));
     return e;
 }
 
@@ -340,7 +343,7 @@ pl_err pl_custody_before_use(struct pl_hsm_key *key)
 {
     if (!key->incomplete || pl_now_ms() < key->complete_after_ms)
         return PL_OK;
-    const pl_err e = pl_custody_complete(key->hsm, key->path, 0, false);
+    const pl_err e = pl_custody_complete(key->hsm, key->path, 0, false, NULL);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
         return e;
     key->incomplete = e != PL_OK && pl_err_code(e) != PL_E_NAME_TAKEN;

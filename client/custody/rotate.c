@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
 #include "client/records/kv_entry.h"
+#include "pleiad/access.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -130,6 +131,12 @@ static pl_err advance_replicas(struct pl_custody *c)
     return PL_OK;
 }
 
+static void report_rotation(bool adds, bool none_has_it)
+{
+    if (pl_change_report())
+        pl_change_report()->rotated |= adds && !none_has_it;
+}
+
 static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t min_version)
 {
     struct pl_plan *p = &c->plan;
@@ -154,8 +161,9 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
     const pl_err e = outcome(&none, c);
     if (none && !unfinished)
         PL_TRY(withdraw(c, newest));
+    report_rotation(adds, none);
     PL_TRY(e);
-    PL_TRY(pl_custody_survey(c));
+    PL_TRY(c->advanced_alike ? PL_OK : pl_custody_survey(c));
     PL_TRY(require_same_material(c));
     PL_TRY(min_version ? pl_custody_search(c, PL_DO_SET_MIN_VERSION) : PL_OK);
     PL_TRY(min_version ? pl_custody_require_searched(c) : PL_OK);
@@ -195,13 +203,81 @@ static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_option
                    : PL_OK;
 }
 
+struct surveying {
+    struct pl_custody *c;
+    pl_err error;
+};
+
+static void survey_meanwhile(void *arg)
+{
+    struct surveying *s = arg;
+    s->error = pl_custody_survey(s->c);
+}
+
+/* Surveys the key that the folder describes while the record is read and promised. If the record
+ * brings no news, a rotation since that survey would have to void the promise first. */
+static pl_err open_and_survey(struct pl_custody *c, struct pl_run *run,
+                              struct pl_custody_order order, struct pl_sync *record)
+{
+    struct surveying s = {c, PL_OK};
+    bool changed = true;
+    order.unread = record && order.lazy;
+    if (order.unread && pl_custody_open(c, run, &order) == PL_OK && c->record) {
+        const struct pl_meanwhile surveying = {survey_meanwhile, &s};
+        order.unread = pl_sync_pull_to_write(&changed, record, surveying) == PL_OK &&
+                       pl_sync_is_current(record);
+        if (order.unread && !changed && c->records == pl_sync_is_writable(record))
+            return s.error;
+    } else {
+        order.unread = false;
+    }
+    pl_custody_close(c);
+    pl_hsm_enter();
+    PL_TRY(pl_custody_open(c, run, &order));
+    return pl_custody_survey(c);
+}
+
+struct describing {
+    struct pl_hsm_key *key;
+    const struct pl_custody *c;
+};
+
+/* The request follows the rotation on its connection, so it usually shows the new version. */
+static void describe_meanwhile(void *arg)
+{
+    const struct describing *d = arg;
+    PL_EACH_COPY(copy, &d->c->plan)
+        if (pl_copy_stays(copy) && copy->state == PL_COPY_ACTIVE) {
+            pl_change_report_describe(d->key, &pl_location_of(d->c, copy)->replica);
+            return;
+        }
+}
+
+/* Any other desk could conclude from the record and the vaults what the last write will say. */
+static void leave_to_report(struct pl_sync **record, const struct pl_custody *c, pl_err e)
+{
+    struct pl_hsm_change_report *report = pl_change_report();
+    if (!report)
+        return;
+    if (report->description && (e != PL_OK || report->description->version != c->plan.version)) {
+        pl_hsm_result_free(report->description);
+        report->description = NULL;
+    }
+    if (e == PL_OK && c->advanced_alike && !report->unfinished) {
+        report->unfinished = *record;
+        *record = NULL;
+    }
+}
+
 /* With *lazy, one write takes the lease and records the intent. It stays set only if that write has
  * not succeeded. */
 static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm_key *key,
                            const struct pl_hsm_options *options)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct describing describing = {key, &c};
     const struct pl_custody_order order = {
         .key = key->path,
         .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
@@ -218,10 +294,12 @@ static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm
     PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
     pl_run_begin(&run, key->hsm);
     *lazy = false;
-    PL_TRY(pl_custody_open(&c, &run, &order));
-    PL_TRY(pl_custody_survey(&c));
+    PL_TRY(order.lazy ? pl_sync_open(&record, key->hsm, key->path, PL_CUSTODY_PATIENCE_MS) : PL_OK);
+    pl_sync_hurry(record, options->deadline_ms);
+    PL_TRY(open_and_survey(&c, &run, order, record));
     if (pl_plan_has_members(&c.plan) && !options->min_version)
         return rotate_jointly(out, key, &c, options->fresh);
+    c.while_advancing = (struct pl_meanwhile){describe_meanwhile, &describing};
     PL_TRY(options->fresh ? check_fresh(&c, options) : PL_OK);
     PL_EACH_COPY(copy, &c.plan)
         seen |= copy->role == PL_ROLE_HOLDER && copy->version;
@@ -232,6 +310,7 @@ static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm
             version = copy->version;
     pl_hsm_key_saw_version(key, version);
     *lazy = c.order.lazy;
+    leave_to_report(&record, &c, e);
     return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
 }
 

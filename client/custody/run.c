@@ -52,7 +52,8 @@ static pl_err probe(struct pl_run *run)
                                                         .as = PL_AS_OWNER,
                                                         .claims = run->claims,
                                                         .self = self,
-                                                        .deadline_ms = pl_round_ms(run->hsm, 0)};
+                                                        .deadline_ms = pl_round_ms(run->hsm, 0),
+                                                        .meanwhile = run->while_probing};
     PL_REQUIRE(run->claims && self, NO_MEMORY);
     PL_TRY(pl_round_get(&status, run->hsm, run->place, run->places));
     run->vault = calloc(run->places + 1, sizeof(*run->vault));
@@ -62,6 +63,7 @@ static pl_err probe(struct pl_run *run)
         const pl_err e = pl_vault_take_status(&v, status.answer[i]);
         run->vault[i].refusal = e == PL_OK ? NULL : e;
         memcpy(run->vault[i].operator_id, self[i].operator_id, sizeof(self[i].operator_id));
+        run->vault[i].witnessed = v.witnesses > 0;
         run->vault[i].answered = status.answer[i]->error == PL_OK;
         snprintf(run->vault[i].detail, PL_DETAIL_SIZE, "%s",
                  pl_hsm_result_detail(status.answer[i]));

@@ -17,10 +17,12 @@ enum {
     SILENT_MS = 1000,         /* without a response, after which requests move to another replica */
     SILENT_BACKOFF_MS = 5000, /* a vault that was silent or locked is avoided for this long */
     BUSY_STREAMS = 48,        /* another connection is opened when each has this many requests */
+    TOGETHER_STREAMS = 4,
     BODY_BYTES = PL_NET_CONN_BODY_MAX / 4, /* of requests in flight on one connection */
     REPEATS_MAX = 3,
     BACKLOG_MAX = 1024,        /* of dispensable requests that wait for a slow vault */
     LIST_AGE_MS = 3600 * 1000, /* after which the vault list is read again in any case */
+    LIST_WATCH_MS = 8000,      /* the same if it is watched; no call then has to wait for it */
 };
 
 static struct pl_queue take_all(struct pl_queue *q)
@@ -451,12 +453,19 @@ static void step_attempt(struct pl_channel *ch)
 
 /* ---- Sending --------------------------------------------------------------------------------- */
 
+/* A few requests stay together on the oldest connection. They then reach the vault in order, and
+ * the round of witnesses for one can serve the next. */
+static size_t load_of(const struct connection *c)
+{
+    return c->streams < TOGETHER_STREAMS && !c->suspected ? 0 : c->streams + 1;
+}
+
 static struct connection *least_busy(const struct pl_channel *ch)
 {
     struct connection *best = NULL;
     for (struct connection *c = ch->first; c; c = c->next)
         if (!c->retired && c->streams < PL_NET_STREAMS_MAX && c->body_bytes < BODY_BYTES &&
-            (!best || c->streams < best->streams))
+            (!best || load_of(c) <= load_of(best)))
             best = c;
     return best;
 }
@@ -686,8 +695,9 @@ static void audit(struct pl_channels *all, int64_t now_ms)
     const struct pl_trust_set *before = all->app->trust;
     all->next_audit_ms = now_ms + AUDIT_MS;
     pl_app_renew(all->app);
-    if (now_ms - all->hsm->refreshed_ms >= LIST_AGE_MS)
-        pl_hsm_refresh_start(all->hsm, false);
+    const bool watched = all->watches_list && now_ms - all->hsm->attempted_ms >= LIST_WATCH_MS;
+    if (watched || now_ms - all->hsm->refreshed_ms >= LIST_AGE_MS)
+        pl_hsm_refresh_start(all->hsm, watched);
     for (struct pl_channel *ch = all->first; ch; ch = ch->next)
         for (struct connection *c = ch->first; c; c = c->next)
             c->retired = c->retired || all->app->trust != before || is_stale(c, now_ms);
@@ -733,7 +743,7 @@ int pl_channels_timeout_ms(const struct pl_channels *all)
     }
     if (ticking)
         return TICK_MS;
-    return connected ? PL_KEPT_MS / 4 : -1;
+    return all->watches_list ? AUDIT_MS : connected ? PL_KEPT_MS / 4 : -1;
 }
 
 static void close_channel(struct pl_channel *ch)

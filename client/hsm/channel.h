@@ -54,6 +54,7 @@ struct pl_channel {
 
 /* All channels of an engine. */
 struct pl_channels {
+    _Atomic bool watches_list; /* see pl_hsm_watch_vaults() */
     struct pl_app *app;
     struct pl_hsm *hsm;
     unsigned connections; /* of one channel, at most */

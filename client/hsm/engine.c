@@ -1,6 +1,7 @@
 /* The I/O thread and the queue through which other threads reach it. */
 #include "client/hsm/channel.h"
 #include "client/base/behalf.h"
+#include "pleiad/access.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -90,6 +91,12 @@ void pl_engine_cancel(struct pl_engine *engine, struct pl_exchange *x)
     x->cancelled = true;
     engine->channels.cancelled = true;
     wake(engine);
+}
+
+void pl_hsm_watch_vaults(struct pl_hsm *hsm)
+{
+    hsm->engine->channels.watches_list = hsm->anchor && hsm->anchor->follows;
+    wake(hsm->engine);
 }
 
 /* Routes what was submitted. Returns false once the engine is to stop. */

@@ -1,5 +1,5 @@
 /* Sending one request through the engine, and waiting for its result. */
-#include "client/hsm/hsm.h"
+#include "client/hsm/round.h"
 
 #include <string.h>
 
@@ -75,11 +75,19 @@ static struct pl_hsm_result *raw_finish(struct raw_call *c, struct pl_exchange *
     return r;
 }
 
-pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)
+pl_err pl_hsm_exchange_with(struct pl_hsm *hsm, struct pl_exchange *x,
+                            struct pl_meanwhile meanwhile, struct pl_hsm_result **out)
 {
     struct raw_call c;
     PL_TRY(raw_start(&c, hsm, x));
+    if (meanwhile.run)
+        meanwhile.run(meanwhile.arg);
     return pl_result_deliver(out, raw_finish(&c, x));
+}
+
+pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)
+{
+    return pl_hsm_exchange_with(hsm, x, (struct pl_meanwhile){0}, out);
 }
 
 pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,

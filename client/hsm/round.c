@@ -219,6 +219,8 @@ static pl_err run_round(struct pl_round *r, struct pl_hsm *hsm, bool locked)
     for (size_t i = 0; i < run.n; i++)
         if (r->vaults >> i & 1)
             send_request(&run, i);
+    if (r->meanwhile.run)
+        r->meanwhile.run(r->meanwhile.arg);
     wait_for_all(&run);
     pl_engine_rest(hsm->engine);
     if (r->report)

@@ -2,7 +2,7 @@
 #ifndef PL_CLIENT_HSM_ROUND_H
 #define PL_CLIENT_HSM_ROUND_H
 
-#include "client/hsm/hsm.h"
+#include "client/hsm/quorum.h"
 
 /* What differs at one vault. A member that is zero takes the round's value. */
 struct pl_round_request {
@@ -36,6 +36,8 @@ struct pl_round {
     bool (*answered)(struct pl_round *r, size_t i);
     void *user;
     bool stop; /* cancels the requests that are still open */
+    struct pl_meanwhile
+        meanwhile; /* runs once the requests are submitted; not with an app's lock */
 
     /* Receives a row for each selected vault; `detail` is the vault's own text. May be NULL. */
     struct pl_report *report;
@@ -60,6 +62,9 @@ void pl_round_reject(struct pl_round *r, size_t i, pl_err why);
 /* Likewise: records that the vault's refusal is as good as an answer. */
 void pl_round_accept(struct pl_round *r, size_t i);
 void pl_round_free(struct pl_round *r);
+/* pl_hsm_exchange(), and `meanwhile` once the request is submitted. */
+PL_CHECKED pl_err pl_hsm_exchange_with(struct pl_hsm *hsm, struct pl_exchange *x,
+                                       struct pl_meanwhile meanwhile, struct pl_hsm_result **out);
 
 static inline uint64_t pl_first_vaults(size_t n) { return n < 64 ? (UINT64_C(1) << n) - 1 : ~0ull; }
 /* The time for one round of a call that has several. deadline_ms 0: that of the pl_hsm. */

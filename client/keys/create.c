@@ -3,7 +3,7 @@
  * no active key lacks a descriptor, and nobody can open a key that is still getting its replicas.
  */
 #include "base/message.h"
-#include "client/custody/custody.h"
+#include "client/custody/first_replicas.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
 
@@ -54,21 +54,7 @@ static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
 
 static pl_err activate(struct pl_hsm_key *key)
 {
-    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_exchange x = {.replica = key->replica,
-                            .replicas = 1,
-                            .method = "POST",
-                            .path = "/activate",
-                            .repeatable = true,
-                            .idempotent = true,
-                            .body = PL_LIT("{}")};
-    struct pl_api_receipt m;
-    PL_TRY(pl_hsm_exchange(key->hsm, &x, &r));
-    PL_TRY(pl_parse(&parsed, PL_API_receipt, &m, pl_span(r->bytes, r->n)));
-    PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
-    PL_REQUIRE(!m.pending, KEYS_PENDING);
-    return PL_OK;
+    return pl_activate_source(key, (struct pl_meanwhile){0});
 }
 
 /* Another member cannot activate the key, but may see that its creator has. */
@@ -109,7 +95,7 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     e = activate_again(key);
     const enum pl_class refusal = pl_err_class(e);
     if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
-        return e == PL_OK ? pl_custody_complete(hsm, path, 0, true) : e;
+        return e == PL_OK ? pl_custody_complete(hsm, path, 0, true, NULL) : e;
     PL_TRY(pl_store_replace(path, PL_STORE_LAPSED, pl_wr_span(&text)));
     PL_TRY(pl_store_remove(path, PL_STORE_WANTED));
     pl_hsm_enter();
@@ -146,7 +132,7 @@ pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_
 /* ---- Creation -------------------------------------------------------------------------------- */
 
 static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const struct pl_placement *p,
-                      struct pl_api_create m, bool no_redial)
+                      struct pl_api_create m, bool no_redial, struct pl_meanwhile meanwhile)
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     const struct pl_replica vault = {.place = p->place};
@@ -160,7 +146,7 @@ static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const stru
                             .path = "/v1/keys",
                             .no_redial = no_redial,
                             .body = pl_wr_span(&body)};
-    return pl_hsm_exchange(hsm, &x, out);
+    return pl_hsm_exchange_with(hsm, &x, meanwhile, out);
 }
 
 static pl_err make_entry(struct pl_api_descriptor_vault *out, struct pl_entry_memory *memory,
@@ -224,47 +210,89 @@ static pl_err reserve(struct files *out, struct pl_sync *record, const struct pl
     return announce(out, record, key, spec);
 }
 
+struct reservation {
+    struct files files;
+    struct pl_sync *record;
+    const struct pl_hsm_key *key;
+    const struct pl_hsm_key_spec *spec;
+    pl_err error;
+};
+
+static void reserve_meanwhile(void *arg)
+{
+    struct reservation *r = arg;
+    r->error = reserve(&r->files, r->record, r->key, r->spec);
+}
+
+/* Reserves the name and writes the pending descriptor. `first` may be NULL. */
+static pl_err record_pending(struct reservation *r, struct pl_hsm_key *key,
+                             const struct pl_placement *p, struct pl_first_replicas *first)
+{
+    const struct pl_meanwhile reserving = {reserve_meanwhile, r};
+    if (first && !first->run.vault)
+        PL_TRY(pl_first_replicas_ask(first, key->hsm, &p->place, (struct pl_meanwhile){0}));
+    if (first)
+        PL_TRY(pl_first_replicas_seal(first, key, pl_wr_span(&p->policy), r->spec->replicas,
+                                      reserving));
+    else
+        reserve_meanwhile(r);
+    PL_TRY(r->error);
+    const pl_err written =
+        pl_file_write(r->files.pending, pl_wr_span(&key->descriptor), 0600, PL_FILE_NEW);
+    PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
+    PL_TRY(pl_hsm_explain(written, "%s", r->files.pending));
+    return pl_sync_keep(r->record);
+}
+
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
  * activation that this very vault signed it. */
-pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
                               const struct pl_hsm_key_spec *spec,
-                              const struct pl_placement *placement, const struct pl_span *statement,
-                              size_t n)
+                              const struct pl_placement *placement, struct pl_spans statements,
+                              struct pl_first_replicas *first)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
-    struct files f;
-    PL_TRY(write_descriptor(&text, hsm, spec, placement, statement, n));
+    PL_TRY(write_descriptor(&text, hsm, spec, placement, statements.v, statements.n));
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
     PL_TRY(open_record(&record, hsm, spec));
-    PL_TRY(reserve(&f, record, key, spec));
-    const pl_err written = pl_file_write(f.pending, pl_wr_span(&text), 0600, PL_FILE_NEW);
-    PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
-    PL_TRY(pl_hsm_explain(written, "%s", f.pending));
-    PL_TRY(pl_sync_keep(record));
-    PL_TRY(key->threshold ? pl_threshold_activate(key, true) : activate(key));
+    struct reservation r = {.record = record, .key = key, .spec = spec};
+    const struct files *f = &r.files;
+    first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;
+    PL_TRY(record_pending(&r, key, placement, first));
+    PL_TRY(key->threshold ? pl_threshold_activate(key, true)
+           : first        ? pl_first_replicas_deliver(first, record)
+                          : activate(key));
     if (spec->replicas > 1) {
-        PL_TRY(pl_custody_complete(hsm, f.final, spec->replicas, true));
-        return pl_hsm_key_open(out, hsm, f.final);
+        PL_TRY(pl_custody_complete(hsm, f->final, spec->replicas, true, first));
+        return pl_hsm_key_open(out, hsm, f->final);
     }
-    PL_TRY(pl_hsm_explain(pl_file_move(f.pending, f.final), "%s", f.final));
+    PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
     PL_TRY(pl_sync_finish(record));
-    pl_hsm_key_watch(key, f.final);
+    pl_hsm_key_watch(key, f->final);
     *out = key;
     key = NULL;
     return PL_OK;
 }
 
+pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                              const struct pl_hsm_key_spec *spec,
+                              const struct pl_placement *placement, const struct pl_span *statement,
+                              size_t n)
+{
+    return finish_creation(out, hsm, spec, placement, (struct pl_spans){statement, n}, NULL);
+}
+
 static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
                      const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
-                     const struct pl_hsm_result *response)
+                     const struct pl_hsm_result *response, struct pl_first_replicas *first)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_created created;
     PL_TRY(pl_parse(&parsed, PL_API_created, &created, pl_span(response->bytes, response->n)));
-    return pl_hsm_finish_creation(out, hsm, spec, p, &created.statement, 1);
+    return finish_creation(out, hsm, spec, p, (struct pl_spans){&created.statement, 1}, first);
 }
 
 pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
@@ -272,6 +300,7 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                         const struct pl_api_create *request)
 {
     struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_first_replicas first PL_CLEANUP(pl_first_replicas_free) = {0};
     *out = NULL;
     if (spec->threshold > 1)
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
@@ -279,40 +308,83 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                               "or `pleiad key import`");
     if (spec->replicas > 1 && !request->has_import)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
-    PL_TRY(prepare(&created, hsm, p, *request, false));
-    return finish(out, hsm, spec, p, created);
+    PL_TRY(prepare(&created, hsm, p, *request, false, (struct pl_meanwhile){0}));
+    return finish(out, hsm, spec, p, created, &first);
+}
+
+/* Whether a key with replicas can be generated while its name's record is read. */
+static bool seems_free(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const enum pl_key_type type = pl_key_type_of(pl_span_str(spec->type));
+    struct files f;
+    const bool free = !spec->threshold && pl_first_replicas_apply(hsm, spec->replicas) &&
+                      type != PL_KEY_NONE && type != PL_KEY_RAW_SHARE &&
+                      find_files(&f, hsm, spec) == PL_OK && !pl_file_there(f.pending);
+    pl_hsm_enter();
+    return free;
+}
+
+/* One vault's attempt to generate a key, and what is asked of the others meanwhile. */
+struct attempt {
+    struct pl_hsm *hsm;
+    const struct pl_hsm_key_spec *spec;
+    const struct pl_place *source;
+    struct pl_sync *unread; /* the record, if it is still to be pulled */
+    bool last, name_in_doubt;
+    struct pl_first_replicas first;
+};
+
+static void attempt_free(struct attempt *a) { pl_first_replicas_free(&a->first); }
+
+/* After a failure, the record does not count as current. */
+static void pull_record(void *arg)
+{
+    bool changed;
+    (void)!pl_sync_pull_to_write(&changed, arg, (struct pl_meanwhile){0});
+}
+
+static void ask_others(void *arg)
+{
+    struct attempt *a = arg;
+    (void)!pl_first_replicas_ask(&a->first, a->hsm, a->source,
+                                 (struct pl_meanwhile){pull_record, a->unread});
+    a->name_in_doubt = !pl_sync_is_current(a->unread) || !seems_free(a->hsm, a->spec);
 }
 
 /* *out_next: the failure is this vault's own, and another may do better. */
-static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct pl_hsm *hsm,
-                          const struct pl_hsm_key_spec *spec, const struct pl_place *place,
-                          bool last)
+static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct attempt *a)
 {
     struct pl_placement p PL_CLEANUP(pl_placement_free) = {0};
     struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
     *out_next = false;
-    PL_TRY(pl_hsm_place(&p, hsm, spec, place));
-    const pl_err e = prepare(&created, hsm, &p, pl_placement_request(&p, spec), !last);
+    PL_TRY(pl_hsm_place(&p, a->hsm, a->spec, a->source));
+    const pl_err e = prepare(&created, a->hsm, &p, pl_placement_request(&p, a->spec), !a->last,
+                             (struct pl_meanwhile){a->unread ? ask_others : NULL, a});
+    PL_REQUIRE(!a->name_in_doubt, TURN_AGAIN);
     *out_next = e != PL_OK && pl_err_class(e) != PL_C_INVALID;
     PL_TRY(e);
-    return finish(out, hsm, spec, &p, created);
+    return finish(out, a->hsm, a->spec, &p, created, &a->first);
 }
 
+/* With `unread`, the name is presumed to be free. TURN_AGAIN if its record says otherwise;
+ * the prepared key then lapses. */
 static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                       const struct pl_hsm_key_spec *spec)
+                       const struct pl_hsm_key_spec *spec, struct pl_sync *unread)
 {
     struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
     if (spec->threshold)
         return pl_threshold_create(out, hsm, spec, (struct pl_span){0});
     PL_REQUIRE(place, NO_MEMORY);
-    PL_TRY(pl_hsm_candidates(place, &n, hsm, spec));
+    PL_TRY((unread ? pl_hsm_allowed_vaults : pl_hsm_candidates)(place, &n, hsm, spec));
     pl_err e = PL_FAIL(BUG);
     struct pl_outage outage = {0};
     char detail[PL_OUTAGE_SIZE];
     bool next = true;
     for (size_t i = 0; next && i < n; i++) {
-        e = generate_at(out, &next, hsm, spec, &place[i], i + 1 == n);
+        struct attempt a PL_CLEANUP(attempt_free) = {hsm, spec, &place[i], unread,
+                                                     .last = i + 1 == n};
+        e = generate_at(out, &next, &a);
         pl_outage_add(&outage, place[i].endpoint, pl_err_code(e));
     }
     return next && pl_outage_detail(detail, &outage) ? pl_hsm_explain(e, "%s", detail) : e;
@@ -345,12 +417,24 @@ static pl_err generate_replicas(struct pl_hsm_key **out, struct pl_hsm *hsm,
     if (!exists && pl_file_there(f.pending))
         PL_TRY(pl_hsm_resume_creation(hsm, f.final, spec->name));
     if (!pl_file_there(f.final))
-        return generate(out, hsm, spec);
+        return generate(out, hsm, spec, NULL);
     if (pl_hsm_key_open(&key, hsm, f.final) != PL_OK || strcmp(key->name, spec->name) != 0 ||
         key->type != pl_key_type_of(pl_span_str(spec->type)) || key->exportable != spec->exportable)
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", f.final);
-    PL_TRY(exists ? pl_custody_complete(hsm, f.final, spec->replicas, false) : PL_OK);
+    PL_TRY(exists ? pl_custody_complete(hsm, f.final, spec->replicas, false, NULL) : PL_OK);
     return pl_hsm_key_open(out, hsm, f.final);
+}
+
+/* For a name whose record may have brought a key, or what is left of its creation. */
+static pl_err generate_unless_recorded(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                       const struct pl_hsm_key_spec *spec, const char *path,
+                                       bool known)
+{
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    pl_hsm_enter();
+    PL_TRY(open_record(&record, hsm, spec));
+    PL_REQUIRE(known || !pl_file_there(path), NAME_TAKEN);
+    return spec->replicas > 1 ? generate_replicas(out, hsm, spec) : generate(out, hsm, spec, NULL);
 }
 
 /* A key that the folder did not know may be another desk's answer to the same request. */
@@ -361,15 +445,17 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
     const bool known = pl_file_there(path);
-    PL_TRY(open_record(&record, hsm, spec));
-    pl_err e = PL_FAIL(NAME_TAKEN);
-    if (known || !pl_file_there(path))
-        e = spec->replicas > 1 ? generate_replicas(out, hsm, spec) : generate(out, hsm, spec);
+    PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
+    pl_err e =
+        record && seems_free(hsm, spec) ? generate(out, hsm, spec, record) : PL_FAIL(TURN_AGAIN);
+    if (pl_err_code(e) == PL_E_TURN_AGAIN)
+        e = generate_unless_recorded(out, hsm, spec, path, known);
     if (known || pl_err_code(e) != PL_E_NAME_TAKEN)
         return e;
     PL_TRY(pl_sync_await(record, hsm->deadline_ms));
     if (!pl_file_there(path))
         return pl_hsm_explain(e, "another member has begun to create it");
+    PL_REQUIRE(!pl_change_report(), NAME_TAKEN); /* a server must not report it as created */
     return pl_hsm_open_rival(out, record, spec);
 }
 
@@ -385,7 +471,7 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_choose_custody(&s, hsm, false));
     PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)
            : s.replicas > 1                        ? generate_replicas(out, hsm, &s)
-                                                   : generate(out, hsm, &s));
+                                                   : generate(out, hsm, &s, NULL));
     pl_hsm_key_watch(*out, s.descriptor);
     return PL_OK;
 }

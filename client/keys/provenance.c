@@ -1,5 +1,5 @@
 /* Whether one member can have planted a key for the users of an approved policy. */
-#include "client/hsm/round.h"
+#include "client/custody/custody.h"
 #include "client/keys/keys.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
@@ -162,6 +162,9 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
     PL_TRY(begin(&q, key->hsm->anchor, policy));
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
     if (!q.rosters || !is_approved_as(&q, NULL))
+        return PL_OK;
+    const struct pl_hsm_result *reported = pl_change_report_of(key);
+    if (reported && take_answer(&q, reported) == PL_OK && q.accepted)
         return PL_OK;
     const pl_err e = inquire(&q, pl_hsm_key_follow(key, false));
     if (e == PL_OK || q.refused || !pl_hsm_key_may_refetch(key))

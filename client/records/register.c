@@ -51,6 +51,33 @@ static bool is_majority(const struct pl_register *reg, uint64_t vaults)
     return pl_is_majority(vaults, reg->n);
 }
 
+/* ---- The last promises that this process saw ----------------------------------------------------
+ */
+
+/* As for guarded records, each hint holds a serial above a round, and the first is the mark's. */
+static size_t hint_of(const char *name)
+{
+    size_t sum = 0;
+    for (; *name; name++)
+        sum = sum * 31 + (uint8_t)*name;
+    return 1 + sum % (PL_ROUND_HINTS - 1);
+}
+
+static uint64_t recall(const struct pl_register *reg, size_t hint)
+{
+    const uint64_t seen = reg->hints ? reg->hints[hint] : 0;
+    return seen >> 32 == reg->by.serial ? seen & UINT32_MAX : 0;
+}
+
+static void remember(const struct pl_register *reg, const char *name,
+                     const struct pl_api_record_page *m, uint64_t round)
+{
+    const size_t hint = m->slots.n ? hint_of(name) : 0;
+    if (reg->hints && m->serial == reg->by.serial && round > recall(reg, hint) &&
+        round < PL_ROUND_DROPPED / 2)
+        reg->hints[hint] = reg->by.serial << 32 | round;
+}
+
 /* ---- Answers --------------------------------------------------------------------------------- */
 
 static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct pl_cell *cell,
@@ -66,6 +93,7 @@ static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct
     cell->promised[i] = own ? own->promised : mark ? mark->promised : 0;
     if (mark && mark->promised > cell->dropped)
         cell->dropped = mark->promised;
+    remember(reg, cell->name, &m, cell->promised[i]);
     PL_TRY(pl_pin_read(&v->pin[i], reg, i, own));
     if (shown && v->x.op != PL_REGISTER_ACCEPT) {
         PL_TRY(pl_value_open(&v->value[i], reg, i, shown));
@@ -86,6 +114,13 @@ static void take_answers(struct votes *v, const struct pl_register *reg, struct 
     }
 }
 
+static struct pl_meanwhile take_meanwhile(struct pl_cell *cell)
+{
+    const struct pl_meanwhile m = cell->meanwhile;
+    cell->meanwhile = (struct pl_meanwhile){0};
+    return m;
+}
+
 static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell *cell,
                   uint64_t round)
 {
@@ -99,6 +134,7 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
         PL_TRY(pl_register_address(m.address, reg, i, cell->name));
         PL_TRY(pl_api_write_record_request(&v->x.body[i], &m));
     }
+    v->x.meanwhile = take_meanwhile(cell);
     PL_TRY(reg->exchange(reg, &v->x));
     take_answers(v, reg, cell);
     return PL_OK;
@@ -220,20 +256,28 @@ static uint64_t choose(struct pl_cell *cell, struct votes *v, const struct pl_re
     return among;
 }
 
-pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
+/* *out_counted: the vaults whose answers count. */
+static pl_err read_value(uint64_t *out_counted, struct votes *v, const struct pl_register *reg,
+                         struct pl_cell *cell)
 {
-    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
-    PL_REQUIRE(v, NO_MEMORY);
-    cell->round = 0;
-    PL_TRY(ask(v, reg, cell, 0));
-    const bool any = choose(cell, v, reg, v->answered) != 0;
+    *out_counted = choose(cell, v, reg, v->answered);
     PL_TRY(pl_pins_judge(cell, reg, v->pin, v->answered | v->altered));
     if (cell->pins.state != PL_PINS_NONE)
         return PL_OK;
     /* The refused value may be the only one. */
-    if (!any || (cell->altered && cell->value.removed && !cell->newest))
+    if (!*out_counted || (cell->altered && cell->value.removed && !cell->newest))
         return too_few(reg, v->error, v->answered, "one");
     return PL_OK;
+}
+
+pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
+{
+    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
+    uint64_t counted;
+    PL_REQUIRE(v, NO_MEMORY);
+    cell->round = 0;
+    PL_TRY(ask(v, reg, cell, 0));
+    return read_value(&counted, v, reg, cell);
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -278,6 +322,40 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
     return cell->round || refused ? PL_OK : e != PL_OK ? e : no_majority(v, reg);
 }
 
+/* A vault that refuses to promise still shows its value. One that refuses the request itself might
+ * have answered a read, so the caller gets that instead. */
+pl_err pl_register_read_to_write(const struct pl_register *reg, struct pl_cell *cell)
+{
+    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
+    const uint64_t unused = recall(reg, 0), own = recall(reg, hint_of(cell->name));
+    const uint64_t seen = own > unused ? own : unused;
+    const uint64_t round = seen < PL_ROUND_FIRST ? PL_ROUND_FIRST : seen + 1;
+    uint64_t counted;
+    PL_REQUIRE(v, NO_MEMORY);
+    cell->round = 0;
+    PL_TRY(ask(v, reg, cell, round));
+    for (size_t i = 0; i < reg->n; i++)
+        if (v->error[i] != PL_OK && !pl_code_is_silence(pl_err_code(v->error[i])))
+            return pl_register_read(reg, cell);
+    PL_TRY(read_value(&counted, v, reg, cell));
+    if (counted == v->granted && cell->value.ballot.serial &&
+        pl_sets_are_current(reg, cell->value.sets) && is_majority(reg, counted))
+        cell->round = round;
+    return PL_OK;
+}
+
+void pl_register_prepare_again(const struct pl_register *reg, struct pl_cell *cell)
+{
+    struct pl_cell now PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
+    memcpy(now.name, cell->name, sizeof(now.name));
+    memcpy(now.promised, cell->promised, sizeof(now.promised));
+    const bool same = prepare(&sets, reg, &now, 0) == PL_OK &&
+                      pl_ballot_compare(now.value.ballot, cell->value.ballot) == 0;
+    memcpy(cell->promised, now.promised, sizeof(now.promised));
+    cell->round = same ? now.round : 0;
+}
+
 /* A value that is merely copied may be forged. It lifts no pin, and is pinned only if others agree.
  */
 static pl_err send_value(struct pl_asked *x, const struct pl_register *reg,
@@ -307,6 +385,7 @@ static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
     if (!reg->by.admin)
         memcpy(own.maker, reg->by.maker, sizeof(own.maker));
     PL_TRY(pl_value_make(&sent, &own, cell->name, sets, (struct pl_ballot){reg->by.serial, round}));
+    v->x.meanwhile = take_meanwhile(cell);
     PL_TRY(send_value(&v->x, reg, cell, &sent, value == &cell->value));
     take_answers(v, reg, cell);
     if (!pl_sets_covered(reg, sets, v->granted))

@@ -25,7 +25,7 @@ struct pl_asked {
     struct pl_wr body[PL_VAULTS_MAX];
     struct pl_hsm_result *answer[PL_VAULTS_MAX];
     /* Hears of each answer as it arrives, and may end the round. The other requests are still
-     * delivered, but their answers stay NULL. May be NULL, and `meanwhile` is then ignored. */
+     * delivered, but their answers stay NULL. May be NULL. */
     enum pl_patience (*heard)(struct pl_asked *x, size_t vault);
     struct pl_meanwhile meanwhile;
     bool skips_down; /* with `heard`: a vault that is known to be down fails at once */
@@ -118,12 +118,19 @@ struct pl_cell {
     uint64_t promised[PL_VAULTS_MAX];
     uint64_t dropped; /* the highest round of a record that a vault has dropped */
     bool offered;     /* a swap has sent its new value, which may have won; the caller clears it */
+    struct pl_meanwhile meanwhile; /* runs during the next prepare or accept, and is then cleared */
 };
 void pl_cell_free(struct pl_cell *cell);
 
 /* Asks every vault, and takes the newest valid value. One answer is enough. RECORD_FEW,
  * RECORD_ALTERED, DENIED. */
 PL_CHECKED pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell);
+/* The same for a caller that is about to write. It also asks for promises, and if it gets enough,
+ * the next swap needs no prepare. */
+PL_CHECKED pl_err pl_register_read_to_write(const struct pl_register *reg, struct pl_cell *cell);
+/* Vaults confirm their roster before an accept, unless a prepare has just done that. This sends one
+ * for a caller that has time now. The cell keeps its value; after a failure it has no round. */
+void pl_register_prepare_again(const struct pl_register *reg, struct pl_cell *cell);
 /* Replaces the cell's value by `next`, whose id is new. DESCRIPTOR_BUSY if the vaults have another
  * one, which is then in the cell. After any other error the outcome is unknown: RECORD_*, DENIED.
  * With `next` NULL, writes whatever value they have to all of them. */

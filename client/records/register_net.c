@@ -60,7 +60,8 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
                              .path = paths[x->op],
                              .each = each,
                              .deadline_ms = reg->deadline_ms,
-                             .repeatable = true};
+                             .repeatable = true,
+                             .meanwhile = x->meanwhile};
     const pl_err e = pl_round_run(&round, hsm);
     memcpy((void *)x->answer, (void *)round.answer, sizeof(x->answer));
     return e;

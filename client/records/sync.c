@@ -451,6 +451,22 @@ pl_err pl_sync_finish(struct pl_sync *r)
     return push(r, &local, false);
 }
 
+void pl_sync_prepare_write(struct pl_sync *r)
+{
+    if (r && r->held)
+        pl_register_prepare_again(&r->reg, &r->cell);
+}
+
+pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile meanwhile)
+{
+    if (!r)
+        return PL_OK;
+    r->cell.meanwhile = meanwhile;
+    const pl_err e = pl_sync_finish(r);
+    r->cell.meanwhile = (struct pl_meanwhile){0};
+    return e;
+}
+
 pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms)
 {
     const int64_t until_ms = pl_now_ms() + patience_ms;

@@ -33,6 +33,10 @@ void pl_sync_note(struct pl_sync *r, const char *path);
 
 /* One vault is enough. After an error the files are as before. RECORD_*. */
 PL_CHECKED pl_err pl_sync_pull(struct pl_sync *r);
+/* The same for a caller that is about to write, whose first write then needs no prepare.
+ * Unless it fails, `meanwhile` has run, before any file changed. Returns whether one has. */
+PL_CHECKED pl_err pl_sync_pull_to_write(bool *out_changed, struct pl_sync *r,
+                                        struct pl_meanwhile meanwhile);
 /* Pulls until no other desk has the lease. DESCRIPTOR_BUSY after patience_ms. */
 PL_CHECKED pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms);
 /* Whether it has been pulled, and no other desk had the lease then. */
@@ -54,8 +58,12 @@ void pl_sync_restart(struct pl_sync *r);
 /* While this is set, pl_sync_keep() only holds the lease, and changed files wait for its end. Use
  * it only for changes that another desk could find out from the vaults. */
 void pl_sync_defer(struct pl_sync *r, bool deferred);
+/* For a holder of the lease that is waiting anyway: saves the next write a round of witnesses. */
+void pl_sync_prepare_write(struct pl_sync *r);
 /* The last pl_sync_keep(), which gives the lease up in the same write. */
 PL_CHECKED pl_err pl_sync_finish(struct pl_sync *r);
+/* The same, and `meanwhile` runs during that write if there is one. */
+PL_CHECKED pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile meanwhile);
 /* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
 PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);
 /* After a pull: writes the record to all vaults if one that answers lacks it or its pin. */

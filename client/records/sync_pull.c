@@ -321,6 +321,24 @@ pl_err pl_sync_pull(struct pl_sync *r)
     return pl_sync_follow(r);
 }
 
+pl_err pl_sync_pull_to_write(bool *out_changed, struct pl_sync *r, struct pl_meanwhile meanwhile)
+{
+    *out_changed = false;
+    if (r && !r->held) {
+        r->pulled = r->changed = false;
+        r->cell.meanwhile = meanwhile;
+        const pl_err e =
+            (r->reg.by.creator ? pl_register_read_to_write : pl_register_read)(&r->reg, &r->cell);
+        r->cell.meanwhile = (struct pl_meanwhile){0};
+        PL_TRY(e);
+        PL_TRY(pl_sync_follow(r));
+        *out_changed = r->changed;
+    } else if (meanwhile.run) {
+        meanwhile.run(meanwhile.arg);
+    }
+    return PL_OK;
+}
+
 bool pl_sync_is_unsent(struct pl_sync *r)
 {
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};

@@ -68,6 +68,9 @@ static void on_completed(void *arg, struct MHD_Connection *connection, void **st
     free(u);
     *state = NULL;
     if (c)
+        agent_client_deadline(c, 0);
+    transit_after_response();
+    if (c)
         agent_client_deadline(c, IDLE_PERIODS);
 }
 

@@ -271,6 +271,9 @@ PL_CHECKED pl_err agent_keys_list(struct agent_keys *out, const struct agent_cli
 void agent_keys_free(struct agent_keys *keys);
 /* Asks a vault for the key's description. */
 PL_CHECKED pl_err agent_key_describe(json_t **out, struct agent_key *key);
+/* The same from a description that the caller has. */
+PL_CHECKED pl_err agent_key_learn(json_t **out, struct agent_key *key,
+                                  const struct pl_hsm_result *description);
 /* DENIED unless the client may manage the key with this name. */
 PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const char *name);
 enum agent_custody {

@@ -240,14 +240,19 @@ static json_t *learn(struct agent_key *key, const struct pl_hsm_result *descript
     return json;
 }
 
-pl_err agent_key_describe(json_t **out, struct agent_key *key)
+pl_err agent_key_learn(json_t **out, struct agent_key *key, const struct pl_hsm_result *description)
 {
-    struct pl_hsm_result *description PL_CLEANUP(agent_result_free) = NULL;
-    PL_TRY(agent_sdk(pl_hsm_describe(key->handle, NULL, &description)));
     *out = learn(key, description);
     PL_REQUIRE(*out, NO_MEMORY);
     agent_catalog_note(key);
     return PL_OK;
+}
+
+pl_err agent_key_describe(json_t **out, struct agent_key *key)
+{
+    struct pl_hsm_result *description PL_CLEANUP(agent_result_free) = NULL;
+    PL_TRY(agent_sdk(pl_hsm_describe(key->handle, NULL, &description)));
+    return agent_key_learn(out, key, description);
 }
 
 struct refresh {

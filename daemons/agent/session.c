@@ -98,6 +98,7 @@ static pl_err open_session(const struct agent_config *config)
     PL_TRY(read_new_key(session, config));
     PL_TRY(open_hsm(&session->hsm, config->hsm));
     pl_hsm_on_faulty(session->hsm, agent_faulty_count, NULL);
+    pl_hsm_watch_vaults(session->hsm);
     if (config->hsm.parallel_values)
         PL_TRY(agent_sdk(
             pl_kv_open(&session->kv, session->hsm, &PL_KV_CONFIG(.policy = config->kv_policy))));

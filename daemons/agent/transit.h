@@ -252,6 +252,8 @@ struct transit_exchange {
 /* Whether a request logs in or asks for the agent's status, and so needs no token. */
 bool transit_is_public(const char *path);
 struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http);
+/* Finishes what this thread's request has left until its response was sent. It may block. */
+void transit_after_response(void);
 /* Sets the request's name from a name in its mount. NAME_FORM. */
 PL_CHECKED pl_err transit_name_key(struct transit_exchange *x, const char *name);
 /* Waits until no other request of this agent changes the key's settings, and keeps them out until

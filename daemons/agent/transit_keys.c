@@ -1,11 +1,34 @@
 /* Transit's routes below keys/: list, read, create, rotate, config and delete. */
 #include "daemons/agent/transit.h"
+#include "pleiad/access.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { NOT_FOUND = 404, KEY_BYTES = 32 };
 #define ML_DSA_PARAMETER_SET "65"
+
+/* The creation or rotation of this thread's request, until its response has been sent. */
+static _Thread_local struct {
+    struct pl_hsm_change_report report;
+    struct agent_key *key; /* keeps the session open for the report */
+} change;
+
+void transit_after_response(void)
+{
+    pl_hsm_change_finish(&change.report);
+    agent_key_put(&change.key);
+}
+
+static pl_err describe_at_vaults(json_t **out, struct agent_key *key)
+{
+    if (!change.report.description)
+        return agent_key_describe(out, key);
+    const pl_err e = agent_key_learn(out, key, change.report.description);
+    agent_result_free(&change.report.description);
+    change.report.description = NULL;
+    return e;
+}
 
 /* Keeps the keys of this mount that follow the name `after`. */
 static void narrow(struct agent_matches *all, const struct transit_exchange *x, const char *after)
@@ -112,7 +135,7 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
     const struct transit_settings *s = &x->settings;
     const bool cipher = pl_type_has(key->type, PL_OP_WRAP) &&
                         !(key->type->family == PL_FAMILY_RSA && pl_hsm_key_threshold(key->handle));
-    PL_TRY(agent_key_describe(&description, key));
+    PL_TRY(describe_at_vaults(&description, key));
     const json_t *listed = json_object_get(description, "versions");
     const uint32_t oldest = oldest_version(
         s, (uint32_t)json_integer_value(json_object_get(description, "min_version")));
@@ -208,11 +231,26 @@ static pl_err read_type(const struct pl_type_row **out, const struct transit_req
     return (*out)->family == PL_FAMILY_ML_DSA ? check_parameter_set(request->body) : PL_OK;
 }
 
+/* Whether neither the request nor the folder has settings. Whether the key exists is then left to
+ * its creation to find out. */
+static bool has_no_settings(struct transit_exchange *x)
+{
+    struct transit_settings wanted = {0};
+    const bool none = transit_settings_read(x) == PL_OK && !x->settings.file &&
+                      transit_flag(&wanted.derived, x->request.body, "derived") == PL_OK &&
+                      transit_settings_change(&wanted, x->request.body) == PL_OK &&
+                      !wanted.derived && !wanted.deletion_allowed &&
+                      !wanted.min_encryption_version && !wanted.min_decryption_version &&
+                      !wanted.rotation_period_s;
+    agent_detail_clear();
+    return none;
+}
+
 /* The settings come first, so that no request finds the key without them. */
 static pl_err prepare_settings(struct transit_exchange *x, const struct pl_type_row *type)
 {
     struct transit_settings *s = &x->settings;
-    if (agent_key_exists(x->client->agent, x->request.name))
+    if (has_no_settings(x) || agent_key_exists(x->client->agent, x->request.name))
         return PL_OK;
     PL_TRY(transit_settings_read(x));
     if (s->unfinished || s->older)
@@ -265,8 +303,10 @@ pl_err transit_describe_changed(struct transit_exchange *x, struct agent_key *ke
 pl_err transit_create(struct transit_exchange *x)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
-    PL_TRY(transit_key_ensure(&key, x));
-    return transit_describe_changed(x, key);
+    pl_hsm_report_changes(&change.report);
+    const pl_err e = transit_key_ensure(&key, x);
+    pl_hsm_report_changes(NULL);
+    return e == PL_OK ? transit_describe_changed(x, key) : e;
 }
 
 static uint32_t newest_version(struct agent_key *key)
@@ -281,10 +321,17 @@ static pl_err call_rotate(struct pl_hsm_result **out, struct transit_exchange *x
                           struct agent_key *key, const struct pl_hsm_call *call)
 {
     json_auto_t *description = NULL;
-    const bool adds = !call->options->min_version && agent_key_describe(&description, key) == PL_OK;
+    const bool adds = !call->options->min_version, joint = pl_hsm_key_threshold(key->handle);
+    const bool described = adds && joint && agent_key_describe(&description, key) == PL_OK;
     const uint32_t before = newest_version(key);
     agent_detail_clear();
+    if (adds && !change.key) {
+        change.key = key;
+        key->references++;
+    }
+    pl_hsm_report_changes(adds ? &change.report : NULL);
     const pl_err e = agent_call(out, x->client, key, call, 1);
+    pl_hsm_report_changes(NULL);
     if (e != PL_OK || call->options->min_version)
         key->synced_ms = 0;
     if (pl_err_code(e) != PL_E_REPLICA_LAGS)
@@ -292,11 +339,23 @@ static pl_err call_rotate(struct pl_hsm_result **out, struct transit_exchange *x
     if (x->settings.older)
         agent_detail_set("%s; Transit's version numbers are higher by %u", agent_detail(),
                          x->settings.older);
-    if (!adds || newest_version(key) == before)
+    if (!change.report.rotated && (!described || newest_version(key) == before))
         return e;
     agent_log_failure(x->client, x->request.operation, key->name, e);
     x->warning[0] = "a replica lacks the new version; run `pleiad repair` once its vault is back";
     return PL_OK;
+}
+
+/* A rotation reads the key's record itself, which is all that a key without older versions from
+ * Vault needs. */
+static pl_err open_to_rotate(struct agent_key **out, struct transit_exchange *x)
+{
+    PL_TRY(agent_key_get(out, x->client, x->request.name));
+    if ((*out)->type->transit && !(*out)->prior_versions && transit_settings_read(x) == PL_OK &&
+        !x->settings.older && !x->settings.unfinished)
+        return PL_OK;
+    agent_key_put(out);
+    return transit_key_open(out, x);
 }
 
 /* Adds a version, or retires those below `min_version` if that is not 0. */
@@ -308,12 +367,14 @@ static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
     const struct pl_hsm_call call = {.op = PL_HSM_ROTATE,
                                      .options = &PL_HSM_OPTIONS(.min_version = min_version)};
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
-    PL_TRY(transit_key_open(&key, x));
+    PL_TRY(min_version ? transit_key_open(&key, x) : open_to_rotate(&key, x));
     PL_TRY(call_rotate(&result, x, key, &call));
     /* That call may only have finished an earlier rotation, which a replica had missed. */
     if (result && pl_span_is(agent_result_span(result), PL_HSM_CAUGHT_UP))
         PL_TRY(call_rotate(&again, x, key, &call));
     agent_file_touch(x->client->agent, key->name);
+    if (!min_version && !key->prior_versions) /* the record may have brought other settings */
+        (void)!transit_settings_read(x);
     return transit_describe_changed(x, key);
 }
 

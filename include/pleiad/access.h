@@ -72,6 +72,26 @@ PL_API bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes poli
  * may be 0. It is set after an error too. Contacts vaults only if a copy lags, and blocks. */
 PL_API_CHECKED pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest);
 
+/* For a program that may be idle for a long time. From now on, `hsm` asks its vaults for a newer
+ * roster or vault list every few seconds, so that it finds them even if all are replaced. */
+PL_API void pl_hsm_watch_vaults(struct pl_hsm *hsm);
+
+/* What a creation or rotation of a key with replicas has learned, or has left to do. */
+struct pl_hsm_change_report {
+    struct pl_hsm_result *description; /* as from pl_hsm_describe(); may be NULL */
+    bool rotated;                      /* a version was added, although the call may have failed */
+    void *unfinished;                  /* private */
+};
+/* For a server that answers its own client after a change. Until this is called with NULL, the
+ * creations and rotations of this thread fill the zeroed *report, and pl_hsm_key_check_provenance()
+ * uses its description. A creation that finds another member's key fails with NAME_TAKEN. A
+ * rotation that every replica has confirmed then returns before the last write of the team's
+ * record, and keeps its lease. */
+PL_API void pl_hsm_report_changes(struct pl_hsm_change_report *report);
+/* Makes that write, and empties *report. Call it soon, in the same thread, and before closing the
+ * pl_hsm. It blocks. */
+PL_API void pl_hsm_change_finish(struct pl_hsm_change_report *report);
+
 #ifdef __cplusplus
 }
 #endif

@@ -26,3 +26,5 @@ test('agent_threshold', find_program('threshold.py'),
   protocol: 'tap', timeout: 240)
 test('agent_fleet', find_program('fleet.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
+test('agent_idle', find_program('idle.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+  depends: reference_programs, protocol: 'tap', timeout: 600)

@@ -318,6 +318,8 @@ FUZZ_DOUBLE(struct transit_response, transit_respond,
     return (struct transit_response){.body = json_object()};
 }
 
+FUZZ_DOUBLE(void, transit_after_response, (void)) {}
+
 static void check_agent(struct MHD_Connection *c)
 {
     FUZZ_CHECK(c->status != 200 || transit_is_public(c->path) || has_credential(c, "secret"));

@@ -28,7 +28,7 @@ fuzz_more = {
                     'pl_approval_close', 'pl_approval_open', 'pl_clock_wall', 'pl_entropy', 'pl_event',
                     'pl_event_error', 'pl_hsm_folder_find', 'pl_input_read_token', 'pl_library_load', 'record_list',
                     'record_read', 'record_remove', 'record_write', 'request_key_known', 'request_summary',
-                    'transit_respond', 'vaults_down']},
+                    'transit_after_response', 'transit_respond', 'vaults_down']},
   'servers': {'libs': [lib_registryd, lib_witnessd] + vaultd_libs, 'any_signature': true,
               'deps': vaultd_deps + store_deps + [tee_hardware_dep],
               'wraps': ['curl_easy_cleanup', 'curl_easy_getinfo', 'curl_easy_init', 'curl_easy_perform',

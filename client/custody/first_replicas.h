@@ -1,0 +1,48 @@
+/* The first replicas of a team's new key. Each step goes to all its vaults at once, while the
+ * creation does something else:
+ *
+ *     pl_first_replicas_ask()        the offers       while the key is generated
+ *     pl_first_replicas_seal()       the parcels      while the record announces the key
+ *     pl_first_replicas_deliver()    the copies       while the source activates the key
+ *     pl_first_replicas_adopt()      the descriptor, from the targets' answers
+ *
+ * The first three report no failure of a vault. The custody loop makes any replica that is missing
+ * afterwards, or explains why it cannot. */
+#ifndef PL_CLIENT_CUSTODY_FIRST_REPLICAS_H
+#define PL_CLIENT_CUSTODY_FIRST_REPLICAS_H
+
+#include "client/custody/custody.h"
+
+/* Zero it, and free it in any case. Bit i and element i are about run.place[i]. */
+struct pl_first_replicas {
+    struct pl_run run;
+    struct pl_round offers, parcels, copies;
+    struct pl_vault_self *self;
+    struct pl_hsm_key *key; /* borrowed; it has only the source */
+    uint64_t targets;
+    uint8_t policy[32]; /* pl_policy_common() */
+};
+void pl_first_replicas_free(struct pl_first_replicas *f);
+
+/* Whether these steps can serve for a key that has a record. */
+bool pl_first_replicas_apply(const struct pl_hsm *hsm, size_t copies);
+/* In each of these, `meanwhile` runs exactly once unless the result is an error. */
+PL_CHECKED pl_err pl_first_replicas_ask(struct pl_first_replicas *f, struct pl_hsm *hsm,
+                                        const struct pl_place *source,
+                                        struct pl_meanwhile meanwhile);
+/* `key` is prepared under `policy`, and must outlive *f. */
+PL_CHECKED pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *key,
+                                         struct pl_span policy, size_t copies,
+                                         struct pl_meanwhile meanwhile);
+/* Call it once the record has the key. It activates the key too, and returns only that outcome. */
+PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f, struct pl_sync *record);
+/* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may
+ * leave the record deferred. `f` may be NULL. */
+PL_CHECKED pl_err pl_first_replicas_adopt(struct pl_custody *c, struct pl_first_replicas *f);
+/* A struct pl_meanwhile for the last write of the record. */
+void pl_first_replicas_describe(void *f);
+
+/* Activates a prepared key that has one vault. KEYS_PENDING if that can still be undone. */
+PL_CHECKED pl_err pl_activate_source(const struct pl_hsm_key *key, struct pl_meanwhile meanwhile);
+
+#endif
