@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The KV secrets that earlier agents stored still open. TAP.
 
-    secrets_by_path.py [--new]            opens 58247a4f/kv.tar.gz, or the new mounts of f139162b/kv.tar.gz
+    secrets_by_path.py [--new]            opens 58247a4f/kv.tar.gz, or the new mounts of 4a2241a9/kv.tar.gz
     secrets_by_path.py [--new] --write    wrote it, with the first programs of that format; never write it again
 """
 import json
@@ -16,7 +16,7 @@ from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
 NEW = "--new" in sys.argv
-ARCHIVE = os.path.join(HERE, "f139162b" if NEW else "58247a4f", "kv.tar.gz")
+ARCHIVE = os.path.join(HERE, "4a2241a9" if NEW else "58247a4f", "kv.tar.gz")
 LARGE = {"text": "two parts " * 6600}
 AGENT = "--kv", "secret", "--kv-v1", "old", "--kv-policy", "kv.json"
 
