@@ -9,6 +9,7 @@ import sys
 import time
 
 from desks import http
+from parcel import Courier
 from reference import HOME, PLEIAD, Reference, constellation, end, ok, play, policy, read, said, write
 
 team = None
@@ -267,6 +268,24 @@ def whole_logs():
         a['operation'] for a in acts if (a['key'], a['kind']) == ('live', 'USE')], alone, acts)
 
 
+def auditors():
+    """More members than a vault keeps scans for ask in turn. Each restart adds a file to the log."""
+    names = [f'auditor{i}' for i in range(17)]
+    invitation = write('invitation.json', team.does('ann', 'team', 'invite'))
+    for name in names:
+        team.does(name, 'join', invitation, '--no-passphrase')
+    team.does('ann', 'team', 'add', '--role', 'creator', *(f'{name}={name}/identity.pem.pub' for name in names),
+              *team.quorum())
+    for _ in range(2):
+        team.does('ann', 'dev', 'down')
+        team.does('ann', 'dev', 'up')
+    vault, described = next(iter(constellation.vaults().items()))
+    waiting = [Courier(team, name, {vault: described['endpoint']}) for name in names]
+    for _ in range(20):
+        waiting = [caller for caller in waiting if caller.call(vault, 'audit').get('next') == 0]
+    ok('each of many auditors gets past the first page', not waiting, len(waiting))
+
+
 def moved():
     first, second, *_ = constellation.vaults()
     create('m1', 'm2', options=('--replicas', '1', '--vault', first))
@@ -427,7 +446,7 @@ def test():
     global team
     team = Reference()
     {'signing': signing, 'commands': commands, 'following': following, 'reshared': reshared, 'whole_logs': whole_logs,
-     'moved': moved, 'unfinished': unfinished}[sys.argv[1]]()
+     'moved': moved, 'unfinished': unfinished, 'auditors': auditors}[sys.argv[1]]()
 
 
 play(test, end)

@@ -10,7 +10,7 @@ test('team_parcels', find_program('parcels.py'), env: custody_env + {'VAULTD': v
 test('team_events', find_program('events.py'), args: full_size ? '1000' : '100', env: custody_env, suite: ['e2e', 'plain', 'long'],
   depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
 foreach name, suites : {'signing': [], 'commands': ['long'], 'following': ['long'], 'reshared': ['long'],
-  'moved': ['long'], 'unfinished': ['long'], 'whole_logs': ['long']}
+  'moved': ['long'], 'unfinished': ['long'], 'whole_logs': ['long'], 'auditors': ['long']}
   test('many_keys_' + name, find_program('many_keys.py'), args: name, env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
 endforeach
