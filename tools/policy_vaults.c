@@ -2,6 +2,7 @@
 #include "tools/policy_vaults.h"
 #include "policy/change.h"
 #include "policy/statement.h"
+#include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
@@ -222,7 +223,7 @@ static void tell_remedy(struct tool *t, const struct tool_seats *s, pl_err e)
 static int apply(struct tool *t, struct tool_seats *s, bool changes)
 {
     const struct pl_admin_options options = tool_seats_options(s);
-    const pl_err e = pl_admin_apply(s->admin, &options);
+    const pl_err e = tool_note_unsearched(t, pl_admin_apply(s->admin, &options));
     if (!changes)
         return ended(t, s, e);
     tool_seats_overtaken(t, s);

@@ -1,6 +1,7 @@
 /* pleiad profile: the upgrade gate. A new build of an app reaches a key once its owner promoted it.
  */
 #include "tools/profile.h"
+#include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
 
 #include <stdio.h>
@@ -191,7 +192,7 @@ static int apply(struct tool *t, struct tool_profiles *p, bool retire_promoted)
 {
     struct pl_admin_options options = tool_seats_options(&p->s);
     options.retire_promoted = retire_promoted;
-    const pl_err e = pl_admin_apply(p->s.admin, &options);
+    const pl_err e = tool_note_unsearched(t, pl_admin_apply(p->s.admin, &options));
     tool_seats_overtaken(t, &p->s);
     return ended(t, p, e);
 }

@@ -244,8 +244,10 @@ PL_CHECKED pl_err pl_custody_freeze_further(struct pl_custody *c);
 PL_CHECKED pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change);
 /* A silent vault that a repair must ask for a further copy, or NULL. */
 const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c);
-/* After a search: KEYS_SOME names a silent vault, where a further copy could have escaped it. */
-PL_CHECKED pl_err pl_custody_require_searched(const struct pl_custody *c);
+/* After a search: names a silent vault in the thread's detail. KEYS_SOME if a holder has sent it a
+ * replica, or if the key was destroyed. */
+PL_CHECKED pl_err pl_custody_require_searched(const struct pl_custody *c,
+                                              enum pl_action_kind change);
 /* Opens the key and searches, after a change of its policy. `hsm` and `path` may be NULL. A change
  * that `only_widens` succeeds although a vault is silent. */
 PL_CHECKED pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,

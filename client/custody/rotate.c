@@ -166,7 +166,7 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
     PL_TRY(c->advanced_alike ? PL_OK : pl_custody_survey(c));
     PL_TRY(require_same_material(c));
     PL_TRY(min_version ? pl_custody_search(c, PL_DO_SET_MIN_VERSION) : PL_OK);
-    PL_TRY(min_version ? pl_custody_require_searched(c) : PL_OK);
+    PL_TRY(min_version ? pl_custody_require_searched(c, PL_DO_SET_MIN_VERSION) : PL_OK);
     const char *note = adds || min_version ? "" : PL_HSM_CAUGHT_UP;
     return pl_result_deliver(out, pl_result_new(pl_span_str(note), p->version));
 }

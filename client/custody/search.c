@@ -8,6 +8,8 @@
 #include "client/custody/plan_shared.h"
 #include "client/store/kv_names.h"
 
+#include <stdlib.h>
+
 /* A former descriptor exists to reach its own copies, and no others. */
 bool pl_custody_binds_all(const struct pl_custody *c)
 {
@@ -133,11 +135,17 @@ pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)
     return PL_OK;
 }
 
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+static bool is_silent(const struct pl_copy *copy)
+{
+    return copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_UNKNOWN && !copy->gone;
+}
+
 static const struct pl_copy *find_silent(const struct pl_custody *c)
 {
     PL_EACH_COPY(copy, &c->plan)
-        if (copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_UNKNOWN && !copy->gone &&
-            pl_custody_binds_all(c))
+        if (is_silent(copy) && pl_custody_binds_all(c))
             return copy;
     return NULL;
 }
@@ -147,17 +155,52 @@ const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c)
     return pl_plan_has_own_handles(&c->plan) ? NULL : find_silent(c);
 }
 
-/* A repair does not look for further shares of a split secret. */
-pl_err pl_custody_require_searched(const struct pl_custody *c)
+static bool names_silent_vault(const struct pl_copy **out, const struct pl_custody *c,
+                               const struct pl_observed *o)
+{
+    for (size_t i = 0; o->error == PL_OK && i < o->key.holders.n; i++)
+        PL_EACH_COPY(copy, &c->plan)
+            if (is_silent(copy) && pl_span_eq(o->key.holders.v[i], PL_ARR(copy->vault_id))) {
+                *out = copy;
+                return true;
+            }
+    return false;
+}
+
+/* Whether a vault counts a silent one among the holders of a replica, which is then *out. */
+static bool find_suspect(const struct pl_copy **out, const struct pl_custody *c)
+{
+    struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*replica));
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {
+        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER, .joint = true};
+    size_t n = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        if (replica && n < PL_VAULTS_MAX && pl_copy_exists(copy))
+            replica[n++] = pl_location_of(c, copy)->replica;
+    if (!replica || (n && pl_survey_describe(&s, n, c->order.deadline_ms) != PL_OK))
+        return true;
+    for (size_t i = 0; i < n; i++)
+        if (names_silent_vault(out, c, &s.at[i]))
+            return true;
+    return false;
+}
+
+/* A vault that is down must not make every change fail, since a repair asks it later. A destruction
+ * is not complete before that, because it frees the name. A repair does not look for further shares
+ * of a split secret, which only the quorum can move to such a vault. */
+pl_err pl_custody_require_searched(const struct pl_custody *c, enum pl_action_kind change)
 {
     const struct pl_copy *silent = find_silent(c);
     if (!silent || pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_PART)
         return PL_OK;
-    return pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                          "the recorded copies have the change, but vault %s could not be asked "
-                          "for a further copy; %s when it is back",
-                          pl_short_id(&pl_location_of(c, silent)->replica.place).text,
-                          pl_custody_unsearched(c) ? "run `pleiad repair`" : "repeat the command");
+    const bool is_due = pl_custody_unsearched(c) != NULL;
+    const bool fails = is_due && (change == PL_DO_DESTROY || find_suspect(&silent, c));
+    const pl_err e = pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                                    "the recorded copies have the change, but vault %s could not "
+                                    "be asked for a further copy; %s when it is back",
+                                    pl_short_id(&pl_location_of(c, silent)->replica.place).text,
+                                    is_due ? "run `pleiad repair`" : "repeat the command");
+    return fails ? e : PL_OK;
 }
 
 static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
@@ -185,5 +228,5 @@ pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
     pl_run_begin(&run, hsm ? hsm : borrowed);
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_search(&c, PL_DO_SET_POLICY));
-    return only_widens ? PL_OK : pl_custody_require_searched(&c);
+    return only_widens ? PL_OK : pl_custody_require_searched(&c, PL_DO_SET_POLICY);
 }

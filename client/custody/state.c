@@ -199,9 +199,8 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
     char detail[PL_DETAIL_SIZE];
     bool removed;
     PL_TRY(outcome(c, change));
-    const pl_err searched = pl_is_narrowing(change) ? pl_custody_require_searched(c) : PL_OK;
-    /* A destruction cannot be repeated, and its deletion has searched already. */
-    PL_TRY(change == PL_HSM_DESTROY ? PL_OK : searched);
+    if (pl_is_narrowing(change))
+        PL_TRY(pl_custody_require_searched(c, (enum pl_action_kind)change));
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     if (change == PL_HSM_DESTROY)
         (void)!pl_custody_forget(&removed, c); /* or else a repair does it */

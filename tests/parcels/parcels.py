@@ -236,6 +236,7 @@ class Relay:
 
 def outages(team):
     key, hidden = Key(team), Key(team).hide()
+    honest = next(each for each in map(Key, [team] * 30) if hidden.target in (each.target, each.other))
     team.take_over_hosts()
     hosts = {vault: host for vault, at in key.ann.endpoints.items() for host in team.hosts if host.endpoint == at}
 
@@ -250,9 +251,16 @@ def outages(team):
         ok(f'a {change} fails, and names a vault that it could not search',
            done.returncode == status and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
     ok('the recorded copies are frozen', hidden.ann.state(hidden.source, hidden.handle) == 'frozen')
+    for change, done in (('narrowing', honest.narrow()), ('retirement', honest.retire_version()),
+                         ('freeze', honest.run('freeze')), ('deletion', honest.by_quorum('delete'))):
+        ok(f'a {change} only warns of a silent vault that no holder has sent a copy',
+           done.returncode == 0 and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+    done = honest.by_quorum('destroy', '--yes')
+    ok('a destruction is not reported as complete', done.returncode == 3 and 'pleiad repair' in said(done), said(done))
     hosts[hidden.target].start()
     await_vaults()
     done = team.at('cy', 'repair', '--all')
+    ok('until a repair has asked that vault', honest.name not in team.does('cy', 'key', 'list'), said(done))
     ok('a repair freezes the copy there', hidden.state() == 'frozen', said(done))
 
     parcel = key.seal()

@@ -1,5 +1,6 @@
 /* pleiad key allow and disallow. */
 #include "tools/access/access.h"
+#include "tools/cli/keys.h"
 #include "tools/console/send.h"
 #include "tools/custody/each_change.h"
 #include "tools/team/team.h"
@@ -44,8 +45,8 @@ static pl_err apply(const struct tool_changing *k)
     const struct pl_admin_options options =
         PL_ADMIN_OPTIONS(.approval = k->approvals.file, .approvals = k->approvals.n);
     const bool by_console = k->key->approvals && tool_text(k->each->t, "console");
-    return tool_access_failed(
-        k->each, k->key, by_console ? apply_by_console(k) : pl_admin_apply(k->admin, &options));
+    const pl_err e = by_console ? apply_by_console(k) : pl_admin_apply(k->admin, &options);
+    return tool_access_failed(k->each, k->key, tool_note_unsearched(k->each->t, e));
 }
 
 static int run(struct tool *t, struct change *c, const char *done)

@@ -76,3 +76,11 @@ void tool_key_items_free(struct tool_key_items *items)
         free(items->item[i]);
     free(items->item);
 }
+
+pl_err tool_note_unsearched(const struct tool *t, pl_err e)
+{
+    /* See pl_custody_require_searched(). */
+    if (e == PL_OK && strstr(pl_hsm_detail(), "could not be asked for a further copy"))
+        tool_note(t, "%s", pl_hsm_detail());
+    return e;
+}

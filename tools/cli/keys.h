@@ -19,6 +19,10 @@ PL_CHECKED pl_err tool_key_items_read(struct tool_key_items *out, const struct t
 void tool_key_items_free(struct tool_key_items *items);
 bool tool_key_is_pattern(const char *item);
 
+/* Returns `e`, the result of a change of a key. After a success, warns of a vault that was silent.
+ */
+pl_err tool_note_unsearched(const struct tool *t, pl_err e);
+
 bool tool_is_folder(const char *path); /* false for NULL */
 /* A filter for scandir() that selects the requests of a folder. */
 struct dirent;

@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/policy.h"
 #include "pleiad/team.h"
+#include "tools/cli/keys.h"
 #include "tools/console/send.h"
 
 #include <dirent.h>
@@ -205,7 +206,7 @@ static pl_err send_change(const struct tool_change *c, const struct tool_changin
     if (c->apply)
         return c->apply(k);
     const struct pl_admin_options options = tool_change_options(k);
-    return pl_admin_apply(k->admin, &options);
+    return tool_note_unsearched(k->each->t, pl_admin_apply(k->admin, &options));
 }
 
 static bool has_unknown_signer(struct pl_approval *request, const struct tool *t)

@@ -1,6 +1,7 @@
 /* pleiad key rotate, hand-over, replicate and reshare, for several keys. */
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
+#include "tools/cli/keys.h"
 #include "tools/custody/custody.h"
 #include "tools/custody/each_change.h"
 
@@ -82,7 +83,7 @@ static pl_err rotate(const struct tool_changing *k)
     const struct pl_hsm_call call = {.op = PL_HSM_ROTATE, .options = &options};
     bool *new_shares = k->arg;
     PL_TRY(pl_hsm_key_open(&key, k->each->use.hsm, k->path));
-    PL_TRY(pl_hsm_run(key, &call, &result));
+    PL_TRY(tool_note_unsearched(k->each->t, pl_hsm_run(key, &call, &result)));
     *new_shares = *new_shares || pl_hsm_result_is_fresh(result);
     return PL_OK;
 }

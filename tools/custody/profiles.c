@@ -1,5 +1,6 @@
 /* pleiad profile for several keys, and the file in which a review pins a promotion. */
 #include "platform/platform.h"
+#include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
 #include "tools/profile.h"
 
@@ -177,7 +178,7 @@ static pl_err settle(struct tool_each *e, struct tool_each_key *key, const struc
 static pl_err apply(const struct tool_changing *k)
 {
     const struct pl_admin_options options = tool_change_options(k);
-    PL_TRY(pl_admin_apply(k->admin, &options));
+    PL_TRY(tool_note_unsearched(k->each->t, pl_admin_apply(k->admin, &options)));
     return settle(k->each, k->key, k->admin);
 }
 

@@ -1,6 +1,7 @@
 /* pleiad key create, public, rotate and export. */
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
+#include "tools/cli/keys.h"
 #include "tools/policy_set.h"
 #include "tools/custody/each_change.h"
 #include "tools/use/use.h"
@@ -143,7 +144,7 @@ static int perform(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
         code = tool_use_prepare(t, u, op);
     if (code >= 0)
         return code;
-    const pl_err e = pl_hsm_run(u->key, &u->call, &u->result);
+    const pl_err e = tool_note_unsearched(t, pl_hsm_run(u->key, &u->call, &u->result));
     return e == PL_OK ? -1 : tool_use_fail(t, u->subject, e);
 }
 
