@@ -352,12 +352,17 @@ static void advise_on_authorities(struct advisor *a)
         const char *keeper = pl_health_former_keeper(a->report, one);
         struct pl_problem p = {.status = PL_HEALTH_OK};
         if (!keeper)
-            continue;
-        say(&p, "",
-            "the TPM enrolment authority %s is older than the present administrators, so %s's "
-            "former folder may have its key, which can forge a vault's evidence; replace it as "
-            "pleiad-tpm(1) describes",
-            one->label, keeper);
+            say(&p, "",
+                "whoever has the key of the TPM authority %s can forge a vault's evidence, "
+                "whatever "
+                "the quorum is; pleiad-tpm(1) says how to keep or destroy it",
+                one->label);
+        else
+            say(&p, "",
+                "the TPM enrolment authority %s is older than the present administrators, so %s's "
+                "former folder may have its key, which can forge a vault's evidence; replace it as "
+                "pleiad-tpm(1) describes",
+                one->label, keeper);
         add(a, NULL, p);
     }
 }
@@ -407,19 +412,31 @@ static void advise_on_roster(struct advisor *a)
 
 static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
 {
-    struct pl_problem p = {.status = e->contest ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+    struct pl_problem p = {.status =
+                               e->contest || e->forged_pin ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+    const bool has_pins = pl_roster_has_annex(pl_anchor_roster(a->report->hsm->anchor));
     if (e->pins == PL_PINS_DISPUTED)
         say(&p, "", "the name is disputed between the keys of %s", e->contest);
     else if (e->pins == PL_PINS_CONTESTED)
         say(&p, REPAIR,
             "the name is contested: %s wrote a record without its key, which readers ignore",
             e->contest);
+    else if (e->forged_pin)
+        say(&p, "",
+            "the name is pinned to forged contents at %s; before any other copy goes, move that "
+            "one with `pleiad key hand-over --destroy-source`, for which the signers give --force",
+            e->forged_pin);
     else if (e->contest)
         say(&p, "",
             "the name is wrongly pinned at %s, which no repair corrects; move that copy to another "
             "vault before any other holder leaves",
             e->contest);
-    else if (e->key.unpinned && pl_roster_has_annex(pl_anchor_roster(a->report->hsm->anchor)))
+    else if (e->restoring && has_pins)
+        say(&p, "",
+            "the name is not pinned, so one administrator might give it to another key; its record "
+            "says that a restore from Vault is unfinished, so repeat that restore or delete the "
+            "key");
+    else if (e->key.unpinned && has_pins)
         say(&p, REPAIR,
             "the name is not pinned at every holder, so one administrator might give it to another "
             "key");

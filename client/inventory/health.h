@@ -90,6 +90,7 @@ struct pl_copy_health {
     struct pl_short_id named; /* the vault that the descriptor names */
     bool undescribed;         /* a member has a share, but does not say of which sharing */
     bool version_due;         /* others have confirmed a change of versions, and it has not */
+    bool pin_unknown;         /* its name has a pin, but this vault has not shown its records */
     bool recoverable, backed_up;
     enum pl_presence presence;
 };
@@ -103,13 +104,16 @@ struct pl_health_entry {
     unsigned total; /* how many copies it should have */
     struct pl_descent lineage;
     enum pl_pin_state pins;
+    uint64_t pinned;          /* bit i: vault i of the roster has shown a pin of its name */
     const char *contest;      /* who has contested or disputed its name; NULL: nobody */
+    const char *forged_pin;   /* a vault whose pin gives the key other contents; NULL: none */
     const char *lost_because; /* of a KV value without holders; may be NULL */
     int64_t created_s;        /* of a typed key; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
     bool reshared;            /* it is tracked, and so are later shares of it */
     bool superseded;          /* and its own were frozen on request */
     bool partly_pinned;       /* its name has a pin, but not at every holder */
+    bool restoring;           /* its name cannot be pinned yet; see records/transit.h */
     bool by_admin;            /* its maker is an administrator */
     bool damaged;             /* its descriptor is unreadable, and key.warning says why */
     bool fresh;               /* its copies may be newer than the vaults' answers */

@@ -156,9 +156,9 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
     PL_REQUIRE(e, NO_MEMORY);
     /* What concerns the key's name or age is said once, about the key. */
     e->pins = PL_PINS_NONE;
-    e->contest = NULL;
+    e->contest = e->forged_pin = NULL;
     e->created_s = 0;
-    e->key.unpinned = false;
+    e->key.unpinned = e->restoring = false;
     add_part(item, e);
     return PL_OK;
 }

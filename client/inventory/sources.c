@@ -361,8 +361,10 @@ static pl_err take_pins(struct pl_sources *s, const char *name)
     if (pl_register_read(&s->reader->reg, &cell) != PL_OK)
         return PL_OK;
     struct pl_named *named = pl_sources_find(s, name);
-    if (named)
+    if (named) {
         named->occupied = (cell.holders | cell.lacking) & ~pins->vacant;
+        named->forged = pins->forged;
+    }
     if (pins->state < PL_PINS_CONTESTED)
         return PL_OK;
     on_newer(s, pins->key);
@@ -399,11 +401,21 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
 {
     const struct pl_listed *listed = pl_listing_find(&s->listing, named->name);
     struct pl_health_entry *e = named->recorded;
-    if (!e || !listed || listed->restoring || e->key.outside ||
-        pl_kv_name_kind(pl_span_str(named->name)) != PL_KV_OTHER)
+    if (!e || !listed || e->key.outside || pl_kv_name_kind(pl_span_str(named->name)) != PL_KV_OTHER)
+        return;
+    if (named->forged) {
+        const uint8_t *id = s->reader->reg.vault_id[__builtin_ctzll(named->forged)];
+        const struct pl_health_vault *v = pl_health_vault_of(s->report, id);
+        e->forged_pin = v ? v->place.endpoint : "a vault";
+    }
+    e->pinned = listed->pinned;
+    e->restoring = listed->restoring && !e->ended;
+    if (listed->restoring)
         return;
     PL_EACH_HOLDER(c, e) {
-        const uint64_t vault = vault_of(&s->reader->reg, c) & s->listing.vaults & ~listed->pinned;
+        const uint64_t own = vault_of(&s->reader->reg, c);
+        const uint64_t vault = own & s->listing.vaults & ~listed->pinned;
+        c->pin_unknown = listed->pinned && (own & ~s->listing.vaults);
         if (c->presence != PL_HELD || !vault)
             continue;
         e->partly_pinned = listed->pinned != 0; /* a writer can keep a record fresh */

@@ -16,6 +16,7 @@ struct pl_named {
     bool handing_over;                /* the only live copy may be one that no descriptor names */
     uint8_t sha256[PL_SHA256_BYTES];  /* of the record's descriptor */
     uint64_t occupied; /* of a doubted name: the vaults that have a pin, valid or not */
+    uint64_t forged;   /* and pl_pins.forged */
 
     /* Of a KV path. */
     const char *path;
@@ -54,7 +55,7 @@ void pl_sources_free(struct pl_sources *s);
 PL_CHECKED pl_err pl_sources_read(struct pl_sources *s);
 /* Reads the records that have changed since, and notes what could not be read. */
 PL_CHECKED pl_err pl_sources_reread(struct pl_sources *s);
-/* Sets key.unpinned of the name's recorded entry, once that has been matched with the holdings. */
+/* Notes the faults of its pins in the name's recorded entry, once that has its holdings. */
 void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named);
 struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name);
 /* The entry of one descriptor of the folder, which may be damaged. *out is NULL if the file no

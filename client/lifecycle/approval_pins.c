@@ -30,19 +30,24 @@ bool pl_approval_ends_pins(const struct pl_approval *a)
     return false;
 }
 
+/* Whether the request names this copy's handle, and with `at_vault` also its vault. */
+static bool names_copy(const struct pl_approval *a, const struct pl_copy_health *c, bool at_vault)
+{
+    const struct pl_approval_target *target;
+    for (size_t i = 0; (target = pl_approval_target_at(a, i)); i++)
+        if (memcmp(c->holder.handle, target->handle, sizeof(target->handle)) == 0 &&
+            (!at_vault || memcmp(c->vault->place.vault_id, target->vault_id, PL_ID_BYTES) == 0))
+            return true;
+    return false;
+}
+
 /* Whether the request acts on copies of this key, but not on exactly its present holders. */
 static bool deletes_part(const struct pl_approval *a, const struct pl_health_entry *e)
 {
     bool concerned = false, whole = true;
     PL_EACH_HOLDER(c, e) {
-        const struct pl_approval_target *target;
-        bool deleted = false;
-        for (size_t i = 0; (target = pl_approval_target_at(a, i)); i++) {
-            const bool same = memcmp(c->holder.handle, target->handle, sizeof(target->handle)) == 0;
-            concerned |= same;
-            deleted |= same && memcmp(c->vault->place.vault_id, target->vault_id, PL_ID_BYTES) == 0;
-        }
-        whole &= deleted && c->presence == PL_HELD;
+        concerned |= names_copy(a, c, false);
+        whole &= names_copy(a, c, true) && c->presence == PL_HELD;
     }
     return concerned && !whole;
 }
@@ -69,6 +74,21 @@ static pl_err strands_copy(bool *out, const struct pl_roster *next, const struct
     return PL_OK;
 }
 
+/* Whether the request ends a pin, and leaves the name to a holder whose pin could not be read. */
+static bool relies_on_silent(const struct pl_approval *a, const struct pl_health_entry *e)
+{
+    const struct pl_roster_request *r = &a->content->roster;
+    bool stays = false, ends = !r->next && deletes_part(a, e);
+    PL_EACH_HOLDER(c, e)
+        stays |=
+            c->pin_unknown && (r->next ? pl_roster_vault(r->next, c->vault->place.vault_id) != NULL
+                                       : !names_copy(a, c, true));
+    for (size_t i = 0; r->next && i < r->current->m.vaults.n; i++)
+        ends |=
+            (e->pinned >> i & 1) && !pl_roster_vault(r->next, r->current->m.vaults.v[i].vault_id);
+    return stays && ends;
+}
+
 static pl_err refuse(const struct pl_health_entry *e, const char *remedy)
 {
     return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
@@ -77,22 +97,29 @@ static pl_err refuse(const struct pl_health_entry *e, const char *remedy)
                           e->key.name, remedy);
 }
 
-pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_health *inventory)
+static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
+                         const struct pl_health_entry *e)
 {
     const struct pl_roster *next = a ? a->content->roster.next : NULL;
+    const bool wrong = e->contest || e->forged_pin;
+    bool stranded = false;
+    if ((wrong || e->partly_pinned) && (!a || next || deletes_part(a, e)))
+        return refuse(e, wrong ? "do what `pleiad status` advises"
+                               : "run `pleiad repair --all`, which pins it");
+    PL_TRY(next ? strands_copy(&stranded, next, h, e) : PL_OK);
+    if (stranded)
+        return refuse(e, "hand that key over to a vault that stays");
+    if (a && relies_on_silent(a, e))
+        return refuse(e, "start or replace its holder that does not answer");
+    return PL_OK;
+}
+
+pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_health *inventory)
+{
     pl_hsm_enter();
     if (a && !pl_approval_ends_pins(a))
         return PL_OK;
-    for (size_t i = 0; i < inventory->entries; i++) {
-        const struct pl_health_entry *e = inventory->entry[i];
-        bool stranded = false;
-        if ((e->contest || e->partly_pinned) && (!a || next || deletes_part(a, e)))
-            return refuse(e, e->contest ? "do what `pleiad status` advises"
-                                        : "run `pleiad repair --all`, which pins it");
-        if (next)
-            PL_TRY(strands_copy(&stranded, next, inventory, e));
-        if (stranded)
-            return refuse(e, "hand that key over to a vault that stays");
-    }
+    for (size_t i = 0; i < inventory->entries; i++)
+        PL_TRY(check_name(a, inventory, inventory->entry[i]));
     return PL_OK;
 }

@@ -70,19 +70,30 @@ static struct pl_span stated(const struct pl_descriptor *d, size_t entry, const 
     return pl_json_member(pl_json_member(d->m.vaults.v[entry].statement, "statement"), member);
 }
 
-static bool states_first_version(const struct pl_descriptor *d)
+static struct pl_span first_public_key(const struct pl_descriptor *d, size_t entry)
 {
-    for (size_t i = 0; i < d->m.vaults.n; i++)
-        if (pl_span_is(stated(d, i, "version"), "1") && stated(d, i, "public_key").n)
-            return true;
-    return false;
+    return pl_span_is(stated(d, entry, "version"), "1") ? stated(d, entry, "public_key")
+                                                        : (struct pl_span){0};
 }
 
 /* Nothing certifies the statements in a team's descriptor, so a writer can invent a public key.
- * Clients take that of version 1 from there, so `b` may have it only if `a` does. */
+ * Clients take that of version 1 from there, so `b` may have only the one that `a` has. */
+static bool adds_first_public_key(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    for (size_t j = 0; j < b->m.vaults.n; j++) {
+        const struct pl_span key = first_public_key(b, j);
+        bool known = !key.n;
+        for (size_t i = 0; !known && i < a->m.vaults.n; i++)
+            known = pl_span_eq(key, first_public_key(a, i));
+        if (!known)
+            return true;
+    }
+    return false;
+}
+
 static bool has_same_public_keys(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
-    if (states_first_version(b) && !states_first_version(a))
+    if (adds_first_public_key(a, b))
         return false;
     for (size_t i = 0; i < a->m.vaults.n; i++)
         for (size_t j = 0; j < b->m.vaults.n; j++)
@@ -169,6 +180,7 @@ struct judgement {
     struct pl_descriptor newest; /* zero unless it had to be compared with the pins */
     uint64_t heard;
     uint64_t counting; /* the vaults whose pins count */
+    uint64_t unproven; /* of those: no listed vault confirms the pin's public key */
     size_t chosen;     /* the vault whose pin is cell->pins.key[0] */
 };
 
@@ -209,7 +221,8 @@ bool pl_pin_protects(bool *out_same, const struct pl_shown_pin *pin, const struc
     *out_same = pl_span_eq(pinned, descriptor_of(value));
     if (*out_same || pl_descriptor_read(&later, NULL, descriptor_of(value)) != PL_OK)
         return *out_same;
-    *out_same = is_same(&d, &later) && (!pin->threshold || pin->threshold == later.m.k);
+    *out_same = is_same(&d, &later) && !adds_first_public_key(&later, &d) &&
+                (!pin->threshold || pin->threshold == later.m.k);
     return *out_same || (d.type != PL_KEY_RAW_SHARE && is_same_but_for_contents(&d, &later));
 }
 
@@ -320,9 +333,51 @@ static void ignore_refuted(struct judgement *j)
     j->counting = left ? left : j->counting;
 }
 
+/* Whether a listed vault has signed the same public key as this entry states. */
+static bool is_vouched_for(const struct judgement *j, const struct pl_descriptor *d, size_t entry,
+                           uint64_t confirmed)
+{
+    for (size_t i = 0; i < d->m.vaults.n && i < PL_VAULTS_MAX; i++)
+        if ((confirmed >> i & 1) &&
+            pl_roster_vault(pl_anchor_roster(j->reg->anchor), d->m.vaults.v[i].vault_id) &&
+            pl_span_eq(stated(d, i, "version"), stated(d, entry, "version")) &&
+            pl_span_eq(stated(d, i, "public_key"), stated(d, entry, "public_key")))
+            return true;
+    return false;
+}
+
+static bool has_unproven_key(const struct judgement *j, size_t vault)
+{
+    const struct pl_descriptor *d = &j->d[vault];
+    const struct pl_entry_verdicts said =
+        pl_register_judge_entries(j->reg, descriptor_of(&j->shown[vault].value));
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        if (first_public_key(d, i).n && !is_vouched_for(j, d, i, said.confirmed))
+            return true;
+    return false;
+}
+
+/* Under one roster, a vault that has missed a write still accepts an earlier round. So where such
+ * pins differ in their public key, the vaults say which is genuine. */
+static void find_unproven(struct judgement *j)
+{
+    for (size_t i = 0; j->reg->verify && i < j->reg->n; i++) {
+        const uint64_t own = j->counting >> i & 1 ? pins_of_key(j, i) : 0;
+        bool differs = false;
+        for (size_t other = 0; other < j->reg->n; other++)
+            differs |= (own >> other & 1) &&
+                       j->shown[other].value.ballot.serial == j->shown[i].value.ballot.serial &&
+                       adds_first_public_key(&j->d[other], &j->d[i]);
+        j->unproven |= (uint64_t)(differs && has_unproven_key(j, i)) << i;
+    }
+}
+
 static bool is_before(const struct judgement *j, size_t a, size_t b)
 {
-    return pl_ballot_compare(j->shown[a].value.ballot, j->shown[b].value.ballot) < 0;
+    const struct pl_ballot x = j->shown[a].value.ballot, y = j->shown[b].value.ballot;
+    if (x.serial == y.serial && ((j->unproven >> a ^ j->unproven >> b) & 1))
+        return j->unproven >> b & 1;
+    return pl_ballot_compare(x, y) < 0;
 }
 
 static uint64_t holders_of(const struct judgement *j, const struct pl_descriptor *d)
@@ -355,6 +410,18 @@ static bool locates_better(const struct judgement *j, size_t a, size_t b)
     return more ? more > 0 : is_before(j, b, a);
 }
 
+/* Whether readers would take other contents for the key if only the later pin were left. A restore
+ * can change the later versions, so those are not compared. */
+static bool misleads(const struct judgement *j, size_t oldest, size_t later)
+{
+    const struct pl_descriptor *a = &j->d[oldest], *b = &j->d[later];
+    if (!pl_transit_is_kept(j->shown[oldest].value.payload, j->shown[later].value.payload))
+        return true;
+    if (a->type == PL_KEY_RAW_SHARE)
+        return !is_same(a, b);
+    return !is_same_but_for_contents(a, b) || adds_first_public_key(a, b);
+}
+
 /* The oldest pin says what the key is and who named it. A later one may know where it is now. */
 static void take_key(struct judgement *j, size_t place)
 {
@@ -364,6 +431,8 @@ static void take_key(struct judgement *j, size_t place)
         oldest = (j->counting >> i & 1) && is_before(j, i, oldest) ? i : oldest;
     const uint64_t own = pins_of_key(j, oldest);
     size_t best = oldest;
+    for (size_t i = 0; i < j->reg->n; i++)
+        pins->forged |= (uint64_t)((own >> i & 1) && misleads(j, oldest, i)) << i;
     for (size_t i = 0; i < j->reg->n; i++)
         if ((own >> i & 1) && is_same(&j->d[oldest], &j->d[i]) &&
             pl_transit_is_kept(j->shown[oldest].value.payload, j->shown[i].value.payload) &&
@@ -403,19 +472,6 @@ static bool omits_holders(const struct judgement *j)
     return found + unpinned < enough;
 }
 
-/* Whether a listed vault has signed the same public key as this entry states. */
-static bool is_vouched_for(const struct judgement *j, const struct pl_descriptor *d, size_t entry,
-                           uint64_t confirmed)
-{
-    for (size_t i = 0; i < d->m.vaults.n && i < PL_VAULTS_MAX; i++)
-        if ((confirmed >> i & 1) &&
-            pl_roster_vault(pl_anchor_roster(j->reg->anchor), d->m.vaults.v[i].vault_id) &&
-            pl_span_eq(stated(d, i, "version"), stated(d, entry, "version")) &&
-            pl_span_eq(stated(d, i, "public_key"), stated(d, entry, "public_key")))
-            return true;
-    return false;
-}
-
 /* A restore can lose versions of a threshold key, whose vaults then state other public keys than
  * the pins have. They are believed if they confirm that themselves. */
 static bool is_restated(const struct judgement *j)
@@ -449,6 +505,7 @@ static enum pl_pin_state conclude(struct judgement *j)
     if (!usual) {
         ignore_forgeries(j);
         ignore_refuted(j);
+        find_unproven(j);
     }
     const uint64_t counting = j->counting;
     take_key(j, 0);

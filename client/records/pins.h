@@ -42,8 +42,8 @@ void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
                      struct pl_span payload);
 /* Whether the later descriptor `b` differs from `a` at most in where the copies are. */
 bool pl_is_same_key(struct pl_span a, struct pl_span b);
-/* Whether a live pin ties the name to the copies of this value. Unless *out_same, the value states
- * other public keys or another threshold, which only its vaults can confirm. */
+/* Whether a live pin ties the name to the copies of this value. Unless *out_same, the two state
+ * other public keys or thresholds, and only pl_pins_judge() can tell which of them is right. */
 bool pl_pin_protects(bool *out_same, const struct pl_shown_pin *pin, const struct pl_value *value);
 /* Whether deleting one key of a disputed name could delete copies of the other. */
 bool pl_rivals_overlap(const struct pl_pins *pins);

@@ -91,8 +91,9 @@ struct pl_pins {
         PL_PINS_CONTESTED, /* the newest value does not describe the pinned key */
         PL_PINS_DISPUTED,  /* the name is pinned to several keys */
     } state;
-    bool too_few;                    /* no majority has answered, so a pin may have been missed */
-    uint64_t vacant;                 /* the vaults that have answered without a pin */
+    bool too_few;    /* no majority has answered, so a pin may have been missed */
+    uint64_t vacant; /* the vaults that have answered without a pin */
+    uint64_t forged; /* those whose pin gives the key other contents than its oldest pin does */
     struct pl_value key[2];          /* the pinned value, and a rival; `maker` is who pinned each */
     uint8_t writer[PL_RECORD_MAKER]; /* of the newest value; zeros if that is not known */
 };
@@ -204,6 +205,8 @@ struct pl_listing {
         uint8_t address[32], id[PL_VALUE_ID], maker[PL_RECORD_MAKER];
         struct pl_ballot ballot;
         bool admin, claim, removed;
+        bool doubted;                           /* a pin of its name is not of its vault's value */
+        const struct pl_inherited *first, *end; /* all that have its name */
     } * inherited;
     size_t inheritances;
     pl_err failure;              /* of a vault; NULL: none */
@@ -248,7 +251,7 @@ PL_CHECKED pl_err pl_inherited_take(struct pl_listing *l, const struct pl_regist
 void pl_inherited_sort(struct pl_listing *l);
 /* The one that counts among those with the name of l->inherited[*at]; *at moves past them. */
 const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t *at);
-/* Free *out in any case. */
+/* Its value, or the pinned one if the name was contested. Free *out in any case. */
 PL_CHECKED pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
                                     const struct pl_inherited *record);
 /* Makes it the value of its name, unless that has changed since it was `listed`, which may be NULL.

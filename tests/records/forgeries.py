@@ -192,6 +192,60 @@ def junk_pin(team):
     ok('moving that copy corrects it', not advice(team, 'spoiled: the name'), said(done), team.status())
 
 
+def changed_threshold(team):
+    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'raised', '--threshold', '2', '-n', '4')
+    first = json.loads(read(team.folder('ben') + '/keys/raised.key'))
+    reshare = 'key', 'reshare', '--key', 'raised', '-k', '3'
+    team.does('ben', *reshare, *team.approval('ben', *reshare, option='--request'))
+    ok("the quorum's new threshold is not contested", not advice(team, 'the name is'), team.status())
+    key = json.loads(read(team.folder('ben') + '/keys/raised.key'))
+    false = [forged(entry, vault_id=digit * 64) for entry, digit in zip(key['vaults'][2:], 'ab')]
+    for what, base, entries in (('omits a member', first, first['vaults'][:3]),
+                                ('has false members', key, key['vaults'][:2] + false)):
+        record(team, base, entries)
+        ok(f'a record that then {what} is', advice(team, 'raised: the name is contested: cy'), team.status())
+    done = team.at(new_folder(team, 'ann'), 'repair', '--all')
+    signed = team.at(new_folder(team, 'ben'), 'sign', '--key', 'raised', input='text')
+    ok('and a repair restores it', not signed.returncode and not advice(team, 'the name is'), said(done), signed.stderr)
+
+
+def forged_pins(team, other):
+    """Cy moves a key, pins another public key at the new holder, and asks to delete the copy with the genuine pin."""
+    source, target, last, unused = constellation.vaults()
+    for name in 'direct', 'rotated', 'earlier', 'onward':
+        file, before = f'./{name}.key', f'./{name}.before.key'
+        team.does('cy', 'key', 'create', '--type', 'ed25519', '--name', name, '--replicas', '1', '--vault', source,
+                  '--descriptor', file)
+        key = json.loads(read(shutil.copy(file, before)))
+        team.does('cy', 'approval', 'request', '--op', 'delete', '--key', before, '--out', name + '.json')
+        if name == 'rotated':
+            team.does('cy', 'key', 'rotate', '--key', file)
+        team.does('cy', 'key', 'hand-over', '--key', file, '--from', source, '--to', target)
+        moved = json.loads(read(file))['vaults']
+        if name == 'onward':
+            team.does('cy', 'key', 'hand-over', '--key', file, '--from', target, '--to', last)
+        invented = forged(key['vaults'][0], vault_id=unused, public_key=stated(other['vaults'][0])['public_key'])
+        # A vault that missed the key's creation would accept a forged pin with an earlier ballot.
+        for entries in (key['vaults'], [invented, *moved])[::-1 if name == 'earlier' else 1]:
+            record(team, key, entries, '--pin')
+        record(team, key, [invented, *moved])
+        public = 'key', 'public', '--key-version', '1', '--key'
+        ok(f'a forged pin gives readers no other public key ({name})',
+           team.does(new_folder(team, 'ben'), *public, name) != team.does('ben', *public, 'other'))
+        record(team, key, json.loads(read(file))['vaults'], '--pin')
+        done = team.at('ben', 'approval', 'sign', name + '.json', '--yes', '--out', name + '.signed')
+        ok(f'a pin with another public key satisfies no signer ({name})',
+           done.returncode and f'the name {name}' in done.stderr, said(done))
+        found = advice(team, 'the name is pinned to forged contents at ' + moved[0]['endpoints'][0])
+        ok('and status names its vault', found and name in found[0]['text'], team.status())
+    remedy = 'key', 'hand-over', '--key', 'onward', '--from', target, '--to', last, '--destroy-source'
+    team.does('ann', *remedy, '--request', 'remedy.json')
+    team.does('ben', 'approval', 'sign', 'remedy.json', '--yes', '--force', '--out', 'remedy.signed')
+    done = team.at('ann', *remedy, '--approval', 'remedy.signed')
+    ok('deleting that copy ends the pin', 'onward' not in advice(team, 'forged contents')[0]['text'], said(done))
+    ok('and the key still signs', not team.at('cy', 'sign', '--key', 'onward', input='text').returncode, said(done))
+
+
 def resumed_reshare(team):
     """Ben makes the shares, so that only their secret tells them from those of an interrupted reshare."""
     for name, secret in ('equal', 'original'), ('unequal', 'replaced'):
@@ -214,12 +268,14 @@ def test():
     team = Reference()
     moves(team)
     omissions(team)
+    changed_threshold(team)
     resumed_reshare(team)
     junk_pin(team)
     other = create(team, 'ben', 'other', 4)
     rivals(team, other)
     public_keys(team, other)
     false_entries(team)
+    forged_pins(team, other)
     alias(team, other)
 
 

@@ -3,9 +3,13 @@
 import json
 import os
 import shutil
+import sys
 
 from naming import advice, at_console, new_folder, overwrite
 from reference import Reference, b64, constellation, end, ok, play, read, said, write
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'team'))
+from desks import paused  # noqa: E402
 
 FROM_VAULT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'agent', 'from-vault.json')
 
@@ -77,6 +81,10 @@ def unpinned_move(team):
     for request in 'removal.json', 'requests/former.json', 'requests':
         text, signed = sign(request)
         ok(f'after an unpinned move, the signer refuses {request}', not signed and 'the name mover' in text, text)
+    with paused([target]):
+        for request in 'removal.json', 'requests/former.json':
+            text, signed = sign(request)
+            ok(f'and {request} while the new holder is silent', not signed and 'the name mover' in text, text)
     done = team.at('ann', *remove, '--accept-unaccounted', '--out', 'honest.json')
     ok('so does a requester', 'the name mover' in done.stderr and not os.path.exists('honest.json'), said(done))
     tap = dict.fromkeys(('credential_id', 'authenticator_data', 'client_data', 'signature'), 'AAAA')
@@ -93,10 +101,18 @@ def unpinned_move(team):
     ok('a record of the frozen source alone is ignored', done.returncode == 0, done.stderr)
 
 
+def unfinished_restore(team):
+    team.does('cy', 'key', 'create', '--type', 'ed25519', '--name', 'open', '--descriptor', 'open.key')
+    overwrite(team, 'open', 'open.key', transit='{"unfinished":"00"}')
+    ok('status names a key that an unfinished restore leaves without pins',
+       advice(team, 'open: the name is not pinned'), team.status())
+
+
 def test():
     team = Reference('--spare', '1')
-    older_versions(team)
     unpinned_move(team)
+    older_versions(team)
+    unfinished_restore(team)
 
 
 play(test, end)

@@ -112,7 +112,9 @@ def set_up():
 
 
 def leaver(_):
-    ok('status does not warn while no administrator has left', 'enrolment' not in pleiad('status'))
+    status = pleiad('status')
+    ok('status names the authority, and no former keeper while no administrator has left',
+       'whoever has the key of the TPM authority' in status and 'enrolment' not in status, status)
     done = at('ann', 'team', 'remove', 'cy', *QUORUM)
     ok('team remove names the steps', done.returncode == 0 and '--withdraw-authority tpm' in done.stderr, said(done))
     status = does('ben', 'status')
@@ -154,7 +156,7 @@ def withdrawal(_):
     does('ben', *WITHDRAW, 'tpm', '--sign-with', key_of('ann'))
     ok('a folder without the new file withdraws the old authority', accepted() == ['custom-next'], accepted())
     ok('that is a new basis', roster()['basis'] != basis)
-    ok('status warns no more', 'enrolment' not in pleiad('status'))
+    ok('status names no former keeper any more', 'enrolment' not in pleiad('status'))
     before = roster()
     pleiad(*WITHDRAW, 'tpm', *QUORUM)
     refused('its file does not bring it back', at('ann', 'constellation', 'set', '--yes', *QUORUM), 'roots/tpm')
