@@ -43,5 +43,7 @@ struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind);
 /* Leaves of a record that no administrator has written only what cannot make a repair delete,
  * unfreeze or change a policy. */
 PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c);
+/* For a pinned value. The rest of it is as old as its pin, and must not make a repair act. */
+void pl_bundle_keep_lasting(struct pl_bundle *b);
 
 #endif

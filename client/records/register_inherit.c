@@ -1,7 +1,9 @@
 /* Records that came with a backup. A vault cannot read them, so it keeps them at its predecessor's
  * addresses and under that vault's key. An administrator's desk writes each again under its name,
- * and drops the originals after the confirmation. */
-#include "client/records/register.h"
+ * and drops the originals after the confirmation. Their pins come with them, and decide which value
+ * is written. */
+#include "client/records/bundle.h"
+#include "client/records/pins.h"
 #include "client/vault_list/team.h"
 
 #include <stdlib.h>
@@ -9,12 +11,26 @@
 
 static void wipe_register(struct pl_register *reg) { pl_wipe(reg, sizeof(*reg)); }
 
-static pl_err open_as(struct pl_value *out, const struct pl_register *reg,
-                      const uint8_t from[static PL_ID_BYTES], const struct pl_api_record_slot *slot)
+static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
+
+/* A slot may have only a pin, whose name *out then gets as a removed value. Free both in any case.
+ */
+static pl_err open_as(struct pl_value *out, struct pl_shown_pin *out_pin,
+                      const struct pl_register *reg, const uint8_t from[static PL_ID_BYTES],
+                      const struct pl_api_record_slot *slot)
 {
     struct pl_register then PL_CLEANUP(wipe_register) = *reg;
     memcpy(then.vault_id[0], from, PL_ID_BYTES);
-    PL_TRY(pl_value_open(out, &then, 0, slot));
+    PL_TRY(pl_pin_read(out_pin, &then, 0, slot));
+    const pl_err e = pl_value_open(out, &then, 0, slot);
+    if (pl_err_code(e) == PL_E_RECORD_ALTERED && *out_pin->value.name) {
+        pl_value_free(out);
+        *out = (struct pl_value){.removed = true, .ballot = out_pin->value.ballot};
+        memcpy(out->name, out_pin->value.name, sizeof(out->name));
+        memcpy(out->id, slot->address, sizeof(out->id));
+        return PL_OK;
+    }
+    PL_TRY(e);
     PL_REQUIRE(*out->name, RECORD_ALTERED);
     return PL_OK;
 }
@@ -38,17 +54,21 @@ pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg, si
     for (size_t i = 0; roster && i < roster->m.successors.n; i++) {
         const struct pl_api_succession *s = &roster->m.successors.v[i];
         struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+        struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
         struct pl_inherited *record;
+        bool same = false;
         if (memcmp(s->to, reg->vault_id[vault], PL_ID_BYTES) != 0 ||
-            open_as(&v, reg, s->from, slot) != PL_OK)
+            open_as(&v, &pin, reg, s->from, slot) != PL_OK)
             continue;
+        const bool doubted = pin.live && !(pl_pin_protects(&same, &pin, &v) && same);
         PL_TRY(add(&record, l));
         *record = (struct pl_inherited){.vault = vault,
                                         .from = s->from,
                                         .ballot = v.ballot,
                                         .admin = slot->admin,
                                         .claim = slot->claim,
-                                        .removed = v.removed};
+                                        .removed = v.removed,
+                                        .doubted = doubted};
         memcpy(record->name, v.name, sizeof(record->name));
         memcpy(record->address, slot->address, sizeof(record->address));
         memcpy(record->id, v.id, sizeof(record->id));
@@ -69,6 +89,17 @@ void pl_inherited_sort(struct pl_listing *l)
 {
     if (l->inheritances)
         qsort(l->inherited, l->inheritances, sizeof(*l->inherited), oldest_first);
+    for (struct pl_inherited *first = l->inherited, *end;
+         l->inheritances && first < l->inherited + l->inheritances; first = end) {
+        bool doubted = false;
+        for (end = first; end < l->inherited + l->inheritances && !strcmp(end->name, first->name);)
+            doubted |= end++->doubted;
+        for (struct pl_inherited *each = first; each < end; each++) {
+            each->first = first;
+            each->end = end;
+            each->doubted = doubted;
+        }
+    }
 }
 
 /* A creator can store any value at an unused address, so theirs does not displace another's. */
@@ -84,13 +115,14 @@ const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t 
     return best;
 }
 
-pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
-                         const struct pl_inherited *record)
+static pl_err read_one(struct pl_value *out, struct pl_shown_pin *out_pin,
+                       const struct pl_register *reg, const struct pl_inherited *record)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_READ,
                                                    .vaults = UINT64_C(1) << record->vault};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_record_request request = {.has_address = true};
+    struct pl_api_record_request request = {
+        .has_address = true, .has_pins = reg->by.pins, .pins = true};
     struct pl_api_record_page m;
     memcpy(request.address, record->address, sizeof(request.address));
     x.body[record->vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
@@ -98,10 +130,67 @@ pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
     PL_TRY(reg->exchange(reg, &x));
     PL_TRY(pl_page_read(&m, &memory, x.answer[record->vault]));
     PL_REQUIRE(m.slots.n == 1, RECORD_ALTERED);
-    PL_TRY(open_as(out, reg, record->from, m.slots.v));
+    PL_TRY(open_as(out, out_pin, reg, record->from, m.slots.v));
     PL_REQUIRE(strcmp(out->name, record->name) == 0 &&
                    memcmp(out->id, record->id, sizeof(out->id)) == 0,
                RECORD_ALTERED);
+    return PL_OK;
+}
+
+struct shown {
+    struct pl_shown_pin pin[PL_VAULTS_MAX];
+};
+
+static void shown_free(struct shown **s)
+{
+    for (size_t i = 0; *s && i < PL_VAULTS_MAX; i++)
+        pin_free(&(*s)->pin[i]);
+    free(*s);
+}
+
+static pl_err judge(struct pl_cell *cell, const struct pl_register *reg,
+                    const struct pl_inherited *record)
+{
+    struct shown *s PL_CLEANUP(shown_free) = calloc(1, sizeof(*s));
+    uint64_t heard = 0;
+    PL_REQUIRE(s, NO_MEMORY);
+    for (const struct pl_inherited *each = record->first; each < record->end; each++) {
+        struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+        struct pl_shown_pin *pin = &s->pin[each->vault];
+        heard |= UINT64_C(1) << each->vault;
+        PL_TRY(pin->live ? PL_OK : read_one(&v, pin, reg, each));
+    }
+    return pl_pins_judge(cell, reg, s->pin, heard);
+}
+
+/* Makes *out a pinned value without what is as old as its pin. */
+static pl_err take_pinned(struct pl_value *out, const struct pl_register *reg,
+                          const struct pl_value *pinned)
+{
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    *out = *pinned;
+    out->sets = (struct pl_span){0};
+    out->plain = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    PL_TRY(pl_bundle_parse(&b, reg->crypto, pinned->payload));
+    pl_bundle_keep_lasting(&b);
+    PL_TRY(pl_bundle_write(&out->plain, &b));
+    out->payload = pl_wr_span(&out->plain);
+    out->hold_s = PL_HOLD_FOREVER;
+    return pl_entropy(out->id, sizeof(out->id));
+}
+
+pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
+                         const struct pl_inherited *record)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+    memcpy(cell.name, record->name, sizeof(cell.name));
+    PL_TRY(read_one(&cell.value, &pin, reg, record));
+    PL_TRY(record->doubted ? judge(&cell, reg, record) : PL_OK);
+    if (cell.pins.state >= PL_PINS_CONTESTED)
+        return take_pinned(out, reg, cell.pins.key);
+    *out = cell.value;
+    cell.value = (struct pl_value){0};
     return PL_OK;
 }
 
@@ -126,7 +215,7 @@ pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg, const s
         if (pl_listing_find(guarded, record->name)) /* converted since the backup */
             continue;
         if (listed ? !record->admin || pl_ballot_compare(listed->ballot, record->ballot) >= 0
-                   : record->removed)
+                   : record->removed && !record->doubted)
             continue;
         PL_TRY(pl_inherited_write(reg, record, listed));
         ++*out_n;

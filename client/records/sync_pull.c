@@ -218,15 +218,6 @@ static pl_err keep_older_versions(const struct pl_sync *r, const struct sides *s
                           pl_wr_span(&own->bytes));
 }
 
-/* The rest of a pinned value is as old as its pin, and must not make a repair act. */
-static void keep_lasting_files(struct pl_bundle *b)
-{
-    b->lease = (struct pl_lease){0};
-    for (size_t i = b->n; i-- > 0;)
-        if (strncmp(b->file[i].suffix, "key.", strlen("key.")) == 0)
-            pl_bundle_remove(b, &b->file[i]);
-}
-
 static struct pl_span transit_in(const struct pl_bundle *b)
 {
     const struct pl_bundled *file = pl_bundle_file(b, PL_STORE_TRANSIT);
@@ -258,7 +249,7 @@ static pl_err follow_pin(struct pl_sync *r, struct sides *s)
         const enum pl_tri gone = pl_key_is_gone(r, known);
         PL_TRY(gone == PL_TRUE ? PL_OK : other_key(r, gone));
     }
-    keep_lasting_files(&s->next);
+    pl_bundle_keep_lasting(&s->next);
     return install(r, s, true);
 }
 

@@ -77,6 +77,14 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c)
     return PL_OK;
 }
 
+void pl_bundle_keep_lasting(struct pl_bundle *b)
+{
+    b->lease = (struct pl_lease){0};
+    for (size_t i = b->n; i-- > 0;)
+        if (strncmp(b->file[i].suffix, "key.", strlen("key.")) == 0)
+            pl_bundle_remove(b, &b->file[i]);
+}
+
 /* ---- Descriptors ----------------------------------------------------------------------------- */
 
 pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor)

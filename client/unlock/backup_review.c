@@ -325,8 +325,9 @@ static pl_err review_records(struct review *r)
     for (size_t at = 0; at < l.inheritances;) {
         const struct pl_inherited *record = pl_inherited_next(&l, &at);
         const struct pl_listed *listed = pl_listing_find(&l, record->name);
-        if (record->removed || pl_kv_name_kind(pl_span_str(record->name)) == PL_KV_ENTRY ||
-            (listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0))
+        const bool is_current = listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0;
+        if (((record->removed || is_current) && !record->doubted) ||
+            pl_kv_name_kind(pl_span_str(record->name)) == PL_KV_ENTRY)
             continue;
         pl_hsm_enter();
         const pl_err e = review_record(r, &reg, record, listed);
@@ -344,8 +345,7 @@ static bool is_admin(const struct pl_hsm *hsm)
     return who && who->admin_bit;
 }
 
-/* Backups have no pins. A pin is final, so this waits until the review has chosen each descriptor.
- */
+/* A pin is final, so this waits until the review has chosen each descriptor. */
 static void pin_names(struct review *r)
 {
     if (!pl_roster_has_annex(pl_anchor_roster(r->run.hsm->anchor)))

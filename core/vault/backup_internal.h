@@ -5,9 +5,15 @@
 #include "vault/backup.h"
 #include "vault/register_state.h"
 
-enum { ITEM_CELL = 1, ITEM_KEY = 2, BATCH_BYTES = PL_BATCH_PAGES * PL_PAGE_PLAIN };
+enum {
+    ITEM_CELL = 1,
+    ITEM_KEY = 2,
+    ITEM_PINNED_CELL = 3,
+    BATCH_BYTES = PL_BATCH_PAGES * PL_PAGE_PLAIN
+};
 _Static_assert(SEALED_MAX + PL_POLICY_BYTES + USES_BYTES + 4096 <= BATCH_BYTES,
                "a batch holds the largest key");
+_Static_assert(2 * PL_LIMIT_RECORD_BYTES + 4096 <= BATCH_BYTES, "and a record with its pin");
 
 /* ---- backup.c -------------------------------------------------------------------------------- */
 

@@ -51,14 +51,15 @@ static void take_cells(struct pl_backup_call *call, const struct pl_vault *v)
             h->cursor = 0;
             return;
         }
-        if (call->items.n + found->value.n + ITEM_OVERHEAD > BATCH_BYTES)
+        const size_t bytes = found->value.n + pl_cell_older_value(found).n + ITEM_OVERHEAD;
+        if (call->items.n + bytes > BATCH_BYTES)
             return;
         h->cursor = found->changed + 1;
-        if (found == mark || !found->value.n)
+        if (found == mark || (!found->value.n && !found->pin.value.n))
             continue;
         struct cell cell = *found;
-        pl_wr_u8(&call->items, ITEM_CELL);
-        pl_code_cell(&(struct coder){.w = &call->items}, &cell);
+        pl_wr_u8(&call->items, pl_cell_has_pin(found) ? ITEM_PINNED_CELL : ITEM_CELL);
+        pl_code_pinned_cell(&(struct coder){.w = &call->items}, &cell);
         h->records++;
     }
 }

@@ -205,11 +205,16 @@ pl_err pl_restore_prepare(struct pl_restoring *r, const struct pl_env *env)
         return e;
     }
     struct coder k = {.r = r->unread};
-    pl_code_cell(&k, &r->item->cell);
+    struct cell *cell = &r->item->cell;
+    const bool pinned = r->item->kind == ITEM_PINNED_CELL;
+    (pinned ? pl_code_pinned_cell : pl_code_cell)(&k, cell);
     r->unread = k.r;
-    PL_REQUIRE(r->item->kind == ITEM_CELL && !k.r.bad && r->item->cell.value.n > 0 &&
-                   !pl_span_zero(PL_ARR(r->item->cell.address)),
+    PL_REQUIRE(pinned ? pl_cell_has_pin(cell) && !cell->guarded : r->item->kind == ITEM_CELL,
                BACKUP_DAMAGED);
+    PL_REQUIRE(!k.r.bad && (cell->value.n || cell->pin.value.n) &&
+                   !pl_span_zero(PL_ARR(cell->address)),
+               BACKUP_DAMAGED);
+    pl_wipe(cell->pin.writer, sizeof(cell->pin.writer));
     return PL_OK;
 }
 
@@ -220,9 +225,9 @@ static pl_err commit_cell(const struct cell *cell, struct pl_vault *v, const str
     if (cell->guarded)
         return pl_guarded_restore(v, log, *cell, now);
     const struct cell *old = pl_cell_at(v, cell->address);
-    if (old && pl_span_eq(old->value, cell->value))
+    if (old && pl_span_eq(old->value, cell->value) && pl_span_eq(old->pin.value, cell->pin.value))
         return PL_OK;
-    return pl_cell_write(v, log, PL_REGISTER_ACCEPT, *cell, now);
+    return pl_cell_write(v, log, cell->value.n ? PL_REGISTER_ACCEPT : PL_REGISTER_DROP, *cell, now);
 }
 
 /* A key that is here already came with an interrupted batch, or from a survivor. */

@@ -241,7 +241,7 @@ static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *l
     const struct pl_ballot seen = {call->by.serial, call->m.round};
     *out_granted = mark && mark->accepted.serial == call->by.serial &&
                    (!old || !pl_ballot_below(seen, old->promised));
-    const bool pinned = pl_pinned_copy(v, old, call->now) != NULL;
+    const bool pinned = pl_pinned_copy(v, old, call->now) && !pl_span_zero(PL_ARR(old->pin.writer));
     if (!*out_granted || !old || (pinned && !old->value.n))
         return PL_OK;
     struct cell c = {.promised = old->promised};

@@ -49,7 +49,7 @@ void pl_code_cell(struct coder *k, struct cell *c)
     pl_code_vec(k, &c->value, PL_LIMIT_RECORD_BYTES);
 }
 
-static void code_pinned_cell(struct coder *k, struct cell *c)
+void pl_code_pinned_cell(struct coder *k, struct cell *c)
 {
     struct pin *pin = &c->pin;
     pl_code_cell(k, c);
@@ -74,7 +74,7 @@ static pl_err read_entry(enum pl_register_op *out_op, struct cell *out, struct p
     struct coder k = {.r = pl_rd(body)};
     const uint8_t op = pl_rd_u8(&k.r);
     *out = (struct cell){0};
-    code_pinned_cell(&k, out);
+    pl_code_pinned_cell(&k, out);
     PL_REQUIRE(pl_rd_end(&k.r) == PL_OK && op >= PL_REGISTER_PREPARE && op <= PL_REGISTER_DROP &&
                    (op == PL_REGISTER_ACCEPT) == (out->value.n > 0),
                ENTRY_BODY);
@@ -313,7 +313,7 @@ pl_err pl_cell_write(struct pl_vault *v, const struct pl_log *log, enum pl_regis
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(CELL_BYTES);
     pl_wr_u8(&body, (uint8_t)op);
-    code_pinned_cell(&(struct coder){.w = &body}, &cell);
+    pl_code_pinned_cell(&(struct coder){.w = &body}, &cell);
     PL_TRY(pl_wr_end(&body));
     struct change ch = {.kind = PL_ENTRY_RECORD, .now = now, .cell = pl_wr_span(&body)};
     return pl_vault_write(v, log, &ch);
@@ -345,7 +345,7 @@ static void code_item(struct coder *k, struct cell *cell)
 {
     pl_code_u64(k, &cell->changed);
     pl_code_u64(k, &cell->last);
-    code_pinned_cell(k, cell);
+    pl_code_pinned_cell(k, cell);
 }
 
 bool pl_registers_take(struct pl_wr *out, const struct pl_vault *v, uint64_t *cursor,

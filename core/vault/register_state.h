@@ -9,9 +9,10 @@ struct pin {
     uint8_t handle[PL_HANDLE_BYTES];
     struct pl_ballot ballot; /* of `value` */
     uint8_t by[PL_RECORD_MAKER];
-    uint8_t writer[PL_RECORD_MAKER]; /* of the cell's own value */
-    struct pl_span value;            /* empty: nothing is pinned; it may be the cell's own span */
-    struct pl_span lifted;           /* as in a record_pin */
+    /* Of the cell's own value. Zeros: the cell came with a backup, and a drop takes its pin too. */
+    uint8_t writer[PL_RECORD_MAKER];
+    struct pl_span value;  /* empty: nothing is pinned; it may be the cell's own span */
+    struct pl_span lifted; /* as in a record_pin */
 };
 
 struct cell {
@@ -71,6 +72,8 @@ static inline struct pl_span pl_cell_older_value(const struct cell *c)
 
 /* Without its pin. */
 void pl_code_cell(struct coder *k, struct cell *c);
+/* With its pin, if it has one. A reader expects a pin unless the input ends. */
+void pl_code_pinned_cell(struct coder *k, struct cell *c);
 
 /* Each returns NULL if there is none. */
 struct cell *pl_cell_at(const struct pl_vault *v, const uint8_t address[static 32]);

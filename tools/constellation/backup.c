@@ -219,9 +219,8 @@ static void name_unrestorable(const struct tool_backup_output *out, const struct
     if (out->failed && s->unaccounted)
         tool_note(out->t, "it is not known whether the backup can restore untracked disks and "
                           "descriptors; record them with `pleiad key track`");
-    tool_warn_of_names(
-        out->t, h,
-        "a backup has each name's newest record and no pins, so correct that and take another");
+    tool_warn_of_names(out->t, h,
+                       "the backup has these faults too, so correct them and take another");
 }
 
 static void show_progress(void *t, const char *doing, uint64_t done)
