@@ -84,7 +84,7 @@ def unpinned_move(team):
     with paused([target]):
         for request in 'removal.json', 'requests/former.json':
             text, signed = sign(request)
-            ok(f'and {request} while the new holder is silent', not signed and 'the name mover' in text, text)
+            ok(f'and {request} while the new holder is silent', not signed and 'does not answer' in text, text)
     done = team.at('ann', *remove, '--accept-unaccounted', '--out', 'honest.json')
     ok('so does a requester', 'the name mover' in done.stderr and not os.path.exists('honest.json'), said(done))
     tap = dict.fromkeys(('credential_id', 'authenticator_data', 'client_data', 'signature'), 'AAAA')
@@ -110,8 +110,8 @@ def unfinished_restore(team):
 
 def test():
     team = Reference('--spare', '1')
-    unpinned_move(team)
     older_versions(team)
+    unpinned_move(team)
     unfinished_restore(team)
 
 
