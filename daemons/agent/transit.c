@@ -131,17 +131,6 @@ static pl_err read_route(struct transit_exchange *x, const struct agent_mount *m
     return *name ? transit_name_key(x, name) : PL_OK;
 }
 
-/* As in Vault, creating a key that exists succeeds and changes nothing. */
-static pl_err create(struct transit_exchange *x)
-{
-    const bool existed = agent_key_exists(x->client->agent, x->request.name);
-    PL_TRY(transit_create(x));
-    if (existed)
-        x->warning[x->warning[0] != NULL] =
-            "the key already existed, and keeps its type and settings";
-    return PL_OK;
-}
-
 static pl_err perform(struct transit_exchange *x)
 {
     static pl_err (*const handlers[])(struct transit_exchange *) = {
@@ -158,7 +147,7 @@ static pl_err perform(struct transit_exchange *x)
         [TRANSIT_HASH] = transit_hash,
         [TRANSIT_LIST] = transit_list,
         [TRANSIT_READ] = transit_read,
-        [TRANSIT_CREATE] = create,
+        [TRANSIT_CREATE] = transit_create,
         [TRANSIT_ROTATE] = transit_rotate,
         [TRANSIT_CONFIGURE] = transit_configure,
         [TRANSIT_DELETE] = transit_delete,

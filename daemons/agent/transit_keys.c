@@ -286,6 +286,9 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
     if (e == PL_OK)
         agent_key_caveat(x->caveat, *out);
     PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
+    /* As in Vault, creating a key that exists succeeds and changes nothing. */
+    if (e != PL_OK && x->request.op == TRANSIT_CREATE)
+        x->warning[0] = "the key already existed, and keeps its type and settings";
     agent_detail_clear();
     agent_key_put(out);
     return transit_key_open(out, x);
