@@ -5,11 +5,15 @@ usage: year.py simulator|hosts KEYS UPDATES
 
 With `hosts`, it follows the deployment guide in new PID, mount and network namespaces, which end with the test.
 """
+import base64
 import os
 import shutil
 import subprocess
 import sys
 from contextlib import contextmanager
+
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
 ON_HOSTS, KEYS, UPDATES = sys.argv[1] == 'hosts', int(sys.argv[2]), int(sys.argv[3])
 if ON_HOSTS and os.getppid() != 1:
@@ -44,18 +48,25 @@ class Estate:
         for name in self.secrets:
             pleiad('key', 'split', '--name', name, '-k', '2', '-n', '4', input=name)
         self.agent = Agent('agent', '--dir', 'app')
-        self.signatures = self.sign()
-        ok('the application signs with every key', all(self.signatures))
+        self.public = {name: load_pem_public_key(pleiad('key', 'public', '--key', name).encode())
+                       for name in self.signers}
+        ok('the application signs with every key', all(map(self.signs, self.signers)))
         self.ciphertexts = [self.agent.put('encrypt/' + name, plaintext=HELLO)[1]['ciphertext']
                             for name in self.ciphers]
         self.application = Application(self.agent, self.ciphers, self.signers)
 
-    def sign(self):
-        return [self.agent.put('sign/' + name, input=HELLO)[1].get('signature') for name in self.signers]
+    def signs(self, name):
+        """A threshold key's signatures differ each time, so this verifies one with the first day's public key."""
+        signature = self.agent.put('sign/' + name, input=HELLO)[1].get('signature', '')
+        try:
+            self.public[name].verify(base64.b64decode(signature.split(':')[-1]), base64.b64decode(HELLO))
+        except InvalidSignature:
+            return False
+        return True
 
     def damage(self):
         drill = at('ann', 'drill', '--all')
-        return [name for name, now, then in zip(self.signers, self.sign(), self.signatures) if now != then] + \
+        return [name for name in self.signers if not self.signs(name)] + \
             [name for name, text in zip(self.ciphers, self.ciphertexts)
              if self.agent.put('decrypt/' + name, ciphertext=text)[1].get('plaintext') != HELLO] + \
             [name for name in self.secrets if at('ann', 'key', 'recover', '--key', name).stdout != name] + \
