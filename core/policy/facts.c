@@ -1,4 +1,5 @@
 /* What a policy says of itself, and whom it recognises. */
+#include "attest/tpm/provider.h"
 #include "policy/internal.h"
 #include "policy/rights.h"
 #include "policy/roster.h"
@@ -166,12 +167,16 @@ static uint64_t signer_principals(const struct pl_policy *p, const struct pl_sig
 
 /* ---- Connections ---------------------------------------------------------------------------- */
 
+/* A cloud provider can quote any PCRs under the certificate of a vault that it hosts. Such a
+ * machine is therefore an application only for a profile that lists it. */
 static void match_profiles(struct pl_facts *out, const struct pl_policy *p,
                            const struct pl_caller *who)
 {
     for (unsigned i = 0; who->claims && i < p->profiles; i++) {
         struct pl_profile profile;
         pl_policy_profile(p, i, &profile);
+        if (pl_claim_get(who->claims, PL_CLAIM_PROVIDER).n > 0)
+            profile.any_platform = false;
         pl_err e = pl_profile_match(who->claims, &profile, who->now);
         out->profile_is |= (uint32_t)(e == PL_OK) << i;
         out->profile_maybe |= (uint32_t)(pl_err_class(e) == PL_C_AGAIN) << i;
@@ -340,11 +345,18 @@ static bool has_role(const struct pl_policy *p, const struct node *n, const stru
            pl_span_eq(pl_word(p, n->words.at), s->iss);
 }
 
+/* A vault at a cloud provider has two vendors: that provider, and "tpm". */
+static bool has_vendor(const struct pl_vault_facts *v, struct pl_span vendor)
+{
+    return pl_span_eq(vendor, v->vendor) ||
+           (pl_provider_parse(v->vendor) && pl_span_is(vendor, pl_tee_vendor(PL_TEE_TPM)));
+}
+
 static enum pl_tri is_vault(const struct pl_policy *p, const struct node *n,
                             const struct pl_vault_facts *v)
 {
     struct pl_span vendor = pl_word(p, n->words.at), label = pl_word(p, n->words.at + 1u);
-    enum pl_tri by = pl_span_eq(vendor, v->vendor) ? PL_TRUE : PL_FALSE;
+    enum pl_tri by = has_vendor(v, vendor) ? PL_TRUE : PL_FALSE;
     enum pl_tri at = has_span(v->label, v->labels, label) ? PL_TRUE : PL_FALSE;
     return pl_both(vendor.n == 0      ? PL_TRUE
                    : v->vendor.n == 0 ? PL_UNKNOWN

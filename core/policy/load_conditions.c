@@ -1,4 +1,5 @@
 /* Conditions of a policy's document. */
+#include "attest/tpm/provider.h"
 #include "policy/internal.h"
 
 #include <string.h>
@@ -199,12 +200,13 @@ static void load_step_up(struct load *l, struct pl_json *j, struct node *n, stru
 
 static void check_vendor(struct load *l, struct pl_json *j, struct pl_span word)
 {
-    bool known = pl_span_is(word, "sim");
+    bool known = pl_span_is(word, "sim") || pl_provider_parse(word);
     for (unsigned t = 1; t < PL_TEE_COUNT; t++)
         known = known || pl_span_is(word, pl_tee_vendor((enum pl_tee)t));
     if (!known)
         pl_load_refuse(l->why, j, PL_FAIL(POLICY_NAME),
-                       "unknown vendor `%s`: use intel, amd, aws, tpm or sim", pl_shown(word).text);
+                       "unknown vendor `%s`: use intel, amd, tpm, aws, google, azure or sim",
+                       pl_shown(word).text);
 }
 
 bool pl_policy_label(struct pl_span s)

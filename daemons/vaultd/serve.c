@@ -732,8 +732,11 @@ static void worker_free(struct worker *w)
 }
 
 /* Whose hardware this runs on, in the word that policies use. */
-static const char *vendor_of(const char *tee)
+static const char *vendor_of(const struct pl_tee_self *self)
 {
+    const char *tee = self->tee;
+    if (self->provider)
+        return self->provider;
     for (unsigned t = 1; t < PL_TEE_COUNT; t++)
         if (strcmp(tee, pl_tee_text((enum pl_tee)t)) == 0)
             return pl_tee_vendor((enum pl_tee)t);
@@ -764,7 +767,7 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
                              .self = &vd->self,
                              .stamp_key = vd->stamp_key,
                              .point_check = vd->point_check,
-                             .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee)->tee)),
+                             .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee))),
                              .host_readable = pl_tee_self(vd->tee)->host_readable,
                              .vault_claims = peers_vault_claims,
                              .vault_line = peers_vault_line,

@@ -54,6 +54,7 @@ struct pl_tee_self {
     uint64_t svn;        /* security version of the code; 0 where there is none */
     size_t measurements; /* the first one identifies the program */
     struct pl_tee_measurement measurement[PL_TEE_MEASUREMENTS_MAX];
+    const char *provider; /* the cloud that a TPM's certificate names, or NULL; static */
 };
 
 /* Named files that were measured. Names and bytes live in `mem` until freed. */

@@ -443,6 +443,8 @@ static pl_err tpm_open(void **out_dev, struct pl_tee_self *self)
     PL_TRY(open_key(t));
     PL_TRY(load_certificates(t, path ? path : DEFAULT_CERTIFICATE));
     PL_TRY(describe(t, self));
+    const enum pl_provider provider = pl_provider_of_chain(pl_wr_span(&t->certificates));
+    self->provider = provider ? pl_provider_text(provider) : NULL;
     *out_dev = t;
     t = NULL;
     return PL_OK;

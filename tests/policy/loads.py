@@ -183,7 +183,7 @@ class Reader:
             self.one_more("vault")
             if not v: self.no("JSON_MISSING")
             if not re.match("[^=]+=", v.get("label", "a=b")) or not 3 <= len(v.get("label", "a=b")) <= 128: self.no("POLICY_VALUE")
-            if v.get("vendor", "intel") not in ("intel", "amd", "aws", "tpm", "sim"): self.no("POLICY_NAME")
+            if v.get("vendor", "intel") not in ("intel", "amd", "aws", "google", "azure", "tpm", "sim"): self.no("POLICY_NAME")
 
     def attested(self, a):
         if self.members(a, ("profile",)) and a["profile"] not in self.doc.get("profiles", {}): self.no("POLICY_NAME")
@@ -568,7 +568,7 @@ EDITS = {
                + [many(n, {"step_up": {"fresh_for": "5m"}}) for n in (32, 33)]
                + [when({"step_up": {"fresh_for": "5m"}}, 1), when({"not": {"step_up": {"fresh_for": "5m"}}})],
     "vault": [when({"vault": v}, i) for i in (0, 1) for v in ({"vendor": "intel"}, {"label": "a=b"}, {"vendor": "intel", "label": "a=b"}, {"vendor": "amd", "label": "a=b"}, {}, {"vendor": ""}, {"vendor": "none"}, {"label": ""}, {"label": "ab="}, {"label": "ab"}, {"label": "a="}, {"label": "=ab"}, {"label": "=a=b"}, {"label": "a=b"}, {"label": "a=" + "b" * 126},
-                                                        {"label": "a=" + "b" * 127}, {"vendor": "acme"}, {"vendor": "sim"}, {"more": 1})] + [when({"not": {"vault": {"vendor": "amd"}}})]
+                                                        {"label": "a=" + "b" * 127}, {"vendor": "acme"}, {"vendor": "sim"}, {"vendor": "google"}, {"more": 1})] + [when({"not": {"vault": {"vendor": "amd"}}})]
              + [many(n, {"vault": {"vendor": "amd"}}) for n in (32, 33)] + [crowd(15, when({"vault": {"vendor": "amd"}})), crowd(14, when({"vault": {"vendor": "amd"}})),
                 *[crowd(14, who(oidc(A, roles=[f"r{i}" for i in range(n)])), when({"vault": {"vendor": "amd"}})) for n in (15, 16)],
                 *[crowd(14, who(oidc(A, roles=[f"r{i}" for i in range(n)])), many(2, {"vault": {"vendor": "amd"}})) for n in (13, 14)]],

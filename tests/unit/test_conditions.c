@@ -367,6 +367,28 @@ TEST(what_a_vault_does_not_know_of_itself_is_unknown)
     pl_policy_free(p);
 }
 
+TEST(a_rented_vault_has_its_provider_and_tpm_as_vendors)
+{
+    static const struct {
+        const char *when, *vendor;
+        enum pl_tri expected;
+    } cases[] = {{"{'not':{'vault':{'vendor':'aws'}}}", "aws", PL_FALSE},
+                 {"{'not':{'vault':{'vendor':'tpm'}}}", "azure", PL_FALSE},
+                 {"{'vault':{'vendor':'google'}}", "google", PL_TRUE},
+                 {"{'vault':{'vendor':'google'}}", "aws", PL_FALSE},
+                 {"{'vault':{'vendor':'google'}}", "tpm", PL_FALSE},
+                 {"{'vault':{'vendor':'tpm'}}", "amd", PL_FALSE}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct pl_policy *p = load_when(cases[i].when);
+        NEED(p != NULL);
+        struct pl_signer ci = jws(0xc1, NOW);
+        struct pl_vault_facts vault = {.vendor = pl_span_str(cases[i].vendor)};
+        struct pl_caller who = {.request = &ci, .requests = 1, .now = at_now, .vault = &vault};
+        CHECK(decide(p, &who, PL_OP_SIGN) == cases[i].expected);
+        pl_policy_free(p);
+    }
+}
+
 /* ---- Guards --------------------------------------------------------------------------------- */
 
 #define GUARD "{'by':['owner/*'],'approvals':{'of':['managers/*'],'at_least':2,'fresh_for':'10m'}}"

@@ -601,6 +601,42 @@ TEST(callers_become_principals_only_by_proof)
     pl_policy_free(p);
 }
 
+static bool is_application(const char *platforms, const struct pl_claims *claims)
+{
+    char profile[512];
+    snprintf(profile, sizeof(profile),
+             "\"custom-tpm\",\"roots\":[\"" ONES "\"],\"measurements\":{\"pcr11\":[\"" AS "\"]},"
+             "\"memory\":\"host_readable\",\"platforms\":%s",
+             platforms);
+    struct pl_policy *p =
+        load(with("\"sim-sgx\",\"measurements\":{\"mrenclave\":[\"" AS "\"]},\"platforms\":\"any\"",
+                  profile));
+    struct pl_facts f = {0};
+    if (p)
+        pl_policy_facts(&f, p, &(struct pl_caller){.claims = claims, .now = {1000, 1000}});
+    pl_policy_free(p);
+    return f.is != 0;
+}
+
+TEST(a_rented_machine_is_an_application_only_if_the_profile_lists_it)
+{
+    struct pl_claims claims = {.tee = PL_TEE_TPM,
+                               .trust = PL_TRUST_CUSTOM,
+                               .name = "custom-tpm",
+                               .memory = PL_MEMORY_HOST_READABLE,
+                               .tcb.status = PL_TCB_NOT_RATED,
+                               .latest_s = 2000,
+                               .platform_id_n = 32};
+    memset(claims.root_spki_sha256, 0x11, 32);
+    memset(claims.platform_id, 0x22, 32);
+    CHECK_OK(pl_claim_put(&claims, PL_CLAIM_PCR11, test_hex(AS)));
+    CHECK(is_application("\"any\"", &claims));
+    CHECK_OK(pl_claim_put(&claims, PL_CLAIM_PROVIDER, PL_LIT("azure")));
+    CHECK(!is_application("\"any\"", &claims));
+    CHECK(!is_application("[\"" ONES "\"]", &claims));
+    CHECK(is_application("[\"" TWOS "\"]", &claims));
+}
+
 static void check_example(const char *name, bool loads, const char *word)
 {
     char path[512];

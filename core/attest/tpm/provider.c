@@ -57,6 +57,14 @@ enum pl_provider pl_provider_of(const struct pl_cert *certificate)
                                           : PL_PROVIDER_NONE;
 }
 
+enum pl_provider pl_provider_of_chain(struct pl_span certificates)
+{
+    struct pl_rd r = pl_rd(certificates);
+    struct pl_path path = {0};
+    return pl_path_add(&path, pl_certs_next(&r)) == PL_OK ? pl_provider_of(&path.cert[0])
+                                                          : PL_PROVIDER_NONE;
+}
+
 const char *pl_claims_vendor(const struct pl_claims *claims)
 {
     const enum pl_provider provider = pl_provider_parse(pl_claim_get(claims, PL_CLAIM_PROVIDER));

@@ -31,6 +31,8 @@ const char *pl_provider_text(enum pl_provider provider); /* "aws" */
 enum pl_provider pl_provider_parse(struct pl_span text); /* NONE when unknown */
 /* The provider that an enrolment certificate names, or NONE. */
 enum pl_provider pl_provider_of(const struct pl_cert *certificate);
+/* The same for the first of these concatenated DER certificates. Nothing is verified. */
+enum pl_provider pl_provider_of_chain(struct pl_span certificates);
 
 /* The spans are borrowed. */
 struct pl_provider_proof {
