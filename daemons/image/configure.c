@@ -108,6 +108,7 @@ bool configure(struct machine *m)
     struct provider p = {0};
     if (!provider_find(&p) || !disks_copy_settings(m))
         return false;
+    m->provider = p.name;
     if (access(SETTINGS_FILE, F_OK) == 0)
         return from_disk(m, &p);
     if (p.name)

@@ -5,10 +5,12 @@
  *     GET  /v1/enrolment/endorsement  the TPM's endorsement certificate
  *     POST /v1/enrolment/credential   proves that both keys are in one TPM
  *     POST /v1/enrolment/proof        a cloud provider's proof (attest/tpm/provider.h)
- *     PUT  /v1/enrolment/certificate  accepted only from the authority that --authority names
+ *     PUT  /v1/enrolment/certificate  accepted only from the authority that --authority names, and
+ *                                     only if it names the provider of --provider
  *
  * Nothing here is secret, and no caller is authenticated. An error's body is the name of its code.
  */
+#include "attest/tpm/provider.h"
 #include "attest/tpm/tpm.h"
 #include "daemons/common/boot_events.h"
 #include "daemons/common/service.h"
@@ -17,6 +19,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -28,13 +31,14 @@ static struct pl_dopt opts[] = {
     {"listen", "HOST:PORT", "numeric address to serve on", NULL, true},
     {"authority", "DIGEST", "the SHA-256 of the enrolment authority's key", NULL, true},
     {"certificate", "FILE", "where the TPM's certificate is kept", NULL, true},
+    {"provider", "NAME", "the cloud that a new certificate must name", NULL, false},
     {NULL, NULL, NULL, NULL, false},
 };
 
 static struct pl_wr key, spki;
 static uint8_t authority[PL_SHA256_BYTES];
 
-static pl_err check_certificates(struct pl_crypto *c, struct pl_span file)
+static pl_err check_certificates(struct pl_crypto *c, struct pl_span file, const char *provider)
 {
     struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(DOCUMENT_BYTES);
     struct pl_path path = {0};
@@ -51,20 +55,24 @@ static pl_err check_certificates(struct pl_crypto *c, struct pl_span file)
     PL_TRY(pl_cert_signed_by(c, &path.cert[1], path.cert[1].spki));
     PL_TRY(pl_clock_wall(&now_s));
     PL_REQUIRE(now_s <= path.cert[0].valid.to_s, EVIDENCE_TIME);
+    PL_REQUIRE(!provider || strcmp(provider, pl_provider_text(pl_provider_of(&path.cert[0]))) == 0,
+               PROFILE_PLATFORM);
     return PL_OK;
 }
 
+/* The provider is not compared here, so that no enrolled vault stops when its SMBIOS tables change.
+ */
 static pl_err check_stored(struct pl_crypto *c)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(DOCUMENT_BYTES);
     PL_TRY(pl_file_read(&file, pl_daemon_opt(opts, "certificate"), DOCUMENT_BYTES));
-    return check_certificates(c, pl_wr_span(&file));
+    return check_certificates(c, pl_wr_span(&file), NULL);
 }
 
 static pl_err store(struct pl_crypto *c, struct pl_span file)
 {
     PL_REQUIRE(file.n <= DOCUMENT_BYTES, FILE_SIZE);
-    PL_TRY(check_certificates(c, file));
+    PL_TRY(check_certificates(c, file, pl_daemon_opt(opts, "provider")));
     PL_TRY(pl_file_write(pl_daemon_opt(opts, "certificate"), file, 0600, PL_FILE_REPLACE));
     pl_event(PL_LOG_INFO, "enrolled", NULL);
     kill(getpid(), SIGTERM); /* the response is still sent */

@@ -30,6 +30,8 @@ static int enrol(struct machine *m)
                                 m->settings.authority,
                                 "--certificate",
                                 certificate,
+                                m->provider ? "--provider" : NULL,
+                                m->provider,
                                 NULL};
     /* AWS's proof needs a vendor command, which the kernel's resource manager refuses. */
     const int status =

@@ -59,6 +59,7 @@ struct dhcp {
 struct machine {
     struct settings settings;
     struct dhcp dhcp;
+    const char *provider; /* the name of its cloud, or NULL */
     bool snp;
     int signals, button; /* descriptors */
     bool stopping;       /* the host has asked for a shutdown */

@@ -1,5 +1,5 @@
-/* The cloud provider that the machine's SMBIOS tables name. They only say where the settings come
- * from; the provider's proof at enrolment does not depend on them. */
+/* The cloud provider that the machine's SMBIOS tables name. They say where the settings come from,
+ * and which name enrolment must certify. The provider's proof does not depend on them. */
 #include "daemons/image/init.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"

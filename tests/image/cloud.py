@@ -94,6 +94,8 @@ def life(provider, bus, mtu):
     ok("only a machine on Azure reports that it is ready", guest.metadata.ready == (provider == "azure"))
     done = run(f"pleiad image enrol {GUEST} --image image2/vault.efi {' '.join(guest.tpm.options)}")
     ok("it is not enrolled as another image", done.returncode and "PCR" in done.stderr, done)
+    done = run(f"pleiad image enrol {GUEST} --fingerprint {guest.event('enrolment')['fingerprint']}")
+    ok("nor without its provider's name", done.returncode and "does not name" in done.stderr, done)
     vault_id = join(guest, "image", "--image image/vault.efi", *guest.tpm.options)
     size = re.search(r"^pleiad_disk_size_bytes (\d+)", must("curl -sS 127.0.0.1:9443/metrics"), re.M)[1]
     ok("its file system has grown to the disk's size", int(size) > 19 << 30, size)
@@ -128,9 +130,11 @@ def google():
     guest.card = "virtio-net-pci,netdev=net"
     guest.start()
     ok("a new UEFI driver locks the vault", guest.event("locked")["vault_id"] == vault_id)
-    done = run(f"curl -fsSk https://{GUEST}:8443/v1/enrolment/events > events.bin;"
-               "pleiad image predict --events events.bin image2/vault.efi > driver.profile")
-    ok("its event log shows the driver", re.search("PCR 2: .*a driver", done.stderr), done)
+    predict = "pleiad image predict --events events.bin image2/vault.efi > driver.profile"
+    done = run(f"curl -fsSk https://{GUEST}:8443/v1/enrolment/events > events.bin; {predict}")
+    drivers = re.findall(r"refused in PCR 2: (\w+), a driver", done.stderr)
+    ok("its event log shows the driver, which is refused", done.returncode and drivers, done)
+    must(predict + "".join(" --accept-event " + digest for digest in drivers))
     must("pleiad constellation update --build driver.profile --build peer.profile")
     serves("and the team can accept it", "driver.profile", vault_id)
 

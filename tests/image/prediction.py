@@ -5,14 +5,18 @@ import hashlib
 import json
 import os
 import re
+import shutil
 import struct
+import sys
 from pathlib import Path
 
-from fleet import desk, refused
+from fleet import PLEIAD, desk, refused
 from scene import ok, path, play
 
 SEPARATOR, IPL, PROGRAM, DRIVER, ACTION = 4, 13, 0x80000003, 0x80000004, 0x80000007
-VECTORS = Path(os.environ.get("PL_SHARED", Path(__file__).resolve().parents[3] / "shared"), "vectors/cloud").resolve()
+CALL = b"Calling EFI Application from Boot Option"
+SOURCE = Path(__file__).resolve().parents[2]
+VECTORS = Path(os.environ.get("PL_SHARED", SOURCE.parent / "shared"), "vectors/cloud").resolve()
 
 
 def sha256(data):
@@ -37,10 +41,13 @@ def image(name, options):
 
 
 def log(*events):
-    """Each event has the data of a separator."""
+    """Each event has the data of a separator, except the firmware's call."""
     header = struct.pack("<16sI4BIHHB", b"Spec ID Event03", 0, 0, 2, 0, 2, 1, 11, 32, 0)
-    Path(path("events")).write_bytes(struct.pack("<II20xI", 0, 3, len(header)) + header + b"".join(
-        struct.pack("<IIIH32sI4x", pcr, kind, 1, 11, digest, 4) for pcr, kind, digest in events))
+    file = struct.pack("<II20xI", 0, 3, len(header)) + header
+    for pcr, kind, digest in events:
+        data = CALL if digest == sha256(CALL) else bytes(4)
+        file += struct.pack("<IIIH32sI", pcr, kind, 1, 11, digest, len(data)) + data
+    Path(path("events")).write_bytes(file)
     return "--events", "events"
 
 
@@ -70,12 +77,24 @@ def recordings(ours, end):
     ok("on Google's SEV-SNP, PCR 2 has the default value", pcrs("new.efi")["pcr2"] == [recorded["2"]])
 
 
+def build_with(image):
+    """The last step of build-image. The profile of old.efi is what release 0.2.0 predicts for any image."""
+    out = Path(path("built-" + image))
+    out.mkdir()
+    shutil.copy(path(image), out / "vault.efi")
+    script = ("import argparse, pathlib, runpy, sys; runpy.run_path(sys.argv[1])['write_profiles']"
+              "(argparse.Namespace(out=pathlib.Path(sys.argv[2]), firmware=None))")
+    done = desk.but(PYTHONPATH=str(SOURCE / "packaging"), PATH=os.path.dirname(PLEIAD)).run(
+        sys.executable, "-c", script, SOURCE / "packaging/build-image", out)
+    return done, (out / "tpm.profile").exists()
+
+
 def test():
     kernel = application("linux", text=b"code")
     new = image("new.efi", "PLEIAD_IMAGE=tpm PLEIAD_TPM_PCRS=2,4,9,11,12")
     for name, options in ("old", ""), ("later", "PLEIAD_TPM_PCRS=2,4,7"), ("snp", "PLEIAD_IMAGE=snp"):
         image(name + ".efi", options)
-    call, end, other = sha256(b"Calling EFI Application from Boot Option"), sha256(bytes(4)), sha256(b"other")
+    call, end, other = sha256(CALL), sha256(bytes(4)), sha256(b"other")
     usual = pcrs("new.efi")
     ok("no driver is assumed", (usual["pcr2"], usual["pcr4"]) == (extended(end), extended(call, end, new, kernel)))
     ok("an older image keeps its selection", set(usual) ^ set(pcrs("old.efi")) == {"pcr2"})
@@ -84,12 +103,17 @@ def test():
     program, stub = (4, PROGRAM, other), (11, IPL, other)
     boot = [*start, program, stub, program]
     ok("the log of another image gives this image's profile", pcrs("new.efi", *log(*boot)) == usual)
-    done = predict("new.efi", *log((2, DRIVER, other), *boot))
-    ok("a driver is adopted, and named",
-       extended(other, end)[0] in done.stdout and f"PCR 2: {other.hex()}, a driver" in done.stderr, done)
-    done = predict("new.efi", *log((2, SEPARATOR, other), *boot))
-    ok("it cannot pass as a separator",
-       f"{other.hex()}, unexplained" in done.stderr and f"{end.hex()}, a separator" in done.stderr, done)
+    accept = "--accept-event", other.hex().upper()
+    for name, kind, described in ("a driver", DRIVER, "a driver"), ("a false separator", SEPARATOR, "unexplained"):
+        events = log((2, kind, other), *boot)
+        for options in (), ("--accept-event", new.hex()):
+            done = predict("new.efi", *events, *options)
+            ok(f"{name} is refused, and named", done.returncode and not done.stdout and "--accept-event" in done.stderr
+               and f"refused in PCR 2: {other.hex()}, {described}" in done.stderr, done)
+        ok("its own digest accepts it", pcrs("new.efi", *events, *accept)["pcr2"] == extended(other, end))
+    refused("one digest does not accept a second event",
+            predict("new.efi", *log((2, DRIVER, other), (4, ACTION, new), *boot), *accept), "1 of its events")
+    refused("--accept-event needs a log", predict("new.efi", *accept), "needs --events")
     for name, events, pattern in [("a boot loader", [program, *boot], "another program"),
                                   ("a program after the kernel", [*boot, program], "another program"),
                                   ("no stub", [*start, program], "another program"),
@@ -104,6 +128,10 @@ def test():
     refused("the other one has no launch measurement",
             predict("new.efi", "--firmware", "linux", "--vcpus", "1", "--cpu", "EPYC-Genoa"), "vault-snp.efi")
     recordings([new, kernel], end)
+    done, written = build_with("old.efi")
+    ok("build-image refuses a profile without PCR 2",
+       done.returncode and "too old" in done.stderr and not written, done)
+    ok("and writes one that has it", *reversed(build_with("new.efi")))
 
 
 play(test, lambda: None)

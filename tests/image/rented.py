@@ -75,7 +75,8 @@ class Rented(Machine):
     def await_enrolment(self):
         self.log = path(self.name + ".log")
         self.server = self.spawn(self.log, os.environ["ENROLD"], "--listen", self.vault.endpoint,
-                                 "--authority", self.settings["authority"], "--certificate", self.name + ".pem")
+                                 "--authority", self.settings["authority"], "--certificate", self.name + ".pem",
+                                 "--provider", self.tpm.cloud.name)
         until(lambda: event(read(self.log), "enrolment"))
 
     def supervise(self):

@@ -39,7 +39,7 @@ static bool is_for_endorsement(const X509 *certificate)
 
 /* Google's present certificates have no extKeyUsage. They name an instance, and only the keyUsage
  * tells its endorsement key from its attestation key. */
-static bool is_googles(struct pl_span certificate)
+bool endorsement_is_googles(struct pl_span certificate)
 {
     struct pl_rd r = pl_rd(certificate);
     struct pl_path path = {0};
@@ -61,7 +61,7 @@ const char *endorsement_check(struct pl_span certificate, struct pl_span issuers
         problem = "a certificate is malformed";
     else if (X509_verify_cert(context) != 1)
         problem = X509_verify_cert_error_string(X509_STORE_CTX_get_error(context));
-    else if (!is_for_endorsement(leaf) && !is_googles(certificate))
+    else if (!is_for_endorsement(leaf) && !endorsement_is_googles(certificate))
         problem = "it is not marked as an endorsement certificate";
     X509_STORE_CTX_free(context);
     X509_STORE_free(store);

@@ -1,5 +1,7 @@
 /* pleiad image enrol: certifies the TPMs of running images. daemons/image/enrold.c has the routes.
  * The connection is not authenticated; the key is trusted only after one of the proofs. */
+#include "attest/ratls.h"
+#include "attest/runtime.h"
 #include "attest/tpm/tpm.h"
 #include "platform/input/input.h"
 #include "platform/net/net.h"
@@ -39,6 +41,7 @@ struct enrolment {
     struct pl_wr body;
     int status; /* 0 without a response */
     pl_err error;
+    enum pl_provider stated; /* by the evidence of a vault that answered; not verified */
 };
 
 static void enrolment_end(struct enrolment *en)
@@ -52,10 +55,20 @@ static void enrolment_end(struct enrolment *en)
 
 /* ---- Requests ---- */
 
+static enum pl_provider stated_provider(const struct pl_ratls *cert)
+{
+    struct pl_tpm_parts parts;
+    if (!cert || !cert->evidences ||
+        pl_tpm_parts_parse(&parts, pl_runtime_split(cert->evidence[0].evidence, NULL)) != PL_OK)
+        return PL_PROVIDER_NONE;
+    return pl_provider_of_chain(parts.certificates);
+}
+
 static pl_err on_established(struct pl_link *link)
 {
-    const struct enrolment *en = pl_link_user(link);
+    struct enrolment *en = pl_link_user(link);
     uint32_t stream = 0;
+    en->stated = stated_provider(pl_link_peer(link)->cert);
     return pl_link_request(link, &stream, &en->request, REQUEST_MS);
 }
 
@@ -142,6 +155,11 @@ static int call(struct enrolment *en, const char *method, const char *path, stru
     const int code = check(en, send_request(en, method, path, body));
     if (code >= 0 || en->status == HTTP_OK)
         return code;
+    if (pl_span_is(pl_wr_span(&en->body), pl_code_name(PL_E_PROFILE_PLATFORM)))
+        return refuse(en,
+                      "it runs at a cloud provider that this command does not name; give that "
+                      "provider's option, --aws, --google or --azure, with the machine's id",
+                      "");
     (void)snprintf(detail, sizeof(detail), " (status %d)", en->status);
     if (en->status == HTTP_REFUSED && en->body.n && pl_input_is_text(pl_wr_span(&en->body)))
         (void)snprintf(detail, sizeof(detail), " (%.*s)", (int)en->body.n,
@@ -187,11 +205,15 @@ static int prove_by_endorsement(struct enrolment *en, struct pl_span key)
         "its key is not in the TPM that its endorsement certificate names";
     uint8_t secret[IMAGE_SECRET_BYTES];
     int code = call(en, "GET", ROUTE("endorsement"), PL_LIT(""),
-                    "its TPM has no RSA 2048 endorsement certificate; use --fingerprint");
+                    en->cloud.provider
+                        ? "its TPM has no endorsement certificate from Google; check the address "
+                          "and the provider"
+                        : "its TPM has no RSA 2048 endorsement certificate; use --fingerprint");
     if (code < 0)
         code = check_endorsement(en, pl_wr_span(&en->body));
     if (code >= 0)
         return code;
+    const bool is_rented = !en->cloud.provider && endorsement_is_googles(pl_wr_span(&en->body));
     pl_err e = pl_entropy(secret, sizeof(secret));
     if (e == PL_OK)
         e = endorsement_challenge(en->crypto, &challenge, pl_wr_span(&en->body), key, secret);
@@ -200,6 +222,12 @@ static int prove_by_endorsement(struct enrolment *en, struct pl_span key)
         code = call(en, "POST", ROUTE("credential"), pl_wr_span(&challenge), failure);
     if (code < 0 && !pl_span_eq(pl_wr_span(&en->body), PL_ARR(secret)))
         return refuse(en, failure, "");
+    if (code < 0 && is_rented)
+        return refuse(
+            en,
+            "its TPM is one of Google's, which anybody can rent; give --google PROJECT/ID "
+            "and --image",
+            "");
     return code;
 }
 
@@ -267,6 +295,19 @@ static int report(const struct enrolment *en, bool before)
     return -1;
 }
 
+/* Nobody should think that a running vault counts for a provider when it does not. */
+static int skip(const struct enrolment *en)
+{
+    if (!en->cloud.provider || en->stated == en->cloud.provider)
+        return report(en, true);
+    tool_fail_as(en->t, en->endpoint, PL_FAIL(TEE_SETUP),
+                 "a vault runs there whose certificate names %s instead of %s; check the address, "
+                 "or replace that vault by a new machine",
+                 en->stated ? pl_provider_text(en->stated) : "no provider",
+                 pl_provider_text(en->cloud.provider));
+    return TOOL_REFUSED;
+}
+
 static int enrol_one(struct enrolment *en)
 {
     struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
@@ -275,7 +316,7 @@ static int enrol_one(struct enrolment *en)
     char fingerprint[2 * sizeof(digest) + 1];
     int code = await(en, false);
     if (code >= 0 || en->status != HTTP_OK)
-        return code >= 0 ? code : report(en, true);
+        return code >= 0 ? code : skip(en);
     pl_wr_bytes(&key, pl_wr_span(&en->body));
     pl_err e = pl_tpm_ak_spki(&spki, pl_wr_span(&key));
     if (e == PL_OK)

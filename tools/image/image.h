@@ -23,7 +23,9 @@ struct pl_replay; /* attest/tpm/eventlog.h */
 #define IMAGE_BOOT_OPTS                                                                            \
     {.name = "secure-boot", .arg = TOOL_FLAG, .help = "the machine boots with Secure Boot on"},    \
     {.name = "events", .arg = TOOL_FILE, .meta = "FILE",                                           \
-     .help = "take the firmware's events from this TPM event log"}
+     .help = "take the firmware's events from this TPM event log"},                                \
+    {.name = "accept-event", .arg = TOOL_TEXT, .meta = "DIGEST", .repeats = true,                  \
+     .help = "trust this driver or unexplained event of that log with the vault's keys"}
 /* clang-format on */
 
 /* Predicts the PCRs that an image selects, in the bank PL_TPM_SHA256 or PL_TPM_SHA384. The command
@@ -36,6 +38,9 @@ int image_expected_pcrs(const struct tool *t, const char *image, uint16_t bank, 
 /* Checks that one of `issuers`, which are concatenated DER, vouches for an RSA endorsement
  * certificate. Returns NULL, or a constant text that says why not. */
 const char *endorsement_check(struct pl_span certificate, struct pl_span issuers);
+/* Whether it has the form of Google's present certificates, which anybody can get by renting a VM.
+ */
+bool endorsement_is_googles(struct pl_span certificate);
 /* TPM2_MakeCredential: appends a TPM2B_ID_OBJECT and a TPM2B_ENCRYPTED_SECRET. They give the secret
  * only to a TPM that has both the certificate's key and `key`, which is a TPMT_PUBLIC. */
 PL_CHECKED pl_err endorsement_challenge(struct pl_crypto *c, struct pl_wr *out,

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define EV_EFI_BOOT_SERVICES_DRIVER    0x80000004U
 #define EV_EFI_RUNTIME_SERVICES_DRIVER 0x80000005U
@@ -49,31 +50,52 @@ static void assume_events(struct boot_prediction *p)
         boot_extend(p, PCR_APPLICATIONS, p->images->kernel.bytes);
 }
 
-/* No PCR covers an event's type, so a program could be labelled as something harmless. An event
- * counts as harmless only if its digest is that of its data, and that data is no program. */
-static const char *describe(struct boot_prediction *p, const struct pl_event *event)
+static bool is_driver(const struct pl_event *event)
 {
-    struct boot_digest own;
-    if (event->type == EV_EFI_BOOT_SERVICES_DRIVER || event->type == EV_EFI_RUNTIME_SERVICES_DRIVER)
-        return "a driver, which can read and change the vault";
-    boot_digest(p, &own, event->data);
-    if (event->data.n && pl_span_eq(event->digest, pl_span(own.bytes, event->digest.n))) {
-        if (event->data.n == SEPARATOR_BYTES)
-            return "a separator";
-        if (pl_text_from(event->data, "EFI PART").p == event->data.p)
-            return "a partition table";
-        if (!memchr(event->data.p, 0, event->data.n))
-            return "a message of the firmware";
-    }
-    return "unexplained, so it may be a program that can read and change the vault";
+    return event->type == EV_EFI_BOOT_SERVICES_DRIVER ||
+           event->type == EV_EFI_RUNTIME_SERVICES_DRIVER;
 }
 
-static void adopt(struct boot_prediction *p, const struct pl_event *event)
+/* Says what a harmless event is, and returns NULL for any other. No PCR covers an event's type, so
+ * a program could be labelled as something harmless. An event counts as harmless only if its digest
+ * is that of its data, and that data is no program. */
+static const char *explain(struct boot_prediction *p, const struct pl_event *event)
+{
+    struct boot_digest own;
+    boot_digest(p, &own, event->data);
+    if (is_driver(event) || !event->data.n ||
+        !pl_span_eq(event->digest, pl_span(own.bytes, event->digest.n)))
+        return NULL;
+    if (event->data.n == SEPARATOR_BYTES)
+        return "a separator";
+    if (pl_text_from(event->data, "EFI PART").p == event->data.p)
+        return "a partition table";
+    return memchr(event->data.p, 0, event->data.n) ? NULL : "a message of the firmware";
+}
+
+static bool is_accepted(const struct tool *t, const char *digest)
+{
+    const char *given = NULL;
+    for (unsigned i = 0; (given = tool_nth(t, "accept-event", i)); i++)
+        if (strcasecmp(given, digest) == 0)
+            return true;
+    return false;
+}
+
+/* The log comes from the machine itself, so only the user can vouch for an event that may be code.
+ */
+static bool adopt(struct boot_prediction *p, const struct pl_event *event)
 {
     char digest[2 * PL_SHA512_BYTES + 1];
+    const char *what = explain(p, event);
     pl_hex(digest, event->digest);
-    tool_note(p->t, "adopted in PCR %u: %s, %s", event->index, digest, describe(p, event));
+    const bool adopted = what || is_accepted(p->t, digest);
+    if (!what)
+        what = is_driver(event) ? "a driver" : "unexplained, so it may be a program";
+    tool_note(p->t, "%s in PCR %u: %s, %s", adopted ? "adopted" : "refused", event->index, digest,
+              what);
     boot_extend(p, event->index, event->digest.p);
+    return adopted;
 }
 
 static bool is_from_firmware(const struct pl_event *event, uint32_t mask)
@@ -114,6 +136,7 @@ static int find_image(struct boot_prediction *p, uint32_t mask, const char *path
 static void adopt_events(struct boot_prediction *p, uint32_t mask, const char *path)
 {
     struct pl_replay logged;
+    size_t refused = 0;
     if (boot_events_list(p, &logged, path) >= 0 || find_image(p, mask, path) >= 0)
         return;
     for (const struct pl_event *event = p->event; event < p->event + p->events; event++) {
@@ -123,8 +146,15 @@ static void adopt_events(struct boot_prediction *p, uint32_t mask, const char *p
             boot_extend(p, event->index,
                         event == p->image ? p->images->unified.bytes : p->images->kernel.bytes);
         else
-            adopt(p, event);
+            refused += !adopt(p, event);
     }
+    if (refused)
+        boot_refuse(p, path,
+                    "%zu of its events may be code that ran before the image, which can read the "
+                    "vault's keys and forge its enrolment; remove that code from the machine, or "
+                    "give --accept-event with each refused digest that you have computed yourself "
+                    "from code that you trust",
+                    refused);
 }
 
 int image_expected_pcrs(const struct tool *t, const char *image, uint16_t bank, uint32_t *out_mask,
@@ -137,6 +167,8 @@ int image_expected_pcrs(const struct tool *t, const char *image, uint16_t bank, 
     PL_ASSERT(bank == boot_bank(&p));
     if (events && tool_flag(t, "secure-boot"))
         return tool_usage(t, "the log of --events shows how the machine boots; omit --secure-boot");
+    if (!events && tool_flag(t, "accept-event"))
+        return tool_usage(t, "--accept-event names an event of a log, and needs --events");
     if (boot_check(&p, "this process", pl_crypto_new(&p.crypto)) >= 0 ||
         boot_digest_unified(&p, image) >= 0 || read_selection(&p, out_mask, image) >= 0)
         return p.status;

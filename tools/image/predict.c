@@ -53,8 +53,9 @@ static int put_snp(struct pl_jw *j, const struct tool *t)
     uint8_t measurement[PL_SHA384_BYTES];
     if (!tool_text(t, "vcpus") || !tool_text(t, "cpu"))
         return tool_usage(t, "--firmware needs --vcpus and --cpu");
-    if (tool_flag(t, "secure-boot") || tool_text(t, "events"))
-        return tool_usage(t, "--secure-boot and --events describe a TPM, and exclude --firmware");
+    if (tool_flag(t, "secure-boot") || tool_text(t, "events") || tool_flag(t, "accept-event"))
+        return tool_usage(
+            t, "--secure-boot, --events and --accept-event describe a TPM, and exclude --firmware");
     if (is_for_tpm(t->args[0]))
         return tool_usage(t, "%s runs the host's ACPI code; on SEV-SNP, use vault-snp.efi",
                           t->args[0]);

@@ -57,12 +57,13 @@ static bool asks_for_proof(const struct provider_check *p)
 /* Nobody should think that an image was checked when it was not. */
 static int refuse_proof_options(const struct tool *t)
 {
-    static const char *const options[] = {"image", "events", "secure-boot", "roots", "url"};
+    static const char *const options[] = {"image",       "events", "accept-event",
+                                          "secure-boot", "roots",  "url"};
     for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++)
         if (tool_flag(t, options[i]))
             return tool_usage(t,
-                              "--%s is for a provider's proof; give it with --aws, --google or "
-                              "--azure, and without --fingerprint",
+                              "--%s is for a provider's proof, which needs --aws, --google or "
+                              "--azure, and which --fingerprint replaces",
                               options[i]);
     return -1;
 }
@@ -167,8 +168,9 @@ static int check_pcrs(const struct provider_check *p, const struct pl_claims *cl
                         pl_span(p->expected.value[i], pl_tpm_hash_bytes(p->bank))))
             return refuse(p, PL_FAIL(PROFILE_MEASUREMENT),
                           "its PCR %u is not the one predicted for %s; if it does boot that image, "
-                          "give --secure-boot or --events as pleiad-image(1) describes",
-                          i, tool_text(p->t, "image"));
+                          "%s --secure-boot, or give --events as pleiad-image(1) describes",
+                          i, tool_text(p->t, "image"),
+                          tool_flag(p->t, "secure-boot") ? "omit" : "give");
     return -1;
 }
 
