@@ -44,7 +44,8 @@ class Rented:
             Path("provider.tf").write_text('provider "azurerm" {\n  features {}\n}\n')
         Path("terraform.tfvars.json").write_text(json.dumps({
             **dict(o.var), "name": "pleiad-test-" + secrets.token_hex(3), "image_folder": str(o.image),
-            "settings": settings, "allowed_clients": [o.allow], "vaults": {"a": {"zone": o.zone, "subnet": o.subnet}}}))
+            "settings": settings, "allowed_clients": [o.allow], "deletion_protection": False,
+            "vaults": {"a": {"zone": o.zone, "subnet": o.subnet}}}))
         run("tofu", "init", "-input=false", "-no-color")
         run("tofu", "plan", "-input=false", "-no-color", "-out=plan")
         self.applied = True
@@ -75,7 +76,8 @@ class Rented:
                 aws="stop-instances --instance-ids;wait instance-stopped --instance-ids;start-instances --instance-ids",
                 google="stop;start", azure="deallocate;start")}
         if self.options.platform != "azure":  # there, the TPM belongs to the boot disk
-            ways["new-boot-disk"] = lambda: run("env", "PLEIAD_HOST=" + self.host, MODULES / "update", ".")
+            ways["new-boot-disk"] = lambda: run("env", "PLEIAD_HOST=" + self.host, MODULES / "update",
+                                                "--delete-old-disk", ".")
         return ways
 
     def remove(self) -> None:

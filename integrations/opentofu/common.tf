@@ -24,8 +24,13 @@ variable "settings" {
   description = "The text of vault.conf, which is not secret."
   type        = string
   validation {
-    condition     = alltrue([for key in ["operator", "authority"] : can(regex("(?m)^\\W*${key}\\s*=", replace(var.settings, "/#.*/", "")))])
+    condition     = alltrue([for key in ["operator", "authority"] : can(regex("(?m)^\\W*${key}\\s*=\\s*[0-9a-fA-F]{64}\\s*$", replace(var.settings, "/#.*/", "")))])
     error_message = "The settings need the lines that `pleiad image settings` prints."
+  }
+  validation {
+    condition = alltrue([for line in split("\n", replace(var.settings, "/#.*|\\x{FEFF}/", "")) : can(regex(
+    "^\\s*((operator|authority|address|gateway|dns|mtu|log|log-port|metrics-from|workers|allowed-rate|rate|work-rate|advertise|label|registry)\\s*=.*)?$", line))])
+    error_message = "Each line must be one of the settings of pleiad-image(1), as NAME = VALUE. Any other would halt the machines."
   }
   validation {
     condition     = !can(regex("(?m)^\\s*address\\s*=.*/", var.settings))
@@ -61,6 +66,12 @@ variable "data_gib" {
   description = "The size of a new machine's data disk. Enlarge an existing one with the provider's tools."
   type        = number
   default     = 32
+}
+
+variable "deletion_protection" {
+  description = "Has the provider refuse to delete a machine, also after its module was renamed or removed."
+  type        = bool
+  default     = true
 }
 
 locals {

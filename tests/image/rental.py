@@ -46,6 +46,7 @@ class Rental(http.server.HTTPServer):
             variables = json.loads((folder / "terraform.tfvars.json").read_text())
             module = "".join(file.read_text() for file in folder.glob("*.tf"))
             assert all(f'variable "{name}"' in module for name in variables) and "prevent_destroy = false" in module
+            assert variables["deletion_protection"] is False
             guest.metadata.settings = variables["settings"].encode()
         if verb in ("reboot-instances", "stop-instances", replace, "destroy"):
             guest.kill()

@@ -1,6 +1,6 @@
 variables {
   image_folder    = "../../image"
-  settings        = "operator = 11\r\nauthority = 22\r\n"
+  settings        = "\uFEFFoperator = 1111111111111111111111111111111111111111111111111111111111111111\r\n# a comment\r\n\r\nmetrics-from = 10.0.0.1\r\nauthority = 2222222222222222222222222222222222222222222222222222222222222222\r\n"
   allowed_clients = ["203.0.113.0/24"]
   peers           = ["198.51.100.1"]
   network         = "vpc-1"
@@ -18,6 +18,10 @@ run "create" {
   assert {
     condition     = toset(one(aws_security_group.vault.ingress).cidr_blocks) == toset(["203.0.113.0/24", "198.51.100.1/32", "192.0.2.1/32"])
     error_message = "Only the clients and the vaults may connect."
+  }
+  assert {
+    condition     = aws_instance.vault["one"].disable_api_termination && !one(aws_instance.vault["one"].ebs_block_device).delete_on_termination
+    error_message = "AWS must refuse to terminate a machine, and must keep its data disk."
   }
   assert {
     condition     = endswith(output.enrol, "/image/vault.efi' --aws i-0123456789abcdef0 --aws i-0123456789abcdef0 192.0.2.1 192.0.2.1")

@@ -1,6 +1,6 @@
 variables {
   image_folder    = "../../image"
-  settings        = "operator = 11\r\nauthority = 22\r\n"
+  settings        = "operator = 1111111111111111111111111111111111111111111111111111111111111111\r\nauthority = 2222222222222222222222222222222222222222222222222222222222222222\r\n"
   allowed_clients = ["203.0.113.0/24"]
   peers           = ["198.51.100.1"]
   resource_group  = "vaults"

@@ -1,6 +1,6 @@
 variables {
   image_folder    = "../../image"
-  settings        = "operator = 11\r\nauthority = 22\r\n"
+  settings        = "operator = 1111111111111111111111111111111111111111111111111111111111111111\r\nauthority = 2222222222222222222222222222222222222222222222222222222222222222\r\n"
   allowed_clients = ["203.0.113.0/24"]
   peers           = ["198.51.100.1"]
   network         = "vaults"
@@ -29,6 +29,10 @@ run "create" {
   assert {
     condition     = toset(google_compute_firewall.vault.source_ranges) == toset(["203.0.113.0/24", "198.51.100.1/32", "192.0.2.2/32"])
     error_message = "Only the clients and the vaults may connect."
+  }
+  assert {
+    condition     = google_compute_instance.vault["one"].deletion_protection
+    error_message = "Google must refuse to delete a machine."
   }
   assert {
     condition     = endswith(output.enrol, "/image/vault.efi' --google vaults/123 --google vaults/123 192.0.2.2 192.0.2.2")

@@ -16,7 +16,8 @@ MACHINES = {"aws": "aws_instance", "google": "google_compute_instance", "azure":
 
 def tofu(module, *arguments):
     return subprocess.run([PREFIX / "bin/tofu", *arguments, "-no-color"], cwd=path("modules", module), text=True,
-                          env={"HOME": path(), "TMPDIR": path()}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                          env={"HOME": path(), "TMPDIR": path(), "PATH": path("bin")},
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def passes(module, *arguments):
@@ -36,7 +37,16 @@ def prepare():
     for image in "image", "ann's image":
         os.mkdir(path(image))
         Path(path(image, "vault.efi")).write_text(image)
-    Path(path("vault.conf")).write_text("operator = 11\nauthority = 22\n")
+    Path(path("vault.conf")).write_text(f"operator = {'1' * 64}\nauthority = {'2' * 64}\n")
+    os.mkdir(path("bin"))
+    Path(path("bin/az")).write_text(f'#!/bin/sh\necho "$*" >> {path("az.log")}\n')
+    os.chmod(path("bin/az"), 0o700)
+
+
+def check_locks():
+    calls = Path(path("az.log")).read_text()
+    locked = re.findall(r"^lock create .*CanNotDelete --resource \S*/(\w+)/[^/]+$", calls, re.M)
+    ok("azure: `az` locks each machine and data disk", sorted(locked) == ["disks"] * 2 + ["virtualMachines"] * 2, calls)
 
 
 def test():
@@ -50,6 +60,8 @@ def test():
             said = passes(module, "test")
             ok(f"{module}: the test's own clean-up cannot destroy a machine",
                re.search(rf'{MACHINES[module]}.vault\["two"\]\s+has\s+\S*prevent_destroy', said), said)
+            if module == "azure":
+                check_locks()
         else:
             ok("it and its modules use nothing deprecated", "Warning" not in passes(module, "validate"))
             write_test(module, *[f"{name}-mock" for name in MACHINES], module)

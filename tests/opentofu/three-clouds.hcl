@@ -16,3 +16,11 @@ run "create" {
     error_message = "The outputs must cover every vault."
   }
 }
+
+run "zone_with_its_region" {
+  command = plan
+  variables {
+    zones = { aws = { aws1 = "eu-central-1a" }, google = { google1 = "a" }, azure = { azure1 = "2" } }
+  }
+  expect_failures = [var.zones]
+}

@@ -14,6 +14,12 @@ MACHINES = {"aws1": {"provider": "aws", "address": "192.0.2.1", "id": "i-1", "re
             "google1": {"provider": "google", "address": "192.0.2.2", "id": "vm", "zone": "z", "project": "p",
                         "image": "pleiad-vault-b2", "boot_gib": "10"},
             "azure1": {"provider": "azure", "address": "192.0.2.3"}}
+NAMES = {"aws1.example.org": "192.0.2.1", "aws1.staging.example.org": "192.0.2.9",
+         **{name: machine["address"] for name, machine in MACHINES.items()}}
+
+
+def resolve(host, *_):
+    return [(None, None, None, None, (NAMES.get(host, host), 0))]
 
 
 class Clouds:
@@ -52,10 +58,11 @@ class Clouds:
         attached = [{"source": "disks/" + disk, "boot": disk == self.boot} for disk in ("data", self.boot) if disk]
         return {"describe": {"disks": attached}, "list": [{"name": disk} for disk in self.disks]}.get(verb)
 
-    def update(self, host):
+    def update(self, host, *options):
         """The error's text, which is empty after a success."""
         os.environ["PLEIAD_HOST"] = host
-        with mock.patch("subprocess.run", self.run), mock.patch("time.sleep"):
+        with mock.patch("subprocess.run", self.run), mock.patch("time.sleep"), \
+                mock.patch("socket.getaddrinfo", resolve), mock.patch("sys.argv", ["update", *options]):
             try:
                 MAIN()
             except SystemExit as error:
@@ -69,16 +76,19 @@ class Clouds:
 def test():
     clouds = Clouds(["pending", "in-progress", "succeeded"])
     ok("on AWS, it waits for the new root volume", not clouds.update("192.0.2.1") and not clouds.task_states)
+    ok("and keeps the previous one", "--delete-replaced-root-volume" not in clouds.calls[1], clouds.calls)
     ok("a failed task is an error", "failed-detached" in Clouds(["failed-detached"]).update("aws1.example.org"))
     ok("the status 255 of `aws` is not passed on", "repeat the update" in Clouds(fails_at=2).update("aws1"))
     clouds = Clouds()
-    ok("on Google, it exchanges the boot disk",
-       not clouds.update("google1") and clouds.is_updated() and "vm" not in clouds.disks)
+    ok("on Google, it exchanges the boot disk, and can delete the previous one",
+       not clouds.update("google1", "--delete-old-disk") and clouds.is_updated() and "vm" not in clouds.disks)
+    clouds = Clouds()
+    ok("by default it keeps that disk", not clouds.update("google1") and clouds.is_updated() and "vm" in clouds.disks)
     for step in range(1, len(clouds.calls) + 1):
         clouds = Clouds(fails_at=step)
         ok(f"after a failure of step {step}, a second run finishes",
            clouds.update("google1") and not clouds.update("google1") and clouds.is_updated(), clouds.calls)
-    for host, text in ("azure1", "--replace 192.0.2.3"), ("192.0.2.9", "aws1, google1, azure1"):
+    for host, text in ("azure1", "--replace 192.0.2.3"), ("aws1.staging.example.org", "aws1, google1, azure1"):
         clouds = Clouds()
         ok(f"{host} is refused, and nothing changes", text in clouds.update(host) and len(clouds.calls) == 1)
 

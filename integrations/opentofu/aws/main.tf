@@ -53,14 +53,15 @@ resource "aws_security_group" "vault" {
 }
 
 resource "aws_instance" "vault" {
-  for_each               = var.vaults
-  ami                    = aws_ami.vault.id
-  instance_type          = var.machine_type
-  availability_zone      = each.value.zone
-  subnet_id              = each.value.subnet
-  vpc_security_group_ids = [aws_security_group.vault.id]
-  user_data              = var.settings
-  tags                   = { Name = "${var.name}-${each.key}" }
+  for_each                = var.vaults
+  ami                     = aws_ami.vault.id
+  instance_type           = var.machine_type
+  availability_zone       = each.value.zone
+  subnet_id               = each.value.subnet
+  vpc_security_group_ids  = [aws_security_group.vault.id]
+  user_data               = var.settings
+  disable_api_termination = var.deletion_protection
+  tags                    = { Name = "${var.name}-${each.key}" }
   metadata_options {
     http_endpoint = "enabled"
     http_tokens   = "required"
@@ -71,6 +72,8 @@ resource "aws_instance" "vault" {
     volume_size = var.data_gib
     volume_type = "gp3"
     encrypted   = true
+    # The custodians can open this disk without the instance.
+    delete_on_termination = !var.deletion_protection
   }
   # A new instance has a new TPM, which cannot open the vault.
   lifecycle {

@@ -142,3 +142,18 @@ resource "azurerm_virtual_machine_data_disk_attachment" "data" {
   lun                = 0
   caching            = "None"
 }
+
+# A plan that destroys a machine would first remove a lock that OpenTofu manages, so `az` creates the locks.
+resource "terraform_data" "locks" {
+  for_each         = { for name, vault in var.vaults : name => vault if var.deletion_protection }
+  triggers_replace = [azurerm_linux_virtual_machine.vault[each.key].id, azurerm_managed_disk.data[each.key].id]
+  provisioner "local-exec" {
+    interpreter = ["az", "lock", "create", "--name", "pleiad", "--lock-type", "CanNotDelete", "--resource"]
+    command     = self.triggers_replace[0]
+  }
+  provisioner "local-exec" {
+    interpreter = ["az", "lock", "create", "--name", "pleiad", "--lock-type", "CanNotDelete", "--resource"]
+    command     = self.triggers_replace[1]
+  }
+  depends_on = [azurerm_virtual_machine_data_disk_attachment.data]
+}

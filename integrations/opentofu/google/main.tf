@@ -75,13 +75,14 @@ resource "google_compute_disk" "data" {
 }
 
 resource "google_compute_instance" "vault" {
-  for_each         = var.vaults
-  name             = "${var.name}-${each.key}"
-  zone             = each.value.zone
-  machine_type     = local.machine_type
-  min_cpu_platform = local.is_n2d ? "AMD Milan" : null
-  tags             = ["${var.name}-vault"]
-  metadata         = { pleiad-conf = var.settings }
+  for_each            = var.vaults
+  name                = "${var.name}-${each.key}"
+  zone                = each.value.zone
+  machine_type        = local.machine_type
+  min_cpu_platform    = local.is_n2d ? "AMD Milan" : null
+  tags                = ["${var.name}-vault"]
+  metadata            = { pleiad-conf = var.settings }
+  deletion_protection = var.deletion_protection
   boot_disk {
     initialize_params {
       image = google_compute_image.disk["vault"].name

@@ -52,6 +52,10 @@ variable "zones" {
     condition     = length(merge(values(var.zones)...)) == sum([for vaults in var.zones : length(vaults)])
     error_message = "Give each vault a name of its own."
   }
+  validation {
+    condition     = alltrue(flatten([for vaults in var.zones : [length(vaults) > 0, [for zone in vaults : length(zone) == 1]]]))
+    error_message = "Give each provider a vault, and each zone as one letter or digit, without its region. For fewer providers, use their modules directly."
+  }
 }
 
 provider "aws" {
