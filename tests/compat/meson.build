@@ -103,6 +103,9 @@ test('compat_generations', find_program('generations.py'), env: compat_env, depe
   protocol: 'tap', timeout: 240)
 test('compat_pins', find_program('pins.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
+test('compat_enrolment', executable('compat_enrolment', 'enrolment.c', c_args: test_args, include_directories: test_inc,
+  link_with: [lib_vendor_tests, lib_test] + core_libs, dependencies: [fixture_dep] + crypto_deps), suite: 'kat',
+  protocol: 'tap')
 test('compat_image', find_program('image_disks.py'), depends: [pleiad, vaultd, image_init, enrold, compat_preload],
   env: compat_env + {'INIT': image_init.full_path(), 'ENROLD': enrold.full_path(), 'VAULTD': vaultd.full_path()},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
