@@ -211,6 +211,10 @@ void pl_show_claims(struct pl_jw *j, struct pl_crypto *crypto, const struct pl_c
     pl_jw_hex(j, PL_ARR(c->root_spki_sha256));
     pl_jw_key(j, "platform");
     pl_jw_hex(j, pl_span(c->platform_id, c->platform_id_n));
+    if (pl_claim_get(c, PL_CLAIM_PROVIDER).n) {
+        pl_jw_key(j, "provider");
+        pl_jw_text(j, pl_claims_vendor(c));
+    }
     show_tcb(j, c);
     show_measurements(j, c);
     pl_jw_key(j, "svn");

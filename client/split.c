@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 enum phase { FIND = 0, CREATE, ACTIVATE, UNDO };
+enum { NEWCOMER = 2 }; /* the first class of preference that is neither required nor has a share */
 
 /* A vault that could take a share. */
 struct candidate {
@@ -35,6 +36,7 @@ struct split {
     struct pl_grant_file *grant;
     char *own_grant; /* made by the owner for himself: never sent */
     struct candidate c[PL_VAULTS_MAX];
+    struct pl_shareholders chosen;
     enum phase phase;
     struct pl_journal journal;
     uint8_t link_secret[32], key_id[32], bound[32], members[32];
@@ -54,35 +56,22 @@ static void phase_deadline(struct split *s)
 
 /* ---- choosing vaults ---- */
 
-/* May candidate i join those chosen? Two vaults on one machine are one. */
-static bool fits(const struct split *s, size_t i, bool new_vendor)
-{
-    const struct pl_vc *me = &s->w.fan.vc[i];
-    bool known_vendor = false;
-    for (size_t j = 0; j < s->w.fan.n; j++) {
-        const struct pl_vc *other = &s->w.fan.vc[j];
-        if (!s->c[j].chosen)
-            continue;
-        if (pl_same_platform(me, other))
-            return false;
-        known_vendor |= pl_same_vendor(me, other);
-    }
-    return !new_vendor || !known_vendor;
-}
-
 static bool outranks(const struct split *s, size_t i, size_t j)
 {
     return memcmp(s->c[i].rank, s->c[j].rank, sizeof(s->c[i].rank)) < 0;
 }
 
-/* The best ranked that is verified, not yet chosen, and fits; fan.n when there is none. */
-static size_t best(const struct split *s, bool new_vendor)
+/* The best ranked that is verified, not yet chosen, and fits; fan.n when there is none. With
+ * `spread`, no newcomer may give a cloud provider k shares. */
+static size_t best(const struct split *s, bool spread)
 {
     size_t found = s->w.fan.n;
     for (size_t i = 0; i < s->w.fan.n; i++) {
-        bool free_ = s->w.fan.vc[i].state == PL_VC_DONE && !s->c[i].chosen;
+        const struct pl_vc *vc = &s->w.fan.vc[i];
+        bool free_ = vc->state == PL_VC_DONE && !s->c[i].chosen;
         bool better = found == s->w.fan.n || outranks(s, i, found);
-        if (free_ && better && fits(s, i, new_vendor))
+        if (free_ && better && pl_shareholders_admit(&s->chosen, vc, s->chosen.n < s->o.vendors) &&
+            !(spread && s->c[i].rank[0] >= NEWCOMER && pl_shareholders_exposed_by(&s->chosen, vc)))
             found = i;
     }
     return found;
@@ -91,17 +80,20 @@ static size_t best(const struct split *s, bool new_vendor)
 /* Vendors first, as many as are asked for, then by rank. Returns how many were chosen. */
 static unsigned choose(struct split *s)
 {
-    unsigned n = 0;
+    s->chosen = (struct pl_shareholders){.k = s->o.k};
     for (size_t i = 0; i < s->w.fan.n; i++)
         s->c[i].chosen = false;
-    while (n < s->o.n) {
-        size_t i = best(s, n < s->o.vendors);
+    while (s->chosen.n < s->o.n) {
+        size_t i = best(s, true);
+        if (i == s->w.fan.n && !s->resplit.keeps_apart)
+            i = best(s, false);
         if (i == s->w.fan.n)
             break;
         s->c[i].chosen = true;
-        s->c[i].share = n++;
+        s->c[i].share = s->chosen.n;
+        s->chosen.vc[s->chosen.n++] = &s->w.fan.vc[i];
     }
-    return n;
+    return s->chosen.n;
 }
 
 static bool outranks_chosen(const struct split *s, size_t i)
@@ -126,7 +118,8 @@ static bool better_pending(struct split *s)
     struct pl_fan *f = &s->w.fan;
     for (size_t i = 0; i < f->n; i++) {
         int64_t until = patience(&f->vc[i]);
-        if (pl_now_ms() >= until || !outranks_chosen(s, i))
+        if (pl_now_ms() >= until ||
+            !(outranks_chosen(s, i) || pl_shareholders_provider(&s->chosen)))
             continue;
         if (f->wake_ms == 0 || until < f->wake_ms)
             f->wake_ms = until;
@@ -452,6 +445,11 @@ static pl_err after_find(struct split *s)
     if (!settled && (n < s->o.n || better_pending(s)))
         return PL_OK;
     unsigned least = s->o.min_vaults ? s->o.min_vaults : s->o.n;
+    if (n < least && best(s, false) < s->w.fan.n)
+        pl_app_say(s->w.app, "the new shares would let one cloud provider read this secret",
+                   "add a vault elsewhere, or accept that with `pleiad key reshare`");
+    else if (n > 0 && n < s->o.vendors)
+        pl_app_say(s->w.app, "the vaults that answer are of too few vendors", "");
     PL_REQUIRE(n >= least && n >= s->o.k && n >= s->o.vendors, SPLIT_FEW);
     for (size_t i = 0; i < s->w.fan.n; i++) {
         const unsigned enough =
@@ -490,6 +488,7 @@ static pl_err after_activate(struct split *s)
     /* Otherwise the descriptor stays: resume leads on. */
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
     PL_TRY(s->resplit.record ? PL_OK : pl_split_commit(&s->files));
+    pl_shareholders_warn(s->w.app, &s->chosen);
     pl_work_result(&s->w, PL_OK);
     return PL_OK;
 }
@@ -690,7 +689,8 @@ static pl_err find(struct split *s)
         s->c[i].grant = granted(s, place[i]->vault_id);
         const size_t listed = (size_t)(place[i] - s->o.place);
         s->c[i].rank[0] =
-            (uint8_t)((listed >= s->resplit.required) + (listed >= s->resplit.preferred));
+            (uint8_t)((listed >= s->resplit.required) + (listed >= s->resplit.preferred) +
+                      (listed + s->resplit.successors >= s->resplit.preferred));
         PL_TRY(pl_hmac(s->w.app->crypto, s->c[i].rank + 1, PL_ARR(s->link_secret), &id, 1));
         pl_fan_place(&s->w.fan, i, place[i]);
         pl_fan_connect(&s->w.fan, i);

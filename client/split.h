@@ -49,6 +49,10 @@ struct pl_resplit {
     /* Of the order's places, the first `required` are chosen before all others, and the first
      * `preferred` before the rest. */
     size_t required, preferred;
+    size_t successors; /* the last of the preferred ones have no share yet, and come after the
+                          others */
+    bool
+        keeps_apart; /* SPLIT_FEW unless the rest can be placed without exposing it to a provider */
     /* Stores the descriptor durably, before any share is activated. With it no file is written,
      * and shares that were only prepared are left to expire. May be NULL. */
     pl_err (*record)(void *arg, struct pl_span descriptor);

@@ -147,7 +147,10 @@ static pl_err do_split(struct tool *t, struct job *j, enum pl_resumed *how)
     if (*how == PL_RESUMED_DONE)
         return check_same(j, &o, &secret);
     o.secret = &secret;
-    return pl_split(j->j.app, &o, &j->j.report);
+    PL_TRY(pl_split(j->j.app, &o, &j->j.report));
+    if (*pl_app_detail(j->j.app)) /* a split that succeeds leaves only a warning there */
+        tool_note(t, "warning: %s", pl_app_detail(j->j.app));
+    return PL_OK;
 }
 
 static pl_err tell_split(struct tool *t, const struct pl_report *r, enum pl_resumed how)

@@ -5,6 +5,7 @@
  * complete set of new shares is used, and an incomplete or outdated one is retired in its turn. */
 #include "client/custody/reshare.h"
 #include "client/hsm/hsm.h"
+#include "client/store/kv_names.h"
 #include "pleiad/vault_list.h"
 
 #include <stdio.h>
@@ -226,7 +227,7 @@ static pl_err resume(struct pl_reshare *r)
 
 struct candidates {
     struct pl_place place[2 * PL_VAULTS_MAX];
-    size_t n, added, preferred;
+    size_t n, added, holding, preferred;
     struct pl_place listed[PL_VAULTS_MAX]; /* by the anchor's vault list */
 };
 
@@ -240,9 +241,19 @@ static void add_candidate(struct candidates *c, const struct pl_reshare *r, stru
         c->place[c->n++] = place;
 }
 
-static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
+/* Adds the descriptor's vaults, or else the successors that have taken their places. */
+static void add_holders(struct candidates *c, const struct pl_reshare *r, bool successors)
 {
     const struct pl_api_descriptor *m = &r->c->stored.d.m;
+    for (size_t i = 0; i < m->vaults.n; i++) {
+        const struct pl_place place = pl_newest_place(place_now(r, i), r->o.place, r->o.places);
+        if (successors == (memcmp(place.vault_id, m->vaults.v[i].vault_id, PL_ID_BYTES) != 0))
+            add_candidate(c, r, place);
+    }
+}
+
+static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
+{
     const size_t listed = r->o.anchor->follows ? pl_anchor_places(r->o.anchor, c->listed) : 0;
     for (size_t i = 0; i < r->o.added; i++) {
         const struct pl_place *place = pl_find_place(r->o.place, r->o.places, r->o.add[i]);
@@ -252,8 +263,9 @@ static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
         add_candidate(c, r, *place);
     }
     c->added = c->n;
-    for (size_t i = 0; i < m->vaults.n; i++)
-        add_candidate(c, r, pl_newest_place(place_now(r, i), r->o.place, r->o.places));
+    add_holders(c, r, false);
+    c->holding = c->n;
+    add_holders(c, r, true);
     c->preferred = c->n;
     for (size_t i = 0; i < r->o.places && !r->o.added; i++)
         add_candidate(c, r, r->o.place[i]);
@@ -327,7 +339,9 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     order.owner_name = policy.owner_name;
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
                                        .required = c->added,
-                                       .preferred = c->preferred};
+                                       .preferred = c->preferred,
+                                       .successors = c->preferred - c->holding,
+                                       .keeps_apart = r->keeps_apart};
     return pl_split_again(r->app, &order, &resplit, &r->report);
 }
 
@@ -380,6 +394,8 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
     struct pl_reshare *r = &m->r;
     bool lost = false;
     r->o = PL_RESHARE_ORDER(.anchor = c->run->anchor, .place = m->place, .replace = m->replace);
+    /* No other command can reshare a KV value, so a refusal would leave it short of shares. */
+    r->keeps_apart = pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_OTHER;
     PL_EACH_COPY(copy, &c->plan) {
         if (copy->role != PL_ROLE_HOLDER || (pl_copy_stays(copy) && copy->eligible))
             continue;

@@ -12,6 +12,7 @@ struct pl_reshare {
     struct pl_custody *c;
     struct pl_split_files next; /* of the split that makes the new shares */
     uint8_t bound[32];
+    bool keeps_apart;         /* as in struct pl_resplit */
     struct pl_report report;  /* for the caller */
     struct pl_report ignored; /* of steps whose failure is no error */
 };

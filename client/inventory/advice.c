@@ -1,6 +1,6 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
 #include "base/message.h"
-#include "client/inventory/health.h"
+#include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
 #include "policy/backup.h"
@@ -539,6 +539,7 @@ pl_err pl_health_advise(struct pl_health *h)
     advise_on_roster(a);
     pl_health_mounts(h, add_warning, a);
     pl_health_exposures(h, add_warning, a);
+    pl_health_providers(h, add_warning, a);
     pl_health_last_versions(h, add_warning, a);
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)

@@ -376,6 +376,8 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
                    COLLATERAL_WARNING_S);
     pl_entry_conclude(h, e);
     check_backup(h, e);
+    if (e->kind == PL_KIND_SPLIT)
+        k->vendors = pl_health_vendors(h, e);
     if (k->threshold)
         conclude_members(h, e);
     else

@@ -1,4 +1,5 @@
 #include "client/inventory/vendors.h"
+#include "attest/tpm/provider.h"
 #include "client/vault_list/team.h"
 
 #include <string.h>
@@ -25,7 +26,7 @@ static const char *next_vendor(const struct pl_vendors *v, const char *after)
     return next;
 }
 
-static void put_members(struct pl_wr *w, const char *vendor, size_t n)
+static void put_members(struct pl_wr *w, const struct pl_vendors *v, const char *vendor, size_t n)
 {
     const bool first = w->n == 0;
     if (!n)
@@ -34,8 +35,10 @@ static void put_members(struct pl_wr *w, const char *vendor, size_t n)
     pl_wr_str(w, vendor);
     pl_wr_str(w, " has ");
     pl_wr_decimal(w, n);
-    if (first)
-        pl_wr_str(w, n == 1 ? " member" : " members");
+    if (!first)
+        return;
+    pl_wr_str(w, v->is_split ? " share" : " member");
+    pl_wr_str(w, n == 1 ? "" : "s");
 }
 
 /* Returns whether this vendor can use the key. */
@@ -46,7 +49,7 @@ static bool put_verdict(struct pl_wr *w, const struct pl_vendors *v, const char 
         return false;
     pl_wr_str(w, "; ");
     pl_wr_str(w, vendor);
-    pl_wr_str(w, " alone can use this key");
+    pl_wr_str(w, v->is_split ? " alone can read this secret" : " alone can use this key");
     pl_wr_str(w, has_shares ? "" : ", because its vaults can open the others");
     return true;
 }
@@ -58,10 +61,10 @@ void pl_vendors_describe(char out[static PL_VENDORS_TEXT_SIZE], const struct pl_
     bool settled = false, all_known = true;
     for (const char *vendor = ""; (vendor = next_vendor(v, vendor));) {
         const unsigned n = count(v->member, v->members, vendor);
-        put_members(&w, vendor, n);
+        put_members(&w, v, vendor, n);
         unknown -= n;
     }
-    put_members(&w, "an unknown vendor", unknown);
+    put_members(&w, v, "an unknown vendor", unknown);
     for (const char *vendor = ""; (vendor = next_vendor(v, vendor));)
         settled |= put_verdict(&w, v, vendor);
     for (size_t i = 0; v->to_open && i < v->vaults; i++)
@@ -80,21 +83,62 @@ unsigned pl_health_opened_by_peers(const struct pl_health *h, const struct pl_he
     return enough;
 }
 
-const char *pl_health_vendors(struct pl_health *h, const struct pl_health_entry *e)
+/* A successor that has not received its share is no member. */
+static void take_vendors(struct pl_vendors *v, struct pl_health *h, const struct pl_health_entry *e)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    struct pl_vendors v = {.threshold = e->key.threshold,
-                           .to_open = pl_health_opened_by_peers(h, e)};
-    char text[PL_VENDORS_TEXT_SIZE];
-    for (; v.members < e->key.holders && v.members < PL_HSM_MEMBERS_MAX; v.members++)
-        v.member[v.members] = e->copy[v.members].vault ? e->copy[v.members].vault->vendor : NULL;
-    for (; roster && v.vaults < roster->m.vaults.n && v.vaults < PL_VAULTS_MAX; v.vaults++) {
+    const bool is_split = !e->key.threshold;
+    *v = (struct pl_vendors){.threshold = is_split ? e->need.to_survive : e->key.threshold,
+                             .is_split = is_split,
+                             .to_open = pl_health_opened_by_peers(h, e)};
+    PL_EACH_HOLDER(c, e)
+        if (v->members < PL_VAULTS_MAX && !(c->at_successor && c->presence == PL_ABSENT))
+            v->member[v->members++] = c->vault ? c->vault->vendor : NULL;
+    for (; roster && v->vaults < roster->m.vaults.n && v->vaults < PL_VAULTS_MAX; v->vaults++) {
         const struct pl_health_vault *vault =
-            pl_health_vault_of(h, roster->m.vaults.v[v.vaults].vault_id);
-        v.vault[v.vaults] = vault ? vault->vendor : NULL;
+            pl_health_vault_of(h, roster->m.vaults.v[v->vaults].vault_id);
+        v->vault[v->vaults] = vault ? vault->vendor : NULL;
     }
+}
+
+static bool is_rented(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->vault && c->vault->vendor && pl_provider_parse(pl_span_str(c->vault->vendor)))
+            return true;
+    return false;
+}
+
+const char *pl_health_vendors(struct pl_health *h, const struct pl_health_entry *e)
+{
+    struct pl_vendors v;
+    char text[PL_VENDORS_TEXT_SIZE];
+    if (!e->key.threshold && !is_rented(e))
+        return "";
+    take_vendors(&v, h, e);
     pl_vendors_describe(text, &v);
     return pl_health_text(h, "%s", text);
+}
+
+static void warn_of_providers(struct pl_health *h, const struct pl_health_entry *e,
+                              const char *name, pl_health_warning *warn, void *arg)
+{
+    struct pl_vendors v;
+    take_vendors(&v, h, e);
+    for (const char *vendor = ""; (vendor = next_vendor(&v, vendor));) {
+        char text[PL_VENDORS_TEXT_SIZE] = "";
+        struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
+        if (pl_provider_parse(pl_span_str(vendor)) && put_verdict(&w, &v, vendor))
+            warn(arg, name, text + strlen("; "));
+    }
+}
+
+void pl_health_providers(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    for (size_t i = 0; i < h->entries; i++)
+        PL_EACH_PART(e, h->entry[i])
+            if (*e->key.vendors && !e->ended && is_rented(e))
+                warn_of_providers(h, e, h->entry[i]->key.name, warn, arg);
 }
 
 pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)

@@ -1,16 +1,19 @@
 #!/usr/bin/python3
 """Enrolment by the proofs of AWS, Google Cloud and Azure, with one refusal for each check."""
 import hashlib
+import json
 import os
 import re
+import shutil
 import struct
+import time
 from unittest import mock
 
 from cryptography import x509
 
 import providers
-from fleet import desk, read, refused, stop
-from rented import APPLICATION, Rented, boot_events, open_clouds, stop_machines
+from fleet import PLEIAD, desk, read, refused, stop, write
+from rented import ACTION, APPLICATION, Rented, boot_events, machines, open_clouds, stop_machines
 from scene import event, ok, path, play
 
 IMAGE = "--image", "image/vault.efi"
@@ -19,7 +22,7 @@ IMAGE = "--image", "image/vault.efi"
 def refuses(machine, name, pattern, *options):
     done = desk.pleiad("image", "enrol", machine.vault.endpoint, "--wait", "5", *IMAGE,
                        *(options or machine.tpm.options))
-    ok(f"{machine.name}: {name} is refused", done.returncode == 1 and re.search(pattern, done.stderr) and
+    ok(f"{machine.name}: {name} is refused", done.returncode > 0 and re.search(pattern, done.stderr) and
        not os.path.exists(path(machine.name + ".pem")), done)
 
 
@@ -46,6 +49,58 @@ def usage():
         refused(" ".join(options)[:70], desk.pleiad("image", "enrol", "127.0.0.1:1", *options), pattern)
 
 
+def another_provider(machine):
+    return ("--google", "project/1") if machine.name == "aws" else ("--aws", "i-0123456789abcdef0")
+
+
+def when_running(machine):
+    enrol = "image", "enrol", machine.vault.endpoint, *IMAGE
+    ok("its running vault is skipped", "does not ask" in desk.must(*enrol, *machine.tpm.options))
+    refused("but not as another provider's", desk.pleiad(*enrol, *another_provider(machine)), "azure instead of aws")
+
+
+def form_constellation():
+    for machine in machines:
+        machine.vault.dir += "-member"
+        machine.boot(boot_events())
+        ok(f"{machine.name} enrols", *machine.enrol(*IMAGE, *machine.tpm.options))
+    desk.must("image", "predict", "--out", "tpm.profile", "image/vault.efi")
+    add = desk.spawn(path("add.log"), PLEIAD, "constellation", "add", *[m.vault.endpoint for m in machines],
+                     "--build", "tpm.profile", "--force", "--yes")
+    while add.poll() is None:
+        for machine in machines:
+            machine.supervise()
+        time.sleep(0.05)
+    ok("they form a constellation", add.returncode == 0 and "custom-tpm at google" in read("add.log"), read("add.log"))
+
+
+def policies(machine):
+    """The profile has the PCRs that this TPM shows, as its provider could make it show those of any application."""
+    profile = json.loads(machine.must("tee", "profile"))
+    desk.must("identity", "anchor", "--out", "anchor.json")
+    shutil.copytree(path("home/roots"), path("other/roots"))
+    caller = machine.but(PLEIAD_HOME=path("other"))
+
+    def signs(name, platforms, **condition):
+        write("app.profile", json.dumps({**profile, "platforms": platforms}))
+        policy = json.loads(desk.must("policy", "new", "disk", "--app", "app.profile"))
+        policy["operations"][0].update(allow=["sign", "describe"], **condition)
+        write("policy.json", json.dumps(policy))
+        desk.must("key", "create", "--type", "ed25519", "--name", name, "--policy", "policy.json", "--threshold", "2",
+                  "-n", "3")
+        return caller.pleiad("sign", "--anchor", "anchor.json", "--key", f"home/keys/{name}.key", "--json",
+                             "tpm.profile")
+
+    def outside(*vendors):
+        return {"all": [{"not": {"vault": {"vendor": vendor}}} for vendor in vendors]}
+
+    listed = [json.loads(desk.must("vault", "verify", "--json", machine.vault.endpoint))["platform"]]
+    refused("a provider cannot pose as an application", signs("any", "any"), "DENIED")
+    done = signs("listed", listed, when=outside("intel", "amd"))
+    ok("unless the profile lists its machine", done.returncode == 0, done)
+    refused("a policy can exclude providers' vaults", signs("outside", listed, when=outside("aws", "google")), "DENIED")
+
+
 def on_every_cloud(machine):
     tpm, option = machine.tpm, machine.tpm.options[0]
     other = tpm.id[:-1] + ("1" if tpm.id[-1] == "0" else "0")
@@ -54,7 +109,20 @@ def on_every_cloud(machine):
     for pcr in 13, 2:
         tpm.measure(pcr, b"another program")
         refuses(machine, f"a change of PCR {pcr}", f"PCR {pcr} is not the one predicted")
+    program = b"MZ\0another program"
+    boots_with_log(machine, [(4, ACTION, program), *boot_events()])
+    digest = hashlib.new("sha384" if option == "--aws" else "sha256", program).hexdigest()
+    refuses(machine, "a log with another program", f"(?s)refused in PCR 4: {digest}.*--accept-event",
+            *tpm.options, "--events", "events.bin")
+    machine.vault.dir += "-accepted"
+    enrols(machine, "its digest accepts it", *IMAGE, *tpm.options, "--events", "events.bin", "--accept-event", digest)
+    machine.vault.dir += "-not"
     machine.boot(boot_events())
+    fingerprint = "--fingerprint", event(read(machine.log), "enrolment")["fingerprint"]
+    for name, named in ("no provider", ()), ("another provider", another_provider(machine)):
+        done = desk.pleiad("image", "enrol", machine.vault.endpoint, *fingerprint, *named)
+        ok(f"{machine.name}: its fingerprint with {name} is refused",
+           "does not name" in done.stderr and not os.path.exists(path(machine.name + ".pem")), done)
 
 
 def on_aws(machine):
@@ -98,14 +166,14 @@ def binds_its_own_key(machine):
 
 def boots_with_log(machine, events):
     machine.boot(events)
-    header = struct.pack("<16sI4BIHHB", b"Spec ID Event03", 0, 0, 2, 0, 2, 1, providers.SHA256, 32, 0)
+    header = struct.pack("<16sI4BIHHHHB", b"Spec ID Event03", 0, 0, 2, 0, 2, 2, providers.SHA256, 32,
+                         providers.SHA384, 48, 0)
     with open(path("events.bin"), "wb") as f:
         f.write(struct.pack("<II20xI", 0, 3, len(header)) + header)
         for pcr, kind, data in events:
             shown = b"" if kind == APPLICATION else data
-            f.write(struct.pack("<IIIH32sI", pcr, kind, 1, providers.SHA256, hashlib.sha256(data).digest(), len(shown)))
-            f.write(shown)
-    refuses(machine, "without --events, the boot of a TDX machine", "PCR 2 .*--events")
+            f.write(struct.pack("<IIIH32sH48sI", pcr, kind, 2, providers.SHA256, hashlib.sha256(data).digest(),
+                                providers.SHA384, hashlib.sha384(data).digest(), len(shown)) + shown)
 
 
 def intermediates(machine):
@@ -140,7 +208,10 @@ def on_google(machine, other_key):
     refused("also by --issuer alone", desk.pleiad("image", "enrol", machine.vault.endpoint, "--issuer", "issuers.der"),
             "not marked")
     tpm.certify()
+    refused("a genuine certificate is not enough, since anybody can rent one",
+            desk.pleiad("image", "enrol", machine.vault.endpoint, "--issuer", "issuers.der"), "anybody.*--google")
     boots_with_log(machine, boot_events(programs_pcr=2))
+    refuses(machine, "without --events, the boot of a TDX machine", "PCR 2 .*--events")
     machine.vault.dir += "-tdx"
     enrols(machine, "it enrols on TDX", *IMAGE, *tpm.options, "--events", "events.bin")
 
@@ -173,6 +244,9 @@ def test():
     on_aws(aws)
     on_google(google, azure.tpm.key)
     on_azure(azure, google.tpm.key)
+    form_constellation()
+    when_running(azure)
+    policies(azure)
 
 
 play(test, stop_machines)

@@ -79,6 +79,22 @@ def update(azure):
     ok("the key still signs, and has a member at Azure", "azure has 1" in said, said)
 
 
+def third_vault(aws):
+    old, new = machines[-1], Rented(aws, "aws2", read("vault.conf"))
+    new.boot(boot_events("image2"))
+    new.enrol("--image", "image2/vault.efi", *new.tpm.options)
+    old_id = json.loads(desk.must("vault", "verify", "--json", old.vault.endpoint))["vault_id"]
+    add = f"pleiad constellation add {new.vault.endpoint} --replace {old.vault.endpoint} --build image2/tpm.profile"
+    said = run(f"! {add}")
+    ok("a change that gives one provider a majority is refused", "aws will host a majority" in said, said)
+    said = run(f"{add} --force; ! pleiad repair --key db")
+    ok("if it is forced, a repair does not give that provider a third share", "one cloud provider read" in said, said)
+    said = desk.pleiad("drill", "--key", "release").stdout
+    ok("a successor without a share is no member", "aws has 2 members" in said, said)
+    said = run(f"pleiad key reshare --key db --replace {old_id}; pleiad drill --key db")
+    ok("an explicit reshare does", "aws has 3 shares" in said, said)
+
+
 def test():
     clouds = open_clouds()
     prepare()
@@ -100,8 +116,17 @@ def test():
                         "--diversity", "vendor:4"), "3 of the 4")
     said = run("echo hidden | pleiad key split --name db -k 3 -n 5 --diversity vendor:3;"
                "pleiad key recover --key db")
-    ok("a split secret counts them too", "hidden" in said, said)
+    ok("a split secret counts them too", "hidden" in said and "alone can" not in said, said)
+    said = run("echo hidden | pleiad key split --name open")
+    ok("the default split warns of a provider with two shares", "alone can read this secret" in said, said)
+    said = desk.pleiad("status", "-v").stdout
+    ok("the status has both, and lists them as needing attention",
+       "db: aws has 2 shares, azure has 1, google has 2\n" in said and
+       re.search(r"\d\. open: \w+ alone can read", said) and re.search(r"\d\. weak: aws alone can use", said), said)
+    ok("a vault shows its provider",
+       json.loads(desk.must("vault", "verify", "--json", machines[-1].vault.endpoint))["provider"] == "azure")
     update(clouds[-1])
+    third_vault(clouds[0])
 
 
 play(test, stop_machines)
