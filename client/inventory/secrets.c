@@ -89,7 +89,7 @@ static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
     item->next = NULL;
     item->source = path->name;
     item->key.name = path->path;
-    item->key.maker = parts->key.maker;
+    item->key.maker = path->guarded ? NULL : parts->key.maker; /* anybody repairs a guarded one */
     item->key.type = parts->key.type;
     item->key.custody = parts->key.custody;
     item->key.item_class = PL_ITEM_SECRET;

@@ -237,6 +237,7 @@ pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes v
     pl_hsm_enter();
     if (value.n > PL_KV_VALUE_MAX)
         return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "a value has at most %d bytes", PL_KV_VALUE_MAX);
+    PL_TRY(value.n ? pl_kv_require_readable(kv) : PL_OK);
     PL_TRY(pl_kv_entry_open(&c.entry, kv, path, NULL));
     const pl_err e = run(&c, MOUNT_AGE_MS);
     if (c.wrapped == PL_OK)

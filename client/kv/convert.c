@@ -208,7 +208,8 @@ pl_err pl_kv_convert(bool *out_changed, const struct pl_kv_writer *w, struct pl_
     for (unsigned i = 0; i < ATTEMPTS; i++) {
         const pl_err e = attempt(out_changed, &c);
         if (pl_err_code(e) == PL_E_RECORD_DENIED)
-            return pl_hsm_explain(e, "another member first wrote it; run the command as them too");
+            return pl_hsm_explain(e, "another member first wrote it; run the command as them too, "
+                                     "or as a new member with their name if they have left");
         if (pl_err_code(e) != PL_E_NAME_UNKNOWN && pl_err_code(e) != PL_E_RECORD_OUTCOME)
             return e;
     }

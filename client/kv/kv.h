@@ -16,6 +16,7 @@ struct pl_kv {
     struct pl_hsm *hsm;
     struct pl_wr policy;
     uint8_t digest[PL_SHA256_BYTES]; /* by which a roster approves it; zero if it is none */
+    bool unreadable;                 /* the policy lets nobody read a value */
     /* They only keep this process's threads from outbidding each other for an entry. */
     pthread_mutex_t writing[PL_KV_LOCKS];
     pthread_mutex_t listing; /* guards `index` */

@@ -172,6 +172,7 @@ pl_err pl_kv_migrate(struct pl_hsm_result **out, struct pl_kv *kv,
                               "all paths with the same first segment are migrated together; give "
                               "only that segment, such as secret");
     snprintf(m.prefix, sizeof(m.prefix), "%.*s/", (int)n, mount);
+    PL_TRY(pl_kv_require_readable(kv));
     pl_hsm_refresh(kv->hsm);
     PL_TRY(pl_kv_writer_open(&m.writer, kv, pl_wr_span(&kv->policy)));
     PL_TRY(pl_kv_writer_check(&m.writer));

@@ -188,7 +188,7 @@ pl_err pl_kv_mount_begin(struct pl_kv_mount *mount, struct pl_kv *kv, const char
     struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     bool unused = false;
-    if (mount->state || mount->stays_old || !prefers_new_mounts(kv->hsm) ||
+    if (mount->state || mount->stays_old || kv->unreadable || !prefers_new_mounts(kv->hsm) ||
         pl_kv_writer_open(&w, kv, pl_wr_span(&kv->policy)) != PL_OK ||
         pl_kv_writer_check(&w) != PL_OK) {
         pl_hsm_enter();

@@ -28,7 +28,7 @@ pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm, const struct pl_kv_con
     kv->policy = pl_wr_heap(config.policy.n);
     pl_wr_bytes(&kv->policy, pl_span_of(config.policy));
     const pl_err e = pl_wr_end(&kv->policy);
-    pl_kv_digest_policy(kv);
+    pl_kv_examine_policy(kv);
     if (e == PL_OK)
         *out = kv;
     else

@@ -21,8 +21,9 @@ struct pl_kv_writer {
     uint8_t digest[PL_SHA256_BYTES];
     char key_prefix[PL_KV_PREFIX_SIZE];
 };
-/* Sets kv->digest from kv->policy. */
-void pl_kv_digest_policy(struct pl_kv *kv);
+/* Sets kv->digest and kv->unreadable from kv->policy. */
+void pl_kv_examine_policy(struct pl_kv *kv);
+PL_CHECKED pl_err pl_kv_require_readable(const struct pl_kv *kv); /* CALL_ARGUMENT */
 /* Whether the roster approves the handle's policy under this name. */
 bool pl_kv_has_policy(const struct pl_kv *kv, const char *name);
 /* TEAM_CONSENT unless the roster approves the policy. Free a zeroed *out in any case. */

@@ -38,11 +38,31 @@ static pl_err read_policy(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_
     return pl_policy_common(c, out->digest, pl_wr_span(&out->text));
 }
 
-void pl_kv_digest_policy(struct pl_kv *kv)
+/* A malformed policy is reported when it is used. */
+void pl_kv_examine_policy(struct pl_kv *kv)
 {
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
     struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
-    if (kv->policy.n && read_policy(&w, kv, pl_wr_span(&kv->policy)) == PL_OK)
-        memcpy(kv->digest, w.digest, sizeof(kv->digest));
+    if (!kv->policy.n || read_policy(&w, kv, pl_wr_span(&kv->policy)) != PL_OK ||
+        pl_crypto_new(&c) != PL_OK || pl_policy_load(&p, c, pl_wr_span(&w.text), NULL) != PL_OK)
+        return;
+    memcpy(kv->digest, w.digest, sizeof(kv->digest));
+    kv->unreadable = true;
+    for (size_t i = 0; i < pl_policy_rules(p); i++) {
+        const struct pl_rule_info rule = pl_policy_rule(p, i);
+        kv->unreadable &= rule.deny || !(rule.ops & PL_OP_BIT(PL_OP_EXPORT));
+    }
+}
+
+pl_err pl_kv_require_readable(const struct pl_kv *kv)
+{
+    return kv->unreadable
+               ? pl_hsm_explain(
+                     PL_FAIL(CALL_ARGUMENT),
+                     "no rule of the KV policy allows `export`, so nobody could read the secret; "
+                     "give a policy from `pleiad policy new kv`")
+               : PL_OK;
 }
 
 pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)

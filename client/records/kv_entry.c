@@ -259,8 +259,7 @@ static pl_err read_committed(struct pl_kv_entry *e)
             return PL_OK;
         e->reg.pause(&e->reg, attempt);
     }
-    const bool writable =
-        by->admin || (by->creator && memcmp(v->maker, by->maker, sizeof(by->maker)) == 0);
+    const bool writable = by->admin || (by->creator && pl_register_is_maker(by, v->maker));
     return writable ? pl_register_swap(&e->reg, &e->cell, NULL) : PL_OK;
 }
 

@@ -222,7 +222,7 @@ bool pl_sync_is_writable(const struct pl_sync *r)
     if (!r->reg.by.creator)
         return is_private(r);
     return !r->pulled || v->removed || v->hold_s != PL_HOLD_FOREVER ||
-           memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) == 0;
+           pl_register_is_maker(&r->reg.by, v->maker);
 }
 
 /* ---- Pushing --------------------------------------------------------------------------------- */

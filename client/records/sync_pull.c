@@ -282,7 +282,7 @@ static pl_err choose_value(const struct pl_value **out, const struct pl_sync *r,
 static pl_err follow_newest(struct pl_sync *r, struct sides *s)
 {
     const struct pl_value *v = &r->cell.value;
-    if (!v->vouched && memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) != 0)
+    if (!v->vouched && !pl_register_is_maker(&r->reg.by, v->maker))
         PL_TRY(pl_bundle_distrust(&s->next, r->reg.crypto));
     r->lease = s->next.lease;
     PL_TRY(restore_transit(r, s));

@@ -184,7 +184,7 @@ bool pl_cell_is_writable(const struct cell *c, const struct pl_register_call *ca
     if (!call->by.creator || call->op == PL_REGISTER_DROP || call->m.round > PL_ROUND_CREATOR ||
         pl_span_zero(PL_ARR(call->m.address)))
         return false;
-    return !c || !c->value.n || memcmp(c->maker, call->by.maker, sizeof(c->maker)) == 0 ||
+    return !c || !c->value.n || pl_register_is_maker(&call->by, c->maker) ||
            (c->claim && c->open_s <= call->now.earliest_s);
 }
 
@@ -214,7 +214,9 @@ static struct cell accepted_cell(const struct pl_register_call *call)
                      .by_admin = call->by.admin,
                      .value = m->value};
     memcpy(c.address, m->address, sizeof(c.address));
-    memcpy(c.maker, call->by.admin && m->has_maker ? m->maker : call->by.maker, sizeof(c.maker));
+    const bool names_maker =
+        m->has_maker && (call->by.admin || pl_register_is_maker(&call->by, m->maker));
+    memcpy(c.maker, names_maker ? m->maker : call->by.maker, sizeof(c.maker));
     return c;
 }
 

@@ -50,7 +50,14 @@ struct pl_register_caller {
     bool pins;                             /* the roster has an annex */
     bool attested, member, creator, admin; /* each of the last three implies the one before it */
     uint8_t maker[PL_RECORD_MAKER];
+    /* Differs from `maker` for agents that share their records. It marks what such an agent made
+     * before it joined them, or makes with release 0.2.0, which knows no shared maker. */
+    uint8_t person[PL_RECORD_MAKER];
 };
+
+/* Whether records of this maker are the caller's own. */
+bool pl_register_is_maker(const struct pl_register_caller *by,
+                          const uint8_t maker[static PL_RECORD_MAKER]);
 
 /* Sets all but `vault_listed` and `attested`. `roster` and `who` may be NULL. */
 PL_CHECKED pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,

@@ -29,5 +29,14 @@ pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
         return PL_OK;
     PL_TRY(pl_sha256_one(c, digest, maker_name(roster, who)));
     memcpy(out->maker, digest, sizeof(out->maker));
+    PL_TRY(pl_sha256_one(c, digest, pl_span_str(who->name)));
+    memcpy(out->person, digest, sizeof(out->person));
     return PL_OK;
+}
+
+bool pl_register_is_maker(const struct pl_register_caller *by,
+                          const uint8_t maker[static PL_RECORD_MAKER])
+{
+    return memcmp(maker, by->maker, PL_RECORD_MAKER) == 0 ||
+           (!pl_span_zero(PL_ARR(by->person)) && memcmp(maker, by->person, PL_RECORD_MAKER) == 0);
 }

@@ -152,7 +152,8 @@ static pl_err check_cas(const struct write *w, const struct kv_secret *s)
 pl_err kv_check_mount(const struct kv_exchange *x, const struct kv_secret *s)
 {
     if (x->mount->kv_version == 1 && s->exists && !s->unversioned)
-        return TRANSIT_INVALID("this secret has versions; serve its mount with --kv");
+        return TRANSIT_INVALID("this secret has versions; serve its mount with --kv, or remove it "
+                               "with `pleiad kv delete --all`");
     return PL_OK;
 }
 

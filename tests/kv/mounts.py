@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import comparison
 from store import RECORDED, differences
-from writers import Team, end, ok, play, read, until
+from writers import Team, end, ok, play, policy, read, until
 
 
 def first_writes(agents):
@@ -40,6 +40,9 @@ def commands(team, agent):
     ok('a field stays text', team.does('agent1', 'kv', 'get', 'secret/cli/db', '--field', 'value') == '"007"')
     for words, given, *more in ('check-and-set', '{}', '--cas', '1'), ('line 1', '{"a": hunter2}'), ('empty', ''):
         team.refuses(f'put refuses with "{words}"', words, 'agent1', 'kv', 'put', 'secret/cli/db', *more, input=given)
+    for command in ('put', 'secret/unreadable'), ('migrate', 'unreadable'):
+        team.refuses(f'{command[0]} refuses a policy under which nobody can read', 'nobody could read', 'agent1', 'kv',
+                     *command, '--policy', policy('transit'), input='{}')
     ok('any member lists paths', team.does('cy', 'kv', 'list', 'secret/cli') == 'db\n')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db')
     ok('delete hides one version', agent.value('cli/db')[0] == 404 and agent.value('cli/db', 1) == 'é\n')
@@ -80,6 +83,9 @@ def test():
     commands(team, one)
     administrator(team, one)
     room(team, two)
+    done = team.at('ann', 'team', 'remove', 'agent1', 'agent2', '--out', 'removal.json')
+    ok('no warning says that the secrets need their writers', done.returncode == 0 and
+       'has written' not in done.stderr, done.stderr)
     ok('both agents end cleanly', one.stop() and two.stop(), read(one.log), read(two.log))
 
 

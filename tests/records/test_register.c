@@ -110,6 +110,33 @@ TEST(each_role_has_its_rights)
     end();
 }
 
+static struct pl_register sharing_agent(char name)
+{
+    struct pl_register reg = desk(CREATOR, 'g');
+    reg.by.person[0] = (uint8_t)name;
+    return reg;
+}
+
+static pl_err judged_as_sharing_agent(const struct pl_register *reg, struct pl_asked *x)
+{
+    const struct pl_register known = sharing_agent((char)reg->by.maker[0]);
+    return known.exchange(&known, x);
+}
+
+TEST(an_agent_that_shares_records_keeps_those_under_its_own_name)
+{
+    begin(7);
+    struct pl_register released = desk(CREATOR, 'c');
+    released.exchange = judged_as_sharing_agent;
+    CHECK_OK(put(released, "own", "one"));
+    CHECK(has(ann, "own", "one"));
+    CHECK_ERR(put(sharing_agent('d'), "own", "x"), RECORD_DENIED);
+    CHECK_OK(put(sharing_agent('c'), "own", "two"));
+    CHECK_OK(put(sharing_agent('d'), "own", "three"));
+    CHECK(has(ann, "own", "three"));
+    end();
+}
+
 TEST(a_claim_expires)
 {
     begin(7);
