@@ -7,6 +7,7 @@
 #include "policy/backup.h"
 #include "policy/change.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct page {
@@ -343,6 +344,37 @@ static pl_err tell_policies(const struct page *p)
     return PL_OK;
 }
 
+static bool issues_tokens(const struct pl_roster *r, const char *logins, const char *member)
+{
+    const struct pl_span document = pl_json_member(pl_json_member(r->annex, "logins"), logins);
+    const struct pl_span quoted = pl_json_member(document, "agents"); /* a name needs no escapes */
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(member));
+    return who && !who->admin_bit && quoted.n > 2 &&
+           pl_roster_in_group(r, who, pl_span_sub(quoted, 1, quoted.n - 2));
+}
+
+static void tell_token_issuers(const struct page *p)
+{
+    const struct pl_span all = pl_json_member(p->is->annex, "logins");
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, document;
+    struct pl_json j;
+    pl_json_init(&j, all.n ? all : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&j, &document) || !pl_is_policy_name(pl_span_str(name)))
+            continue;
+        for (size_t i = 0; i < p->is->m.members.n; i++) {
+            const struct pl_api_team_member *is = &p->is->m.members.v[i];
+            if (issues_tokens(p->is, name, is->name) &&
+                !(issues_tokens(p->was, name, is->name) &&
+                  pl_span_eq(member_in(p->was, is->name)->key, is->key)))
+                pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.",
+                                is->name, name);
+        }
+    }
+}
+
 static void tell_annex(const struct page *p)
 {
     if (pl_span_eq(p->was->annex, p->is->annex))
@@ -443,6 +475,7 @@ static pl_err tell_all(const struct page *p)
     PL_TRY(tell_config(p));
     PL_TRY(tell_policies(p));
     tell_annex(p);
+    tell_token_issuers(p);
     tell_settings(p);
     tell_rest(p);
     return PL_OK;

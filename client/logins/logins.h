@@ -13,6 +13,7 @@ enum {
     LOGIN_TEXT_SIZE = 256,
     LOGIN_MOUNTS_MAX = 32,
     LOGIN_DEFAULT_TTL_S = 3600,
+    LOGIN_ANCESTORS_MAX = 8,
 };
 
 #define LOGIN_REFUSED(...) pl_hsm_explain(PL_FAIL(DENIED), __VA_ARGS__)
@@ -45,6 +46,10 @@ struct login_token {
     char subject[LOGIN_TEXT_SIZE];
     uint8_t conditions[32], accessor[8];
     int64_t issued_s, expires_s;
+    /* Digests of the keys of the other agents that signed its ancestors. */
+    uint8_t ancestor[LOGIN_ANCESTORS_MAX][32];
+    size_t ancestors;
+    uint8_t signer[32]; /* the same digest of its own signer, once it has been read */
 };
 
 /* ---- document.c ------------------------------------------------------------------------------ */

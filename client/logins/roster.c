@@ -93,12 +93,13 @@ pl_err pl_team_set_logins(struct pl_team *team, const char *name, struct pl_byte
 
 /* ---- Opening --------------------------------------------------------------------------------- */
 
+/* No administrator is one, since they could then give themselves any role without the quorum. */
 static bool is_agent(const struct pl_logins *l, const struct pl_roster *r,
                      const struct pl_roster_member *who)
 {
     char group[LOGIN_TEXT_SIZE];
     pl_login_text(group, pl_json_member(pl_wr_span(&l->document), "agents"));
-    return who && pl_roster_in_group(r, who, pl_span_str(group));
+    return who && !who->admin_bit && pl_roster_in_group(r, who, pl_span_str(group));
 }
 
 static pl_err list_agents(struct pl_wr *out, const struct pl_logins *l, const struct pl_roster *r)
@@ -163,7 +164,12 @@ static pl_err open_approved(struct pl_logins *l, const struct pl_team *team, con
             "the team has approved no logins %.64s; run `pleiad team add --logins FILE NAME`",
             name);
     PL_TRY(pl_logins_load(l, document));
-    if (!is_agent(l, r, pl_roster_by_key(r, key->sha256)))
+    const struct pl_roster_member *self = pl_roster_by_key(r, key->sha256);
+    if (self && self->admin_bit)
+        return LOGIN_REFUSED("an administrator is not among the agents of the logins %s; give the "
+                             "agent a member of its own with `pleiad team agents`",
+                             name);
+    if (!is_agent(l, r, self))
         return LOGIN_REFUSED("this member is not among the agents of the logins %s; add it to "
                              "their group with `pleiad team add --group`",
                              name);

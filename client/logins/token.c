@@ -5,6 +5,7 @@
  *     32    digest of the conditions that admitted it
  *     8     accessor
  *     be64  issued, be64 expires
+ *     32*n  SHA-256 of the SubjectPublicKeyInfo of each other agent that signed an ancestor
  *     64    signature of a label, the team's id, vec the document's name, and all of the above */
 #include "client/lifecycle/signing_key.h"
 #include "client/logins/logins.h"
@@ -13,7 +14,12 @@
 #include <string.h>
 #include <time.h>
 
-enum { TOKEN_BYTES = 640, SIGNED_BYTES = TOKEN_BYTES + 128, SIGNATURE_BYTES = 64 };
+enum {
+    TOKEN_BYTES = 640 + 32 * LOGIN_ANCESTORS_MAX,
+    SIGNED_BYTES = TOKEN_BYTES + 128,
+    SIGNATURE_BYTES = 64,
+    SKEW_S = 300 /* between the clocks of two agents */
+};
 
 struct login_mount *pl_login_mount(struct pl_logins *l, const char *name)
 {
@@ -88,6 +94,7 @@ static pl_err write_token(struct pl_wr *w, struct pl_logins *l, struct login_tok
     pl_wr_bytes(w, PL_ARR(t->accessor));
     pl_wr_be64(w, (uint64_t)t->issued_s);
     pl_wr_be64(w, (uint64_t)t->expires_s);
+    pl_wr_bytes(w, pl_span(t->ancestor, t->ancestors * sizeof(*t->ancestor)));
     const struct pl_span message = signed_text(room, l, pl_wr_span(w));
     uint8_t *signature = pl_wr_take(w, SIGNATURE_BYTES);
     PL_REQUIRE(signature, NO_MEMORY);
@@ -129,6 +136,17 @@ static bool is_agents_key(const struct pl_logins *l, struct pl_span spki)
     return false;
 }
 
+static pl_err check_ancestor(const struct pl_logins *l, const uint8_t ancestor[static 32])
+{
+    uint8_t digest[32];
+    for (struct pl_rd r = pl_rd(pl_wr_span(&l->agents)); !r.bad && pl_rd_left(&r);) {
+        PL_TRY(pl_sha256_one(l->crypto, digest, pl_rd_vec(&r, l->agents.n)));
+        if (memcmp(digest, ancestor, sizeof(digest)) == 0)
+            return PL_OK;
+    }
+    return LOGIN_REFUSED("an agent that signed an ancestor of the token was removed");
+}
+
 static pl_err read_signed(struct login_token *t, struct pl_logins *l, struct pl_span bytes)
 {
     uint8_t room[SIGNED_BYTES], conditions[32];
@@ -141,6 +159,8 @@ static pl_err read_signed(struct login_token *t, struct pl_logins *l, struct pl_
     pl_rd_copy(&r, t->conditions, sizeof(t->conditions));
     pl_rd_copy(&r, t->accessor, sizeof(t->accessor));
     const uint64_t issued_s = pl_rd_be64(&r), expires_s = pl_rd_be64(&r);
+    while (pl_rd_left(&r) > SIGNATURE_BYTES && t->ancestors < LOGIN_ANCESTORS_MAX)
+        pl_rd_copy(&r, t->ancestor[t->ancestors++], sizeof(*t->ancestor));
     const struct pl_span signature = pl_rd_bytes(&r, SIGNATURE_BYTES);
     if (pl_rd_end(&r) != PL_OK || (issued_s | expires_s) > PL_U53_MAX)
         return LOGIN_REFUSED("the token is malformed");
@@ -150,6 +170,9 @@ static pl_err read_signed(struct login_token *t, struct pl_logins *l, struct pl_
     if (!is_agents_key(l, spki) || pl_pub_from_spki(&pub, spki) != PL_OK ||
         pl_pub_verify(l->crypto, &pub, message, signature.p) != PL_OK)
         return LOGIN_REFUSED("no agent of these logins has signed the token");
+    for (size_t i = 0; i < t->ancestors; i++)
+        PL_TRY(check_ancestor(l, t->ancestor[i]));
+    PL_TRY(pl_sha256_one(l->crypto, t->signer, spki));
     PL_TRY(digest_conditions(conditions, l, t));
     if (memcmp(conditions, t->conditions, sizeof(conditions)) != 0)
         return LOGIN_REFUSED("the conditions that admitted %s to %s/%s have changed", t->subject,
@@ -176,7 +199,30 @@ static pl_err read_token(struct login_token *t, struct pl_logins *l, const char 
     pl_wipe(bytes, sizeof(bytes));
     PL_TRY(e);
     pl_hex(accessor, PL_ARR(t->accessor));
+    if (t->expires_s > time(NULL) + PL_LIMIT_LOGIN_TTL_S + SKEW_S)
+        return LOGIN_REFUSED("the token %s lasts more than a day; check its signer's clock",
+                             accessor);
     return time(NULL) < t->expires_s ? PL_OK : LOGIN_REFUSED("the token %s has expired", accessor);
+}
+
+/* A child ends when any agent in its line is removed. The first alone would not do, because a
+ * compromised agent can claim any ancestors for a token that it signs. */
+static pl_err note_ancestor(struct login_token *t, struct pl_logins *l)
+{
+    uint8_t spki[PL_SPKI_MAX], own[32];
+    pthread_mutex_lock(&l->lock);
+    const pl_err e = pl_sha256_one(l->crypto, own, pl_span(spki, pl_pub_to_spki(spki, &l->pub)));
+    pthread_mutex_unlock(&l->lock);
+    PL_TRY(e);
+    bool known = memcmp(own, t->signer, sizeof(own)) == 0;
+    for (size_t i = 0; i < t->ancestors; i++)
+        known |= memcmp(t->ancestor[i], t->signer, sizeof(t->signer)) == 0;
+    if (!known && t->ancestors == LOGIN_ANCESTORS_MAX)
+        return LOGIN_REFUSED("the token's ancestors come from more than %d agents; log in again",
+                             LOGIN_ANCESTORS_MAX);
+    if (!known)
+        memcpy(t->ancestor[t->ancestors++], t->signer, sizeof(t->signer));
+    return PL_OK;
 }
 
 pl_err pl_logins_child(struct pl_logins *l, const char *parent, uint32_t ttl_s,
@@ -185,10 +231,12 @@ pl_err pl_logins_child(struct pl_logins *l, const char *parent, uint32_t ttl_s,
     struct login_token t = {.expires_s = time(NULL) + PL_LIMIT_LOGIN_TTL_S};
     *out = NULL;
     pl_hsm_enter();
-    if (has_prefix(parent))
+    if (has_prefix(parent)) {
         PL_TRY(read_token(&t, l, parent));
-    else if (snprintf(t.subject, sizeof(t.subject), "%s", parent) >= LOGIN_TEXT_SIZE)
+        PL_TRY(note_ancestor(&t, l));
+    } else if (snprintf(t.subject, sizeof(t.subject), "%s", parent) >= LOGIN_TEXT_SIZE) {
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the name of the parent is too long");
+    }
     return pl_login_issue(out, l, &t, ttl_s ? ttl_s : LOGIN_DEFAULT_TTL_S);
 }
 

@@ -113,16 +113,25 @@ def children(site, token):
 def one_administrator(site, token):
     raw = base64.urlsafe_b64decode(token.removeprefix('plt1.') + '==')
 
-    def signed_by(who, document=b'main'):
+    def signed_by(who, document=b'main', expires=raw[-72:-64], ancestors=b''):
         key = load_pem_private_key(read(site.folder(who) + '/identity.pem').encode(), None)
         body = vec(key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo))
-        body += take_vec(raw[:-64])[1]
+        body += take_vec(raw[:-72])[1] + expires + ancestors
         team = bytes.fromhex(json.loads(read(HOME + '/team.json'))['team'])
         der = key.sign(b'pleiad agent token 1\0' + team + vec(document) + body, ec.ECDSA(hashes.SHA256()))
         return 'plt1.' + b64u(body + b''.join(half.to_bytes(32, 'big') for half in utils.decode_dss_signature(der)))
     ok('a token in the documented format works if an agent signs it', site.statuses(signed_by('agent2')) == [200, 200])
     ok('but not if an administrator does', site.statuses(signed_by('ann')) == [403, 403])
     ok('or if it is for another document', site.statuses(signed_by('agent2', b'other')) == [403, 403])
+    ok('or if it lasts two days', site.statuses(signed_by(
+        'agent2', expires=(int(time.time()) + 2 * 86400).to_bytes(8, 'big'))) == [403, 403]
+       and 'a day' in site.reason())
+    first = hashlib.sha256(take_vec(raw)[0]).digest()
+    ok('or if it descends from an agent that the team does not have',
+       site.statuses(signed_by('agent2', ancestors=first + bytes(32))) == [403, 403] and 'ancestor' in site.reason())
+    crowded = signed_by('agent2', ancestors=first * 8)
+    ok('a token with the most ancestors works, but has no child at a further agent',
+       site.statuses(crowded) == [200, 200] and site.ask(0, 'auth/token/create', crowded, {}) == DENIED)
     ok('no byte of a token can be changed', all(
         site.ask(1, SELF, 'plt1.' + b64u(raw[:i] + bytes([raw[i] ^ 1]) + raw[i + 1:])) == DENIED
         for i in range(len(raw))))
@@ -134,7 +143,26 @@ def one_administrator(site, token):
     ok('their own secret id needs the quorum', 'ROSTER_QUORUM' in site.at('ann', 'team', 'apply', 'request').stderr
        and site.log_in('approle', role_id='nightly-id', secret_id=secret) == DENIED)
     shown = said(site.at('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed'))
-    ok('whose signers see it', entry['sha256'] in shown and 'Whoever generated a secret id' in shown, shown)
+    ok('whose signers see it', entry['sha256'] in shown and 'Whoever generated a secret id' in shown
+       and 'ISSUE TOKENS' not in shown, shown)
+    site.does('ann', 'team', 'add', '--group', 'agents', 'ann', *site.quorum())
+    done = site.at('ann', 'agent', '--socket-dir', 'own', '--logins', 'main')
+    ok("an administrator is no agent even in the agents' group", 'a member of its own' in done.stderr, said(done))
+
+
+def removed_agent(site):
+    tokens = [site.token('jwt', i, role='deploy', jwt=site.issuer.jwt()) for i in (0, 1)]
+    kept, child = [site.child(token) for token in tokens]
+    ended = tokens[1], child, site.child(child), site.child(site.ask(
+        1, 'auth/token/create', tokens[0], {})[1]['auth']['client_token'])
+    assert all(site.statuses(token) == [200, 200] for token in ended)
+    site.does('ann', 'team', 'remove', '--group', 'agents', 'agent2', *site.quorum())
+    ok('removing an agent ends every token that descends from one of its own',
+       until(lambda: all(site.ask(0, SELF, token) == DENIED for token in ended)) and site.ask(0, SELF, kept)[0] == 200)
+    site.at('ann', 'team', 'add', '--group', 'agents', 'agent2', '--out', 'again')
+    shown = said(site.at('ben', 'approval', 'sign', 'again', '--yes', '--out', 'signed-again'))
+    ok("signers are told what the agents' group allows", shown.count('ISSUE TOKENS') == 1
+       and 'Let agent2 ISSUE TOKENS for every role of the logins main.' in shown, shown)
 
 
 def vaults_log(site):
@@ -147,6 +175,9 @@ def vaults_log(site):
         log = site.at('ann', 'audit', 'read', '--key', key)
         ok(f"the vaults' log of {key} names the workload",
            any(name in line and 'wrap' in line for line in log.stdout.splitlines()), answer, said(log))
+    ok("a rule for orders* does not reach the keys that hold Vault's versions",
+       site.ask(0, 'transit/encrypt/orders.vault-v1-00', token, {'plaintext': 'aGk='})[0] == 403
+       and 'version from Vault' in site.reason(), site.reason())
     site.ask(1, SECRET, token)
     key = next(item['name'] for item in site.status()['items'] if item['name'].startswith('pleiad.kv.'))
     log = said(site.at('ann', 'audit', 'read', '--key', key))
@@ -168,6 +199,7 @@ def test():
     children(site, token)
     one_administrator(site, token)
     vaults_log(site)
+    removed_agent(site)
     for agent in site.agents:
         ok('the agent ends cleanly, and has logged no credential', agent.stop()
            and not any(start in read(agent.log) for start in ('plt1.', 'pls1.', 'eyJ')), read(agent.log))
