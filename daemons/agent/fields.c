@@ -137,6 +137,12 @@ pl_err transit_fields_check(char ignored[static TRANSIT_IGNORED_SIZE],
     return PL_OK;
 }
 
+void transit_field_ignore(char ignored[static TRANSIT_IGNORED_SIZE], json_t *body, const char *name)
+{
+    if (!is_unset(json_object_get(body, name)))
+        note(ignored, name);
+}
+
 /* These are Vault's words, which its users and their scripts know. */
 json_t *transit_ignored_warning(const char *ignored)
 {

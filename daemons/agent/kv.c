@@ -137,7 +137,8 @@ static pl_err perform(struct kv_exchange *x, const struct route *route, const ch
     PL_TRY(transit_json_read(&x->body, x->http->body, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL));
     PL_TRY(transit_fields_check(x->ignored, route->fields, x->http, x->body));
     PL_TRY(route->perform(x));
-    transit_log_ignored(x->client, route->right, x->ignored);
+    if (x->status == TRANSIT_NO_CONTENT)
+        transit_log_ignored(x->client, route->right, x->ignored);
     return pl_wr_end(&x->data);
 }
 

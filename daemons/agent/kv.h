@@ -139,6 +139,8 @@ PL_CHECKED pl_err kv_settings_read(struct kv_settings *out, const json_t *object
 PL_CHECKED pl_err kv_history_read(struct kv_secret *out, const json_t *metadata);
 /* Whether both are the same secret, by their times of creation. */
 bool kv_history_continues(const struct kv_secret *later, const struct kv_secret *earlier);
+/* In the refusal of a repeated request, which `pleiad move` recognises. */
+#define KV_HAS_VALUE "has its value already"
 PL_CHECKED pl_err kv_restore(struct kv_exchange *x);
 PL_CHECKED pl_err kv_read_restore(struct kv_exchange *x);
 

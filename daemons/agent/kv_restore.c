@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { US = 1000000, TIME_TEXT_MAX = 40, CUSTOM_MAX = 64, CUSTOM_TEXT_MAX = 512 };
 
@@ -157,6 +158,10 @@ static pl_err copy(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
     if (s->exists && !(mark && kv_history_continues(&r->source, s)))
         return TRANSIT_INVALID("the path has another secret, or one that has been changed here, "
                                "and a restore never replaces one");
+    const struct kv_version *held = kv_version_find(s, r->number);
+    if (held && !held->destroyed)
+        return TRANSIT_INVALID("version %u " KV_HAS_VALUE ", and a restore never replaces one",
+                               r->number);
     struct kv_secret next = r->source;
     next.version = calloc(r->source.versions + 1, sizeof(*next.version));
     PL_REQUIRE(next.version, NO_MEMORY);
@@ -177,16 +182,29 @@ static pl_err copy(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
     return r->number ? pl_kv_add(entry, r->number) : PL_OK;
 }
 
+/* A restore can do what each of these rights allows. The mark `undeleting` makes `pleiad move`
+ * delete a version in Vault, so only the user who runs that command may set it. */
+static pl_err check_rights(const struct kv_exchange *x, bool marks)
+{
+    const struct agent_client *c = x->client;
+    if (!agent_permits_path(c, x->path, "write") || !agent_permits_path(c, x->path, "delete") ||
+        !agent_permits_path(c, x->path, "destroy"))
+        return agent_explain(PL_FAIL(DENIED),
+                             "a restore also needs the rights write, delete and destroy");
+    if (marks && (c->peer || c->socket == AGENT_TCP || c->user != geteuid()))
+        return agent_explain(PL_FAIL(DENIED),
+                             "only the agent's own user may give undeleting, through its socket");
+    return PL_OK;
+}
+
 pl_err kv_restore(struct kv_exchange *x)
 {
     struct restore r PL_CLEANUP(restore_free) = {.value = pl_wr_heap(PL_KV_VALUE_MAX)};
     uint32_t undeleting = 0;
-    if (!agent_permits_path(x->client, x->path, "write") ||
-        !agent_permits_path(x->client, x->path, "destroy"))
-        return agent_explain(PL_FAIL(DENIED), "a restore also needs the rights write and destroy");
+    PL_TRY(transit_number(&undeleting, x->body, "undeleting"));
+    PL_TRY(check_rights(x, undeleting != 0));
     PL_TRY(kv_history_read(&r.source, json_object_get(x->body, "metadata")));
     PL_TRY(transit_number(&r.number, x->body, "version"));
-    PL_TRY(transit_number(&undeleting, x->body, "undeleting"));
     const struct kv_version *v = kv_version_find(&r.source, r.number);
     const json_t *data = json_object_get(x->body, "data");
     if ((r.number || data) && (!v || v->destroyed || !json_is_object(data)))

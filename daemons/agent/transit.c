@@ -128,6 +128,10 @@ static pl_err read_route(struct transit_exchange *x, const struct agent_mount *m
     x->prefix = mounted ? mount->prefix : "";
     PL_TRY(transit_route_read(&x->request, x->http->method, mounted ? path : x->http->path));
     memcpy(name, x->request.name, sizeof(name));
+    /* A rule such as `orders*` also matches these keys, which know nothing of retirement. */
+    if (x->client->socket == AGENT_TCP && strstr(name, TRANSIT_OLDER_INFIX))
+        return agent_explain(PL_FAIL(DENIED), "a key that holds a version from Vault is used only "
+                                              "under the name of the key that it belongs to");
     return *name ? transit_name_key(x, name) : PL_OK;
 }
 
@@ -204,7 +208,8 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
     transit_settings_free(&x.settings);
     json_decref(x.request.body);
     if (e == PL_OK) {
-        transit_log_ignored(c, x.request.operation, x.ignored);
+        if (x.status == TRANSIT_NO_CONTENT)
+            transit_log_ignored(c, x.request.operation, x.ignored);
         agent_log_success(c, x.request.operation, x.request.name);
         return transit_success(&x);
     }

@@ -191,6 +191,10 @@ void transit_backup_free(struct transit_backup *b);
 
 /* Whether the request is for them. This and the following need x->settings. */
 bool transit_hmac_is_wanted(const struct transit_exchange *x);
+/* Refuses the HMAC keys of a key that is frozen or deleted, within five seconds of that. */
+PL_CHECKED pl_err transit_hmac_check_state(struct agent_key *key);
+/* Warns that a change has left the HMAC key in use, if the key has one from Vault. */
+void transit_hmac_warn(struct transit_exchange *x);
 /* Checks the item's version, and replaces 0 by the last that has an HMAC key. */
 PL_CHECKED pl_err transit_hmac_choose(struct transit_item *item, const struct transit_exchange *x);
 PL_CHECKED pl_err transit_hmac_key(struct agent_key **out, const struct transit_exchange *x,
@@ -310,9 +314,13 @@ const struct transit_fields *transit_fields_of(enum transit_op op);
 PL_CHECKED pl_err transit_fields_check(char ignored[static TRANSIT_IGNORED_SIZE],
                                        const struct transit_fields *f,
                                        const struct transit_http *http, json_t *body);
+/* Adds a field of the body to that list, unless it counts as absent. */
+void transit_field_ignore(char ignored[static TRANSIT_IGNORED_SIZE], json_t *body,
+                          const char *name);
 /* A response's warning about that list; NULL if it is empty. */
 json_t *transit_ignored_warning(const char *ignored);
-/* Some responses have no body for a warning, so the log has the list too. */
+/* For a response without a body. No other list is logged, since a name may be a misplaced secret.
+ */
 void transit_log_ignored(const struct agent_client *c, const char *operation, const char *ignored);
 
 #endif

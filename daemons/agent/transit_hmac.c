@@ -16,6 +16,22 @@ bool transit_hmac_is_wanted(const struct transit_exchange *x)
            (x->request.op == TRANSIT_HMAC || (x->request.op == TRANSIT_VERIFY && has_tag));
 }
 
+/* The vaults do not know that these keys belong together, so the agent asks about the main one. */
+pl_err transit_hmac_check_state(struct agent_key *key)
+{
+    PL_TRY(agent_keys_refresh(&(struct agent_keys){.key = &key, .n = 1}, key->inactive));
+    return agent_explain(key->inactive ? PL_FAIL(DENIED) : PL_OK,
+                         "the key is frozen or deleted, and its HMAC keys are not used either");
+}
+
+void transit_hmac_warn(struct transit_exchange *x)
+{
+    if (json_array_size(names_of(x)))
+        x->warning[2] =
+            "the HMAC key of Vault's last version stays in use for hmac and verify, "
+            "because later versions have none; to replace it, create a key of type hmac";
+}
+
 /* Later versions have no HMAC key that could replace the last one, so that is never retired. */
 pl_err transit_hmac_choose(struct transit_item *item, const struct transit_exchange *x)
 {

@@ -378,6 +378,7 @@ static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
     agent_file_touch(x->client->agent, key->name);
     if (!min_version && !key->prior_versions) /* the record may have brought other settings */
         (void)!transit_settings_read(x);
+    transit_hmac_warn(x);
     return transit_describe_changed(x, key);
 }
 

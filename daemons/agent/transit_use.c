@@ -349,6 +349,8 @@ static pl_err perform(struct transit_exchange *x, struct agent_key *key,
     return op == TRANSIT_REWRAP ? run(x, key, items, PL_HSM_WRAP) : PL_OK;
 }
 
+static bool is_status(uint32_t code) { return code >= 200 && code <= 599; }
+
 static pl_err collect_batch(struct transit_exchange *x, const struct transit_items *items)
 {
     json_auto_t *results = json_array();
@@ -368,10 +370,23 @@ static pl_err collect_batch(struct transit_exchange *x, const struct transit_ite
             agent_log_failure(x->client, x->request.operation, x->request.name,
                               agent_explain(item->error, "item %zu of a batch", i + 1));
     }
-    const bool chosen = items->partial_status >= 200 && items->partial_status <= 599;
+    const bool chosen = is_status(items->partial_status);
     if (failed && (op == TRANSIT_ENCRYPT || op == TRANSIT_DECRYPT)) /* else Vault answers 200 */
         x->status = chosen && failed < items->n ? items->partial_status : 400;
     x->data = json_pack("{sO}", "batch_results", results);
+    return PL_OK;
+}
+
+/* Names the fields whose use depends on the key or on their value. Vault ignores them too. */
+static pl_err note_ignored(struct transit_exchange *x, bool has_signatures)
+{
+    static const char code_field[] = "partial_failure_response_code";
+    uint32_t code = 0;
+    PL_TRY(transit_number(&code, x->request.body, code_field));
+    if (!is_status(code))
+        transit_field_ignore(x->ignored, x->request.body, code_field);
+    if (x->request.op == TRANSIT_VERIFY && has_signatures)
+        transit_field_ignore(x->ignored, x->request.body, "algorithm");
     return PL_OK;
 }
 
@@ -385,6 +400,8 @@ pl_err transit_use(struct transit_exchange *x)
         e = transit_key_ensure(&key, x);
     PL_TRY(e);
     const bool hmac = transit_hmac_is_wanted(x);
+    PL_TRY(hmac ? transit_hmac_check_state(key) : PL_OK);
+    PL_TRY(note_ignored(x, !hmac && key->type->public_n));
     PL_TRY(transit_items_read(&items, &x->request,
                               hmac ? pl_type_row(PL_KEY_HMAC_SHA256) : key->type));
     PL_TRY(hmac ? run_hmac_keys(x, &items) : perform(x, key, &items));

@@ -5,7 +5,7 @@ import json
 import os
 
 from transit import HELLO, refused
-from world import b64, ok, pleiad, read, write
+from world import b64, ok, pleiad, read, until, write
 
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'from-vault.json')
 CONTEXT, ASSOCIATED = {'context': b64(b'tenant')}, {'associated_data': b64(b'row')}
@@ -82,7 +82,14 @@ def hmac_keys(agent, recorded):
     results = agent.put('verify/p256', batch_input=[{'input': HELLO, 'hmac': text} for text in given])[1]
     ok('a batch verifies each with its own version',
        [item['valid'] for item in results['batch_results']] == [True, True, False, False], results)
-    agent.put('keys/aes128/config', min_decryption_version=4)
+    pleiad('key', 'freeze', '--key', 'aes')
+    ok('a frozen key computes and verifies no HMAC', until(lambda: agent.put('hmac/aes', input=HELLO)[0] == 403)
+       and agent.put('verify/aes', input=HELLO, hmac=tag('aes', 3))[0] == 403)
+    pleiad('key', 'unfreeze', '--key', 'aes')
+    ok('until it is unfrozen', agent.put('hmac/aes', input=HELLO)[1].get('hmac') == tag('aes', 3))
+    for route, body in ('config', '{"min_decryption_version": 4}'), ('rotate', '{}'):
+        answer = agent.http('PUT', '/v1/transit/keys/aes128/' + route, body)[1]
+        ok(f'{route} warns that the HMAC key stays in use', 'stays in use' in str(answer['warnings']), answer)
     refused('a retired version has no HMAC', agent.put('hmac/aes128', input=HELLO, key_version=2), 'retired')
     ok("but Vault's last keeps it", agent.put('hmac/aes128', input=HELLO)[1].get('hmac') == tag('aes128', 3))
 

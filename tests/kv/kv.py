@@ -14,6 +14,7 @@ from store import (PLEIAD, RECORDED, Store, at, differences, does, end, found, j
                    run, said, until, write)
 
 RIGHTS = 'read', 'list', 'write', 'delete', 'destroy', 'configure'
+NO_DELETE, RESTORER = 'write-destroy-configure', 'write-delete-destroy-configure'
 
 
 def token(right):
@@ -23,8 +24,9 @@ def token(right):
 def clients(**rule):
     return write('clients.json', json.dumps({'clients': {right: {
         'token_sha256': hashlib.sha256(token(right).encode()).hexdigest(),
-        'allow': [rule or {'paths': ['secret/web/*', 'old/web, too'], 'operations': [right]},
-                  {'keys': ['*'], 'operations': ['read', 'list', 'delete', 'configure']}]} for right in RIGHTS}}))
+        'allow': [rule or {'paths': ['secret/web/*', 'old/web, too'], 'operations': right.split('-')},
+                  {'keys': ['*'], 'operations': ['read', 'list', 'delete', 'configure']}]}
+        for right in (*RIGHTS, NO_DELETE, RESTORER)}}))
 
 
 def attempt(call, *args, **more):
@@ -76,11 +78,17 @@ def restores(agent, second):
     refused = [restore('moved', 5), restore('moved', 8), restore('moved', 7, created_time='2021-01-01T00:00:00Z'),
                restore('unused', 7, updated_time='soon'), restore('unused', 7, current_version=6), restore('web/db', 7)]
     ok('it refuses impossible histories, and other secrets', refused == [400] * 6, refused)
+    ok('it never replaces the value of a version', agent.call(
+        'PUT', 'secret/restore/moved', metadata=history, version=6, data={'value': 'other'})[0] == 400
+       and second.value('moved', 6) == 6)
     second.call('DELETE', 'secret/data/moved')
     ok('and one that a client has changed', restore('moved', 7) == 400 and agent.value('moved')[0] == 404)
     url = 'http://' + agent.events('listening')[0]['address']
-    ok('no single right allows it', not [right for right in RIGHTS if attempt(
-        hvac.Client(url, token(right)).write, 'secret/restore/web/new', metadata=history)])
+    ok('it needs all rights to change a secret', [right for right in (*RIGHTS, NO_DELETE, RESTORER) if attempt(
+        hvac.Client(url, token(right)).write, 'secret/restore/web/new', metadata=history)] == [RESTORER])
+    ok('and no network client marks a version for deletion in Vault', not attempt(
+        hvac.Client(url, token(RESTORER)).write, 'secret/restore/web/new', metadata=history, undeleting=5))
+    agent.call('DELETE', 'secret/metadata/web/new')
     agent.call('DELETE', 'secret/metadata/moved')
 
 

@@ -66,6 +66,11 @@ OWN = [
     ('PUT transit/encrypt/aes', {**PLAIN, 'convergent_encryption': True}, 200, 'convergent_encryption'),
     ('PUT transit/sign/ed', {**INPUT, 'context': HI, 'algorithm': 'sha2-512'}, 200, 'algorithm context'),
     ('PUT transit/verify/ed', {**SIGNED, 'salt_length': 'auto'}, 200, ''),
+    ('PUT transit/verify/ed', {**SIGNED, 'algorithm': 'sha2-512'}, 200, 'algorithm'),
+    ('PUT transit/verify/mac', {**INPUT, 'hmac': SIGNED['signature'], 'algorithm': 'sha2-256'}, 200, ''),
+    ('PUT transit/encrypt/aes', {'batch_input': [PLAIN, {}], 'partial_failure_response_code': 207}, 207, ''),
+    ('PUT transit/encrypt/aes', {'batch_input': [PLAIN], 'partial_failure_response_code': 600}, 200,
+     'partial_failure_response_code'),
     ('PUT transit/verify/ed', {**SIGNED, 'salt_length': 20}, 200, 'salt_length'),
     ('PUT transit/verify/ed', {**SIGNED, 'hmac': SIGNED['signature']}, 400, 'either'),
     ('PUT transit/verify/mac', {**INPUT, 'cmac': HI}, 400, 'cmac'),
@@ -87,7 +92,7 @@ DESCRIBED = [
      CIPHER + 'ciphertext decrypt_padding_scheme encrypt_padding_scheme'),
     ('transit/datakey/{plaintext}/{name}', 'transit/datakey/wrapped/aes', {}, CIPHER + 'bits'),
     ('transit/sign/{name}', 'transit/sign/ed', INPUT, SIGNING + 'key_version salt_length'),
-    ('transit/verify/{name}', 'transit/verify/ed', SIGNED, SIGNING + 'signature algorithm'),
+    ('transit/verify/{name}', 'transit/verify/ed', SIGNED, SIGNING + 'signature'),
     ('transit/hmac/{name}', 'transit/hmac/mac', INPUT, 'algorithm batch_input input key_version'),
     ('transit/hash', 'transit/hash', INPUT, 'algorithm format input'),
     ('transit/random', 'transit/random', {}, 'bytes format'),
@@ -172,6 +177,8 @@ def test():
     check(ask)
     ok('what a response without a body ignores is logged', ask('PUT secret/metadata/a', {'max_version': 1})[0] == 204
        and agent.events('parameters-ignored')[-1]['parameters'] == 'max_version')
+    ok('but no other name, which may be a misplaced secret', 'hunter2' in ignored(
+        ask('PUT secret/data/b', {**VALUE, 'hunter2': 'x'})[1]) and 'hunter2' not in read(agent.log))
     if with_vault:
         compare(ask, agent)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
