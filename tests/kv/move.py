@@ -201,6 +201,11 @@ def refusals(agent):
         done = run(*line)
         ok(f'{name} is refused', done.returncode == status and words in done.stderr and TOKEN not in said(done),
            said(done))
+    os.chmod(agent.dir, 0o777)
+    done = run(*command(agent))
+    os.chmod(agent.dir, 0o700)
+    ok("a socket in a directory that others may write to is refused",
+       done.returncode == 2 and 'another user' in done.stderr, said(done))
     narrow = old('PUT', 'auth/token/create', {'policies': ['narrow']})[1]['auth']['client_token']
     found = move(agent, '--token-file', write('narrow', narrow + '\r\n'), 'plain')
     ok('what the token may not read is left behind', found['status'] == 1
@@ -242,8 +247,29 @@ def kills(agent):
        and new(agent, 'GET', 'secret/data/app2/s2')[1]['data']['metadata']['destroyed'], found['left'])
     ok('it is killed while a version is undeleted', killed(agent, 'undelete/app2/s2$', '--undelete', 'secret')
        and old('GET', 'secret/data/app2/s2')[0] == 200)
-    move(agent, 'secret')
-    ok('and the next run deletes that again', old('GET', 'secret/data/app2/s2')[0] == 404)
+    found, dry = move(agent, 'secret'), move(agent, '--undelete', '--dry-run', 'secret')
+    ok('a plain run and a dry one name that version, and delete nothing',
+       'version 3 undeleted' in found['left']['secret/app2/s2'] and 'version 3' in dry['note']['secret/app2/s2']
+       and old('GET', 'secret/data/app2/s2')[0] == 200 and new(agent, 'GET', 'secret/data/app2/s2')[0] == 404,
+       found['left'], dry['note'])
+    metadata = new(agent, 'GET', 'secret/metadata/app0/s0')[1]['data']
+    assert new(agent, 'PUT', 'secret/restore/app0/s0', {'metadata': metadata, 'undeleting': 1})[0] == 204
+    found = move(agent, '--undelete', 'secret')
+    ok('a run with --undelete deletes it again, and says so', old('GET', 'secret/data/app2/s2')[0] == 404
+       and 'deleted again' in found['note']['secret/app2/s2'], found['note'])
+    ok('but not a version that was never deleted, whatever the mark says', old('GET', 'secret/data/app0/s0')[0] == 200)
+
+
+def lost_mark(agent):
+    put('secret/data/revived', data={'password': 'old'})
+    put('secret/delete/revived', versions=[1])
+    assert killed(agent, 'undelete/revived$', '--undelete', 'secret')
+    new(agent, 'PUT', 'secret/data/revived', {'data': {'password': 'own'}})
+    put('billing/config/keys', disable_upsert=True)
+    found = move(agent, 'secret', 'billing')
+    ok("a version that a kill left undeleted is named even after a client's change",
+       'version 1 was deleted' in found['left']['secret/revived'], found['left'])
+    ok('disable_upsert is listed as left behind', 'disable_upsert' in found['left']['billing/config/keys'])
 
 
 def later_changes(one, two):
@@ -308,6 +334,7 @@ def test():
     ok('a repetition finds nothing to do', done.returncode == 0
        and done.stdout.endswith('\n0 moved, 3 already the same, 0 different, 0 left behind\n'), said(done))
     later_changes(one, two)
+    lost_mark(one)
 
     needles = MARK, old('GET', 'transit/export/hmac-key/ed25519')[1]['data']['keys']['1']
     files = [name for name in glob.glob('**', recursive=True, include_hidden=True) if os.path.isfile(name)]

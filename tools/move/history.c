@@ -77,6 +77,18 @@ static size_t lacking_deleted(const struct secret *s)
     return n;
 }
 
+/* Whether the version is readable in Vault, although it was deleted when the agent learnt of it and
+ * its value never arrived. An interrupted --undelete leaves that state, and so does a person. */
+static bool is_revived(const struct secret *s, uint32_t number)
+{
+    const struct kv_version *old = kv_version_find(&s->old, number);
+    const struct kv_version *new = kv_version_find(&s->new, number);
+    return old && new &&kv_version_is_readable(old) &&
+           old->created_us ==
+               new->created_us &&new->destroyed &&new->deleted_us &&new->deleted_us !=
+               old->deleted_us;
+}
+
 /* --undelete gives a version in Vault a later time of deletion than the one that was copied. */
 static bool is_same_version(const struct kv_version *old, const struct kv_version *new)
 {
@@ -130,7 +142,9 @@ static pl_err restore(const struct secret *s, uint32_t version, struct pl_span v
     PL_REQUIRE(transit_json_write(&body, s->metadata.data), NO_MEMORY);
     pl_wr_u8(&body, '}');
     PL_TRY(pl_wr_end(&body));
-    return move_call(&a, &s->m->agent, route(s, "restore/"), pl_wr_span(&body));
+    const pl_err e = move_call(&a, &s->m->agent, route(s, "restore/"), pl_wr_span(&body));
+    /* An earlier attempt has arrived. The values are compared at the end. */
+    return a.status == 400 && strstr(agent_detail(), KV_HAS_VALUE) ? PL_OK : e;
 }
 
 static pl_err change_in_vault(const struct secret *s, const char *action, uint32_t version)
@@ -142,10 +156,10 @@ static pl_err change_in_vault(const struct secret *s, const char *action, uint32
 
 static pl_err delete_again(const struct secret *s, uint32_t version)
 {
-    return agent_explain(
-        change_in_vault(s, "delete/", version),
-        "version %u of %s%s may be undeleted in Vault until the move is repeated: %s", version,
-        s->at.mount, s->at.name, agent_detail());
+    return agent_explain(change_in_vault(s, "delete/", version),
+                         "version %u of %s%s may be undeleted in Vault until the move is repeated "
+                         "with --undelete: %s",
+                         version, s->at.mount, s->at.name, agent_detail());
 }
 
 /* Vault shows a deleted value only after it is undeleted. The first call changes nothing, and
@@ -211,15 +225,50 @@ static pl_err report(const struct secret *s, enum move_outcome outcome)
     return PL_OK;
 }
 
+/* ---- After an interrupted --undelete --------------------------------------------------------- */
+
+static void report_version(const struct secret *s, enum move_outcome outcome, uint32_t version,
+                           const char *text)
+{
+    char reason[AGENT_DETAIL_SIZE];
+    snprintf(reason, sizeof(reason), "version %u %s", version, text);
+    move_report(s->m, outcome, s->at, reason);
+}
+
+/* Any change at the agent removes the mark, so these may also be left from an interrupted run. */
+static void report_unmarked(const struct secret *s)
+{
+    for (const struct kv_version *v = s->old.version; v < s->old.version + s->old.versions; v++)
+        if (v->number != s->undeleting && is_revived(s, v->number))
+            report_version(s, s->is_copy ? MOVE_NOTE : MOVE_LEFT, v->number,
+                           "was deleted when it was moved, and is readable in Vault now; if an "
+                           "interrupted --undelete left it so, run `vault kv delete -versions` on "
+                           "it before anything else");
+}
+
+/* Vault is changed only under --undelete, and never without naming the version. */
+static pl_err finish_undeleting(struct secret *s)
+{
+    if (!tool_flag(s->m->t, "undelete"))
+        return TRANSIT_INVALID("an interrupted run left version %u undeleted in Vault; repeat the "
+                               "command with --undelete, which deletes it again",
+                               s->undeleting);
+    PL_TRY(s->m->dry_run ? PL_OK : delete_again(s, s->undeleting));
+    report_version(s, MOVE_NOTE, s->undeleting,
+                   s->m->dry_run ? "was left undeleted in Vault by an interrupted run, and would "
+                                   "be deleted again"
+                                 : "was left undeleted in Vault by an interrupted run, and has "
+                                   "been deleted again");
+    return read_histories(s);
+}
+
 pl_err move_history(struct move *m, const char *mount, const char *name)
 {
     struct secret s PL_CLEANUP(secret_free) = {.m = m, {.mount = mount, .name = name}};
     PL_TRY(read_histories(&s));
     PL_TRY(read_mark(&s));
-    if (s.undeleting && !m->dry_run) {
-        PL_TRY(delete_again(&s, s.undeleting));
-        PL_TRY(read_histories(&s));
-    }
+    report_unmarked(&s);
+    PL_TRY(is_revived(&s, s.undeleting) ? finish_undeleting(&s) : PL_OK);
     const bool undeletes = tool_flag(m->t, "undelete") && lacking_deleted(&s);
     const bool behind = !is_same_history(&s.old, &s.new) || undeletes || s.undeleting;
     if (!behind || (s.new.exists && !s.is_copy))

@@ -151,6 +151,18 @@ static pl_err examine(json_t *missing, struct key *k)
     return PL_OK;
 }
 
+/* Older releases of Vault have no such settings. */
+static pl_err check_upsert(struct move *m, struct move_address config)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    if (move_get(&a, &m->vault, config) != PL_OK && a.status != KV_NOT_FOUND)
+        move_report(m, MOVE_NOTE, config, "it cannot be read, and disable_upsert is not moved");
+    if (json_is_true(json_object_get(a.data, "disable_upsert")))
+        return TRANSIT_INVALID("the agent has no disable_upsert; to keep an encryption from "
+                               "creating a key, do not give its client the right create");
+    return PL_OK;
+}
+
 void move_find_keys(json_t *missing, struct move *m, const char *mount)
 {
     struct move_answer list PL_CLEANUP(move_answer_free) = {0};
@@ -160,6 +172,8 @@ void move_find_keys(json_t *missing, struct move *m, const char *mount)
     if (e == PL_OK)
         e = move_answer_names(&names, &list);
     move_report_error(m, keys, e);
+    const struct move_address config = {.mount = mount, "config/keys"};
+    move_report_error(m, config, check_upsert(m, config));
     if (json_array_size(names))
         move_report(m, MOVE_NOTE, (struct move_address){.mount = mount},
                     "the agent computes HMACs only with sha2-256; keep Vault if a client uses "

@@ -150,7 +150,7 @@ int tool_move_run(struct tool *t)
 {
     agent_wipe_json();
     struct move m PL_CLEANUP(move_free) = {
-        .t = t, .dry_run = tool_flag(t, "dry-run"), .items = json_array()};
+        .t = t, .dry_run = tool_flag(t, "dry-run"), .socket_dir = -1, .items = json_array()};
     struct mounts all PL_CLEANUP(mounts_free) = {0};
     pl_err e = pl_process_harden();
     if (e == PL_OK)

@@ -3,8 +3,10 @@
 #include "tools/collateral/http.h"
 #include "tools/move/move.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* The agent imports a key for each version before it answers a restore. */
@@ -74,18 +76,36 @@ static pl_err open_server(struct move_server *s, struct http_options options)
     return http_open(&s->http, s->move->t, options);
 }
 
+/* Whoever listens there gets every secret, so the directory must be one that the agent itself would
+ * accept from this user. It stays open, so that no later connection can be led to another one. */
+static pl_err find_socket(char out[static PATH_MAX], struct move *m)
+{
+    const char *given = tool_text(m->t, "socket-dir");
+    struct stat dir, socket;
+    m->socket_dir = open(given, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (m->socket_dir < 0 || fstat(m->socket_dir, &dir) != 0 ||
+        fstatat(m->socket_dir, "transit.sock", &socket, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISSOCK(socket.st_mode))
+        return TRANSIT_INVALID("there is no socket %s/transit.sock; start `pleiad agent` with the "
+                               "same --socket-dir",
+                               given);
+    if (dir.st_uid != geteuid() || socket.st_uid != geteuid() || dir.st_mode & (S_IWGRP | S_IWOTH))
+        return TRANSIT_INVALID("another user may be listening in %s; run the command as the "
+                               "agent's user, and let nobody else write to that directory",
+                               given);
+    snprintf(out, PATH_MAX, "/proc/self/fd/%d/transit.sock", m->socket_dir);
+    return PL_OK;
+}
+
 pl_err move_connect(struct move *m)
 {
     char socket[PATH_MAX];
     bool local = false;
     m->vault = (struct move_server){.move = m, "Vault"};
     m->agent = (struct move_server){.move = m, "the agent", .base = "http://localhost"};
-    snprintf(socket, sizeof(socket), "%s/transit.sock", tool_text(m->t, "socket-dir"));
     PL_TRY(read_address(&local, m));
     PL_TRY(read_token(m));
-    if (access(socket, F_OK) != 0)
-        return TRANSIT_INVALID(
-            "there is no socket %s; start `pleiad agent` with the same --socket-dir", socket);
+    PL_TRY(find_socket(socket, m));
     PL_TRY(open_server(&m->vault, (struct http_options){.ca_file = tool_text(m->t, "ca-file"),
                                                         .timeout_s = VAULT_TIMEOUT_S,
                                                         .direct = local}));
@@ -105,6 +125,8 @@ void move_disconnect(struct move *m)
 {
     close_server(&m->vault);
     close_server(&m->agent);
+    if (m->socket_dir >= 0)
+        close(m->socket_dir);
 }
 
 static void put_encoded(struct pl_wr *url, const char *text)
