@@ -49,7 +49,7 @@ static pl_err require_beside(struct change *c)
 
 /* ---- The steps of a guarded change ----------------------------------------------------------- */
 
-/* A new mount ignores a plain record, which one administrator can have written. */
+/* A new mount builds on no plain record, which one administrator can have written. */
 static pl_err admit(struct change *c, struct pl_kv_entry *e)
 {
     PL_TRY(require_beside(c));
@@ -58,7 +58,7 @@ static pl_err admit(struct change *c, struct pl_kv_entry *e)
     PL_TRY(pl_kv_mount_read(&c->mount, e->kv, e->path));
     c->is_plain = c->mount.state != PL_KV_NEW;
     PL_REQUIRE(!c->is_plain, STATE);
-    return pl_kv_mount_discard_plain(&c->mount, e);
+    return pl_kv_mount_discard_plain(&c->mount, e, true);
 }
 
 static pl_err only_edit(void *arg, struct pl_kv_entry *e)
@@ -172,7 +172,7 @@ static pl_err change_guarded(struct change *c)
     struct pl_hsm_result *recorded PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_kv *kv = c->request->kv;
     if (!kv->policy.n && !c->request->value.n)
-        PL_TRY(pl_kv_find_policy(&recorded, kv, c->request->path));
+        PL_TRY(pl_kv_find_edit_policy(&recorded, kv, c->request->path));
     pl_kv_writer_free(&c->writer);
     PL_TRY(pl_kv_writer_open(&c->writer, kv,
                              recorded ? pl_span(recorded->bytes, recorded->n)
@@ -254,3 +254,10 @@ pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, p
 }
 
 const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry) { return entry->beside; }
+
+bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry)
+{
+    const struct pl_kv_entry *beside = entry->beside;
+    return beside && *beside->policy && !beside->cell.value.removed &&
+           !pl_kv_has_policy(entry->kv, beside->policy);
+}

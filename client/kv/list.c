@@ -246,14 +246,6 @@ static bool is_leftover(const struct pl_kv_index *index, const struct known *k)
     return !entry || !pl_kv_slots_find(&entry->in_parts, id);
 }
 
-static bool is_ignored(struct pl_kv *kv, const struct known *k)
-{
-    struct pl_kv_mount mount;
-    return !*k->policy && strchr(k->path, '/') &&
-           pl_kv_mount_recall(&mount, kv, k->path, INT64_MAX) &&
-           pl_kv_mount_ignores_plain(kv, &mount);
-}
-
 static struct pl_span match(const struct search *s, const struct known *k)
 {
     const size_t skip = strlen(s->filter);
@@ -265,9 +257,7 @@ static struct pl_span match(const struct search *s, const struct known *k)
     if (s->which != PL_KV_SEGMENTS)
         return pl_span_str(k->path);
     const size_t n = strcspn(k->path + skip, "/");
-    return k->has_metadata && !is_ignored(s->kv, k)
-               ? pl_span(k->path + skip, n + (k->path[skip + n] == '/'))
-               : PL_LIT("");
+    return k->has_metadata ? pl_span(k->path + skip, n + (k->path[skip + n] == '/')) : PL_LIT("");
 }
 
 static void visit(const void *node, VISIT when, void *arg)

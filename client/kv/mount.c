@@ -106,17 +106,14 @@ pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
     return PL_OK;
 }
 
-bool pl_kv_mount_ignores_plain(const struct pl_kv *kv, const struct pl_kv_mount *mount)
+pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e,
+                                 bool replaces)
 {
-    return mount->state == PL_KV_NEW && pl_kv_has_policy(kv, mount->policy);
-}
-
-pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e)
-{
-    if ((e->metadata.n || e->slots.n) && !pl_kv_mount_ignores_plain(e->kv, mount))
+    const bool own = pl_kv_has_policy(e->kv, mount->policy);
+    if (own ? e->slots.n && !replaces : e->slots.n || e->metadata.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "this secret has the old format, but a writer of the policy %s has "
-                              "made its mount new; run `pleiad kv migrate` as the secret's writer",
+                              "this secret has the old format, although its mount is new under the "
+                              "policy %s; run `pleiad kv migrate` as the secret's writer",
                               mount->policy);
     e->metadata.n = e->slots.n = 0;
     return PL_OK;

@@ -60,7 +60,15 @@ static size_t try_client(char out[static TEXT_BYTES], struct pl_kv *kv, const ch
     return found;
 }
 
-pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv, const char *path)
+static bool is_named(struct pl_kv *kv, const char *text, const char *name)
+{
+    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    return pl_kv_writer_open(&w, kv, pl_span_str(text)) == PL_OK && strcmp(w.as.name, name) == 0;
+}
+
+/* A writer of any policy can have claimed the mount, so its record never decides who reads a value.
+ */
+static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *path, bool for_values)
 {
     struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     char text[TEXT_BYTES] = "";
@@ -68,7 +76,8 @@ pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv, const cha
     pl_hsm_enter();
     PL_TRY(pl_kv_mount_entry(&e, kv, path));
     PL_TRY(pl_kv_entry_read(e));
-    if (e->mount.state && is_usable(kv, e->mount.policy))
+    const bool writes_mount = e->mount.state && is_usable(kv, e->mount.policy);
+    if (writes_mount && !for_values)
         return pl_result_deliver(out, pl_result_new(e->mount.policy, 0));
     const struct pl_anchor *anchor = kv->hsm->anchor;
     const struct pl_api_roster *roster = &pl_anchor_roster(anchor)->m;
@@ -76,11 +85,27 @@ pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv, const cha
     size_t found = member ? try_client(text, kv, "member", member->name) : 0;
     for (size_t i = 0; i < roster->groups.n; i++)
         found += try_client(text, kv, "group", roster->groups.v[i].name);
+    const bool differs = found == 1 && e->mount.state && !is_named(kv, text, e->policy);
     pl_hsm_enter();
-    PL_REQUIRE(found || !e->mount.state, RECORD_WRITER);
+    PL_REQUIRE(found || writes_mount || !e->mount.state, RECORD_WRITER);
+    if (differs)
+        return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
+                              "the mount has the policy %s, which is not your usual one; give the "
+                              "approved policy's file",
+                              e->policy);
     if (found != 1)
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
                               "%s known to name you as a client; give the approved policy's file",
                               found ? "several KV policies are" : "no KV policy is");
     return pl_result_deliver(out, pl_result_new(pl_span_str(text), 0));
+}
+
+pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv, const char *path)
+{
+    return find(out, kv, path, true);
+}
+
+pl_err pl_kv_find_edit_policy(struct pl_hsm_result **out, struct pl_kv *kv, const char *path)
+{
+    return find(out, kv, path, false);
 }

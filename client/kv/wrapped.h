@@ -43,6 +43,9 @@ struct pl_kv_update {
 /* Writes the entry as a guarded record, at most once, and removes the parts that it has lost. */
 PL_CHECKED pl_err pl_kv_update(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
                                struct pl_kv_update update);
+/* pl_kv_find_policy() for a change that adds no value. The mount's own policy will do for that. */
+PL_CHECKED pl_err pl_kv_find_edit_policy(struct pl_hsm_result **out, struct pl_kv *kv,
+                                         const char *path);
 /* Writes one part, or removes it if `bytes` is empty. */
 PL_CHECKED pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_register *reg,
                                    const char *name, struct pl_span bytes);
@@ -114,11 +117,11 @@ void pl_kv_mount_note(struct pl_kv *kv, const struct pl_kv_entry *entry);
 bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *path,
                         int64_t age_ms);
 PL_CHECKED pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *path);
-/* Whether the mount is new by the word of this handle's own policy. A writer of any other policy
- * could have declared it new in order to hide its old secrets. */
-bool pl_kv_mount_ignores_plain(const struct pl_kv *kv, const struct pl_kv_mount *mount);
-/* Makes a plain entry of a new mount look unused. CALL_ARGUMENT unless the handle may ignore it. */
-PL_CHECKED pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e);
+/* Makes a plain entry of a new mount look unused, or fails with CALL_ARGUMENT where that would hide
+ * a secret: a released agent may have written it, or another policy's writer may have declared the
+ * mount new. Only a writer of the mount's own policy `replaces` such a value. */
+PL_CHECKED pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e,
+                                            bool replaces);
 /* The key under which this writer puts the mount's new values. The caller closes *out. */
 PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_writer *w,
                                   const struct pl_kv_mount *mount);

@@ -125,6 +125,7 @@ pl_err kv_read_subkeys(struct kv_exchange *x) { return read_version(x, true); }
 struct write {
     const struct kv_exchange *x;
     struct kv_settings mount;
+    bool foreign; /* the mount's settings are another policy's */
     bool has_cas;
     uint32_t cas;
     int64_t now_us;
@@ -174,6 +175,27 @@ static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const st
     pl_kv_drop(entry, 1, s->oldest - 1);
 }
 
+/* A writer of another policy must not be able to destroy or hide this one's versions. */
+static pl_err take_settings(struct write *w, const struct kv_secret *s,
+                            const struct pl_kv_entry *entry)
+{
+    PL_TRY(kv_settings_beside(&w->mount, entry));
+    w->foreign = pl_kv_beside_is_foreign(entry);
+    if (w->foreign)
+        w->mount =
+            (struct kv_settings){.max_versions = s->settings.max_versions ? 0 : KV_VERSIONS_MAX,
+                                 .cas_required = w->mount.cas_required};
+    return PL_OK;
+}
+
+static pl_err put_written(struct kv_exchange *x, const struct write *w)
+{
+    if (w->foreign)
+        x->warning = "the mount belongs to another policy, so only the secret's own max_versions "
+                     "and delete_version_after apply";
+    return kv_put(x, json_incref(w->written));
+}
+
 static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
 {
     struct write *w = arg;
@@ -184,7 +206,7 @@ static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *en
     if (w->overtaken)
         return TRANSIT_INVALID(CAS_MISMATCH);
     PL_TRY(kv_check_mount(w->x, s));
-    PL_TRY(kv_settings_beside(&w->mount, entry));
+    PL_TRY(take_settings(w, s, entry));
     PL_TRY(check_cas(w, s));
     /* An edit that is repeated on the same secret must describe the same version. */
     w->now_us = w->now_us ? w->now_us : kv_now_us();
@@ -237,7 +259,7 @@ pl_err kv_write(struct kv_exchange *x)
     struct write w PL_CLEANUP(write_free) = {.x = x, .data = pl_wr_heap(PL_KV_VALUE_MAX)};
     PL_TRY(read_request(&w, x));
     PL_TRY(kv_secret_change(x, pl_wr_span(&w.data), add_version, &w));
-    return kv_put(x, json_incref(w.written));
+    return put_written(x, &w);
 }
 
 static pl_err patch_current(struct write *w, struct kv_exchange *x)
@@ -255,7 +277,7 @@ static pl_err patch_current(struct write *w, struct kv_exchange *x)
     w->base = f.version;
     const pl_err e = kv_secret_change(x, pl_wr_span(&value), add_version, w);
     w->base = NULL;
-    return e == PL_OK ? kv_put(x, json_incref(w->written)) : e;
+    return e == PL_OK ? put_written(x, w) : e;
 }
 
 pl_err kv_patch(struct kv_exchange *x)
@@ -266,7 +288,7 @@ pl_err kv_patch(struct kv_exchange *x)
     for (unsigned attempt = 1; attempt <= PATCH_ATTEMPTS; attempt++) {
         uint16_t chance = 0;
         const pl_err e = patch_current(&w, x);
-        if (!w.overtaken)
+        if (!w.overtaken || e == PL_OK || pl_err_code(e) == PL_E_RECORD_OUTCOME)
             return e;
         (void)!pl_random(&chance, sizeof(chance));
         poll(NULL, 0, (int)(chance % (PATCH_PAUSE_MS * attempt)));

@@ -22,14 +22,16 @@ PL_API_CHECKED pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, st
                                           pl_kv_edit *edit, void *arg, const char *beside);
 /* For the edit of such a change: the entry of that path, or else NULL. */
 PL_API const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry);
+/* Whether the writers of another policy than the handle's control that entry. */
+PL_API bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry);
 
 /* ---- Maintenance ----------------------------------------------------------------------------- */
 
 /* Whether a name, which may be NULL, is reserved for the keys of new mounts. */
 PL_API bool pl_kv_is_key_name(const char *name);
-/* An approved policy under which the caller can write this path: that of its mount, or else the
- * only one that `pleiad policy new kv` gives for the caller or one of their groups. RECORD_WRITER,
- * TEAM_CONSENT. */
+/* An approved policy under which the caller can write this path: the only one that
+ * `pleiad policy new kv` gives for the caller or one of their groups, unless the mount has another.
+ * RECORD_WRITER, TEAM_CONSENT. */
 PL_API_CHECKED pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv,
                                         const char *path);
 

@@ -125,16 +125,24 @@ def claimed_mount(team):
     """The mount `other` is new by the word of agent 2's policy, and has a record in the old format."""
     secret = b'other/old'
     payload = b'\1' + b''.join(len(part).to_bytes(4, 'big') + part for part in (secret, b'{}'))
-    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('agent1'), 'kv-' + sha256(secret).hexdigest()[:40]],
+    payload += b'\0\0\0\1\1\1' + bytes(8)  # version 1, split, in one part
+    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('agent2'), 'kv-' + sha256(secret).hexdigest()[:40]],
                    input=payload, check=True)
     own, other = (team.store('agent2', 'second.json', mounts=('--kv', 'other')),
                   team.store('agent1', mounts=('--kv', 'other')))
-    ok("the mount's own agent ignores that record", own.call('GET', 'other/data/old')[0] == 404 and
-       own.call('LIST', 'other/metadata/')[0] == 404)
-    answers = other.call('GET', 'other/data/old'), other.call('PUT', 'other/data/old', data={'a': 1})
-    ok('that of another policy lists it, and neither hides nor overwrites it',
+    answers = [own.call('GET', 'other/data/old'), other.call('GET', 'other/data/old'),
+               other.call('PUT', 'other/data/old', data={'a': 1})]
+    ok('no agent serves or hides it, and that of another policy does not overwrite it',
        other.call('LIST', 'other/metadata/')[1] == {'keys': ['old']} and
        all('pleiad kv migrate' in str(answer) for answer in answers), answers)
+    ok("the mount's own agent does", own.call('PUT', 'other/data/old', data={'a': 1})[1].get('version') == 1)
+    team.refuses("the mount's record does not choose the policy of a value", '--policy', 'agent1', 'kv', 'put',
+                 'other/implied', input='{}')
+    own.call('PUT', 'other/config', max_versions=1, delete_version_after='1h')
+    written = [other.http('PUT', '/v1/other/data/kept', json.dumps({'data': {'a': n}}))[1] for n in range(2)]
+    ok("one policy's settings destroy and hide no versions of another's secrets",
+       other.call('GET', 'other/data/kept?version=1')[1].get('data') == {'a': 0} and
+       written[1]['data']['deletion_time'] == '' and 'another policy' in str(written[1]['warnings']), written)
     own.stop(), other.stop()
 
 
@@ -144,7 +152,7 @@ def replaced_policy(team):
     team.does('ann', 'team', 'add', '--policy', 'third.json', 'third', *team.quorum())
     name = f'pleiad.kv.second.{digest_of(team, "third")[:8]}-'
     team.does('ann', 'team', 'remove', '--policy', 'third', *team.quorum())
-    team.does('agent2', 'kv', 'put', 'other/earlier', input='{"a":1}')
+    team.does('agent2', 'kv', 'put', 'other/earlier', '--policy', 'second.json', input='{"a":1}')
     team.does('agent2', 'key', 'create', '--type', 'aes256_gcm', '--name', name + '1', '--policy', 'second.json')
     team.does('ann', 'team', 'add', '--policy', 'third.json', 'second', *team.quorum())
     team.does('agent1', 'kv', 'put', 'other/later', '--policy', 'third.json', input='{"a":2}')
