@@ -249,7 +249,10 @@ static pl_err too_few(struct pl_poll *v)
         if (v->unproven >> i & 1)
             v->error[i] = PL_FAIL(RECORD_ALTERED);
     }
-    PL_REQUIRE(2 * (size_t)__builtin_popcountll(outdated) < v->n, RECORD_UNSUPPORTED);
+    /* During an update, a majority may need vaults of both releases. */
+    const bool mixed =
+        !pl_is_majority(v->answered, v->n) && pl_is_majority(v->answered | outdated, v->n);
+    PL_REQUIRE(2 * (size_t)__builtin_popcountll(outdated) < v->n && !mixed, RECORD_UNSUPPORTED);
     return pl_register_no_majority(v->p->reg, v->error, v->answered);
 }
 
