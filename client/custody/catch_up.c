@@ -14,8 +14,8 @@ static bool was_due(const struct pl_custody *c, const struct pl_copy *copy)
     return false;
 }
 
-/* The oldest version on which the holders that have had the change agree, or 0. The folder lacks
- * that number if another creator wrote the record, and one vault's word is then not enough. */
+/* The oldest version on which the holders that have had the change agree, or 0. The folder has an
+ * earlier number if another creator wrote the record, and one vault's word is then not enough. */
 static uint32_t confirmed_oldest(const struct pl_custody *c)
 {
     uint32_t oldest = 0;
@@ -54,7 +54,7 @@ static pl_err update_copies(uint32_t *out_oldest, struct pl_hsm_key *key)
     PL_TRY(pl_custody_survey(&c));
     const uint32_t oldest = *out_oldest = confirmed_oldest(&c);
     PL_EACH_COPY(copy, &c.plan) {
-        if (c.wanted.m.min_version || !was_due(&c, copy) || !copy->min_version ||
+        if (c.wanted.m.min_version >= oldest || !was_due(&c, copy) || !copy->min_version ||
             copy->min_version >= oldest)
             continue;
         copy->versions_due = true;

@@ -344,7 +344,7 @@ struct pl_state_order {
 PL_CHECKED pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *order);
 
 /* rotate.c. Whether pl_hsm_rotate() needs the loop for this key, and that call. */
-bool pl_custody_rotates(const struct pl_hsm_key *key);
+bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version);
 PL_CHECKED pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                                     struct pl_hsm_result **out);
 

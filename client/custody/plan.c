@@ -287,8 +287,8 @@ static bool may_rotate(const struct pl_plan *p, const struct pl_copy *c)
 /* Only a person makes a retired version usable again. */
 static bool needs_min_version(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return c->versions_due && min_version_in_force(p) &&
-           (p->insists ? c->min_version != p->min_version : c->min_version < p->min_version);
+    return c->versions_due && min_version_in_force(p) && pl_plan_lacks_min_version(p, c) &&
+           (p->insists || c->min_version < p->min_version);
 }
 
 static struct pl_action behind(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
@@ -329,14 +329,6 @@ static struct pl_action plan_versions(const struct pl_plan *p)
             a = left(PL_LEFT_AHEAD, c);
     }
     return a;
-}
-
-void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version)
-{
-    p->version = version;
-    p->min_version = min_version ? min_version : p->min_version;
-    PL_EACH_COPY(c, p)
-        c->versions_due = in_use(c);
 }
 
 /* ---- Agreement ------------------------------------------------------------------------------- */

@@ -118,9 +118,10 @@ struct pl_plan {
     /* The command. */
     unsigned goals;
     bool owner;
-    bool insists;       /* a person has asked for exactly this, so one vault's word is enough */
-    bool changes_state; /* this command is the one that changes the state */
-    bool assured;       /* this command has just made and checked the present shares */
+    bool insists;          /* a person has asked for exactly this, so one vault's word is enough */
+    bool changes_state;    /* this command is the one that changes the state */
+    bool sets_min_version; /* likewise */
+    bool assured;          /* this command has just made and checked the present shares */
     bool aborts, destroys, allow_unreachable;
 
     struct pl_copy *copy;
@@ -190,6 +191,11 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a);
 void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change);
 /* Likewise for the newest version and, unless it is 0, the oldest usable one. */
 void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version);
+/* Whether the copy has yet to get `min_version`. A recorded number may be older than the copy's, so
+ * a lower one counts only if a holder shows it or this command sets it. */
+bool pl_plan_lacks_min_version(const struct pl_plan *p, const struct pl_copy *c);
+/* The number for the wanted state: the one that is due, or else the one that is settled. */
+uint32_t pl_plan_recorded_min_version(const struct pl_plan *p);
 /* Whether some holder has confirmed the wanted state. */
 bool pl_plan_state_begun(const struct pl_plan *p);
 /* Whether a recorded freeze or deletion is in force. */

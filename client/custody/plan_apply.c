@@ -1,14 +1,65 @@
 /* How the answers of vaults, and actions that have succeeded, change a plan. */
 #include "client/custody/plan_shared.h"
 
+bool pl_plan_lacks_min_version(const struct pl_plan *p, const struct pl_copy *c)
+{
+    if (!p->min_version || c->min_version <= p->min_version)
+        return c->min_version < p->min_version;
+    PL_EACH_COPY(other, p)
+        if (is_holder(other) && other->min_version == p->min_version)
+            return true;
+    return p->sets_min_version;
+}
+
+/* Beside a due rotation, the next reader takes the number as due as well. So it is left out if no
+ * holder could confirm it: while all are due, or if replicas allow those versions again. */
+uint32_t pl_plan_recorded_min_version(const struct pl_plan *p)
+{
+    bool due = false, confirmed = false, revived = false;
+    PL_EACH_COPY(c, p) {
+        due |= c->versions_due;
+        confirmed |= is_holder(c) && !c->versions_due;
+        revived |=
+            pl_copy_stays(c) && !c->versions_due && c->version && c->min_version < p->retired_below;
+    }
+    if (p->min_version || p->retired_below <= 1)
+        return p->min_version;
+    return !due || pl_plan_has_members(p) || (confirmed && !revived) ? p->retired_below : 0;
+}
+
+/* Making every holder due would put a number in force again that somebody has changed since. */
+static void settle_overtaken(struct pl_plan *p)
+{
+    bool overtaken = false;
+    PL_EACH_COPY(c, p) {
+        if (is_holder(c) && !c->versions_due && c->min_version == p->min_version)
+            return;
+        overtaken |= is_holder(c) && !c->versions_due && c->version;
+    }
+    if (!overtaken || !p->min_version)
+        return;
+    p->retired_below = p->min_version > p->retired_below ? p->min_version : p->retired_below;
+    p->min_version = 0;
+}
+
+void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version)
+{
+    if (!min_version)
+        settle_overtaken(p);
+    p->version = version;
+    p->min_version = min_version ? min_version : p->min_version;
+    p->sets_min_version = min_version != 0;
+    PL_EACH_COPY(c, p)
+        c->versions_due = in_use(c);
+}
+
 static void observe_copy(const struct pl_plan *p, struct pl_copy *c)
 {
     if (c->pending)
         return;
     c->state_due &= in_use(c) && !pl_copy_has_state(c, p->state);
     c->policy_due &= in_use(c) && !(p->reviewed && equal(c->policy, p->policy));
-    c->versions_due &= in_use(c) && (c->version < p->version ||
-                                     (p->min_version && c->min_version != p->min_version));
+    c->versions_due &= in_use(c) && (c->version < p->version || pl_plan_lacks_min_version(p, c));
     /* A destroyed copy is forgotten. One that was handed over is no descriptor's holder. */
     if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_ABSENT)
         c->role = PL_ROLE_UNRECORDED;

@@ -466,13 +466,6 @@ static void list_copies(struct pl_api_wanted *m, struct lists *l, const struct p
     }
 }
 
-/* An unfinished rotation of replicas is told from a retirement by its lack of this number. */
-static uint32_t settled_min_version(const struct pl_api_wanted *m, const struct pl_plan *p)
-{
-    const bool rotates = m->versions_due.n && !pl_plan_has_members(p);
-    return p->retired_below > 1 && !rotates ? p->retired_below : 0;
-}
-
 static pl_err write_record(struct pl_custody *c, struct lists *l)
 {
     const struct pl_plan *p = &c->plan;
@@ -492,7 +485,7 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
         PL_TRY(pl_wanted_set_change(&c->wanted, (struct pl_span){0}));
     PL_TRY(list_formers(m, l, c));
     list_copies(m, l, p);
-    m->min_version = p->min_version ? p->min_version : settled_min_version(m, p);
+    m->min_version = pl_plan_recorded_min_version(p);
     PL_TRY(pl_custody_mark(c, m));
     PL_TRY(pl_wanted_write(&c->wanted));
     if (!c->old_journal)

@@ -294,7 +294,11 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
     if (!c->surveyed)
         return pl_custody_record(c);
     PL_TRY(pl_custody_settle(c));
-    return outcome(c);
+    const pl_err e = outcome(c);
+    if (pl_err_code(e) != PL_E_REPLICA_DECLARATION)
+        return e;
+    return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "a vault that was sent a replica does not answer, "
+                                                "and only an owner can replace it");
 }
 
 pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,

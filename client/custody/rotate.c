@@ -8,10 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
-bool pl_custody_rotates(const struct pl_hsm_key *key)
+bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version)
 {
     return pl_hsm_key_follow(key, true)->replicas > 1 || pl_kv_is_key_name(key->name) ||
-           (key->path && pl_hsm_manages(key->hsm) && pl_store_has(key->path, PL_STORE_WANTED));
+           (key->path && pl_hsm_manages(key->hsm) &&
+            (min_version || pl_store_has(key->path, PL_STORE_WANTED)));
 }
 
 /* For a caller who may rotate the key but not describe it. The first vault tells the number. */
@@ -141,8 +142,10 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
 {
     struct pl_plan *p = &c->plan;
     const uint32_t newest = pl_plan_newest(p);
-    /* An interrupted rotation may have reached every replica. */
-    bool unfinished = c->wanted.m.versions_due.n > 0 && !c->wanted.m.min_version, none;
+    /* A recorded rotation that has reached every replica may have been acknowledged, so another
+     * follows it. Approvals, however, may be the ones that it has spent. */
+    bool unfinished = c->order.approvals && c->wanted.m.versions_due.n && !c->wanted.m.min_version;
+    bool none;
     PL_EACH_COPY(copy, p)
         unfinished |= lags(p, copy);
     const bool adds = !unfinished && !min_version;

@@ -234,7 +234,7 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     if (pl_bundle_file(b, PL_STORE_NEXT))
         pl_health_note_transfer(h, entry);
     if (!v->vouched && !pl_register_is_maker(&s->reader->reg.by, v->maker))
-        PL_TRY(pl_bundle_distrust(b, h->crypto));
+        PL_TRY(pl_bundle_distrust(b, h->crypto, NULL));
     if (parse_wanted(&w, b) && memcmp(w.m.id, pl_wanted_id(&d), sizeof(w.m.id)) == 0)
         pl_health_take_wanted(h, entry, &w.m, true);
     return PL_OK;

@@ -285,7 +285,8 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
         *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
-    if (e.op == PL_HSM_ROTATE && (e.options.fresh || pl_custody_rotates(key)))
+    if (e.op == PL_HSM_ROTATE &&
+        (e.options.fresh || pl_custody_rotates(key, e.options.min_version)))
         return pl_custody_rotate(key, &e.options, out);
     if (e.op != PL_HSM_UNWRAP && makes(e.op))
         PL_TRY(pl_custody_before_use(key));

@@ -41,8 +41,10 @@ PL_CHECKED pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, st
 /* One file of a payload, as pl_bundle_parse() would find it; empty if there is none. */
 struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind);
 /* Leaves of a record that no administrator has written only what cannot make a repair delete,
- * unfreeze or change a policy. */
-PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c);
+ * unfreeze or change a policy. Its retirement is replaced by that of `local`, the folder's files,
+ * if that is not NULL. */
+PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c,
+                                     const struct pl_bundle *local);
 /* For a pinned value. The rest of it is as old as its pin, and must not make a repair act. */
 void pl_bundle_keep_lasting(struct pl_bundle *b);
 

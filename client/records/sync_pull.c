@@ -283,7 +283,7 @@ static pl_err follow_newest(struct pl_sync *r, struct sides *s)
 {
     const struct pl_value *v = &r->cell.value;
     if (!v->vouched && !pl_register_is_maker(&r->reg.by, v->maker))
-        PL_TRY(pl_bundle_distrust(&s->next, r->reg.crypto));
+        PL_TRY(pl_bundle_distrust(&s->next, r->reg.crypto, &s->local));
     r->lease = s->next.lease;
     PL_TRY(restore_transit(r, s));
     PL_TRY(keep_older_versions(r, s));

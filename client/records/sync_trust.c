@@ -14,8 +14,28 @@
 
 /* ---- Records that a creator has written ------------------------------------------------------ */
 
+/* The folder's own number stands in for a creator's, and the loop raises it to what the holders
+ * confirm. While all holders are due, none could show that it was withdrawn since. */
+static uint64_t known_min_version(const struct pl_api_wanted *m, const struct pl_bundle *local)
+{
+    struct pl_parsed file_memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_bundled *wanted = local ? pl_bundle_file(local, PL_STORE_WANTED) : NULL;
+    const struct pl_bundled *key = wanted ? pl_bundle_file(local, PL_STORE_KEY) : NULL;
+    struct pl_api_wanted_file file;
+    struct pl_api_wanted known;
+    if (!key ||
+        pl_parse(&file_memory, PL_API_wanted_file, &file, pl_wr_span(&wanted->bytes)) != PL_OK ||
+        pl_parse(&memory, PL_API_wanted, &known, file.wanted) != PL_OK ||
+        memcmp(known.id, m->id, sizeof(known.id)) != 0 || known.min_version <= 1 ||
+        pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
+        return 0;
+    return m->versions_due.n < d.m.vaults.n ? known.min_version : 0;
+}
+
 /* What remains adds replicas, versions and freezes. A change of policy waits for a review. */
-static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text)
+static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text, const struct pl_bundle *local)
 {
     struct pl_parsed file_memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
@@ -29,8 +49,7 @@ static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text)
                                  .change = m.change,
                                  .copies = m.copies,
                                  .creating = m.creating,
-                                 /* While nothing is due, it makes no loop retire anything. */
-                                 .min_version = m.versions_due.n ? 0 : m.min_version,
+                                 .min_version = known_min_version(&m, local),
                                  .serial = m.serial,
                                  .has_state = freezes,
                                  .state = m.state,
@@ -57,7 +76,7 @@ static struct pl_bundled *find_deleting(const struct pl_bundle *b)
     return NULL;
 }
 
-pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c)
+pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct pl_bundle *local)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_HAND_OVER));
@@ -71,7 +90,7 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c)
         PL_TRY(pl_bundle_put(b, c, suffix, pl_wr_span(&bytes)));
     }
     struct pl_bundled *wanted = pl_bundle_file(b, PL_STORE_WANTED);
-    if (wanted && harmless_wanted(&text, pl_wr_span(&wanted->bytes)) == PL_OK)
+    if (wanted && harmless_wanted(&text, pl_wr_span(&wanted->bytes), local) == PL_OK)
         return pl_bundle_put(b, c, pl_store_row(PL_STORE_WANTED)->suffix, pl_wr_span(&text));
     pl_bundle_remove(b, wanted);
     return PL_OK;

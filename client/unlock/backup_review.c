@@ -309,7 +309,7 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
     r->run.synced &= !outdated;
     if (outdated)
         return pl_inherited_write(reg, record, listed);
-    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&bundle, reg->crypto));
+    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&bundle, reg->crypto, NULL));
     return review_earlier(r, record->name, pl_wr_span(&known), &bundle);
 }
 

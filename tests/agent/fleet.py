@@ -28,6 +28,11 @@ def due(key):
     return json.loads(read(f'web2/keys/{key}.key.wanted'))['wanted']['versions_due']
 
 
+def retired_at_ann(team):
+    team.does('ann', 'drill', '--key', 'whole')
+    return json.loads(read(team.folder('ann') + '/keys/whole.key.wanted'))['wanted']['min_version']
+
+
 def set_up(team):
     team.does('ann', 'team', 'remove', '--policy', 'kv', 'transit', *team.quorum())
     team.does('ann', 'team', 'remove', 'agents', *team.quorum())
@@ -64,6 +69,22 @@ def sharing(team, first, second):
     ok('another creator does not', refused[0] == 403, refused)
 
 
+def retiring(team, first):
+    put(first, 'transit/keys/whole/config', min_decryption_version=2)
+    ok("an administrator does not take a creator's word for a retirement", retired_at_ann(team) == 0)
+    team.at('ann', 'repair', '--key', 'whole')
+    ok('but that of the holders', retired_at_ann(team) == 2)
+
+
+def dying(team, first):
+    """The record's last write follows the response."""
+    version = put(first, 'transit/keys/whole/rotate')[1]['latest_version']
+    first.process.kill()
+    first.process.wait()
+    done = team.at('web1', 'key', 'rotate', '--key', 'whole')
+    ok("a rotation adds a version after a killed agent's", f'version {version + 1}' in done.stdout, said(done))
+
+
 def following(team, first, second):
     old = {key: encrypt(second, key) for key in KEYS}
     victim = constellation.holders('whole', 'web1')[0]
@@ -80,6 +101,7 @@ def following(team, first, second):
     for key in KEYS:
         ok(f'{key}: it uses the new version', encrypt(second, key).startswith(f'vault:v{newest[key]}:'))
         ok('and catches up the returned copy', until(lambda: encrypt(second, key) and not due(key)), read(second.log))
+    ok("a creator's record leaves an administrator's number", retired_at_ann(team) == 2)
     done = team.at('ann', 'repair', '--all', '--dry-run')
     ok('no version is left for a repair', 'version' not in said(done), said(done))
 
@@ -89,7 +111,9 @@ def test():
     set_up(team)
     agents = team.agent('web1', '--replicas', '3'), team.agent('web2')
     sharing(team, *agents)
+    retiring(team, agents[0])
     following(team, *agents)
+    dying(team, agents[0])
 
 
 play(test, end)

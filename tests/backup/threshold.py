@@ -80,6 +80,25 @@ def all_outdated(custodians, keys):
     repair([keys])
 
 
+def retired(custodians):
+    """The backup is older than the retirements, and a replica has missed a rotation since."""
+    counts = {'single': '1', 'pair': '2'}
+    for name, count in counts.items():
+        pleiad('key', 'create', '--type', 'p256', '--name', name, '--replicas', count)
+        pleiad('key', 'rotate', '--key', name)
+    backup('unretired')
+    for name in counts:
+        pleiad('key', 'rotate', '--key', name, '--min-version', '2')
+    pleiad('key', 'rotate', '--key', 'single')
+    desks.stop(desks.holders('pair')[1])
+    refused('a rotation misses a replica', ann('key', 'rotate', '--key', 'pair'), 'REPLICA_LAGS')
+    lose(list(vaults()), *custodians)
+    done = [recover(custodian, 'unretired') for custodian in custodians] + [ann('constellation', 'confirm', *BEN)]
+    frozen = ''.join(line for line in said(done[-1]).splitlines() if 'retires versions' in line)
+    for name in counts:
+        ok(f'{name} stays frozen, since its backup allows a retired version', name in frozen, *map(said, done))
+
+
 def test():
     custodians = deploy('--threshold', '2')[1:]
     first, second = Pair('first'), Pair('second')
@@ -88,6 +107,7 @@ def test():
         some_outdated(count, custodians, first, second)
     survivor_ahead(custodians, first)
     all_outdated(custodians, second)
+    retired(custodians)
 
 
 play(test, end)

@@ -14,6 +14,7 @@ static bool goes_on(struct world *w)
 static void store(struct world *w)
 {
     w->record = w->plan;
+    w->record.min_version = pl_plan_recorded_min_version(&w->plan);
     memcpy(w->recorded, w->copy, sizeof(w->copy));
 }
 

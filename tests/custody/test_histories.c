@@ -325,4 +325,65 @@ TEST(random_histories_keep_the_invariants)
     CHECK(only || whole > n / 3);
 }
 
+/* Two replicas at version 3, of which the record says that the versions below 2 are retired. */
+static struct pl_plan retired_pair(struct pl_copy copy[static 2], uint32_t shown)
+{
+    for (uint8_t i = 0; i < 2; i++)
+        copy[i] = (struct pl_copy){.vault_id = {i},
+                                   .role = PL_ROLE_HOLDER,
+                                   .state = PL_COPY_ACTIVE,
+                                   .derives = true,
+                                   .version = 3,
+                                   .min_version = shown};
+    return (struct pl_plan){.version = 3,
+                            .min_version = 2,
+                            .needed = 1,
+                            .kind = PL_KIND_REPLICAS,
+                            .goals = PL_GOAL_VERSIONS,
+                            .insists = true,
+                            .copy = copy,
+                            .n = 2};
+}
+
+static uint32_t recorded_after_missed_rotation(uint32_t shown)
+{
+    struct pl_copy copy[2];
+    struct pl_plan p = retired_pair(copy, shown);
+    copy[1] = (struct pl_copy){.vault_id = {1}, .role = PL_ROLE_HOLDER};
+    pl_plan_observe(&p);
+    pl_plan_want_versions(&p, 4, 0);
+    pl_plan_apply(&p, (struct pl_action){PL_DO_ROTATE, .at = copy});
+    return pl_plan_recorded_min_version(&p);
+}
+
+TEST(a_missed_rotation_keeps_a_retirement_that_is_in_force)
+{
+    CHECK(recorded_after_missed_rotation(2) == 2);
+    CHECK(recorded_after_missed_rotation(1) == 0);
+}
+
+TEST(an_outdated_record_brings_no_version_back)
+{
+    struct pl_copy copy[2];
+    struct pl_plan p = retired_pair(copy, 3);
+    copy[0] = (struct pl_copy){.role = PL_ROLE_HOLDER};
+    copy[1].versions_due = true;
+    pl_plan_observe(&p);
+    CHECK(!copy[1].versions_due && pl_plan_next(&p).kind == PL_DO_NOTHING);
+    pl_plan_want_versions(&p, 3, 2);
+    pl_plan_observe(&p);
+    CHECK(pl_plan_next(&p).kind == PL_DO_SET_MIN_VERSION);
+}
+
+TEST(a_rotation_does_not_repeat_a_withdrawn_retirement)
+{
+    struct pl_copy copy[2];
+    struct pl_plan p = retired_pair(copy, 1);
+    copy[1].versions_due = true;
+    pl_plan_observe(&p);
+    pl_plan_want_versions(&p, 3, 0);
+    pl_plan_observe(&p);
+    CHECK(!copy[1].versions_due && pl_plan_next(&p).kind == PL_DO_NOTHING);
+}
+
 TEST_MAIN()
