@@ -91,11 +91,18 @@ static pl_err admit_jwt(struct login_token *t, struct pl_logins *l, struct login
                         struct pl_span role, const char *credential)
 {
     const struct pl_span accounts = pl_json_member(role, "service_accounts");
-    char audience[LOGIN_TEXT_SIZE];
+    char audience[LOGIN_TEXT_SIZE], issuer[LOGIN_TEXT_SIZE];
     uint8_t claims[PL_TOKEN_TEXT];
     size_t n = 0;
-    PL_TRY(pl_login_verify(l, m, pl_login_text(audience, pl_json_member(role, "audience")),
-                           pl_trimmed(pl_span_str(credential))));
+    const pl_err e =
+        pl_login_verify(l, m, pl_login_text(audience, pl_json_member(role, "audience")),
+                        pl_trimmed(pl_span_str(credential)));
+    if (pl_err_code(e) == PL_E_JWT_AUDIENCE)
+        return pl_hsm_explain(e, "the role %s needs the audience %s", t->role, audience);
+    if (pl_err_code(e) == PL_E_JWT_ISSUER)
+        return pl_hsm_explain(e, "the role %s needs the issuer %s", t->role,
+                              pl_login_text(issuer, pl_json_member(m->text, "issuer")));
+    PL_TRY(e);
     const char *payload = credential + strcspn(credential, ".") + 1;
     PL_TRY(pl_unb64u(claims, sizeof(claims), &n, pl_span(payload, strcspn(payload, "."))));
     pl_login_text(t->subject, pl_json_member(pl_span(claims, n), "sub"));

@@ -32,7 +32,8 @@ struct pl_logins {
     struct pl_crypto *crypto;
     uint8_t team[32];
     char name[LOGIN_NAME_SIZE];
-    struct pl_wr document;
+    struct pl_wr approved;     /* the document as the roster has it */
+    struct pl_wr document;     /* without the escapes of platform/marks.h */
     struct pl_wr agents;       /* a vec with the SubjectPublicKeyInfo of each */
     const struct pl_priv *key; /* of this agent */
     struct pl_pub pub;

@@ -2,6 +2,7 @@
 #include "client/lifecycle/signing_key.h"
 #include "client/logins/logins.h"
 #include "client/team/documents.h"
+#include "platform/marks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,7 +57,10 @@ static pl_err read_document(struct pl_wr *out, const struct pl_team *team, struc
     char group[LOGIN_TEXT_SIZE];
     PL_TRY(pl_jcs(out, pl_without_bom(given)));
     PL_TRY(check_size(out->n));
-    PL_TRY(pl_logins_validate(team->app->crypto, pl_wr_span(out)));
+    struct pl_wr meant PL_CLEANUP(pl_wr_free) = pl_wr_heap(out->n);
+    pl_input_marks_unescape(&meant, pl_wr_span(out));
+    PL_TRY(pl_wr_end(&meant));
+    PL_TRY(pl_logins_validate(team->app->crypto, pl_wr_span(&meant)));
     pl_login_text(group, pl_json_member(pl_wr_span(out), "agents"));
     if (strcmp(group, PL_GROUP_ADMINS) == 0 || strcmp(group, PL_GROUP_CREATORS) == 0)
         return pl_hsm_explain(PL_FAIL(JSON_VALUE),
@@ -114,7 +118,7 @@ bool pl_logins_current(const struct pl_logins *l, const struct pl_team *team)
 {
     struct pl_wr agents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     return memcmp(l->team, team->info.id, sizeof(l->team)) == 0 &&
-           pl_span_eq(pl_wr_span(&l->document), pl_span_of(pl_team_logins(team, l->name))) &&
+           pl_span_eq(pl_wr_span(&l->approved), pl_span_of(pl_team_logins(team, l->name))) &&
            list_agents(&agents, l, pl_anchor_roster(team->anchor)) == PL_OK &&
            pl_span_eq(pl_wr_span(&agents), pl_wr_span(&l->agents));
 }
@@ -123,9 +127,11 @@ pl_err pl_logins_load(struct pl_logins *l, struct pl_span document)
 {
     struct pl_span key;
     struct pl_json j;
-    PL_TRY(pl_logins_validate(l->crypto, document));
-    pl_wr_bytes(&l->document, document);
+    pl_wr_bytes(&l->approved, document);
+    pl_input_marks_unescape(&l->document, document);
+    PL_TRY(pl_wr_end(&l->approved));
     PL_TRY(pl_wr_end(&l->document));
+    PL_TRY(pl_logins_validate(l->crypto, pl_wr_span(&l->document)));
     pl_json_init(&j, pl_json_member(pl_wr_span(&l->document), "mounts"));
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         struct login_mount *m = &l->mount[l->mounts++];
@@ -188,6 +194,7 @@ pl_err pl_logins_open(struct pl_logins **out, const struct pl_team *team, const 
     pl_hsm_enter();
     PL_REQUIRE(l, NO_MEMORY);
     l->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    l->approved = pl_wr_heap(PL_ANNEX_BYTES);
     l->document = pl_wr_heap(PL_ANNEX_BYTES);
     l->agents = pl_wr_heap(PL_ROSTER_BYTES);
     pl_err e = pl_crypto_new(&l->crypto);
@@ -208,6 +215,7 @@ void pl_logins_close(struct pl_logins *l)
         pl_issuers_free(&l->mount[i].keys);
     pl_locked_unmap(&l->random_key);
     pl_wr_free(&l->agents);
+    pl_wr_free(&l->approved);
     pl_wr_free(&l->document);
     pl_crypto_free(l->crypto);
     free(l);

@@ -1,6 +1,7 @@
-/* Whether the agent can reach enough vaults to serve. It asks them itself, since an agent that a
- * load balancer has dropped gets no other request from which it could learn of their return. */
-#include "daemons/agent/internal.h"
+/* Whether the agent can serve: it has its logins, and reaches enough vaults. It asks those itself,
+ * since an agent that a load balancer has dropped gets no other request from which it could learn
+ * of their return. */
+#include "daemons/agent/logins.h"
 #include "pleiad/admin.h"
 
 #include <stdatomic.h>
@@ -50,12 +51,12 @@ bool agent_is_healthy(void)
     static _Atomic bool cut_off;
     int64_t due = due_ms;
     if (pl_clock_mono_ms() < due || !atomic_compare_exchange_strong(&due_ms, &due, INT64_MAX))
-        return !cut_off;
+        return !cut_off && agent_logins_are_confirmed();
     const bool healthy = enough_vaults_serve();
     if (atomic_exchange(&cut_off, !healthy) == healthy)
         pl_event(healthy ? PL_LOG_INFO : PL_LOG_WARN, healthy ? "healthy" : "too-few-vaults", NULL);
     if (!healthy) /* they may have been replaced */
         agent_session_note(PL_FAIL(NET_CONNECT));
     due_ms = pl_clock_mono_ms() + VERDICT_MS;
-    return healthy;
+    return healthy && agent_logins_are_confirmed();
 }

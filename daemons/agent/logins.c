@@ -1,6 +1,7 @@
 /* The logins that the team has approved, as a thread follows them, and the tokens that were
  * verified under them. The thread has its own connections, so a silent vault delays no request. */
 #include "daemons/agent/logins.h"
+#include "platform/marks.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -42,15 +43,18 @@ static void put(struct approved **a)
     free(*a);
 }
 
+bool agent_logins_are_confirmed(void) { return pl_clock_mono_ms() < valid_until_ms; }
+
 static pl_err get(struct approved **out)
 {
     pthread_mutex_lock(&lock);
-    *out = pl_clock_mono_ms() < valid_until_ms ? current : NULL;
+    *out = agent_logins_are_confirmed() ? current : NULL;
     if (*out)
         (*out)->references++;
     pthread_mutex_unlock(&lock);
     return agent_explain(*out ? PL_OK : PL_FAIL(ROSTER_UNCONFIRMED),
-                         "the vaults do not confirm this agent's logins; see its log");
+                         "either the vaults are unreachable, or the team has removed this agent or "
+                         "its logins; the event logins-unconfirmed in its log says which");
 }
 
 static void replace(struct approved *next)
@@ -73,7 +77,10 @@ static pl_err adopt(const struct pl_team *team)
     PL_TRY(agent_sdk(pl_logins_open(&a->logins, team, name, follower.key)));
     if (team) {
         const struct pl_bytes text = pl_team_logins(team, name);
-        a->document = json_loadb(text.p, text.n, 0, NULL);
+        struct pl_wr meant PL_CLEANUP(pl_wr_free) = pl_wr_heap(text.n);
+        pl_input_marks_unescape(&meant, pl_span(text.p, text.n));
+        PL_TRY(pl_wr_end(&meant));
+        a->document = json_loadb((const char *)meant.p, meant.n, 0, NULL);
         PL_REQUIRE(a->document, NO_MEMORY);
     }
     replace(a);

@@ -10,6 +10,8 @@
 /* Reads the member's key and the document of --logins, and then follows the roster. */
 PL_CHECKED pl_err agent_logins_start(const struct agent_config *config);
 void agent_logins_stop(void); /* also after a start that failed */
+/* Whether tokens can be checked. It is always true without --logins. */
+bool agent_logins_are_confirmed(void);
 
 /* Each returns a reference to what pl_logins_check() says of a token, with the token as `id`. That
  * of a role also has its rules as `allow`, like an entry of --clients. ROSTER_UNCONFIRMED while the

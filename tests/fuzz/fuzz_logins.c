@@ -2,6 +2,7 @@
  * credential that starts with a brace is the claims of a JWT. The rest is both what jwks_url serves
  * and the bytes of a token. Any signature is valid (any_signature.c). */
 #include "client/logins/logins.h"
+#include "platform/marks.h"
 #include "fuzz.h"
 
 #include <time.h>
@@ -75,6 +76,23 @@ static void present_token(struct pl_logins *l)
     (void)is_accepted(l, (const char *)text.p);
 }
 
+static void descend_from_a_removed_agent(struct pl_logins *l)
+{
+    struct pl_hsm_result *token PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct login_token t = {.subject = "parent", .expires_s = INT32_MAX, .ancestors = 1};
+    if (pl_login_issue(&token, l, &t, 60) == PL_OK)
+        FUZZ_CHECK(!is_accepted(l, pl_hsm_result_bytes(token, NULL)));
+}
+
+static void respell(struct pl_span json)
+{
+    struct pl_wr escaped PL_CLEANUP(pl_wr_free) = pl_wr_heap(8 * json.n + 1);
+    struct pl_wr meant PL_CLEANUP(pl_wr_free) = pl_wr_heap(json.n + 1);
+    pl_input_marks_escape(&escaped, json);
+    pl_input_marks_unescape(&meant, pl_wr_span(&escaped));
+    FUZZ_CHECK(!escaped.bad && !meant.bad);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct pl_logins *l;
@@ -85,6 +103,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (e == PL_OK) {
         log_in(l);
         present_token(l);
+        descend_from_a_removed_agent(l);
+        respell(pl_wr_span(&l->document));
     }
     pl_logins_close(l);
     return 0;

@@ -4,8 +4,10 @@ import base64
 import copy
 import hashlib
 import json
+import re
 import signal
 import time
+from urllib.parse import quote
 
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
@@ -16,11 +18,13 @@ from workloads import DENIED, SECRET, SELF, STATIC, Issuer, Site, b64u
 from world import take_vec, vec
 
 POD = 'system:serviceaccount:prod:shop'
+NAMES = 'प्रिया', 'Zoe\u0308', '𑄌𑄋𑄴', 'DOMAIN\\ursula'
 MISTAKES = [  # a place in the document, its value, and a part of the message
     ('agents', 'admins', 'each administrator alone'),
     ('agents', 'agnets', 'no such group'),
     ('mounts/jwt/roles/deploy/claims', {'aud': ['pleiad']}, "all of the issuer's users"),
     ('mounts/jwt/roles/deploy/claims/repository', ['*'], 'a longer value'),
+    ('mounts/jwt/roles/deploy/claims/repository', ['\\u{93e}' * 86], '255 bytes'),
     ('mounts/jwt/roles/deploy/bound_cidrs', [], 'no such member'),
     ('mounts/jwt/roles/deploy/ttl', '25h', '1s to 24h'),
     ('mounts/jwt/roles/deploy/policies', ['root'], 'no such policy'),
@@ -40,6 +44,25 @@ def mistakes(site):
         done = site.at('ann', 'team', 'add', '--logins', write('bad.json', json.dumps(document)), 'bad', *site.quorum())
         ok(f'a mistake at {place} is named', done.returncode == 1
            and all(part in done.stderr for part in ('bad.json', place, message)), said(done))
+
+
+def spellings(site):
+    for name in NAMES:
+        path = 'secret/data/' + quote(name) + '/db'
+        token = site.token('jwt', role='people', jwt=site.issuer.jwt(name=name))
+        ok(f'a role names {ascii(name)} in a claim and a path', site.ask(1, path, token)[0] == (
+            403 if '\\' in name else 404)
+           and site.log_in('jwt', role='people', jwt=site.issuer.jwt(name=name[:-1])) == DENIED)
+    shown = json.loads(site.does('cy', 'team', 'show', '--logins'))
+    ok('another member sees the approved document', json.loads(re.sub(
+        r'\\\\u\{(\w+)\}', lambda m: chr(int(m[1], 16)), json.dumps(shown))) == {'main': site.document})
+    shown['main']['policies']['copied'] = [
+        {'paths': ['secret/data/shop/*', 'secret/+/db', '/secret/*', 'secret/मोहन'], 'operations': ['read']},
+        {'keys': ['transit/orders'], 'operations': ['encrypt']}]
+    done = site.at('ann', 'team', 'add', '--logins', write('shown.json', json.dumps(shown, ensure_ascii=False)), 'main',
+                   '--out', 'copied')
+    ok("that output is taken back, with a warning for each rule in Vault's style",
+       done.stderr.count('may never match') == 4, said(done))
 
 
 def logins(site):
@@ -65,8 +88,8 @@ def refusals(site, expired):
             ('jwt', 'deploy', jwt(repository='acme/shop2'), 'claim repository'),
             ('jwt', 'deploy', jwt(repository=None), 'claim repository'),
             ('prod/ci', 'nested', jwt(groups=['ops-eu'], run={'protected': False}), 'claim /run/protected'),
-            ('jwt', 'deploy', jwt(aud='other'), 'JWT_AUDIENCE'),
-            ('jwt', 'deploy', jwt(iss='https://other.test'), 'JWT_ISSUER'),
+            ('jwt', 'deploy', jwt(aud='other'), 'JWT_AUDIENCE: the role deploy needs the audience pleiad'),
+            ('jwt', 'deploy', jwt(iss='https://other.test'), 'JWT_ISSUER: the role deploy needs the issuer'),
             ('jwt', 'deploy', jwt(exp=now - 1), 'JWT_EXPIRED'),
             ('jwt', 'deploy', jwt(exp=None), 'JWT_CLAIM'),
             ('jwt', 'deploy', jwt(iat=now - 90000), 'a day ago'),
@@ -159,6 +182,7 @@ def removed_agent(site):
     site.does('ann', 'team', 'remove', '--group', 'agents', 'agent2', *site.quorum())
     ok('removing an agent ends every token that descends from one of its own',
        until(lambda: all(site.ask(0, SELF, token) == DENIED for token in ended)) and site.ask(0, SELF, kept)[0] == 200)
+    ok('and that agent no longer reports itself ready', until(lambda: site.statuses('', 'sys/health') == [200, 503]))
     site.at('ann', 'team', 'add', '--group', 'agents', 'agent2', '--out', 'again')
     shown = said(site.at('ben', 'approval', 'sign', 'again', '--yes', '--out', 'signed-again'))
     ok("signers are told what the agents' group allows", shown.count('ISSUE TOKENS') == 1
@@ -190,10 +214,11 @@ def test():
     site.mounts['approle']['roles']['nightly']['secret_ids'].append({**entry, 'expires': '2020-01-01T00:00:00Z'})
     site.mounts['prod/ci'] = {**site.mounts['jwt'], 'roles': {'nested': {
         'audience': 'pleiad', 'claims': {'groups': ['ops-*'], '/run/protected': ['true']}, 'policies': ['shop']}}}
+    site.mounts['jwt']['roles']['people'] = {'audience': 'pleiad', 'claims': {'name': list(NAMES)}, 'policies': ['own']}
+    site.document['policies']['own'] = [{'paths': [f'secret/{name}/*' for name in NAMES[:3]], 'operations': ['read']}]
     mistakes(site)
     site.start()
-    ok('another member sees the approved document',
-       json.loads(site.does('cy', 'team', 'show', '--logins')) == {'main': site.document})
+    spellings(site)
     token = logins(site)
     refusals(site, expired)
     children(site, token)

@@ -1,4 +1,5 @@
 #include "tools/team/logins.h"
+#include "platform/marks.h"
 #include "pleiad/logins.h"
 #include "tools/input/input.h"
 
@@ -19,20 +20,77 @@ static void flatten_pem(struct pl_wr *json)
                 p[0] = p[1] = ' ';
 }
 
+/* Why a pattern in the style of Vault's policies would not match here, or NULL. */
+static const char *mismatch(const char *pattern, bool is_path)
+{
+    if (!is_path)
+        return strchr(pattern, '/') ? "a key is named without its mount" : NULL;
+    if (*pattern == '/')
+        return "a path starts with its mount, without a slash";
+    if (strstr(pattern, "/+/") || strncmp(pattern, "+/", 2) == 0)
+        return "+ is no wildcard here, but * is";
+    return strstr(pattern, "/data/") || strstr(pattern, "/metadata/")
+               ? "a path is written as for `vault kv get`, without the API's data/ or metadata/"
+               : NULL;
+}
+
+static void check_patterns(const struct tool *t, struct pl_span rule, bool of_paths)
+{
+    const struct pl_span list = pl_json_member(rule, of_paths ? "paths" : "keys");
+    char pattern[4096];
+    struct pl_json j;
+    pl_json_init(&j, list.n ? list : PL_LIT("[]"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, pattern, sizeof(pattern), 0, NULL);)
+        if (mismatch(pattern, of_paths))
+            tool_note(t, "the rule for %s may never match: %s", pattern,
+                      mismatch(pattern, of_paths));
+}
+
+/* Correcting a rule later would take another quorum. The document is valid. */
+static void check_rules(const struct tool *t, struct pl_span document)
+{
+    struct pl_span name, rule;
+    struct pl_json j;
+    const struct pl_span policies = pl_json_member(document, "policies");
+    pl_json_init(&j, policies.n ? policies : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &name);)
+        for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &rule);) {
+            check_patterns(t, rule, true);
+            check_patterns(t, rule, false);
+        }
+}
+
+/* `team show --logins` prints all documents by name, and that output is accepted too. */
+static struct pl_span document_in(struct pl_span file, const char *name)
+{
+    const struct pl_span shown = pl_json_member(file, name);
+    return shown.n && !pl_json_member(file, "pleiad_logins").n &&
+                   pl_json_member(shown, "pleiad_logins").n
+               ? shown
+               : file;
+}
+
 int tool_logins_add(struct tool *t, struct tool_team *team, const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr escaped PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)8 * FILE_MAX);
     const char *path = tool_text(t, "logins");
     pl_err e = pl_input_read(&text, path, FILE_MAX);
     if (e == PL_OK)
         e = pl_input_json_check(pl_wr_span(&text), path);
     if (e == PL_OK) {
         flatten_pem(&text);
-        e = pl_input_json_strict(pl_wr_span(&text), path);
+        pl_input_marks_escape(&escaped, pl_wr_span(&text));
+        e = pl_wr_end(&escaped);
     }
+    if (e == PL_OK)
+        e = pl_input_json_strict(pl_wr_span(&escaped), path);
     if (e != PL_OK)
         return tool_fail(t, path, e);
-    e = pl_team_set_logins(team->team, name, (struct pl_bytes){text.p, text.n});
+    const struct pl_span document = document_in(pl_wr_span(&escaped), name);
+    e = pl_team_set_logins(team->team, name, (struct pl_bytes){document.p, document.n});
+    if (e == PL_OK)
+        check_rules(t, document);
     return e == PL_OK ? -1 : tool_use_fail(t, path, e);
 }
 

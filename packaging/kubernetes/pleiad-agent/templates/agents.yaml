@@ -48,7 +48,7 @@ spec:
             - --tls-key=/etc/pleiad/tls/tls.key
             - --policy=/etc/pleiad/team/transit.json
             - {{ print "--logins=" .Values.logins | quote }}
-            {{- if .Values.kv }}
+            {{- if or .Values.kv (regexMatch "(^| )--kv(-v1)?[= ]" (join " " .Values.extraArgs)) }}
             - --kv-policy=/etc/pleiad/team/kv.json
             {{- end }}
             {{- range .Values.kv }}
