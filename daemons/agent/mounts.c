@@ -53,6 +53,11 @@ pl_err transit_list_mounts(struct transit_exchange *x)
         const struct pl_span own = relative_path(x->http, m);
         snprintf(path, sizeof(path), "%.*s/", (int)own.n, (const char *)own.p);
         PL_REQUIRE(!own.n || json_object_set_new(x->data, path, describe(m)) == 0, NO_MEMORY);
+        /* From this, `pleiad move` learns which mounts share their keys. */
+        if (own.n && !m->kv_version && x->client->socket != AGENT_TCP)
+            PL_REQUIRE(json_object_set_new(json_object_get(x->data, path), "key_prefix",
+                                           json_string(m->prefix)) == 0,
+                       NO_MEMORY);
     }
     return PL_OK;
 }

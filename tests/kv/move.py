@@ -11,6 +11,7 @@ import os
 import pty
 import re
 import shutil
+import signal
 import ssl
 import subprocess
 import sys
@@ -56,14 +57,16 @@ def new(agent, method, route, body=None):
 
 
 class Relay(http.server.BaseHTTPRequestHandler):
-    """Passes requests to Vault, and kills the command instead of answering the one that matches `fatal`."""
-    fatal = process = None
+    """Passes requests to Vault, and sends the command a signal before it answers the one that matches `fatal`."""
+    fatal = process = signal = None
 
     def do_GET(self):
         status, text = vault(self.command, self.path[4:], self.rfile.read(int(self.headers['Content-Length'] or 0)),
                              self.headers['X-Vault-Token'])
         if re.search(Relay.fatal, self.path):
-            return Relay.process.kill()
+            Relay.process.send_signal(Relay.signal)
+            if Relay.signal == signal.SIGKILL:
+                return
         self.send_response(status)
         self.end_headers()
         self.wfile.write(text)
@@ -87,6 +90,7 @@ def start_vault():
         put('sys/mounts/' + path, type=kind)
     put('sys/auth/approle', type='approle')
     put('sys/policies/acl/narrow', policy='''path "sys/mounts" {capabilities = ["read"]}
+        path "billing/keys*" {capabilities = ["read", "list", "update"]}
         path "plain/" {capabilities = ["list"]}''')
     threading.Thread(target=http.server.HTTPServer(('127.0.0.1', 8310), Relay).serve_forever, daemon=True).start()
 
@@ -172,10 +176,10 @@ def move(agent, *more, **input):
 move.output = ''
 
 
-def killed(agent, fatal, *more):
-    Relay.fatal = fatal
+def killed(agent, fatal, *more, by=signal.SIGKILL):
+    Relay.fatal, Relay.signal = fatal, by
     Relay.process = start(*command(agent, *more, source='http://127.0.0.1:8310'), stdout=subprocess.DEVNULL)
-    return Relay.process.wait() == -9
+    return Relay.process.wait() == -by
 
 
 def typed(agent, answer, *more):
@@ -210,6 +214,22 @@ def refusals(agent):
     found = move(agent, '--token-file', write('narrow', narrow + '\r\n'), 'plain')
     ok('what the token may not read is left behind', found['status'] == 1
        and set(found['left']) == {'plain/a/', 'plain/taken'}, found)
+    found = move(agent, '--token-file', 'narrow', '--yes', 'billing')
+    ok('a key whose backup it may not read keeps its settings', not unlocked()
+       and 'read billing/backup/cards' in found['left']['billing/keys/cards'], found)
+
+
+def shared_keys(team):
+    agent = team.agent('agent1', '--mount', 'billing')
+    found = move(agent, '--yes', 'billing')
+    ok('a mount that would share its keys with another is left behind', not unlocked() and not found['moved']
+       and 'the same keys' in found['left']['billing/'], found)
+    agent.stop()
+    agent = team.agent('agent1', '--mount', 'billing=rsa-')
+    found = move(agent, '--dry-run', 'transit')
+    ok("and so is a key that would fall under another mount's prefix", 'transit/keys/ed25519' in found['planned']
+       and 'a key of billing/' in found['left']['transit/keys/rsa-2048'], found['left'])
+    agent.stop()
 
 
 def consent(agent):
@@ -235,7 +255,7 @@ def lost_agent(team):
 
 
 def kills(agent):
-    ok('the command is killed among the keys', killed(agent, 'backup/ed25519', '--yes'))
+    ok('the command is killed among the keys', killed(agent, 'keys/ed25519/config', '--yes'))
     ok('and within a history', killed(agent, r'data/long\?version=9', '--yes'))
     ok('whose current version is right already, while older ones are absent',
        [new(agent, 'GET', 'secret/data/long' + query)[0] for query in ('', '?version=13', '?version=9')]
@@ -263,6 +283,11 @@ def kills(agent):
 def lost_mark(agent):
     put('secret/data/revived', data={'password': 'old'})
     put('secret/delete/revived', versions=[1])
+    put('secret/data/interrupted', data={'password': 'old'})
+    put('secret/delete/interrupted', versions=[1])
+    ok('a signal that can wait ends the command only once the version is deleted again',
+       killed(agent, 'undelete/interrupted$', '--undelete', 'secret', by=signal.SIGTERM)
+       and old('GET', 'secret/data/interrupted')[0] == 404)
     assert killed(agent, 'undelete/revived$', '--undelete', 'secret')
     new(agent, 'PUT', 'secret/data/revived', {'data': {'password': 'own'}})
     put('billing/config/keys', disable_upsert=True)
@@ -305,6 +330,7 @@ def test():
     new(one, 'PUT', 'secret/data/taken', {'data': {'password': 'own'}})
     new(one, 'PUT', 'plain/taken', {'password': 'own'})
     refusals(one)
+    shared_keys(team)
     consent(one)
     lost_agent(team)
     kills(one)

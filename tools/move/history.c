@@ -2,9 +2,12 @@
  * The newest value goes first, so that no client of the agent takes an older one for current. */
 #include "tools/move/move.h"
 
+#include <signal.h>
 #include <string.h>
 
-#define REMEDY "; to take Vault's, run `pleiad kv delete --all` on it and repeat the move"
+#define REMEDY                                                                                     \
+    "; to take Vault's, run `pleiad kv delete --all` on it with the agent's --dir, and repeat "    \
+    "the move"
 
 struct secret {
     struct move *m;
@@ -169,13 +172,22 @@ static pl_err copy_deleted(const struct secret *s, uint32_t version)
 {
     struct pl_wr value PL_CLEANUP(pl_wr_free) = {0};
     char why[AGENT_DETAIL_SIZE];
+    sigset_t all, before;
     PL_TRY(change_in_vault(s, "delete/", version));
     PL_TRY(restore(s, version, (struct pl_span){0}));
+    sigfillset(&all); /* a signal such as Ctrl-C waits until the version is deleted again */
+    pthread_sigmask(SIG_BLOCK, &all, &before);
     pl_err e = change_in_vault(s, "undelete/", version);
     if (e == PL_OK)
         e = read_value(&value, s, &s->m->vault, version);
     snprintf(why, sizeof(why), "%s", agent_detail());
-    PL_TRY(delete_again(s, version));
+    const pl_err deleted = delete_again(s, version);
+    if (deleted != PL_OK) /* a waiting signal would end the command before its report */
+        tool_note(s->m->t,
+                  "version %u of a secret in %s may be undeleted in Vault; repeat the command",
+                  version, s->at.mount);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    PL_TRY(deleted);
     if (e == PL_OK)
         return restore(s, version, pl_wr_span(&value));
     PL_TRY(restore(s, 0, (struct pl_span){0}));

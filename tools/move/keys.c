@@ -39,7 +39,8 @@ static pl_err expect(struct key *k, const char *operation, json_t *request, cons
     if (!json_is_string(wanted) || !json_equal(json_object_get(a.data, field), wanted))
         k->difference = strcmp(field, "hmac") == 0
                             ? "the agent's key does not compute Vault's HMACs"
-                            : "the agent's key does not decrypt Vault's ciphertexts";
+                            : "the agent's key does not decrypt Vault's ciphertexts, so it is "
+                              "another key or Vault has rotated it since";
     return PL_OK;
 }
 
@@ -133,13 +134,43 @@ static void report_comparison(const struct key *k, enum move_outcome otherwise)
                 k->difference ? reason : NULL);
 }
 
+/* One prefix may begin with another, such as the empty one. */
+static pl_err check_prefix(const struct key *k)
+{
+    json_t *all = k->m->prefixes;
+    const char *own = json_string_value(json_object_get(all, k->at.mount));
+    char name[2 * PL_HSM_NAME_MAX + 2];
+    snprintf(name, sizeof(name), "%s%s", own, k->at.name);
+    for (void *it = json_object_iter(all); it; it = json_object_iter_next(all, it)) {
+        const char *other = json_string_value(json_object_iter_value(it));
+        if (strlen(other) > strlen(own) && strncmp(name, other, strlen(other)) == 0)
+            return TRANSIT_INVALID("at the agent it would also be a key of %s, whose prefix is %s; "
+                                   "give that mount another one",
+                                   json_object_iter_key(it), other);
+    }
+    return PL_OK;
+}
+
+/* The settings cannot be undone, so first find out whether they would help. Until they are set,
+ * Vault refuses a backup to everybody, but with 403 only to a token that may not read it. */
+static pl_err check_backup_right(struct key *k)
+{
+    struct move_answer a PL_CLEANUP(move_answer_free) = {0};
+    if (k->old.exportable && k->old.backs_up)
+        return PL_OK;
+    const pl_err e = move_get(&a, &k->m->vault, route(k, "backup/"));
+    return a.status == 400 || a.status == 500 ? PL_OK : e;
+}
+
 static pl_err examine(json_t *missing, struct key *k)
 {
     PL_TRY(read_old(k));
+    PL_TRY(check_prefix(k));
     report_certificates(k);
     const pl_err e = move_get(&k->new_answer, &k->m->agent, k->at);
     PL_TRY(k->new_answer.status == 400 && strstr(agent_detail(), "is unfinished") ? PL_OK : e);
     if (!k->new_answer.data) {
+        PL_TRY(check_backup_right(k));
         PL_REQUIRE(
             json_array_append_new(missing, json_pack("[ssb]", k->at.mount, k->at.name,
                                                      !k->old.exportable || !k->old.backs_up)) == 0,
@@ -172,6 +203,10 @@ void move_find_keys(json_t *missing, struct move *m, const char *mount)
     if (e == PL_OK)
         e = move_answer_names(&names, &list);
     move_report_error(m, keys, e);
+    if (tool_text(m->t, "namespace") && !json_string_length(json_object_get(m->prefixes, mount)))
+        move_report(m, MOVE_NOTE, (struct move_address){.mount = mount},
+                    "the agent's mount has no prefix, so it shares its keys with such mounts of "
+                    "other namespaces; --mount NAMESPACE/PATH=PREFIX keeps them apart");
     const struct move_address config = {.mount = mount, "config/keys"};
     move_report_error(m, config, check_upsert(m, config));
     if (json_array_size(names))
@@ -249,6 +284,13 @@ static pl_err copy(struct key *k, bool changes_settings)
     return PL_OK;
 }
 
+static pl_err explain_settings(pl_err e, bool changed)
+{
+    return changed && e != PL_OK
+               ? agent_explain(e, "%s; " SETTINGS " may be set in Vault now", agent_detail())
+               : e;
+}
+
 void move_keys(struct move *m, const json_t *missing)
 {
     const bool consent = consents(m, missing);
@@ -261,6 +303,6 @@ void move_keys(struct move *m, const json_t *missing)
             move_report(m, MOVE_LEFT, k.at,
                         "it needs " SETTINGS " in Vault; agree at a terminal, or give --yes");
         else
-            move_report_error(m, k.at, copy(&k, changes));
+            move_report_error(m, k.at, explain_settings(copy(&k, changes), changes));
     }
 }

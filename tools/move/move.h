@@ -34,9 +34,10 @@ struct move {
     struct tool *t;
     bool dry_run;
     struct move_server vault, agent;
-    int socket_dir; /* a descriptor, or -1 */
-    bool stopped;   /* a server does not answer; agent_detail() says which */
-    json_t *items;  /* the outcomes that are printed at the end */
+    int socket_dir;   /* a descriptor, or -1 */
+    bool stopped;     /* a server does not answer; agent_detail() says which */
+    json_t *prefixes; /* the agent's prefix of key names, for each Transit mount of both sides */
+    json_t *items;    /* the outcomes that are printed at the end */
     size_t count[MOVE_OUTCOMES];
 };
 

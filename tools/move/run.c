@@ -18,6 +18,7 @@ static void mounts_free(struct mounts *all)
 static void move_free(struct move *m)
 {
     move_disconnect(m);
+    json_decref(m->prefixes);
     json_decref(m->items);
 }
 
@@ -41,7 +42,12 @@ static bool is_chosen(const struct tool *t, const char *mount)
 static pl_err read_mounts(struct mounts *out, struct move *m)
 {
     const struct move_address mounts = {.mount = "sys/mounts"};
-    PL_TRY(move_get(&out->vault, &m->vault, (struct move_address){.mount = "sys/seal-status"}));
+    const pl_err e =
+        move_get(&out->vault, &m->vault, (struct move_address){.mount = "sys/seal-status"});
+    PL_TRY(agent_explain(e, "%s%s", agent_detail(),
+                         out->vault.status && !out->vault.document
+                             ? "; --from takes Vault's address without a path such as /ui"
+                             : ""));
     if (pl_span_is(pl_span_str(json_string_value(json_object_get(out->vault.document, "type"))),
                    "pleiad"))
         return TRANSIT_INVALID("--from names a Pleiad agent; give Vault's address");
@@ -61,19 +67,52 @@ static pl_err read_mounts(struct mounts *out, struct move *m)
     return PL_OK;
 }
 
-static pl_err check_mount(const struct mounts *all, const char *path)
+static pl_err read_prefixes(struct move *m, const struct mounts *all)
+{
+    json_t *mounts = all->vault.data;
+    m->prefixes = json_object();
+    for (void *it = json_object_iter(mounts); it; it = json_object_iter_next(mounts, it)) {
+        const char *path = json_object_iter_key(it);
+        const json_t *served = json_object_get(all->agent.data, path);
+        const char *prefix = json_string_value(json_object_get(served, "key_prefix")) ?: "";
+        if (move_engine_of(json_object_iter_value(it)) == MOVE_TRANSIT &&
+            move_engine_of(served) == MOVE_TRANSIT)
+            PL_REQUIRE(json_object_set_new(m->prefixes, path, json_string(prefix)) == 0, NO_MEMORY);
+    }
+    return PL_OK;
+}
+
+/* The agent has one set of keys, in which only prefixes keep Vault's mounts apart. */
+static pl_err check_separate(const struct move *m, const char *path)
+{
+    const json_t *own = json_object_get(m->prefixes, path);
+    for (void *it = json_object_iter(m->prefixes); it; it = json_object_iter_next(m->prefixes, it))
+        if (strcmp(json_object_iter_key(it), path) != 0 &&
+            json_equal(own, json_object_iter_value(it)))
+            return TRANSIT_INVALID("the agent serves the same keys here and at %s, which Vault "
+                                   "keeps apart; give each a prefix of its own with --mount "
+                                   "PATH=PREFIX, but keep that of a mount whose keys have moved",
+                                   json_object_iter_key(it));
+    return PL_OK;
+}
+
+static pl_err check_mount(const struct move *m, const struct mounts *all, const char *path)
 {
     static const char *const options[] = {
         [MOVE_KV_1] = "--kv-v1", [MOVE_KV_2] = "--kv", [MOVE_TRANSIT] = "--mount"};
+    const char *name_space = tool_text(m->t, "namespace") ?: "";
     const json_t *mount = json_object_get(all->vault.data, path);
     const enum move_engine engine = move_engine_of(mount);
     if (engine == MOVE_OTHER || engine == MOVE_BUILT_IN)
         return TRANSIT_INVALID("Pleiad has no engine of type %.32s",
                                json_string_value(json_object_get(mount, "type")) ?: "");
     if (move_engine_of(json_object_get(all->agent.data, path)) != engine)
-        return TRANSIT_INVALID("the agent does not serve this mount; start it with %s %s",
-                               options[engine], path);
-    return PL_OK;
+        return TRANSIT_INVALID(
+            "the agent does not serve this mount; start it with %s %s%s%s%s", options[engine],
+            name_space, *name_space && name_space[strlen(name_space) - 1] != '/' ? "/" : "", path,
+            engine == MOVE_TRANSIT ? "=PREFIX, where PREFIX sets its keys' names apart from others"
+                                   : "");
+    return check_separate(m, path);
 }
 
 /* Keys come first, so that the question about them does not wait for the secrets. */
@@ -88,7 +127,7 @@ static void move_mounts(struct move *m, const struct mounts *all, bool of_keys)
         if (!is_chosen(m->t, path) || (engine == MOVE_TRANSIT) != of_keys ||
             (engine == MOVE_BUILT_IN && !m->t->n_args))
             continue;
-        const pl_err e = check_mount(all, path);
+        const pl_err e = check_mount(m, all, path);
         move_report_error(m, (struct move_address){.mount = path}, e);
         if (e == PL_OK && of_keys)
             move_find_keys(missing, m, path);
@@ -157,6 +196,8 @@ int tool_move_run(struct tool *t)
         e = move_connect(&m);
     if (e == PL_OK)
         e = read_mounts(&all, &m);
+    if (e == PL_OK)
+        e = read_prefixes(&m, &all);
     if (e != PL_OK)
         return fail(&m, e);
     move_mounts(&m, &all, true);

@@ -74,7 +74,7 @@ static pl_err move_unversioned(struct move *m, struct move_address at)
     else
         move_report(m, MOVE_DIFFERS, at,
                     "the agent has another value; to take Vault's, run `pleiad kv delete` on it "
-                    "and repeat the move");
+                    "with the agent's --dir, and repeat the move");
     return PL_OK;
 }
 

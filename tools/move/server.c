@@ -150,8 +150,10 @@ static pl_err attempt(struct move_answer *out, struct move_server *s, char *url,
         s->http, &(struct http_request){.url = url, .body = &out->text},
         &(struct http_message){body, {(char *)s->token_header.p, (char *)s->namespace_header.p}},
         &out->status);
-    if (sent != PL_OK && !out->text.bad)
-        return agent_explain(sent, "%s", http_detail(s->http));
+    if (sent != PL_OK && !out->text.bad) /* libcurl would name a host and port for the socket */
+        return agent_explain(sent, "%s",
+                             s == &s->move->agent && !out->status ? "its socket gives no answer"
+                                                                  : http_detail(s->http));
     const pl_err e = move_answer_parse(out);
     const bool busy = out->status == 412 || out->status == 429 || out->status > 501;
     return e != PL_OK && busy ? PL_FAIL(FETCH_UNREACHABLE) : e;
@@ -180,6 +182,11 @@ pl_err move_call(struct move_answer *out, struct move_server *s, struct move_add
      * run. */
     s->failures = pl_err_code(e) == PL_E_FETCH_UNREACHABLE ? s->failures + 1 : 0;
     s->move->stopped = e != PL_OK && (!out->status || s->failures >= FAILURES_MAX);
+    if (out->status == 403)
+        return agent_explain(
+            e, "%s refused to %s %s%s%s%s: %s%s", s->name, body.n ? "update" : "read", a.mount,
+            a.route ?: "", a.name ?: "", a.suffix ?: "", agent_detail(),
+            s == &s->move->agent ? "; see its log, and check that the team has added it" : "");
     return agent_explain(e, "%s %s: %s", s->name, out->status ? "answered" : "cannot be reached",
                          agent_detail());
 }
