@@ -21,7 +21,10 @@ static void read_response(struct pl_span in)
 /* One variable on each line. */
 static void read_lease(struct pl_span in)
 {
-    char *const copy = strndup((const char *)in.p, in.n);
+    char *const copy = calloc(1, in.n + 1); /* strndup() under ASan wants a terminated string */
+    FUZZ_CHECK(copy != NULL);
+    if (in.n)
+        memcpy(copy, in.p, in.n);
     char *rest = copy;
     const char *line[6];
     struct lease lease;

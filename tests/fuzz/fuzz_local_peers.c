@@ -103,17 +103,24 @@ FUZZ_DOUBLE(pl_err, pl_tee_ioctl, (const char *path, unsigned long request, void
     return PL_OK;
 }
 
+static pl_err answer_as_module(struct pl_wr *out, struct pl_span request)
+{
+    (void)request;
+    pl_wr_bytes(out, said);
+    return pl_wr_end(out);
+}
+
 static void read_nitro(struct pl_span in)
 {
-    static uint8_t buffers[0x4000]; /* what the back end keeps for a device */
+    static const struct pl_nsm_channel channel = {"module", answer_as_module};
+    static const uint8_t report_data[PL_TEE_REPORT_DATA_BYTES];
     void *device;
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(in.n);
     struct pl_tee_self self;
     said = in;
     if (pl_backend_nitro.open(&device, &self) == PL_OK)
         pl_backend_nitro.close(device);
-    if (pl_backend_nitro.evidence_fields(buffers, &document, &(struct pl_tee_fields){0}, 0) ==
-        PL_OK)
+    if (pl_nsm_document(&document, &channel, report_data) == PL_OK)
         FUZZ_CHECK(!document.bad);
 }
 
