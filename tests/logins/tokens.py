@@ -196,7 +196,7 @@ def vaults_log(site):
         site.does('agent1', 'key', 'create', '--type', 'aes256_gcm', '--name', key, '--policy', policy('transit'),
                   *custody)
         answer = site.ask(1, 'transit/encrypt/' + key, token, {'batch_input': [{'plaintext': 'aGk='}] * 2})
-        log = site.at('ann', 'audit', 'read', '--key', key)
+        log = site.at('ann', 'audit', 'read', '--key', key, '--by', name.partition('#')[0])
         ok(f"the vaults' log of {key} names the workload",
            any(name in line and 'wrap' in line for line in log.stdout.splitlines()), answer, said(log))
     ok("a rule for orders* does not reach the keys that hold Vault's versions",

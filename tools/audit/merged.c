@@ -148,14 +148,23 @@ static pl_err report_resolved(struct history *h)
 
 /* ---- Entries --------------------------------------------------------------------------------- */
 
-/* Whether a list of GROUP/NAME has this principal, with or without its group. */
-static bool lists(const char *principals, const char *name)
+static bool ends_with_name(struct pl_span principal, const char *name)
 {
     const size_t n = strlen(name);
-    for (struct pl_span one; pl_text_item(&one, &principals, ",");)
-        if (one.n >= n && memcmp(one.p + one.n - n, name, n) == 0 &&
-            (one.n == n || one.p[one.n - n - 1] == '/'))
+    return principal.n >= n && memcmp(principal.p + principal.n - n, name, n) == 0 &&
+           (principal.n == n || principal.p[principal.n - n - 1] == '/');
+}
+
+/* Whether a list of GROUP/NAME has this principal, with or without its group. A workload's name is
+ * followed by #ACCESSOR, which differs for each login and may be left out too. */
+static bool lists(const char *principals, const char *name)
+{
+    for (struct pl_span one; pl_text_item(&one, &principals, ",");) {
+        const uint8_t *accessor = memrchr(one.p, '#', one.n);
+        if (ends_with_name(one, name) ||
+            (accessor && ends_with_name(pl_span(one.p, (size_t)(accessor - one.p)), name)))
             return true;
+    }
     return false;
 }
 
