@@ -2,6 +2,7 @@
 #include "daemons/agent/kv.h"
 #include "daemons/agent/logins.h"
 
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -129,7 +130,7 @@ static pl_err read_route(struct transit_exchange *x, const struct agent_mount *m
     PL_TRY(transit_route_read(&x->request, x->http->method, mounted ? path : x->http->path));
     memcpy(name, x->request.name, sizeof(name));
     /* A rule such as `orders*` also matches these keys, which know nothing of retirement. */
-    if (x->client->socket == AGENT_TCP && strstr(name, TRANSIT_OLDER_INFIX))
+    if (x->client->socket == AGENT_TCP && fnmatch("*" TRANSIT_OLDER_INFIX "[0-9]*-*", name, 0) == 0)
         return agent_explain(PL_FAIL(DENIED), "a key that holds a version from Vault is used only "
                                               "under the name of the key that it belongs to");
     return *name ? transit_name_key(x, name) : PL_OK;
