@@ -58,7 +58,7 @@ static pl_err admit(struct change *c, struct pl_kv_entry *e)
     PL_TRY(pl_kv_mount_read(&c->mount, e->kv, e->path));
     c->is_plain = c->mount.state != PL_KV_NEW;
     PL_REQUIRE(!c->is_plain, STATE);
-    return pl_kv_mount_discard_plain(&c->mount, e, true);
+    return pl_kv_mount_discard_plain(&c->mount, e);
 }
 
 static pl_err only_edit(void *arg, struct pl_kv_entry *e)
@@ -258,6 +258,9 @@ const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry) { return
 bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry)
 {
     const struct pl_kv_entry *beside = entry->beside;
-    return beside && *beside->policy && !beside->cell.value.removed &&
-           !pl_kv_has_policy(entry->kv, beside->policy);
+    if (!beside || beside->cell.value.removed)
+        return false;
+    if (*beside->policy)
+        return !pl_kv_has_policy(entry->kv, beside->policy);
+    return beside->metadata.n && entry->adding && entry->adding->method == PL_KV_WRAPPED;
 }

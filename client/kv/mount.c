@@ -106,11 +106,9 @@ pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
     return PL_OK;
 }
 
-pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e,
-                                 bool replaces)
+pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e)
 {
-    const bool own = pl_kv_has_policy(e->kv, mount->policy);
-    if (own ? e->slots.n && !replaces : e->slots.n || e->metadata.n)
+    if (e->slots.n || (e->metadata.n && !pl_kv_has_policy(e->kv, mount->policy)))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "this secret has the old format, although its mount is new under the "
                               "policy %s; run `pleiad kv migrate` as the secret's writer",

@@ -70,7 +70,7 @@ static pl_err check_plain(struct pl_kv_entry *e)
     if (mount.state != PL_KV_NEW)
         return PL_OK;
     PL_TRY(pl_kv_entry_read(e));
-    return *e->policy ? PL_OK : pl_kv_mount_discard_plain(&mount, e, false);
+    return *e->policy ? PL_OK : pl_kv_mount_discard_plain(&mount, e);
 }
 
 static pl_err read_path(struct pl_kv_entry **out, struct pl_kv *kv, const char *path,

@@ -119,9 +119,8 @@ bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
 PL_CHECKED pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *path);
 /* Makes a plain entry of a new mount look unused, or fails with CALL_ARGUMENT where that would hide
  * a secret: a released agent may have written it, or another policy's writer may have declared the
- * mount new. Only a writer of the mount's own policy `replaces` such a value. */
-PL_CHECKED pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e,
-                                            bool replaces);
+ * mount new. */
+PL_CHECKED pl_err pl_kv_mount_discard_plain(const struct pl_kv_mount *mount, struct pl_kv_entry *e);
 /* The key under which this writer puts the mount's new values. The caller closes *out. */
 PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_writer *w,
                                   const struct pl_kv_mount *mount);

@@ -176,23 +176,21 @@ static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const st
 }
 
 /* A writer of another policy must not be able to destroy or hide this one's versions. */
-static pl_err take_settings(struct write *w, const struct kv_secret *s,
-                            const struct pl_kv_entry *entry)
+static pl_err take_settings(struct write *w, const struct pl_kv_entry *entry)
 {
     PL_TRY(kv_settings_beside(&w->mount, entry));
     w->foreign = pl_kv_beside_is_foreign(entry);
     if (w->foreign)
-        w->mount =
-            (struct kv_settings){.max_versions = s->settings.max_versions ? 0 : KV_VERSIONS_MAX,
-                                 .cas_required = w->mount.cas_required};
+        w->mount = (struct kv_settings){.max_versions = KV_VERSIONS_MAX,
+                                        .cas_required = w->mount.cas_required};
     return PL_OK;
 }
 
 static pl_err put_written(struct kv_exchange *x, const struct write *w)
 {
     if (w->foreign)
-        x->warning = "the mount belongs to another policy, so only the secret's own max_versions "
-                     "and delete_version_after apply";
+        x->warning = "the mount's settings belong to another policy or are not migrated yet, so "
+                     "its max_versions and delete_version_after do not apply";
     return kv_put(x, json_incref(w->written));
 }
 
@@ -206,7 +204,7 @@ static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *en
     if (w->overtaken)
         return TRANSIT_INVALID(CAS_MISMATCH);
     PL_TRY(kv_check_mount(w->x, s));
-    PL_TRY(take_settings(w, s, entry));
+    PL_TRY(take_settings(w, entry));
     PL_TRY(check_cas(w, s));
     /* An edit that is repeated on the same secret must describe the same version. */
     w->now_us = w->now_us ? w->now_us : kv_now_us();

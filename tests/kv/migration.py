@@ -131,11 +131,10 @@ def claimed_mount(team):
     own, other = (team.store('agent2', 'second.json', mounts=('--kv', 'other')),
                   team.store('agent1', mounts=('--kv', 'other')))
     answers = [own.call('GET', 'other/data/old'), other.call('GET', 'other/data/old'),
-               other.call('PUT', 'other/data/old', data={'a': 1})]
-    ok('no agent serves or hides it, and that of another policy does not overwrite it',
+               *(agent.call('PUT', 'other/data/old', data={'a': 1}) for agent in (own, other))]
+    ok('no agent serves, hides or overwrites it',
        other.call('LIST', 'other/metadata/')[1] == {'keys': ['old']} and
        all('pleiad kv migrate' in str(answer) for answer in answers), answers)
-    ok("the mount's own agent does", own.call('PUT', 'other/data/old', data={'a': 1})[1].get('version') == 1)
     team.refuses("the mount's record does not choose the policy of a value", '--policy', 'agent1', 'kv', 'put',
                  'other/implied', input='{}')
     own.call('PUT', 'other/config', max_versions=1, delete_version_after='1h')
