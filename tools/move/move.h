@@ -36,7 +36,7 @@ struct move {
     struct move_server vault, agent;
     int socket_dir;   /* a descriptor, or -1 */
     bool stopped;     /* a server does not answer; agent_detail() says which */
-    json_t *prefixes; /* the agent's prefix of key names, for each Transit mount of both sides */
+    json_t *prefixes; /* the agent's prefix of key names, for each of its Transit mounts */
     json_t *items;    /* the outcomes that are printed at the end */
     size_t count[MOVE_OUTCOMES];
 };

@@ -67,16 +67,16 @@ static pl_err read_mounts(struct mounts *out, struct move *m)
     return PL_OK;
 }
 
+/* A mount that this Vault lacks counts too, because it may have keys from an earlier move. */
 static pl_err read_prefixes(struct move *m, const struct mounts *all)
 {
-    json_t *mounts = all->vault.data;
+    json_t *mounts = all->agent.data;
     m->prefixes = json_object();
     for (void *it = json_object_iter(mounts); it; it = json_object_iter_next(mounts, it)) {
         const char *path = json_object_iter_key(it);
-        const json_t *served = json_object_get(all->agent.data, path);
+        const json_t *served = json_object_iter_value(it);
         const char *prefix = json_string_value(json_object_get(served, "key_prefix")) ?: "";
-        if (move_engine_of(json_object_iter_value(it)) == MOVE_TRANSIT &&
-            move_engine_of(served) == MOVE_TRANSIT)
+        if (move_engine_of(served) == MOVE_TRANSIT)
             PL_REQUIRE(json_object_set_new(m->prefixes, path, json_string(prefix)) == 0, NO_MEMORY);
     }
     return PL_OK;
@@ -89,8 +89,8 @@ static pl_err check_separate(const struct move *m, const char *path)
     for (void *it = json_object_iter(m->prefixes); it; it = json_object_iter_next(m->prefixes, it))
         if (strcmp(json_object_iter_key(it), path) != 0 &&
             json_equal(own, json_object_iter_value(it)))
-            return TRANSIT_INVALID("the agent serves the same keys here and at %s, which Vault "
-                                   "keeps apart; give each a prefix of its own with --mount "
+            return TRANSIT_INVALID("the agent serves the same keys here and at %s; give each a "
+                                   "prefix of its own with --mount "
                                    "PATH=PREFIX, but keep that of a mount whose keys have moved",
                                    json_object_iter_key(it));
     return PL_OK;
