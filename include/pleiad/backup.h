@@ -1,11 +1,12 @@
 /* libpleiad: backups of a team's vaults, which a quorum of custodians can restore on new machines.
  *
  * A backup is a folder with a file for each vault, the rosters, the configuration and the roots of
- * trust. It contains no secret and no name of a key. It has the keys whose policy says
- * lifecycle.recoverable, and the team's records.
+ * trust. It has the keys whose policy says lifecycle.recoverable, the team's records, and an index
+ * that only members can read. No secret and no name of a key is in the clear.
  *
  *     pl_backup_take()      any member, regularly
  *     pl_backup_verify()    anybody, without a vault
+ *     pl_backup_rehearse()  any member, with the vaults that made it
  *     pl_backup_restore()   each custodian, once the roster names successors of the lost vaults
  *     pl_backup_review()    an administrator; then the quorum signs pl_team_change.restored
  *
@@ -14,6 +15,7 @@
 #define PLEIAD_BACKUP_H
 
 #include "custodian.h"
+#include "drill.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -42,6 +44,9 @@ struct pl_backup_event {
     /* Only from pl_backup_take(): why the vault did not log that the backup is stored, or NULL.
      * The backup is valid, but the vault does not count its copies as backed up. */
     pl_err receipt_error;
+    /* Only from pl_backup_take() and pl_backup_verify(): the backup has no index, so nobody has
+     * checked whether it is complete. */
+    bool unchecked;
 };
 
 struct pl_backup_order {
@@ -49,7 +54,7 @@ struct pl_backup_order {
     /* It holds one backup for each run, named by its time. Apart from pl_backup_take(), this may
      * also be one of those. */
     const char *folder;
-    unsigned keep; /* pl_backup_take(): how many backups stay; default 7 */
+    unsigned keep; /* pl_backup_take(): how many good backups stay; default 7 */
     bool force;    /* pl_backup_restore(): restore each intact vault, whatever else is faulty */
     void (*report)(void *arg, const struct pl_backup_event *event); /* may be NULL */
     /* pl_backup_restore() shows each verified vault, and then asks whether to send the custodian's
@@ -57,19 +62,53 @@ struct pl_backup_order {
     void (*show)(void *arg, const struct pl_backup_event *event);
     bool (*agrees)(void *arg);
     void *arg;
+
+    /* The rest is only for pl_backup_take(). */
+    bool rehearse; /* rehearses the new backup from the disk, if its vaults can */
+    /* Called after that with the path of a backup that lacks nothing, for example to upload it. Its
+     * error becomes that of pl_backup_take(). May be NULL. */
+    pl_err (*stored)(void *arg, const char *path);
+    unsigned keep_days; /* the last good backup of each of so many days (UTC) stays too */
 };
 #define PL_BACKUP_ORDER(...)                                                                       \
     ((struct pl_backup_order){.size = sizeof(struct pl_backup_order), __VA_ARGS__})
 
-/* Adds a backup to the folder, verifies it, and removes the oldest. `hsm` is from a member's
- * folder. Once a complete backup is on the disk, each vault gets a receipt for it. If only some
- * vaults answer, their files are kept without receipts, and the error is BACKUP_PARTIAL. The
- * last backup of a vault stays until its successor has a confirmed restore. Other errors:
- * BACKUP_*, TEAM_MEMBER, FILE_*. */
+/* Adds a backup to the folder, and verifies it. `hsm` is from a member's folder. The backup is
+ * *good* if it has every vault, lacks nothing that they could give, and has passed `rehearse` and
+ * `stored`. Only then does each vault get a receipt, and are older good backups removed. Of the
+ * others, only the newest of each kind stays. The last backup of a vault stays until its successor
+ * has a confirmed restore. Errors:
+ *
+ *     BACKUP_PARTIAL      only some vaults answered; `stored` was called if they have everything
+ *     BACKUP_INCOMPLETE   some items kept changing, and the index names them
+ *     BACKUP_REHEARSAL    the detail says why; a backup that did not open is not kept
+ *
+ * and other BACKUP_*, TEAM_MEMBER, FILE_* and those of `stored`. */
 PL_API_CHECKED pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order);
 
-/* Verifies every backup in the folder, and returns the first fault: BACKUP_DAMAGED, BACKUP_PARTIAL
- * or BACKUP_MIXED. FILE_MISSING if there is no backup. The caller compares event->team. */
+struct pl_good_backup {
+    char path[4096];
+    uint8_t team[32];
+    int64_t date_s; /* when it began, by the clock of the machine that took it */
+    uint64_t roster_serial;
+    size_t vaults;
+    struct {
+        uint8_t vault_id[PL_ID_BYTES];
+        uint64_t log_size; /* the backup has the effects of at least so many entries */
+    } vault[PL_VAULTS_MAX];
+};
+/* Finds the folder's newest good backup. It reads only the start of the large files, so it does not
+ * replace pl_backup_verify(). A backup without an index can be good. FILE_MISSING if none is. */
+PL_API_CHECKED pl_err pl_backup_newest(struct pl_good_backup *out, const char *folder);
+
+/* Has each vault open its file of the folder's newest backup as a restore would, and compares what
+ * opened with the index. Nothing changes. Errors: BACKUP_REHEARSAL, for which the events have each
+ * vault's reason, BACKUP_INCOMPLETE, ROSTER_TEAM, and those of pl_backup_verify(). */
+PL_API_CHECKED pl_err pl_backup_rehearse(struct pl_hsm *hsm, const struct pl_backup_order *order);
+
+/* Verifies every backup in the folder, and returns the first fault: BACKUP_DAMAGED, BACKUP_PARTIAL,
+ * BACKUP_MIXED or BACKUP_INCOMPLETE. FILE_MISSING if there is no backup. The caller compares
+ * event->team. */
 PL_API_CHECKED pl_err pl_backup_verify(const struct pl_backup_order *order);
 
 /* Takes the newest backup that has lost keys, and verifies it and each successor before anything
@@ -78,6 +117,43 @@ PL_API_CHECKED pl_err pl_backup_verify(const struct pl_backup_order *order);
  * of a connection. */
 PL_API_CHECKED pl_err pl_backup_restore(struct pl_custodian *custodian,
                                         const struct pl_backup_order *order);
+
+/* ---- The index ------------------------------------------------------------------------------- */
+
+/* Why a backup cannot restore an item, or one of its versions. */
+enum pl_backup_lack {
+    PL_LACK_NONE = 0,
+    PL_LACK_UNRECOVERABLE, /* its policy does not set lifecycle.recoverable */
+    PL_LACK_LOST,          /* the vaults lacked it too */
+    PL_LACK_RESHARING,     /* an unfinished reshare made it unusable in the vaults too */
+    /* The next two make a backup incomplete. */
+    PL_LACK_VAULTS,   /* it needs a vault that did not answer */
+    PL_LACK_CHANGING, /* it changed during each attempt */
+};
+
+/* An item of the team's records, as in pleiad/inventory.h. Later versions may add members. */
+struct pl_backup_item {
+    const char *name;   /* of a key, or the path of a KV secret, or a tracked descriptor's label */
+    const char *record; /* the name of its record */
+    enum pl_item_class item_class;
+    bool is_path;
+    uint32_t version; /* the newest in the backup; 0: it has no versions, or they are not known */
+    enum pl_backup_lack lack;
+};
+
+struct pl_backup_index {
+    const char *path; /* of the backup */
+    int64_t date_s;
+    bool complete;
+    size_t items;
+    const struct pl_backup_item *const *item; /* sorted by name */
+};
+/* Reads the index of a backup, or of the newest in a folder of backups that has one. `hsm` is from a
+ * member's folder, and no vault is asked. Errors: FILE_MISSING if there is no index, ROSTER_TEAM,
+ * TEAM_FOLDER, BACKUP_DAMAGED, BACKUP_PARTIAL, BACKUP_MIXED. */
+PL_API_CHECKED pl_err pl_backup_index_read(struct pl_backup_index **out, struct pl_hsm *hsm,
+                                           const char *folder);
+PL_API void pl_backup_index_free(struct pl_backup_index *index); /* NULL is allowed */
 
 /* ---- Confirming ------------------------------------------------------------------------------ */
 
