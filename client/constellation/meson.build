@@ -1,1 +1,1 @@
-client_sources += files('drill.c', 'repair.c', 'trial.c')
+client_sources += files('changes.c', 'drill.c', 'repair.c', 'trial.c')

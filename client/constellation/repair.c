@@ -69,11 +69,12 @@ static bool is_administrator(const struct pl_health *h)
     return strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) == 0;
 }
 
-/* Only an administrator may write another member's record. What a former member has left is
- * everybody's concern. */
+/* Only an administrator or maintainer may write another member's record. What a former member has
+ * left is everybody's concern. */
 static bool is_out_of_reach(const struct pl_health *h, const struct pl_health_entry *item)
 {
     return other_maker(h, item) && *item->key.maker && !is_administrator(h) &&
+           strcmp(h->summary.role, PL_ROLE_MAINTAINER) != 0 &&
            (item->hidden || item->key.is_path || item->key.outside);
 }
 

@@ -78,20 +78,47 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
+/* A maintainer cannot rotate a key, so it proves that another holder has the version already. */
+static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c)
+{
+    struct pl_api_identity identity;
+    const struct pl_copy *holder = NULL;
+    if (!m->has_version || !c->plan.of_team ||
+        !pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app)))
+        return PL_OK;
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_stays(copy) && !copy->unusable &&
+            pl_observed_version(&pl_location_of(c, copy)->seen) >= m->version)
+            holder = copy;
+    if (!holder)
+        return PL_OK;
+    r->round = (struct pl_round){.vaults = 1, .path = "/v1/identity", .as = c->order.as};
+    PL_TRY(pl_round_get(&r->round, c->run->hsm, &pl_location_of(c, holder)->replica.place, 1));
+    const struct pl_hsm_result *answer = r->round.answer[0];
+    PL_TRY(answer->error);
+    PL_TRY(pl_parse(&r->memory, PL_API_identity, &identity, pl_span(answer->bytes, answer->n)));
+    m->has_shown = m->has_shown_by = true;
+    m->shown = pl_location_of(c, holder)->seen.key.statement;
+    m->shown_by = identity.key_list;
+    return PL_OK;
+}
+
 pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, struct pl_action a)
 {
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
     struct reply r PL_CLEANUP(reply_free) = {.round = {.method = "POST", .path = "/rotate"},
                                              .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    struct reply identity PL_CLEANUP(reply_free) = {0};
     struct pl_api_rotated rotated;
     const bool adds = a.kind == PL_DO_ROTATE;
     PL_TRY(pl_custody_statements(&s, c, a.at, a.kind));
-    const struct pl_api_rotate m = {.has_min_version = !adds,
-                                    .min_version = c->plan.min_version,
-                                    .has_statements = s.n > 0,
-                                    .statements = {s.carrier, s.n},
-                                    .has_version = adds && a.at->version,
-                                    .version = a.at->version + 1};
+    struct pl_api_rotate m = {.has_min_version = !adds,
+                              .min_version = c->plan.min_version,
+                              .has_statements = s.n > 0,
+                              .statements = {s.carrier, s.n},
+                              .has_version = adds && a.at->version,
+                              .version = a.at->version + 1};
+    PL_TRY(show_version(&m, &identity, c));
     PL_TRY(pl_api_write_rotate(&r.body, &m));
     PL_TRY(exchange(&rotated, PL_API_rotated, &r, c, a.at, &s));
     *out_version = (uint32_t)rotated.version;

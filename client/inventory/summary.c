@@ -14,7 +14,9 @@ static void describe_team(struct pl_health *h)
     const struct pl_roster_member *caller = pl_anchor_member(anchor, h->hsm->app);
     s->team = roster ? pl_health_text(h, "%s", roster->m.name) : "";
     s->member = caller ? pl_health_text(h, "%s", caller->name) : "";
-    s->role = caller ? pl_api_role_word(caller->role) : "";
+    s->role = !caller             ? ""
+              : caller->maintains ? PL_ROLE_MAINTAINER
+                                  : pl_api_role_word(caller->role);
     s->quorum = roster ? (unsigned)roster->m.quorum : 0;
     s->custodians = roster ? (unsigned)roster->m.custodians.n : 0;
     for (size_t i = 0; roster && i < roster->m.members.n; i++)

@@ -53,8 +53,12 @@ static struct hex vault_name(const struct page *p, const uint8_t id[static 32])
 
 /* ---- People ---------------------------------------------------------------------------------- */
 
-static const char *role_text(enum pl_api_role role)
+static const char *role_text(const struct pl_roster *r, const char *name)
 {
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
+    const enum pl_api_role role = who->role;
+    if (who->maintains)
+        return "a maintainer, who repairs, backs up and inspects all keys but uses none";
     return role == PL_API_ROLE_ADMIN     ? "an ADMINISTRATOR"
            : role == PL_API_ROLE_CREATOR ? "a creator of keys"
                                          : "a user";
@@ -69,12 +73,14 @@ static const struct pl_api_team_member *member_in(const struct pl_roster *r, con
 static void tell_member(const struct page *p, const struct pl_api_team_member *is)
 {
     const struct pl_api_team_member *was = member_in(p->was, is->name);
-    if (!was)
+    if (!was && pl_member_maintains(pl_roster_named(p->is, pl_span_str(is->name))))
+        pl_display_line(p->w, "Add %s as %s.", is->name, role_text(p->is, is->name));
+    else if (!was)
         pl_display_line(p->w, "Add %s as %s, with any rights that a policy gives that name.",
-                        is->name, role_text(is->role));
-    else if (was->role != is->role)
-        pl_display_line(p->w, "Make %s %s instead of %s.", is->name, role_text(is->role),
-                        role_text(was->role));
+                        is->name, role_text(p->is, is->name));
+    else if (strcmp(role_text(p->was, is->name), role_text(p->is, is->name)) != 0)
+        pl_display_line(p->w, "Make %s %s instead of %s.", is->name, role_text(p->is, is->name),
+                        role_text(p->was, is->name));
     if (was && was->has_key && !pl_span_eq(was->key, is->key))
         pl_display_line(p->w, "Withdraw %s's key %s.", is->name, digest_of(p, was->key).text);
     if (is->has_key && (!was || !pl_span_eq(was->key, is->key)))
@@ -122,7 +128,7 @@ static void tell_people(const struct page *p)
     for (size_t i = 0; i < p->was->m.members.n; i++)
         if (!member_in(p->is, p->was->member[i].name))
             pl_display_line(p->w, "Remove %s, %s.", p->was->member[i].name,
-                            role_text(p->was->member[i].role));
+                            role_text(p->was, p->was->member[i].name));
     for (size_t i = 0; i < p->is->m.members.n; i++)
         tell_member(p, &p->is->m.members.v[i]);
     tell_passkeys(p, p->was, p->is, "Withdraw");

@@ -171,6 +171,11 @@ static pl_err add_passkey(struct pl_roster_draft *d, const char *member, struct 
     return PL_OK;
 }
 
+static bool names_maintainer(const struct pl_team_change *c)
+{
+    return c->role && strcmp(c->role, PL_ROLE_MAINTAINER) == 0;
+}
+
 static pl_err set_member(struct pl_roster_draft *d, const struct pl_team_change *c)
 {
     const size_t i = find_member(d, c->member);
@@ -182,8 +187,10 @@ static pl_err set_member(struct pl_roster_draft *d, const struct pl_team_change 
     if (i == d->m.members.n)
         d->member[d->m.members.n++] =
             (struct pl_api_team_member){.name = keep_text(d, c->member), .role = PL_API_ROLE_USER};
-    if (c->role && !(m->role = pl_api_role_of(pl_span_str(c->role))))
-        return refuse("a role is admin, creator or user", c->role);
+    if (c->role)
+        m->role = names_maintainer(c) ? PL_API_ROLE_USER : pl_api_role_of(pl_span_str(c->role));
+    if (!m->role)
+        return refuse("a role is admin, creator, maintainer or user", c->role);
     m->has_key |= c->key.n > 0;
     m->key = c->key.n ? keep(d, pl_span_of(c->key)) : m->key;
     if (c->drop_passkeys)
@@ -260,6 +267,16 @@ static pl_err remove_member(struct pl_roster_draft *d, const char *name)
     return PL_OK;
 }
 
+static pl_err set_maintainer(struct pl_roster_draft *d, const struct pl_team_change *c)
+{
+    const size_t g = find_group(d, PL_GROUP_MAINTAINERS);
+    if (names_maintainer(c))
+        return join_group(d, PL_GROUP_MAINTAINERS, c->member);
+    if (c->role && g < d->m.groups.n)
+        leave_group(d, g, c->member);
+    return PL_OK;
+}
+
 static pl_err change_people(struct pl_roster_draft *d, const struct pl_team_change *c)
 {
     PL_TRY(c->member ? check_name(c->member) : PL_OK);
@@ -269,6 +286,7 @@ static pl_err change_people(struct pl_roster_draft *d, const struct pl_team_chan
     if (c->remove)
         return c->member ? remove_member(d, c->member) : PL_OK;
     PL_TRY(c->member ? set_member(d, c) : PL_OK);
+    PL_TRY(c->member ? set_maintainer(d, c) : PL_OK);
     return c->group ? join_group(d, c->group, c->member) : PL_OK;
 }
 
@@ -557,6 +575,15 @@ static pl_err change_numbers(struct pl_api_roster *m, const struct pl_team_chang
     return PL_OK;
 }
 
+static pl_err check_maintainer(const struct pl_team *team, const struct pl_team_change *c)
+{
+    if (!names_maintainer(c) || team->info.upgraded || team->draft->annex.n)
+        return PL_OK;
+    return refuse("a maintainer needs the roster's annex; add the vaults first, or run `pleiad "
+                  "team upgrade`",
+                  "");
+}
+
 pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
 {
     struct pl_team_change c;
@@ -565,6 +592,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(change_numbers(&d->m, &c));
+    PL_TRY(check_maintainer(team, &c));
     PL_TRY(change_people(d, &c));
     PL_TRY(change_custodians(team, &c));
     PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);

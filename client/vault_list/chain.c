@@ -22,7 +22,10 @@ const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const
 
 bool pl_manages(const struct pl_anchor *a, const struct pl_app *app)
 {
-    return a->team ? pl_member_creates(pl_anchor_member(a, app)) : app->owner != NULL;
+    if (!a->team)
+        return app->owner != NULL;
+    const struct pl_roster_member *member = pl_anchor_member(a, app);
+    return pl_member_creates(member) || pl_member_maintains(member);
 }
 
 static pl_err derive(struct pl_vault_list *list)

@@ -115,9 +115,9 @@ static pl_err explain_caller(const struct pl_anchor *a, const struct pl_app *app
     const struct pl_roster_member *member = pl_anchor_member(a, app);
     PL_REQUIRE(member, TEAM_MEMBER);
     return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
-                          "%s is a user, and only a creator or an administrator "
+                          "%s is a %s, and only a creator or an administrator "
                           "creates keys",
-                          member->name);
+                          member->name, member->maintains ? PL_ROLE_MAINTAINER : "user");
 }
 
 pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct pl_app *app,
@@ -127,7 +127,7 @@ pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct
     PL_TRY(pl_owner_policy(&w, type, exportable));
     if (template.n && !pl_span_eq(template, pl_wr_span(&w)))
         return pl_team_fill(out, template, a->owner_sha256);
-    if (!pl_manages(a, app))
+    if (!pl_member_creates(pl_anchor_member(a, app)))
         return explain_caller(a, app);
     w.n = 0;
     PL_TRY(put_default(&w, pl_anchor_member(a, app), pl_type_operations(type, exportable),

@@ -108,6 +108,8 @@ uint64_t pl_policy_denial(const struct pl_policy *p, const struct pl_facts *f)
     struct search s = {.p = p, .f = f, .t = &t};
     if (pl_policy_evaluate(p, f, &t).verdict == PL_ALLOW)
         return 0;
+    if (pl_facts_exceed_role(f))
+        return PL_DENIAL_BIT(MAINTAINER);
     if (t.allowed != PL_TRUE) {
         add_rules(&s);
         add_guards(&s);

@@ -407,6 +407,17 @@ uint64_t pl_facts_is(const struct pl_facts *f)
     return f->is | (reads ? f->bare : 0);
 }
 
+bool pl_facts_exceed_role(const struct pl_facts *f)
+{
+    const uint64_t always = PL_OP_BIT(PL_OP_DESCRIBE) | PL_OP_BIT(PL_OP_LIST) |
+                            PL_OP_BIT(PL_OP_READ_POLICY) | PL_OP_BIT(PL_OP_REPLICATE) |
+                            PL_OP_BIT(PL_OP_ACTIVATE);
+    const uint64_t receiving = PL_OP_BIT(PL_OP_CREATE) | PL_OP_BIT(PL_OP_RECEIVE);
+    const uint64_t restoring = PL_OP_BIT(PL_OP_HAND_OVER) | PL_OP_BIT(PL_OP_ROTATE);
+    const uint64_t allowed = always | (f->received ? receiving : 0) | (f->restores ? restoring : 0);
+    return f->maintainer && (f->beyond_transfer || !(allowed & PL_OP_BIT(f->op)));
+}
+
 struct pl_decision pl_policy_evaluate(const struct pl_policy *p, const struct pl_facts *f,
                                       struct pl_trace *trace)
 {
@@ -424,6 +435,8 @@ struct pl_decision pl_policy_evaluate(const struct pl_policy *p, const struct pl
         if ((p->rule[i].ops & PL_OP_BIT(f->op)) != 0)
             add_rule(&e, &s, &p->rule[i], rule_value(&e, i));
     }
+    if (pl_facts_exceed_role(f))
+        s = (struct sum){.allowed = PL_FALSE, .denied = PL_FALSE};
     if (trace) {
         trace->basis = given;
         trace->allowed = s.allowed;

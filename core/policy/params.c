@@ -33,7 +33,8 @@ ACCOUNT_FOR(retire, PL_API_BIT(retire, profile), 0);
 ACCOUNT_FOR(operation, 0, PL_API_BIT(operation, prepared));
 ACCOUNT_FOR(export, PL_API_BIT(export, version), PL_API_BIT(export, prepared));
 ACCOUNT_FOR(rotate, PL_API_BIT(rotate, min_version),
-            PL_API_BIT(rotate, seed) | PL_API_BIT(rotate, version));
+            PL_API_BIT(rotate, seed) | PL_API_BIT(rotate, shown) | PL_API_BIT(rotate, shown_by) |
+                PL_API_BIT(rotate, version));
 /* The offer must be that of vault_id, and the named owner must make or sign the request. `holders`
  * and `replaces` change the count of replicas, but not where this one goes. */
 ACCOUNT_FOR(transfer, PL_API_BIT(transfer, owner) | PL_API_BIT(transfer, vault_id),

@@ -321,6 +321,9 @@ struct pl_facts {
     bool vault_profile;                 /* promote, retire: it is about a vault profile */
     /* replicate, hand_over: `vault_profiles` decides, even if `transfer` is listed */
     bool beyond_transfer;
+    bool maintainer; /* the connection is that of a team's maintainer */
+    /* hand_over, rotate: the request only gives a vault what the key's other holders have */
+    bool restores;
     bool received; /* create, receive: the key comes from another vault, which asked the quorum */
     enum pl_tri released; /* promote: a key of `release` proposed it long enough ago, and it is but
                            * another build (pl_policy_next_build) */
@@ -350,6 +353,8 @@ uint64_t pl_facts_doubt(struct pl_facts *f, const struct pl_policy *p, pl_counte
 
 /* Whom the caller counts as for this operation: by a bare token too where these are good. */
 uint64_t pl_facts_is(const struct pl_facts *f);
+/* Whether a maintainer asks for more than metadata or a missing copy, which no rule can allow. */
+bool pl_facts_exceed_role(const struct pl_facts *f);
 
 /* ---- Deciding ------------------------------------------------------------------------------- */
 

@@ -265,7 +265,8 @@ static pl_err load_members(const struct loader *l)
         const bool admin = m->role == PL_API_ROLE_ADMIN;
         if (admin && admins == PL_ROSTER_ADMINS)
             return refuse(l, "/members", "a team has at most 16 administrators", "");
-        r->member[i] = (struct pl_roster_member){m->name, m->role, admin ? 1U << admins++ : 0};
+        r->member[i] = (struct pl_roster_member){
+            .name = m->name, .role = m->role, .admin_bit = admin ? 1U << admins++ : 0};
         connecting += admin && m->has_key;
         PL_TRY(check_name(l, "/members", m->name,
                           pl_roster_named(r, pl_span_str(m->name)) == &r->member[i]));
@@ -446,6 +447,13 @@ static pl_err load(const struct loader *l, struct pl_span text)
     return PL_OK;
 }
 
+static void mark_maintainers(struct pl_roster *r)
+{
+    for (struct pl_roster_member *who = r->member; who < r->member + r->m.members.n; who++)
+        who->maintains = pl_roster_has_annex(r) && who->role == PL_API_ROLE_USER &&
+                         pl_roster_in_group(r, who, PL_LIT(PL_GROUP_MAINTAINERS));
+}
+
 pl_err pl_roster_load(struct pl_roster **out, struct pl_crypto *c, struct pl_span text,
                       struct pl_refusal *why)
 {
@@ -456,11 +464,13 @@ pl_err pl_roster_load(struct pl_roster **out, struct pl_crypto *c, struct pl_spa
     PL_REQUIRE(l.r, NO_MEMORY);
     l.r->refs = 1;
     const pl_err e = load(&l, text);
-    if (e == PL_OK)
-        *out = l.r;
-    else
+    if (e != PL_OK) {
         pl_roster_put(l.r);
-    return e;
+        return e;
+    }
+    mark_maintainers(l.r);
+    *out = l.r;
+    return PL_OK;
 }
 
 void pl_roster_put(struct pl_roster *r)

@@ -22,6 +22,10 @@
 /* The groups that every roster has. `creators` includes the administrators. */
 #define PL_GROUP_ADMINS   "admins"
 #define PL_GROUP_CREATORS "creators"
+/* In a team with an annex, the users in this group have the role of a maintainer. Released programs
+ * see only a user and a group. */
+#define PL_GROUP_MAINTAINERS "pleiad.maintainers"
+#define PL_ROLE_MAINTAINER   "maintainer"
 
 enum {
     PL_ROSTER_BYTES = 160 * 1024, /* with its proofs and its annex */
@@ -34,6 +38,7 @@ struct pl_roster_member {
     const char *name;
     enum pl_api_role role;
     uint32_t admin_bit; /* 0 unless an administrator */
+    bool maintains;
 };
 
 struct pl_roster {
@@ -106,6 +111,10 @@ bool pl_roster_in_group(const struct pl_roster *r, const struct pl_roster_member
 static inline bool pl_member_creates(const struct pl_roster_member *who)
 {
     return who && who->role != PL_API_ROLE_USER;
+}
+static inline bool pl_member_maintains(const struct pl_roster_member *who)
+{
+    return who && who->maintains;
 }
 const struct pl_api_team_vault *pl_roster_vault(const struct pl_roster *r,
                                                 const uint8_t vault_id[static 32]);

@@ -20,7 +20,7 @@ uint64_t pl_member_principals(const struct pl_policy *p, const struct pl_roster 
                               const struct pl_roster_member *who)
 {
     uint64_t is = 0;
-    for (unsigned i = 0; who && i < p->principals; i++) {
+    for (unsigned i = 0; who && !who->maintains && i < p->principals; i++) {
         const struct pl_principal *pr = &p->principal[i];
         if (!is_of(pr, r->team) || pr->kind == PL_KIND_TEAM)
             continue;
@@ -41,6 +41,17 @@ static uint64_t quorum_principals(const struct pl_policy *p, const uint8_t team[
     return set;
 }
 
+/* A maintainer stands for any one administrator, but only on keys that the team alone owns. The
+ * evaluator then limits what it may do. */
+static uint64_t maintainer_principals(const struct pl_policy *p, const struct pl_roster *r)
+{
+    static const struct pl_roster_member anonymous = {
+        .name = "", .role = PL_API_ROLE_ADMIN, .admin_bit = 1};
+    return pl_policy_team_owner(p, r->team) == p->group[PL_GROUP_OWNER]
+               ? pl_member_principals(p, r, &anonymous)
+               : 0;
+}
+
 /* As with owners, approvals alone never make the quorum: an administrator must ask. */
 void pl_match_team(struct pl_facts *out, const struct pl_policy *p, const struct pl_caller *who)
 {
@@ -48,7 +59,8 @@ void pl_match_team(struct pl_facts *out, const struct pl_policy *p, const struct
     const struct pl_roster_member *member =
         who->client_spki_sha256 ? pl_roster_by_key(r, who->client_spki_sha256) : NULL;
     uint32_t admins = member ? member->admin_bit : 0;
-    out->is |= pl_member_principals(p, r, member);
+    out->maintainer = pl_member_maintains(member);
+    out->is |= out->maintainer ? maintainer_principals(p, r) : pl_member_principals(p, r, member);
     for (size_t i = 0; i < who->requests; i++) {
         member = pl_roster_by_signer(r, &who->request[i]);
         out->is |= pl_member_principals(p, r, member);

@@ -26,7 +26,8 @@ pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *
                                         .claims = call->peer->claims,
                                         .roster = roster,
                                         .now = call->now});
-    PL_REQUIRE(facts.is & pl_policy_group(p, PL_GROUP_CLIENTS), RECORD_WRITER);
+    PL_REQUIRE(!call->by.maintainer && (facts.is & pl_policy_group(p, PL_GROUP_CLIENTS)),
+               RECORD_WRITER);
     for (size_t i = 0; i < roster->m.policies.n && i < PL_APPROVED_MAX; i++)
         if (memcmp(roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0)
             rights->policy[rights->policies++] = roster->m.policies.v[i].name;

@@ -35,6 +35,12 @@ static bool backups_take(const struct record *r)
     return pl_record_is_live(r) && is_recoverable(r);
 }
 
+void pl_milestones_note(struct milestones *m, const struct record *r)
+{
+    if (backups_take(r) && r->renewed >= m->material)
+        m->material = r->renewed + 1;
+}
+
 bool pl_change_outdates_backups(const struct change *ch, const struct record *old)
 {
     return !old || !backups_take(old) ||
@@ -66,7 +72,7 @@ pl_err pl_holdings_admit(struct pl_turn *t, struct pl_crypto *c)
     PL_REQUIRE(member || t->holdings.all, DENIED);
     PL_REQUIRE(member || !t->call.history, DENIED);
     t->witnessed = t->call.history; /* a policy may allow no read ahead of the witnesses */
-    t->holdings.all |= member && member->admin_bit;
+    t->holdings.all |= member && (member->admin_bit || member->maintains);
     return PL_OK;
 }
 

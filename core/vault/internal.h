@@ -436,7 +436,11 @@ PL_CHECKED pl_err pl_registers_load(struct pl_vault *v, struct coder *k);
 struct milestones {
     uint64_t vault_left;        /* the entry by which a vault last left; 0: none has */
     struct backup_start backup; /* the last one with a receipt */
+    /* The members of the message `changes`. They are not stored, so a restart may advance them. */
+    uint64_t material, changed;
 };
+/* Notes the key material of a record that has been stored. */
+void pl_milestones_note(struct milestones *m, const struct record *r);
 /* Notes a vault that leaves with the roster in entry `index`, and forgets the last backup if the
  * custodians change, since the new ones may be unable to open it. `now` may be NULL. */
 void pl_milestones_follow(struct milestones *m, const struct pl_roster *now,
@@ -548,7 +552,10 @@ PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, 
                                        uint64_t index);
 /* Whether the roster could let this caller create a key, before its policy is compiled. */
 bool pl_team_could_create(const struct pl_turn *t);
-bool pl_team_manages(const struct pl_turn *t); /* the caller is a creator or an administrator */
+/* Sets t->facts.restores if a rotation comes with another listed vault's statement that it already
+ * has that version. ROTATE_VERSION if the statement shows anything else. */
+PL_CHECKED pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env);
+bool pl_team_manages(const struct pl_turn *t); /* a creator, administrator or maintainer calls */
 /* Whether the caller is only a creator, and this transfer is no part of creating the key. */
 bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created);
 /* For a create, once the facts are known: adds the team's consent if the roster gives it. */
@@ -770,11 +777,12 @@ struct pl_turn {
     bool lacks_key;            /* create, rotate: `sealed` holds no key; see struct pl_generation */
     bool has_seed;             /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
-    uint32_t next_version; /* rotate: the number that is expected; 0: any */
-    uint32_t version;      /* export: which; rotate: the new minimum; 0: not given */
-    bool has_source;       /* create: change.spent[0] is an import or a ticket */
-    bool keeps;            /* derive: it asks for a ticket, so `keep` is decided too */
-    bool has_parent;       /* create: from a ticket of this key: */
+    struct pl_span shown, shown_by; /* rotate: see pl_check_shown_version() */
+    uint32_t next_version;          /* rotate: the number that is expected; 0: any */
+    uint32_t version;               /* export: which; rotate: the new minimum; 0: not given */
+    bool has_source;                /* create: change.spent[0] is an import or a ticket */
+    bool keeps;                     /* derive: it asks for a ticket, so `keep` is decided too */
+    bool has_parent;                /* create: from a ticket of this key: */
     uint8_t parent[PL_HANDLE_BYTES];
     uint8_t handle[PL_HANDLE_BYTES]; /* create: the new one */
     struct change change;

@@ -4,7 +4,7 @@
 
 static bool is_writer(const struct pl_turn *t)
 {
-    return t->roster && pl_team_manages(t) &&
+    return t->roster && pl_team_manages(t) && !t->facts.maintainer &&
            (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_CLIENTS));
 }
 
@@ -44,6 +44,7 @@ struct pl_decision pl_turn_decide(const struct pl_turn *t, const struct pl_facts
         return pl_policy_evaluate(p, facts, trace);
     struct pl_facts f = *facts;
     f.op = pl_turn_ruling_op(t, op);
+    f.maintainer &= op != PL_OP_ROTATE || !f.restores; /* it only passes a version on */
     if (pl_op_row(f.op)->ruled == PL_RULED_LIFECYCLE)
         f.is &= pl_policy_group(p, PL_GROUP_OWNER);
     const struct pl_decision d = pl_policy_evaluate(p, &f, trace);

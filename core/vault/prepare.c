@@ -100,6 +100,8 @@ static pl_err read_rotate(struct pl_turn *t, struct pl_api_create *m, struct pl_
     t->version = (uint32_t)r.min_version;
     t->next_version = (uint32_t)r.version;
     t->has_seed = r.has_seed;
+    t->shown = r.shown;
+    t->shown_by = r.shown_by;
     memcpy(t->seed, r.seed, sizeof(t->seed));
     m->statements = r.statements;
     return PL_OK;

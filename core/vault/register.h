@@ -49,6 +49,7 @@ struct pl_register_caller {
     bool vault_listed;
     bool pins;                             /* the roster has an annex */
     bool attested, member, creator, admin; /* each of the last three implies the one before it */
+    bool maintainer; /* it has `admin` too, but changes no guarded record and accepts no loss */
     uint8_t maker[PL_RECORD_MAKER];
     /* Differs from `maker` for agents that share their records. It marks what such an agent made
      * before it joined them, or makes with release 0.2.0, which knows no shared maker. */

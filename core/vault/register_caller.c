@@ -23,6 +23,8 @@ pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
                                        .member = who != NULL,
                                        .creator = pl_member_creates(who),
                                        .admin = who && who->role == PL_API_ROLE_ADMIN};
+    if (pl_member_maintains(who))
+        out->creator = out->admin = out->maintainer = true;
     if (roster)
         memcpy(out->roster, roster->sha256, sizeof(out->roster));
     if (!who)

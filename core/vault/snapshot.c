@@ -426,6 +426,7 @@ static pl_err place_record(struct pl_vault *v, struct record *r, struct coder *k
     PL_REQUIRE(follows && !pl_vault_find(v, r->handle), SNAPSHOT_STATE);
     PL_TRY(pl_vault_reserve(v, &(struct change){0}, r));
     pl_vault_put_record(v, r);
+    pl_milestones_note(&v->milestones, r);
     return PL_OK;
 }
 

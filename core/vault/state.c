@@ -332,6 +332,10 @@ static void track_backups(struct pl_vault *v, const struct change *ch, uint64_t 
 {
     if (fresh && pl_change_outdates_backups(ch, pl_vault_find(v, fresh->handle)))
         fresh->renewed = index;
+    if (fresh)
+        pl_milestones_note(&v->milestones, fresh);
+    if (fresh || ch->kind == PL_ENTRY_RECORD || ch->kind == PL_ENTRY_BOOT)
+        v->milestones.changed = index < v->applied ? v->applied : index + 1;
     if (ch->stored.size > v->milestones.backup.size)
         v->milestones.backup = ch->stored;
 }

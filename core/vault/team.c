@@ -183,7 +183,11 @@ static const struct pl_roster_member *caller_of(const struct pl_turn *t)
     return t->peer.has_key ? pl_roster_by_key(t->roster, t->peer.spki_sha256) : NULL;
 }
 
-bool pl_team_manages(const struct pl_turn *t) { return pl_member_creates(caller_of(t)); }
+bool pl_team_manages(const struct pl_turn *t)
+{
+    const struct pl_roster_member *member = caller_of(t);
+    return pl_member_creates(member) || pl_member_maintains(member);
+}
 
 /* A creator who could move an older key would keep a parcel, and so outlast a freeze or deletion.
  */
@@ -199,7 +203,7 @@ bool pl_team_could_create(const struct pl_turn *t)
 {
     const struct pl_roster_member *member = caller_of(t);
     const size_t annexes = pl_roster_has_annex(t->roster);
-    return pl_member_creates(member) ||
+    return pl_team_manages(t) ||
            (t->roster && t->roster->m.policies.n > annexes && (member || t->peer.claims));
 }
 
@@ -241,8 +245,9 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
 {
     const struct pl_policy *p = t->policy->policy;
     const uint64_t owner = t->roster ? pl_policy_team_owner(p, t->roster->team) : 0;
-    const bool creates = pl_member_creates(caller_of(t));
+    const bool creates = pl_team_manages(t);
     bool consents = (t->facts.is & owner) != 0;
+    PL_REQUIRE(t->received || !t->facts.maintainer, TEAM_ROLE);
     if (!owner)
         return m->kv ? PL_FAIL(TEAM_CONSENT) : PL_OK;
     if (!consents && creates && t->received) {

@@ -9,12 +9,15 @@
 #include "policy/roster.h"
 #include "vault/vault.h"
 
-/* These four need the vault's mutex, and so does pl_roster_put() for a roster that it has. */
+/* These five need the vault's mutex, and so does pl_roster_put() for a roster that it has. */
 
 struct pl_roster *pl_vault_roster(struct pl_vault *v); /* counted; NULL: none */
 const struct pl_chain *pl_vault_rosters(const struct pl_vault *v);
 /* The newest roster is durable once this many entries are. */
 uint64_t pl_vault_roster_wait(const struct pl_vault *v);
+/* The answer to GET /v1/team/changes. DENIED unless the caller is a member. */
+PL_CHECKED pl_err pl_vault_changes(struct pl_api_changes *out, const struct pl_vault *v,
+                                   const struct pl_peer *peer);
 /* Logs a roster and takes a reference. The vault's own is no error. ROSTER_*, and the log's. */
 PL_CHECKED pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c,
                                         const struct pl_log *log, struct pl_roster *r,

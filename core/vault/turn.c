@@ -220,7 +220,10 @@ static void explain_state(struct pl_turn *t)
 
 static void explain(struct pl_turn *t, struct pl_told *told)
 {
-    if (t->decided && told->code == PL_E_DENIED && !t->call.explain)
+    const bool denied = t->decided && told->code == PL_E_DENIED && !t->call.explain;
+    if (denied && pl_facts_exceed_role(&t->facts))
+        told->detail = "a maintainer may only inspect keys and restore their copies";
+    else if (denied)
         explain_refusal(t, told);
     if (told->code == PL_E_STATE)
         explain_state(t);

@@ -69,6 +69,21 @@ static pl_err take_receipt(struct pl_conn *c, struct pl_span body, struct parked
     return pl_wr_end(&p->body);
 }
 
+/* A vault without witnesses can neither be repaired nor give a backup, so it counts as absent. */
+static pl_err tell_changes(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+{
+    const struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct client *cl = pl_conn_user(c);
+    struct pl_api_changes m;
+    PL_REQUIRE(pl_span_is(r->method, "GET"), METHOD);
+    PL_REQUIRE(!witnesses_away(w->vd), WITNESSES_AWAY);
+    p->on = (struct pl_wait){.now = {0, INT64_MAX}};
+    pthread_mutex_lock(&w->vd->mutex);
+    const pl_err e = pl_vault_changes(&m, w->vd->vault, &cl->peer);
+    pthread_mutex_unlock(&w->vd->mutex);
+    return e == PL_OK ? pl_api_write_changes(&p->body, &m) : e;
+}
+
 /* ---- Restoring: under vd->restore.mutex ------------------------------------------------------ */
 
 static pl_err take_part(struct worker *w, struct pl_span body)
@@ -143,7 +158,7 @@ bool backup_has_route(struct pl_span path)
 {
     return pl_span_is(path, "/v1/backup") || pl_span_is(path, "/v1/backup/receipt") ||
            pl_span_is(path, "/v1/restore") || pl_span_is(path, "/v1/restore/part") ||
-           pl_span_is(path, "/v1/restore/page");
+           pl_span_is(path, "/v1/restore/page") || pl_span_is(path, "/v1/team/changes");
 }
 
 pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
@@ -151,6 +166,8 @@ pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct park
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     const size_t mark = pl_arena_mark(&w->secrets);
     pl_err e;
+    if (pl_span_is(r->path, "/v1/team/changes"))
+        return tell_changes(c, r, p);
     PL_REQUIRE(pl_span_is(r->method, pl_span_is(r->path, "/v1/restore") ? "GET" : "POST"), METHOD);
     w->env.now = vaultd_now(w->vd);
     p->on = (struct pl_wait){.now = {0, INT64_MAX}};

@@ -99,7 +99,7 @@ struct pl_team_change {
     size_t size;
 
     const char *member;      /* is added or changed by the next four, or with `remove` removed */
-    const char *role;        /* "admin", "creator" or "user"; a new member's default is "user" */
+    const char *role;        /* "admin", "creator", "maintainer", or "user", which is the default */
     struct pl_bytes key;     /* a SubjectPublicKeyInfo, which replaces the member's key */
     struct pl_bytes passkey; /* the JSON of a policy's passkey principal, which is added */
     bool drop_passkeys;      /* first removes the member's passkeys */

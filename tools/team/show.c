@@ -19,15 +19,19 @@ static void page_free(struct page *p)
     free(p->scratch);
 }
 
-static void put_groups(struct pl_wr *w, const struct pl_api_roster *m, const char *member)
+/* Returns whether they include that of the maintainers. */
+static bool put_groups(struct pl_wr *w, const struct pl_api_roster *m, const char *member)
 {
+    bool maintains = false;
     for (size_t g = 0; g < m->groups.n; g++)
         for (size_t i = 0; i < m->groups.v[g].members.n; i++)
             if (pl_span_is(m->groups.v[g].members.v[i], member)) {
                 pl_wr_str(w, w->n ? "," : "");
                 pl_wr_str(w, m->groups.v[g].name);
+                maintains |= strcmp(m->groups.v[g].name, PL_GROUP_MAINTAINERS) == 0;
             }
     pl_wr_u8(w, 0);
+    return maintains;
 }
 
 static pl_err print_members(const struct page *p)
@@ -43,11 +47,11 @@ static pl_err print_members(const struct page *p)
         size_t passkeys = 0;
         e = pl_sha256_one(p->c, digest, m->key);
         pl_hex(key, pl_span(digest, 8));
-        put_groups(&w, &p->m, m->name);
+        const bool maintains = put_groups(&w, &p->m, m->name) && m->role == PL_API_ROLE_USER;
         for (size_t k = 0; k < p->m.passkeys.n; k++)
             passkeys += strcmp(p->m.passkeys.v[k].member, m->name) == 0;
         tool_cell(&table, m->name);
-        tool_cell(&table, pl_api_role_word(m->role));
+        tool_cell(&table, maintains ? PL_ROLE_MAINTAINER : pl_api_role_word(m->role));
         tool_cell(&table, m->has_key ? key : "-");
         tool_cellf(&table, "%zu", passkeys);
         tool_cell(&table, *groups ? groups : "-");

@@ -340,6 +340,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     const struct pl_api_terms *m = &c->terms.m;
     const bool deals_old = c->self->dealer && !pl_terms_are_new(&c->terms);
     const struct member before = c->member;
+    t->facts.restores = t->asked == PL_OP_HAND_OVER;
     PL_REQUIRE(m->date - DATE_SKEW_S <= env->now.latest_s &&
                    m->date + DATE_SKEW_S >= env->now.earliest_s,
                CEREMONY_TERMS);

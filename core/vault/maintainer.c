@@ -1,0 +1,56 @@
+/* The requests that exist only for a team's maintainer. Its rights are in policy/team.c and
+ * pl_facts_exceed_role(). */
+#include "attest/carrier.h"
+#include "vault/member/member.h"
+#include "vault/team.h"
+
+#include <string.h>
+
+pl_err pl_vault_changes(struct pl_api_changes *out, const struct pl_vault *v,
+                        const struct pl_peer *peer)
+{
+    const struct pl_roster *roster = pl_chain_head(&v->rosters);
+    PL_REQUIRE(peer->has_key && pl_roster_by_key(roster, peer->spki_sha256), DENIED);
+    *out = (struct pl_api_changes){
+        .changed = v->milestones.changed, .material = v->milestones.material, .starts = v->boots};
+    return PL_OK;
+}
+
+static pl_err read_shown(struct pl_api_key_statement *out, const struct pl_turn *t,
+                         const struct pl_env *env)
+{
+    struct pl_api_in in = {.scratch = env->secrets};
+    struct pl_vault_self other;
+    struct pl_pub signer;
+    uint8_t used[PL_SPKI_MAX], expected[PL_SPKI_MAX];
+    PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-key-1", t->shown));
+    PL_TRY(pl_api_read_key_statement(out, &in));
+    PL_REQUIRE(pl_roster_vault(t->roster, out->vault_id), ROTATE_VERSION);
+    PL_TRY(pl_key_list_read(env->crypto, &other, out->vault_id, t->shown_by));
+    const struct pl_pub *own = &other.use[PL_USE_ATTESTATION];
+    PL_REQUIRE(pl_span_eq(pl_span(used, pl_pub_to_spki(used, &signer)),
+                          pl_span(expected, pl_pub_to_spki(expected, own))),
+               ROTATE_VERSION);
+    return PL_OK;
+}
+
+/* The caller must have no influence on the new version, so it has to be a derived one. A member
+ * with another membership may have that number from a fresh epoch. */
+pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct typed *typed = &t->record->birth.typed;
+    struct pl_api_key_statement shown;
+    struct member own;
+    if (!t->shown.n)
+        return PL_OK;
+    PL_TRY(read_shown(&shown, t, env));
+    PL_REQUIRE(t->next_version && !t->has_seed && shown.version >= t->next_version &&
+                   memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0,
+               ROTATE_VERSION);
+    PL_TRY(typed->threshold ? pl_member_read(&own, t->record) : PL_OK);
+    PL_REQUIRE(typed->threshold ? memcmp(own.digest, shown.membership, sizeof(own.digest)) == 0
+                                : typed->replicated,
+               ROTATE_VERSION);
+    t->facts.restores = true;
+    return PL_OK;
+}
