@@ -3,6 +3,8 @@
 
 The suites of one lane run one after another. The tiers `check` and `parallel` have a lane each, and run at the same
 time. The tier `long` follows in two lanes, of which the first that is free takes the next suite."""
+import contextlib
+import hashlib
 import itertools
 import os
 import re
@@ -14,11 +16,13 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 LOGS = os.path.join(ROOT, 'build', 'log')
+PASSED = os.path.join(ROOT, 'build', 'passed')  # for each suite that passed: the tree's digest, and then its log
 SLOW = float(os.environ.get('CHECK_SLOW', '2'))  # scales every time limit
 # A lane is named after its TMPDIR in build/, which is short because tests make sockets below it. ./check may keep
 # build/t in memory.
 LANES = {'check': ['t/c'], 'parallel': ['t/p'], 'long': ['t/l', 't/m']}
 SIZE = 'size() { if [[ $CHECK_FULL ]]; then echo "$2"; else echo "$1"; fi; }; '  # see ci/suites.tsv
+SOURCES = ['--', '.', ':!tests/fuzz/campaigns.tsv']  # the fuzzing suites write that file
 
 
 def table(name):
@@ -92,6 +96,11 @@ class Counts:
     def fail(self, note):
         self.failed += 1
         self.notes.append(note)
+
+    def add(self, other: 'Counts') -> None:
+        self.passed += other.passed
+        self.failed += other.failed
+        self.skips += other.skips
 
     def read(self, lines):
         """Counts TAP; keeps the diagnostics that precede and follow a failure."""
@@ -199,12 +208,63 @@ def git(*args):
 
 
 def git_status():
-    return git('status', '--porcelain', '--', '.', ':!tests/fuzz/campaigns.tsv')
+    return git('status', '--porcelain', *SOURCES)
+
+
+def tree_digest() -> str | None:
+    """Identifies the files that git does not ignore, committed or not, and the settings that change what suites do.
+    Returns None outside a git checkout."""
+    names = git('ls-files', '-z', '--cached', '--others', '--exclude-standard', *SOURCES).split('\0')[:-1]
+    digest = hashlib.sha256(repr([os.environ.get(name, '') for name in ('CHECK_FULL', 'PL_SHARED')]).encode())
+    for name in sorted(names):
+        path = os.path.join(ROOT, name)
+        if os.path.islink(path):
+            digest.update(repr((name, os.readlink(path))).encode())
+        elif os.path.isfile(path):
+            with open(path, 'rb') as f:
+                digest.update(repr((name, os.access(path, os.X_OK), hashlib.sha256(f.read()).digest())).encode())
+    return digest.hexdigest() if names else None
+
+
+def record(suite: Suite, counts: Counts, tree: str | None) -> None:
+    """Records a pass, unless the files differ from those with which this run began. A failure ends an earlier pass."""
+    path = os.path.join(PASSED, suite.name)
+    if counts.failed:
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(path)
+    elif tree and tree == tree_digest():
+        os.makedirs(PASSED, exist_ok=True)
+        with open(suite.log, 'rb') as log, open(path + '.new', 'wb') as f:
+            f.write(f'{tree}\n'.encode() + log.read())
+        os.replace(path + '.new', path)
+
+
+def earlier_pass(name: str, tree: str | None) -> Counts | None:
+    """The suite's recorded result on this tree. It is void if a test that was skipped then could run now."""
+    counts = Counts(name)
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(PASSED, name), errors='replace') as f:
+        if f.readline().strip() == tree:
+            counts.read(f.read().splitlines())
+    return counts if counts.passed + counts.skipped and not counts.failed else None
 
 
 def choose(args):
-    names = [a for a in args if a != '--long']
+    names = [a for a in args if not a.startswith('--')]
     return [r for r in table('suites.tsv') if (r[0] in names if names else r[1] != 'long' or '--long' in args)]
+
+
+def remaining(rows: list[list[str]], tree: str | None, total: Counts) -> list[list[str]]:
+    """Returns the rows that have not passed on this tree. Prints the others' results, and adds them to the total."""
+    if not tree:
+        sys.exit('./check: --resume needs a git checkout to tell whether the files have changed; omit it')
+    left = []
+    for row in rows:
+        if counts := earlier_pass(row[0], tree):
+            print(f'Passed earlier on these files: {row[0]:22} {counts}')
+            total.add(counts)
+        else:
+            left.append(row)
+    return left
 
 
 def print_skips(skips):
@@ -215,16 +275,17 @@ def print_skips(skips):
 def main(args):
     rows, total, before = choose(args), Counts(), git_status()
     os.makedirs(LOGS, exist_ok=True)
-    start = time.monotonic()
-    print('Running ' + ' '.join(row[0] for row in rows) + '; the logs are in build/log/', flush=True)
+    start, tree = time.monotonic(), tree_digest()
+    if '--resume' in args:
+        rows = remaining(rows, tree, total)
+    print('Running ' + (' '.join(row[0] for row in rows) or 'no suite') + '; the logs are in build/log/', flush=True)
     for i, suite in enumerate(finished(rows), 1):
         took, counts = suite.took(), suite.finish()
+        record(suite, counts, tree)
         overrun = f'   (its budget is {suite.budget} s)' * (took > suite.budget)
         print(f'[{i}/{len(rows)}] {suite.name:14} {took:6.1f} s   {counts}{overrun}',
               *('    ' + note for note in counts.notes), sep='\n', flush=True)
-        total.passed += counts.passed
-        total.failed += counts.failed
-        total.skips += counts.skips
+        total.add(counts)
     print_skips(total.skips)
     if before == '' and git_status() != '':
         total.failed += 1
