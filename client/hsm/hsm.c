@@ -209,6 +209,8 @@ void pl_hsm_close(struct pl_hsm *hsm)
     pl_wr_free(&hsm->anchor_text);
     if (!hsm->borrowed)
         pl_app_close(hsm->app);
+    if (hsm->losses)
+        hsm->free_losses(hsm->losses);
     pl_silence_free(hsm);
     pthread_mutex_destroy(&hsm->lock);
     free(hsm->folder);

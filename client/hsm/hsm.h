@@ -57,6 +57,11 @@ struct pl_hsm {
     struct pl_hsm_key *_Atomic doubted; /* counted; the next refresh reads its record */
     void (*_Atomic after_refresh)(struct pl_hsm *hsm); /* on the refresher; NULL: nothing */
     _Atomic bool records_synced; /* pl_hsm_sync() has looked at every file once */
+
+    /* For client/records/losses.c. */
+    bool waits_for_restore;
+    struct pl_known_losses *_Atomic losses; /* a list that only grows */
+    void (*_Atomic free_losses)(struct pl_known_losses *list);
 };
 
 enum { PL_HSM_OPS = PL_HSM_AGREE + 1 };

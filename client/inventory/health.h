@@ -126,6 +126,7 @@ struct pl_health_entry {
     bool hidden;              /* some vault has a copy that it does not list to the caller */
     bool is_split;            /* it is a KV secret in the old format */
     uint32_t value_version;   /* of the KV secret that it is a part of */
+    uint32_t last_value;      /* the highest version of a KV secret that has a value */
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version, wanted_min_version;
@@ -318,6 +319,11 @@ void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg
 void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg);
 /* versions.c: warns of keys that have used three quarters of their versions or epochs. */
 void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* The newest version that enough copies have (0: unknown), and the newest that they can derive. */
+struct pl_reach {
+    uint32_t held, derivable;
+};
+struct pl_reach pl_entry_reach(const struct pl_health_entry *e);
 /* Finds the members of a threshold key that lag, and the versions that all of them lack. */
 void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e);
 

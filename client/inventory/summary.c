@@ -19,6 +19,8 @@ static void describe_team(struct pl_health *h)
                                   : pl_api_role_word(caller->role);
     s->quorum = roster ? (unsigned)roster->m.quorum : 0;
     s->custodians = roster ? (unsigned)roster->m.custodians.n : 0;
+    s->awaiting_restore = pl_roster_awaits_restore(roster);
+    s->losses = "";
     for (size_t i = 0; roster && i < roster->m.members.n; i++)
         s->administrators += roster->member[i].admin_bit != 0;
 }

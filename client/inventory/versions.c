@@ -32,6 +32,16 @@ static uint32_t last_derived(const struct pl_health_entry *e, const struct pl_co
     return pl_derived_last(&e->derived, c->share.epoch);
 }
 
+struct pl_reach pl_entry_reach(const struct pl_health_entry *e)
+{
+    const struct pl_copy_health *newest = newest_usable(e);
+    if (!newest)
+        return (struct pl_reach){0};
+    const uint32_t held = newest->holder.version;
+    const uint32_t derived = e->key.threshold ? last_derived(e, newest) : UINT32_MAX;
+    return (struct pl_reach){held, derived > held ? derived : held};
+}
+
 void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_copy_health *newest = newest_usable(e);

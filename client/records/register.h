@@ -45,6 +45,9 @@ struct pl_register {
      * value may then be lost. */
     bool accept_loss;
     bool keeps_unreadable; /* despite accept_loss */
+    /* While a restore is awaited, an administrator's requests pass the vaults' refusal, unless this
+     * is set. Guarded records are copied only for the confirmation. */
+    bool waits_for_restore, confirms_restore;
     /* Sets an answer for each selected vault. The failure of a vault is no error. */
     pl_err (*exchange)(const struct pl_register *reg, struct pl_asked *x);
     void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */

@@ -76,6 +76,7 @@ PL_CHECKED pl_err pl_sync_remove(struct pl_sync *r);
 struct pl_sync_order {
     bool fills; /* as an administrator: pl_register_fill() */
     bool accept_loss;
+    bool confirms_restore;
     bool dry_run;     /* write to no vault */
     bool only_listed; /* do not look for files that have changed */
     bool values;      /* also the split keys that hold the values of pleiad/kv.h */

@@ -25,6 +25,9 @@
 /* In a team with an annex, the users in this group have the role of a maintainer. Released programs
  * see only a user and a group. */
 #define PL_GROUP_MAINTAINERS "pleiad.maintainers"
+/* A roster has this empty group from the loss of most vaults until the restore is confirmed. Unlike
+ * a member of the annex, it is accepted by survivors of every release. */
+#define PL_GROUP_AWAITING "pleiad.awaiting-restore"
 #define PL_ROLE_MAINTAINER   "maintainer"
 
 enum {
@@ -118,6 +121,10 @@ static inline bool pl_member_maintains(const struct pl_roster_member *who)
 }
 const struct pl_api_team_vault *pl_roster_vault(const struct pl_roster *r,
                                                 const uint8_t vault_id[static 32]);
+static inline bool pl_roster_awaits_restore(const struct pl_roster *r)
+{
+    return pl_roster_has_group(r, PL_LIT(PL_GROUP_AWAITING));
+}
 /* Whether the quorum has declared the vault lost. */
 bool pl_roster_has_lost(const struct pl_roster *r, const uint8_t vault_id[static 32]);
 bool pl_roster_succeeds(const struct pl_roster *r, const uint8_t from[static 32],

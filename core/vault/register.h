@@ -13,11 +13,17 @@
  * is live, the vault keeps the pinned value beside the newest, whatever is written or dropped. Only
  * a writer who may export a pinned share lifts its pin, for a reshare. The vault remembers the last
  * lifts, so that readers can disregard the pin of a holder that missed one. A writer who knows no
- * pins names no new share, so their value stays pinned to the old one. */
+ * pins names no new share, so their value stays pinned to the old one.
+ *
+ * While the roster awaits a restore, a backup may have any name. The vault then calls none unused,
+ * and lists and changes nothing, except for an administrator who adds PL_DESPITE_LOSS to the route.
+ */
 #ifndef PL_VAULT_REGISTER_H
 #define PL_VAULT_REGISTER_H
 
 #include "vault/guarded.h"
+
+#define PL_DESPITE_LOSS "?despite_loss"
 
 struct pl_log;
 struct pl_peer;
@@ -47,6 +53,7 @@ struct pl_register_caller {
     uint64_t serial; /* 0: the vault has no team */
     uint8_t roster[32];
     bool vault_listed;
+    bool awaiting;                         /* pl_roster_awaits_restore() */
     bool pins;                             /* the roster has an annex */
     bool attested, member, creator, admin; /* each of the last three implies the one before it */
     bool maintainer; /* it has `admin` too, but changes no guarded record and accepts no loss */
@@ -69,6 +76,7 @@ struct pl_register_call {
     enum pl_register_op op;
     struct pl_api_record_request m;
     struct pl_register_caller by;
+    bool despite_loss;
     struct pl_interval now;
     /* For the policy of a pinned share. Without a peer, no pin is lifted. */
     const struct pl_peer *peer;
@@ -95,7 +103,7 @@ enum pl_register_op pl_register_op_of(struct pl_span word);
 bool pl_register_is_confirmed(const struct pl_vault *v, const struct pl_register_call *call,
                               uint64_t settled);
 /* Under the mutex. A ballot that is too low is no error: m.granted is false. Free out->values in
- * any case. DENIED, RECORD_*, RECORDS_FULL, SECRETS_FULL, LOG_FULL. */
+ * any case. DENIED, RECORD_*, RECORDS_FULL, SECRETS_FULL, LOG_FULL, RESTORE_AWAITED. */
 PL_CHECKED pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
                                     const struct pl_log *log, const struct pl_register_call *call);
 

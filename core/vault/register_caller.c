@@ -19,6 +19,7 @@ pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
 {
     uint8_t digest[32];
     *out = (struct pl_register_caller){.serial = roster ? roster->m.serial : 0,
+                                       .awaiting = pl_roster_awaits_restore(roster),
                                        .pins = pl_roster_has_annex(roster),
                                        .member = who != NULL,
                                        .creator = pl_member_creates(who),

@@ -76,6 +76,9 @@ struct pl_inventory_summary {
 
     size_t pieces; /* of advice, the most serious first */
     const struct pl_advice *const *advice;
+
+    bool awaiting_restore; /* most vaults were lost, and the quorum has not confirmed a restore */
+    const char *losses;    /* the last restore's report as JSON (pleiad/restore.h); "" if none */
 };
 /* NULL unless the report is from pl_inventory_take(). */
 PL_API const struct pl_inventory_summary *pl_inventory_summary(const struct pl_health *h);

@@ -148,6 +148,9 @@ struct pl_team_change {
     /* Makes the roster a new basis, as a change of administrators does, so that the vaults renew
      * their secrets. */
     bool new_basis;
+    /* A report of pleiad/restore.h, which the request carries to its signers. Like `restored`, it
+     * ends the wait for a restore. */
+    const char *losses;
 };
 #define PL_TEAM_CHANGE(...)                                                                        \
     ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})
