@@ -157,6 +157,13 @@ pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t version)
     return e;
 }
 
+const struct pl_hsm_result *pl_kv_data_key(const struct pl_kv_entry *entry,
+                                           const struct pl_kv_slot *slot)
+{
+    return memcmp(entry->data_key_of, slot->sealed.id, PL_KV_ID_BYTES) == 0 ? entry->data_key
+                                                                            : NULL;
+}
+
 /* ---- Decrypting ------------------------------------------------------------------------------ */
 
 static pl_err read_parts(struct pl_wr *out, const struct pl_kv_entry *entry,
@@ -209,8 +216,8 @@ pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
     const struct pl_hsm_options options = PL_HSM_OPTIONS(.context = {context, sizeof(context)});
     const struct pl_hsm_call call = {
         .op = PL_HSM_UNWRAP, .data = {wrapped.p, wrapped.n}, .options = &options};
-    const struct pl_hsm_result *key = entry->data_key;
-    if (!key || memcmp(entry->data_key_of, slot->sealed.id, PL_KV_ID_BYTES) != 0) {
+    const struct pl_hsm_result *key = pl_kv_data_key(entry, slot);
+    if (!key) {
         PL_TRY(unwrap(&unwrapped, entry->kv, slot->key, policy, &call));
         key = unwrapped;
     }

@@ -128,7 +128,7 @@ pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv_entry *entry, 
     const pl_err e = slot->key.n ? pl_kv_unbox(&value, entry, slot, entry->policy)
                                  : pl_unseal(&value, entry->hsm, entry->cell.name, &slot->sealed);
     PL_TRY(pl_kv_unless_dropped(e, entry, &slot->sealed));
-    if (slot->key.n && !entry->data_key)
+    if (slot->key.n && !pl_kv_data_key(entry, slot))
         pl_kv_remember(entry, slot);
     return pl_result_of(out, &value, version);
 }

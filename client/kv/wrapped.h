@@ -100,6 +100,9 @@ PL_CHECKED pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry
 void pl_kv_remember(const struct pl_kv_entry *entry, const struct pl_kv_slot *slot);
 /* Reads the entry, and meanwhile unwraps the cached data key, unless it is of another version. */
 PL_CHECKED pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t version);
+/* The data key from that read if it is this slot's, or else NULL. */
+const struct pl_hsm_result *pl_kv_data_key(const struct pl_kv_entry *entry,
+                                           const struct pl_kv_slot *slot);
 
 /* ---- mount.c --------------------------------------------------------------------------------- */
 
