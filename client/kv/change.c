@@ -13,6 +13,7 @@ struct change {
     struct pl_kv_entry *entry, *beside;
     struct pl_failure beside_failure;
     struct pl_kv_mount mount;
+    struct pl_kv_policy found; /* for a handle that has none */
     struct pl_kv_writer writer;
     struct pl_hsm_key *key;
     struct pl_kv_boxing value;
@@ -24,7 +25,7 @@ static void change_free(struct change *c)
 {
     pl_kv_boxing_free(&c->value);
     pl_hsm_key_close(c->key);
-    pl_kv_writer_free(&c->writer);
+    pl_kv_policy_free(&c->found);
     pl_kv_entry_free(c->entry);
     pl_kv_entry_free(c->beside);
 }
@@ -171,12 +172,11 @@ static pl_err change_guarded(struct change *c)
 {
     struct pl_hsm_result *recorded PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_kv *kv = c->request->kv;
-    if (!kv->policy.n && !c->request->value.n)
+    if (!kv->policy.n && !c->request->value.n) {
         PL_TRY(pl_kv_find_edit_policy(&recorded, kv, c->request->path));
-    pl_kv_writer_free(&c->writer);
-    PL_TRY(pl_kv_writer_open(&c->writer, kv,
-                             recorded ? pl_span(recorded->bytes, recorded->n)
-                                      : pl_wr_span(&kv->policy)));
+        pl_kv_policy_read(&c->found, kv->hsm, pl_span(recorded->bytes, recorded->n));
+    }
+    PL_TRY(pl_kv_writer_open(&c->writer, kv, recorded ? &c->found : &kv->own));
     return c->request->value.n ? add_value(c) : update(c, only_edit);
 }
 
@@ -190,9 +190,9 @@ static pl_err catch_up(struct change *c)
     PL_TRY(pl_kv_mount_read(&c->mount, kv, c->request->path));
     if (!c->mount.state)
         return PL_OK;
-    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    struct pl_kv_writer w = {0};
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    PL_TRY(pl_kv_writer_open(&w, kv, pl_wr_span(&kv->policy)));
+    PL_TRY(pl_kv_writer_open(&w, kv, &kv->own));
     PL_TRY(pl_kv_mount_key(&key, &w, &c->mount));
     return pl_kv_convert(&changed, &w, key, c->request->path);
 }

@@ -10,16 +10,21 @@
 
 enum { NAMES_TRIED = 16, THRESHOLD = 2 };
 
+/* The policy under which the vaults generated a key. */
+struct origin {
+    uint8_t digest[PL_KV_POLICY_ID];
+    char name[PL_POLICY_NAME + 1]; /* from the key's name; empty if that has another digest */
+};
+
 struct pl_kv_key {
     struct pl_kv_key *next;
     struct pl_hsm_key *key;
-    uint8_t policy[PL_KV_POLICY_ID];
+    struct origin policy;
 };
 
 /* ---- The cache ------------------------------------------------------------------------------- */
 
-static struct pl_hsm_key *recall(uint8_t out_policy[static PL_KV_POLICY_ID], struct pl_kv *kv,
-                                 struct pl_span name)
+static struct pl_hsm_key *recall(struct origin *out_policy, struct pl_kv *kv, struct pl_span name)
 {
     pthread_mutex_lock(&kv->caches);
     const struct pl_kv_key *k = kv->keys;
@@ -28,7 +33,7 @@ static struct pl_hsm_key *recall(uint8_t out_policy[static PL_KV_POLICY_ID], str
     struct pl_hsm_key *key = k ? k->key : NULL;
     if (k) {
         key->references++;
-        memcpy(out_policy, k->policy, sizeof(k->policy));
+        *out_policy = k->policy;
     }
     pthread_mutex_unlock(&kv->caches);
     return key;
@@ -49,12 +54,11 @@ void pl_kv_key_forget(struct pl_kv *kv, const struct pl_hsm_key *key)
     pthread_mutex_unlock(&kv->caches);
 }
 
-static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key,
-                       const uint8_t policy[static PL_KV_POLICY_ID])
+static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key, const struct origin *policy)
 {
     struct pl_kv_key *k = calloc(1, sizeof(*k));
     PL_REQUIRE(k, NO_MEMORY);
-    memcpy(k->policy, policy, sizeof(k->policy));
+    k->policy = *policy;
     k->key = key;
     key->references++;
     pl_kv_key_forget(kv, key);
@@ -67,8 +71,23 @@ static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key,
 
 /* ---- Opening and creating -------------------------------------------------------------------- */
 
-static pl_err open_any(struct pl_hsm_key **out, uint8_t out_policy[static PL_KV_POLICY_ID],
-                       struct pl_kv *kv, struct pl_span name)
+static pl_err read_origin(struct origin *out, struct pl_hsm_key *key)
+{
+    const size_t skip = strlen(PL_KV_KEY_PREFIX);
+    const char *dot = strrchr(key->name, '.');
+    char prefix[PL_KV_PREFIX_SIZE];
+    PL_TRY(pl_hsm_key_kv_policy(out->digest, key));
+    PL_REQUIRE(dot && dot > key->name + skip, ANCHOR_KEY);
+    snprintf(out->name, sizeof(out->name), "%.*s", (int)(dot - (key->name + skip)),
+             key->name + skip);
+    pl_kv_key_prefix(prefix, out->name, out->digest);
+    if (strncmp(key->name, prefix, strlen(prefix)) != 0)
+        *out->name = '\0';
+    return PL_OK;
+}
+
+static pl_err open_any(struct pl_hsm_key **out, struct origin *out_policy, struct pl_kv *kv,
+                       struct pl_span name)
 {
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
@@ -81,7 +100,7 @@ static pl_err open_any(struct pl_hsm_key **out, uint8_t out_policy[static PL_KV_
     const pl_err e = pl_hsm_key_load(&key, kv->hsm, descriptor.p, descriptor.n, text);
     PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_FAIL(ANCHOR_KEY) : e);
     key->fetched = true;
-    PL_TRY(pl_hsm_key_kv_policy(out_policy, key));
+    PL_TRY(read_origin(out_policy, key));
     PL_TRY(remember(kv, key, out_policy));
     *out = key;
     key = NULL;
@@ -106,19 +125,19 @@ static pl_err refuse(struct pl_hsm_key **key, const char *policy)
 pl_err pl_kv_key_open(struct pl_hsm_key **out, struct pl_kv *kv, struct pl_span name,
                       const char *policy)
 {
-    uint8_t digest[PL_KV_POLICY_ID];
-    PL_TRY(open_any(out, digest, kv, name));
-    char prefix[PL_KV_PREFIX_SIZE];
-    pl_kv_key_prefix(prefix, policy, digest);
-    return strncmp((*out)->name, prefix, strlen(prefix)) == 0 ? PL_OK : refuse(out, policy);
+    struct origin origin;
+    PL_TRY(open_any(out, &origin, kv, name));
+    return *origin.name && strcmp(origin.name, policy) == 0 ? PL_OK : refuse(out, policy);
 }
 
 /* The clients of an earlier policy with this name must not be able to read new values. */
 pl_err pl_kv_key_open_own(struct pl_hsm_key **out, const struct pl_kv_writer *w, const char *name)
 {
-    uint8_t digest[PL_KV_POLICY_ID];
-    PL_TRY(open_any(out, digest, w->kv, pl_span_str(name)));
-    return memcmp(digest, w->digest, sizeof(digest)) == 0 ? PL_OK : refuse(out, w->as.name);
+    struct origin origin;
+    PL_TRY(open_any(out, &origin, w->kv, pl_span_str(name)));
+    return memcmp(origin.digest, w->policy->digest, sizeof(origin.digest)) == 0
+               ? PL_OK
+               : refuse(out, w->as.name);
 }
 
 static struct pl_hsm_key_spec spec_of(const struct pl_kv_writer *w, const char *name)

@@ -12,11 +12,18 @@
 
 enum { PL_KV_LOCKS = 256, PL_KV_SEEN = 1 << 15 };
 
+/* A policy in the form that vaults take. */
+struct pl_kv_policy {
+    pl_err error;                    /* why it has no such form; NULL: no policy is given */
+    struct pl_wr text;               /* with the team's id filled in */
+    uint8_t digest[PL_SHA256_BYTES]; /* by which a roster approves it */
+    bool unreadable;                 /* it lets nobody read a value */
+};
+
 struct pl_kv {
     struct pl_hsm *hsm;
-    struct pl_wr policy;
-    uint8_t digest[PL_SHA256_BYTES]; /* by which a roster approves it; zero if it is none */
-    bool unreadable;                 /* the policy lets nobody read a value */
+    struct pl_wr policy; /* as it was given */
+    struct pl_kv_policy own;
     /* They only keep this process's threads from outbidding each other for an entry. */
     pthread_mutex_t writing[PL_KV_LOCKS];
     pthread_mutex_t listing; /* guards `index` */

@@ -127,8 +127,6 @@ static pl_err note(struct update *u, const struct pl_cell *cell)
     k->removed = cell->value.removed;
     PL_TRY(k->removed ? PL_OK : describe(k, u->scratch));
     memcpy(k->id, cell->value.id, sizeof(k->id));
-    if (u->scratch->mount.state)
-        pl_kv_mount_note(u->kv, u->scratch);
     return PL_OK;
 }
 

@@ -20,11 +20,7 @@ struct migration {
     size_t skipped;
 };
 
-static void migration_free(struct migration *m)
-{
-    pl_kv_writer_free(&m->writer);
-    pl_hsm_key_close(m->key);
-}
+static void migration_free(struct migration *m) { pl_hsm_key_close(m->key); }
 
 static void free_health(struct pl_health **h) { pl_health_free(*h); }
 
@@ -174,7 +170,7 @@ pl_err pl_kv_migrate(struct pl_hsm_result **out, struct pl_kv *kv,
     snprintf(m.prefix, sizeof(m.prefix), "%.*s/", (int)n, mount);
     PL_TRY(pl_kv_require_readable(kv));
     pl_hsm_refresh(kv->hsm);
-    PL_TRY(pl_kv_writer_open(&m.writer, kv, pl_wr_span(&kv->policy)));
+    PL_TRY(pl_kv_writer_open(&m.writer, kv, &kv->own));
     PL_TRY(pl_kv_writer_check(&m.writer));
     PL_TRY(check_room(&m));
     PL_TRY(choose_key(&m));

@@ -163,7 +163,7 @@ pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path, enum pl
 static bool prefers_new_mounts(const struct pl_hsm *hsm)
 {
     return pl_hsm_prefers_threshold(hsm) ||
-           pl_roster_has_group(pl_anchor_roster(hsm->anchor), PL_LIT("pleiad.agents"));
+           pl_roster_has_group(pl_anchor_roster(hsm->anchor), PL_LIT(PL_GROUP_AGENTS));
 }
 
 static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)
@@ -180,12 +180,11 @@ static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)
 
 pl_err pl_kv_mount_begin(struct pl_kv_mount *mount, struct pl_kv *kv, const char *path)
 {
-    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    struct pl_kv_writer w = {0};
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     bool unused = false;
-    if (mount->state || mount->stays_old || kv->unreadable || !prefers_new_mounts(kv->hsm) ||
-        pl_kv_writer_open(&w, kv, pl_wr_span(&kv->policy)) != PL_OK ||
-        pl_kv_writer_check(&w) != PL_OK) {
+    if (mount->state || mount->stays_old || kv->own.unreadable || !prefers_new_mounts(kv->hsm) ||
+        pl_kv_writer_open(&w, kv, &kv->own) != PL_OK || pl_kv_writer_check(&w) != PL_OK) {
         pl_hsm_enter();
         return PL_OK;
     }

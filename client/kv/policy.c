@@ -38,10 +38,15 @@ static void write_usual(char out[static TEXT_BYTES], const char *kind, const cha
              client, kind, client, auditors ? "*" : "admins");
 }
 
-static bool is_usable(struct pl_kv *kv, struct pl_span policy)
+/* The policy's name in the roster, or NULL unless the caller can write under it. */
+static const char *usable_as(struct pl_kv *kv, struct pl_span text)
 {
-    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
-    return pl_kv_writer_open(&w, kv, policy) == PL_OK && pl_kv_writer_check(&w) == PL_OK;
+    struct pl_kv_policy policy PL_CLEANUP(pl_kv_policy_free) = {0};
+    struct pl_kv_writer w;
+    pl_kv_policy_read(&policy, kv->hsm, text);
+    const bool usable =
+        pl_kv_writer_open(&w, kv, &policy) == PL_OK && pl_kv_writer_check(&w) == PL_OK;
+    return usable ? w.as.name : NULL;
 }
 
 /* Counts the usable policies for this client, and leaves the last one in `out`. */
@@ -52,18 +57,12 @@ static size_t try_client(char out[static TEXT_BYTES], struct pl_kv *kv, const ch
     size_t found = 0;
     for (int auditors = 0; auditors < 2; auditors++) {
         write_usual(text, kind, client, auditors);
-        if (!is_usable(kv, pl_span_str(text)))
+        if (!usable_as(kv, pl_span_str(text)))
             continue;
         write_usual(out, kind, client, auditors);
         found++;
     }
     return found;
-}
-
-static bool is_named(struct pl_kv *kv, const char *text, const char *name)
-{
-    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
-    return pl_kv_writer_open(&w, kv, pl_span_str(text)) == PL_OK && strcmp(w.as.name, name) == 0;
 }
 
 /* A writer of any policy can have claimed the mount, so its record never decides who reads a value.
@@ -76,7 +75,7 @@ static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *pat
     pl_hsm_enter();
     PL_TRY(pl_kv_mount_entry(&e, kv, path));
     PL_TRY(pl_kv_entry_read(e));
-    const bool writes_mount = e->mount.state && is_usable(kv, e->mount.policy);
+    const bool writes_mount = e->mount.state && usable_as(kv, e->mount.policy);
     if (writes_mount && !for_values)
         return pl_result_deliver(out, pl_result_new(e->mount.policy, 0));
     const struct pl_anchor *anchor = kv->hsm->anchor;
@@ -85,15 +84,15 @@ static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *pat
     size_t found = member ? try_client(text, kv, "member", member->name) : 0;
     for (size_t i = 0; i < roster->groups.n; i++)
         found += try_client(text, kv, "group", roster->groups.v[i].name);
-    const bool differs = found == 1 && e->mount.state && !is_named(kv, text, e->policy);
+    const char *name = found == 1 ? usable_as(kv, pl_span_str(text)) : NULL;
     pl_hsm_enter();
     PL_REQUIRE(found || writes_mount || !e->mount.state, RECORD_WRITER);
-    if (differs)
+    if (name && e->mount.state && strcmp(name, e->policy) != 0)
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
                               "the mount has the policy %s, which is not your usual one; give the "
                               "approved policy's file",
                               e->policy);
-    if (found != 1)
+    if (!name)
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
                               "%s known to name you as a client; give the approved policy's file",
                               found ? "several KV policies are" : "no KV policy is");

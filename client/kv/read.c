@@ -28,7 +28,7 @@ pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm, const struct pl_kv_con
     kv->policy = pl_wr_heap(config.policy.n);
     pl_wr_bytes(&kv->policy, pl_span_of(config.policy));
     const pl_err e = pl_wr_end(&kv->policy);
-    pl_kv_examine_policy(kv);
+    pl_kv_policy_read(&kv->own, hsm, pl_wr_span(&kv->policy));
     if (e == PL_OK)
         *out = kv;
     else
@@ -46,6 +46,7 @@ void pl_kv_close(struct pl_kv *kv)
     for (size_t i = 0; i < PL_KV_SEEN; i++)
         free(kv->seen[i]);
     pl_wr_free(&kv->policy);
+    pl_kv_policy_free(&kv->own);
     free(kv);
 }
 

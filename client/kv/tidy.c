@@ -58,10 +58,9 @@ static pl_err tidy(const struct pl_kv_writer *w)
 
 pl_err pl_kv_tidy(struct pl_kv *kv)
 {
-    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
+    struct pl_kv_writer w = {0};
     pl_hsm_enter();
-    if (pl_kv_writer_open(&w, kv, pl_wr_span(&kv->policy)) != PL_OK ||
-        pl_kv_writer_check(&w) != PL_OK) {
+    if (pl_kv_writer_open(&w, kv, &kv->own) != PL_OK || pl_kv_writer_check(&w) != PL_OK) {
         pl_hsm_enter();
         return PL_OK;
     }

@@ -17,19 +17,18 @@ enum { PL_KV_PREFIX_SIZE = PL_HSM_NAME_MAX - 16 };
 struct pl_kv_writer {
     struct pl_kv *kv;
     struct pl_writer as;
-    struct pl_wr text;
-    uint8_t digest[PL_SHA256_BYTES];
+    const struct pl_kv_policy *policy;
     char key_prefix[PL_KV_PREFIX_SIZE];
 };
-/* Sets kv->digest and kv->unreadable from kv->policy. */
-void pl_kv_examine_policy(struct pl_kv *kv);
+/* Replaces *out, which is zeroed at first. A malformed policy is reported when it is used. */
+void pl_kv_policy_read(struct pl_kv_policy *out, const struct pl_hsm *hsm, struct pl_span given);
+void pl_kv_policy_free(struct pl_kv_policy *p);
 PL_CHECKED pl_err pl_kv_require_readable(const struct pl_kv *kv); /* CALL_ARGUMENT */
 /* Whether the roster approves the handle's policy under this name. */
 bool pl_kv_has_policy(const struct pl_kv *kv, const char *name);
-/* TEAM_CONSENT unless the roster approves the policy. Free a zeroed *out in any case. */
+/* TEAM_CONSENT unless the roster approves the policy, which must outlive *out. */
 PL_CHECKED pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv,
-                                    struct pl_span policy);
-void pl_kv_writer_free(struct pl_kv_writer *w);
+                                    const struct pl_kv_policy *policy);
 /* RECORD_WRITER unless the caller may write. POLICY_UNUSABLE if the policy has terms that would
  * mean something else for one key than they do for each value. */
 PL_CHECKED pl_err pl_kv_writer_check(const struct pl_kv_writer *w);

@@ -2,6 +2,7 @@
 #include "client/kv/wrapped.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
+#include "policy/extraction.h"
 #include "policy/rights.h"
 
 #include <stdio.h>
@@ -24,40 +25,34 @@ static const char *approved_as(const struct pl_hsm *hsm, const uint8_t digest[st
 
 bool pl_kv_has_policy(const struct pl_kv *kv, const char *name)
 {
-    const char *own = approved_as(kv->hsm, kv->digest);
+    const char *own = approved_as(kv->hsm, kv->own.digest);
     return own && strcmp(own, name) == 0;
 }
 
-/* Sets the text and the digest. */
-static pl_err read_policy(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)
-{
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    *out = (struct pl_kv_writer){.kv = kv, .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES)};
-    PL_TRY(pl_crypto_new(&c));
-    PL_TRY(pl_team_fill(&out->text, pl_without_bom(policy), kv->hsm->anchor->owner_sha256));
-    return pl_policy_common(c, out->digest, pl_wr_span(&out->text));
-}
-
-/* A malformed policy is reported when it is used. */
-void pl_kv_examine_policy(struct pl_kv *kv)
+static pl_err read_policy(struct pl_kv_policy *out, const struct pl_hsm *hsm, struct pl_span given)
 {
     struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
     struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
-    struct pl_kv_writer w PL_CLEANUP(pl_kv_writer_free) = {0};
-    if (!kv->policy.n || read_policy(&w, kv, pl_wr_span(&kv->policy)) != PL_OK ||
-        pl_crypto_new(&c) != PL_OK || pl_policy_load(&p, c, pl_wr_span(&w.text), NULL) != PL_OK)
-        return;
-    memcpy(kv->digest, w.digest, sizeof(kv->digest));
-    kv->unreadable = true;
-    for (size_t i = 0; i < pl_policy_rules(p); i++) {
-        const struct pl_rule_info rule = pl_policy_rule(p, i);
-        kv->unreadable &= rule.deny || !(rule.ops & PL_OP_BIT(PL_OP_EXPORT));
-    }
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_team_fill(&out->text, pl_without_bom(given), hsm->anchor->owner_sha256));
+    out->unreadable =
+        pl_policy_load(&p, c, pl_wr_span(&out->text), NULL) == PL_OK && !pl_policy_exporters(p);
+    return pl_policy_common(c, out->digest, pl_wr_span(&out->text));
 }
+
+void pl_kv_policy_read(struct pl_kv_policy *out, const struct pl_hsm *hsm, struct pl_span given)
+{
+    pl_kv_policy_free(out);
+    *out = (struct pl_kv_policy){.text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES)};
+    if (given.n)
+        out->error = read_policy(out, hsm, given);
+}
+
+void pl_kv_policy_free(struct pl_kv_policy *p) { pl_wr_free(&p->text); }
 
 pl_err pl_kv_require_readable(const struct pl_kv *kv)
 {
-    return kv->unreadable
+    return kv->own.unreadable
                ? pl_hsm_explain(
                      PL_FAIL(CALL_ARGUMENT),
                      "no rule of the KV policy allows `export`, so nobody could read the secret; "
@@ -65,23 +60,23 @@ pl_err pl_kv_require_readable(const struct pl_kv *kv)
                : PL_OK;
 }
 
-pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv, struct pl_span policy)
+pl_err pl_kv_writer_open(struct pl_kv_writer *out, struct pl_kv *kv,
+                         const struct pl_kv_policy *policy)
 {
-    const uint8_t *digest = out->digest;
-    if (!policy.n)
+    const uint8_t *digest = policy->digest;
+    *out = (struct pl_kv_writer){.kv = kv, .policy = policy};
+    if (!policy->error)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no policy for new values is given");
-    PL_TRY(read_policy(out, kv, policy));
+    PL_TRY(policy->error);
     if (!approved_as(kv->hsm, digest))
         pl_hsm_refresh_urgently(kv->hsm);
-    out->as = (struct pl_writer){approved_as(kv->hsm, digest), pl_wr_span(&out->text)};
+    out->as = (struct pl_writer){approved_as(kv->hsm, digest), pl_wr_span(&policy->text)};
     if (!out->as.name)
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT), "the team has not approved this policy; see "
                                                      "`pleiad team add --policy`");
     pl_kv_key_prefix(out->key_prefix, out->as.name, digest);
     return PL_OK;
 }
-
-void pl_kv_writer_free(struct pl_kv_writer *w) { pl_wr_free(&w->text); }
 
 static const char *unfit_term(const struct pl_policy *p)
 {

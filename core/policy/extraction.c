@@ -14,6 +14,19 @@ static bool is_always_denied(const struct pl_policy *p, enum pl_op op)
     return (pl_policy_never(p) & PL_OP_BIT(op)) != 0;
 }
 
+static bool allows_export(const struct pl_policy *p, const struct rule *r)
+{
+    return !r->deny && (r->ops & PL_OP_BIT(PL_OP_EXPORT)) && !is_always_denied(p, PL_OP_EXPORT);
+}
+
+uint64_t pl_policy_exporters(const struct pl_policy *p)
+{
+    uint64_t who = 0;
+    for (const struct rule *r = p->rule; r < p->rule + p->rules; r++)
+        who |= allows_export(p, r) ? r->to : 0;
+    return who;
+}
+
 static bool can_update(const struct pl_policy *p, enum pl_guard field)
 {
     return pl_policy_guard_is_open(p, field) && !is_always_denied(p, PL_OP_UPDATE_POLICY);
@@ -98,7 +111,7 @@ static void find_exports(struct search *s)
     enum pl_guard widened =
         can_change(p, PL_GUARD_OPERATIONS) ? PL_GUARD_OPERATIONS : PL_GUARD_NONE;
     for (const struct rule *r = p->rule; r < p->rule + p->rules; r++) {
-        if (r->deny || !(r->ops & PL_OP_BIT(PL_OP_EXPORT)) || is_always_denied(p, PL_OP_EXPORT))
+        if (!allows_export(p, r))
             continue;
         widened = widened ? widened : admitting_field(p);
         if (!r->to)

@@ -13,6 +13,8 @@ enum pl_mobility {
     PL_MOVES_NOW,          /* to vaults that match a vault profile */
 };
 enum pl_mobility pl_policy_mobility(const struct pl_policy *p);
+/* The principals whom a rule allows to export now, perhaps on a condition. */
+uint64_t pl_policy_exporters(const struct pl_policy *p);
 
 struct pl_extraction {
     /* "export", "allow_export", "add_build", "accept_build", "sign_build", "debug_build",

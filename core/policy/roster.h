@@ -22,13 +22,15 @@
 /* The groups that every roster has. `creators` includes the administrators. */
 #define PL_GROUP_ADMINS   "admins"
 #define PL_GROUP_CREATORS "creators"
+/* The members of this group may change each other's records. */
+#define PL_GROUP_AGENTS "pleiad.agents"
 /* In a team with an annex, the users in this group have the role of a maintainer. Released programs
  * see only a user and a group. */
 #define PL_GROUP_MAINTAINERS "pleiad.maintainers"
 /* A roster has this empty group from the loss of most vaults until the restore is confirmed. Unlike
  * a member of the annex, it is accepted by survivors of every release. */
-#define PL_GROUP_AWAITING "pleiad.awaiting-restore"
-#define PL_ROLE_MAINTAINER   "maintainer"
+#define PL_GROUP_AWAITING  "pleiad.awaiting-restore"
+#define PL_ROLE_MAINTAINER "maintainer"
 
 enum {
     PL_ROSTER_BYTES = 160 * 1024, /* with its proofs and its annex */

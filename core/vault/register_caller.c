@@ -8,7 +8,7 @@
  * records. No member has the name of a group. */
 static struct pl_span maker_name(const struct pl_roster *roster, const struct pl_roster_member *who)
 {
-    const struct pl_span agents = PL_LIT("pleiad.agents");
+    const struct pl_span agents = PL_LIT(PL_GROUP_AGENTS);
     const bool shares = pl_roster_has_annex(roster) && who->role == PL_API_ROLE_CREATOR &&
                         pl_roster_in_group(roster, who, agents);
     return shares ? agents : pl_span_str(who->name);

@@ -22,7 +22,8 @@ PL_API_CHECKED pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, st
                                           pl_kv_edit *edit, void *arg, const char *beside);
 /* For the edit of such a change: the entry of that path, or else NULL. */
 PL_API const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry);
-/* Whether the writers of another policy than the handle's control that entry. */
+/* Whether others than the writers of the handle's policy control that entry: it has another policy,
+ * or it still has the old format while this edit adds a value in the new one. */
 PL_API bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry);
 
 /* ---- Maintenance ----------------------------------------------------------------------------- */

@@ -1,5 +1,6 @@
 /* pleiad team agents: the members, groups and policies that agents need, in one roster. */
 #include "platform/platform.h"
+#include "policy/roster.h"
 #include "tools/input/input.h"
 #include "tools/policy_new.h"
 #include "tools/team/commands.h"
@@ -9,7 +10,6 @@
 #include <sys/stat.h>
 
 #define CLIENTS "agents"
-#define SHARERS "pleiad.agents" /* its members may change each other's records */
 
 enum { NAME_SIZE = 128, POLICY_MAX = 256 * 1024 };
 
@@ -31,7 +31,7 @@ static struct pl_span find_named(const struct tool_team *team, const char *list,
 static bool is_agent(const struct tool_team *team, const char *name)
 {
     char quoted[NAME_SIZE + 2];
-    const struct pl_span group = find_named(team, "groups", SHARERS);
+    const struct pl_span group = find_named(team, "groups", PL_GROUP_AGENTS);
     snprintf(quoted, sizeof(quoted), "\"%s\"", name);
     return group.n && pl_text_from(pl_json_member(group, "members"), quoted).n;
 }
@@ -40,7 +40,7 @@ static pl_err draft_agent(struct pl_team *team, const char *name, struct pl_byte
 {
     PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .role = "creator", .key = key)));
     PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = CLIENTS)));
-    return pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = SHARERS));
+    return pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = PL_GROUP_AGENTS));
 }
 
 static int add_agent(struct tool *t, struct tool_team *team, const char *argument)
