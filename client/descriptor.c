@@ -159,26 +159,6 @@ pl_err pl_descriptor_mac(struct pl_crypto *c, uint8_t out[static 32], struct pl_
     return pl_hmac(c, out, mac_key, parts, 2);
 }
 
-pl_err pl_members(struct pl_crypto *c, uint8_t out[static 32], unsigned k, struct pl_span vault_ids)
-{
-    const uint8_t least = (uint8_t)k;
-    const struct pl_span parts[] = {pl_span(&least, 1), vault_ids};
-    return pl_sha256(c, out, parts, 2);
-}
-
-pl_err pl_commitment(struct pl_crypto *c, uint8_t out[static 32], struct pl_span link_secret,
-                     const struct pl_commit *what)
-{
-    uint8_t generation[8];
-    struct pl_wr w = pl_wr_fixed(generation, sizeof(generation));
-    pl_wr_be64(&w, what->generation);
-    const struct pl_span parts[] = {
-        PL_LIT("pleiad commitment 1"), PL_ARR(what->vault_id), PL_ARR(what->key_id),
-        PL_ARR(what->split_id),        PL_ARR(generation),     PL_ARR(what->bound),
-        PL_ARR(what->members)};
-    return pl_hmac(c, out, link_secret, parts, sizeof(parts) / sizeof(*parts));
-}
-
 pl_err pl_name_commitment(struct pl_crypto *c, uint8_t out[static 32],
                           const uint8_t key_id[static 32])
 {

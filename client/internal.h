@@ -17,7 +17,7 @@
 #include "client/owner_grant.h"
 #include "policy/jwt.h"
 #include "policy/policy.h"
-#include "shamir/shamir.h"
+#include "shamir/commitment.h"
 
 enum {
     PL_APP_SECRETS = 256 * 1024, /* locked: one answer, one share on its way */
@@ -330,17 +330,6 @@ PL_CHECKED pl_err pl_descriptor_write(struct pl_wr *out, const struct pl_descrip
 PL_CHECKED pl_err pl_descriptor_mac(struct pl_crypto *c, uint8_t out[static 32],
                                     struct pl_span mac_key, struct pl_span text);
 
-/* What ties a share to its key, and where. */
-struct pl_commit {
-    uint8_t vault_id[32], key_id[32], split_id[PL_SPLIT_ID_BYTES], bound[32];
-    uint8_t members[32]; /* pl_members: nobody can leave one out */
-    uint64_t generation;
-};
-/* Of k, and of the vaults in the order of the descriptor. */
-PL_CHECKED pl_err pl_members(struct pl_crypto *c, uint8_t out[static 32], unsigned k,
-                             struct pl_span vault_ids);
-PL_CHECKED pl_err pl_commitment(struct pl_crypto *c, uint8_t out[static 32],
-                                struct pl_span link_secret, const struct pl_commit *what);
 /* What ties a typed key to its name. It is the same at every vault, and reveals nothing to one that
  * does not know the instance id. */
 PL_CHECKED pl_err pl_name_commitment(struct pl_crypto *c, uint8_t out[static 32],

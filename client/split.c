@@ -3,6 +3,7 @@
  * What is on the disk decides how an interruption ends (resume.c): a whole PATH.new leads on to
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
+#include "client/kinds/splitting.h"
 #include "client/place.h"
 #include "client/records/sync.h"
 #include "client/split.h"
@@ -13,39 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum phase { FIND = 0, CREATE, ACTIVATE, UNDO };
 enum { NEWCOMER = 2 }; /* the first class of preference that is neither required nor has a share */
-
-/* A vault that could take a share. */
-struct candidate {
-    const struct pl_grant_candidate *grant;
-    uint8_t rank[1 + 32]; /* its class of preference, then an HMAC; the smallest is best */
-    bool chosen, prepared;
-    unsigned share; /* which one */
-    uint8_t handle[16], policy_sha256[32];
-    struct pl_locked body; /* of the request with the share, which may be repeated */
-    struct pl_wr request;  /* in there */
-    struct pl_wr statement, certificate;
-};
-
-struct split {
-    struct pl_work w; /* first */
-    struct pl_split_order o;
-    struct pl_resplit resplit;
-    struct pl_split_files files;
-    struct pl_grant_file *grant;
-    char *own_grant; /* made by the owner for himself: never sent */
-    struct candidate c[PL_VAULTS_MAX];
-    struct pl_shareholders chosen;
-    enum phase phase;
-    struct pl_journal journal;
-    uint8_t link_secret[32], key_id[32], bound[32], members[32];
-    struct pl_split s;
-    struct pl_locked locked;
-    uint8_t *mac_key, *y; /* in it */
-    size_t y_bytes;
-    pl_err undo_why;
-};
 
 static struct split *split_of(const struct pl_vc *vc) { return vc->fan->user; }
 static size_t index_of(const struct pl_vc *vc) { return (size_t)(vc - vc->fan->vc); }
@@ -328,6 +297,8 @@ static pl_err take_receipt(struct pl_vc *vc, struct pl_api_in *in)
     struct split *s = split_of(vc);
     struct candidate *c = &s->c[index_of(vc)];
     struct pl_api_receipt m;
+    if (s->phase == CARDS)
+        return pl_first_cards_take(s, c->share, in->body);
     PL_TRY(pl_api_read_receipt(&m, in));
     PL_REQUIRE(memcmp(m.handle, c->handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
     snprintf(vc->seen->state, sizeof(vc->seen->state), "%s", m.state);
@@ -477,6 +448,14 @@ size_t pl_split_least(const struct pl_split_order *o, size_t n)
     return o->min_vaults && !o->vendors && o->min_vaults < n ? o->min_vaults : n;
 }
 
+static pl_err after_cards(struct split *s)
+{
+    phase_deadline(s);
+    if (chosen_failed(s) || !pl_first_cards_ask(s))
+        pl_work_result(&s->w, PL_OK);
+    return PL_OK;
+}
+
 static pl_err after_activate(struct split *s)
 {
     size_t active = 0;
@@ -489,6 +468,10 @@ static pl_err after_activate(struct split *s)
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
     PL_TRY(s->resplit.record ? PL_OK : pl_split_commit(&s->files));
     pl_shareholders_warn(s->w.app, &s->chosen);
+    if (pl_cards_are_possible(s->o.anchor, s->s.n)) {
+        pl_first_cards_begin(s);
+        return after_cards(s);
+    }
     pl_work_result(&s->w, PL_OK);
     return PL_OK;
 }
@@ -510,7 +493,8 @@ static bool step(struct pl_work *w)
     static pl_err (*const after[])(struct split * s) = {[FIND] = after_find,
                                                         [CREATE] = after_create,
                                                         [ACTIVATE] = after_activate,
-                                                        [UNDO] = after_undo};
+                                                        [UNDO] = after_undo,
+                                                        [CARDS] = after_cards};
     struct split *s = (struct split *)(void *)w;
     pl_fan_step(&w->fan);
     if (s->phase == FIND || chosen_settled(s)) {
@@ -722,6 +706,7 @@ static void end(struct pl_work *w)
         pl_wr_free(&s->c[i].certificate);
         pl_locked_unmap(&s->c[i].body);
     }
+    pl_share_relay_free(&s->cards);
     free(s->grant);
     free(s->own_grant);
     pl_wipe(s->link_secret, sizeof(s->link_secret));
@@ -760,12 +745,12 @@ pl_err pl_split_finish(struct pl_work *w, struct pl_report *report)
 {
     struct split *s = (struct split *)(void *)w;
     pl_work_result(w, PL_FAIL(NET_CANCELLED));
-    pl_err e = w->result;
+    pl_err e = s->phase == CARDS ? PL_OK : w->result;
     /* Nothing is prepared anywhere and no descriptor was written: nothing to resume. */
     if (e != PL_OK && s->phase == FIND && s->journal.fd >= 0 && pl_split_forget(&s->files) != PL_OK)
         pl_app_say(w->app, s->files.journal, "could not be removed");
     if (report)
-        *report = w->report;
+        *report = s->phase == CARDS ? s->stored : w->report;
     w->end(w);
     return e;
 }

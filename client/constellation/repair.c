@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/keys/create.h"
 #include "client/inventory/health.h"
+#include "client/kinds/rebuild.h"
 #include "client/kv/kv.h"
 #include "client/split.h"
 #include "pleiad/repair.h"
@@ -108,6 +109,8 @@ static void on_action(void *arg, struct pl_action a)
     if (a.kind == PL_DO_RESHARE && *absent)
         snprintf(text + n, sizeof(text) - n,
                  "; the lost vaults %s could still use it together, so erase their disks", absent);
+    if (a.kind == PL_DO_REBUILD && *pl_hsm_detail())
+        snprintf(text + n, sizeof(text) - n, "; before that, %s", pl_hsm_detail());
     report(arg, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
 }
 
@@ -206,6 +209,46 @@ static pl_err report_claimed(void *arg, const char *path, bool temporary)
     return PL_OK;
 }
 
+static bool may_rebuild(const struct repair *r)
+{
+    const struct pl_roster_member *member =
+        r->run.anchor->team ? pl_anchor_member(r->run.anchor, r->run.hsm->app) : NULL;
+    return member && (member->admin_bit || pl_member_maintains(member));
+}
+
+/* The part of the job's item that has this descriptor, or NULL. */
+static const struct pl_health_entry *find_part(const struct job *j, const struct pl_descriptor *d)
+{
+    if (j->item)
+        PL_EACH_PART(e, j->item)
+            if (e->key.holders && memcmp(e->copy->holder.handle, d->m.vaults.v->handle, 16) == 0)
+                return e;
+    return NULL;
+}
+
+static void report_failure(struct job *j, const char *what, pl_err e)
+{
+    struct pl_left failure = {.error = e};
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
+    report_error(j, what, &failure);
+}
+
+/* A repair of one key has no inventory, and so cannot tell whether this is needed or possible. */
+static void exchange_cards(struct job *j, const struct pl_descriptor *d)
+{
+    const struct repair *r = j->repair;
+    const struct pl_health_entry *part = find_part(j, d);
+    if (r->order.changes_only || !(r->order.key || (part && pl_entry_wants_cards(part))))
+        return;
+    const pl_err e = r->order.dry_run ? PL_OK : pl_shares_exchange_cards(r->run.hsm, d);
+    if (part && e == PL_OK)
+        report(j, PL_REPAIR_ACTION, "cards", NULL, "prepare the vaults to rebuild a lost share",
+               NULL);
+    else if (part && part->copy->cards.rebuildable && may_rebuild(r))
+        report_failure(j, "cannot prepare the vaults to rebuild a lost share: ", e);
+    pl_hsm_enter();
+}
+
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
@@ -218,6 +261,7 @@ static pl_err repair_key(struct job *j, const char *key)
                                            .goals = all ? PL_GOAL_ALL : PL_GOAL_POLICY,
                                            .lazy = true,
                                            .searches = all,
+                                           .rebuilds = may_rebuild(j->repair),
                                            .as = PL_AS_OWNER,
                                            .acted = on_action,
                                            .arg = j,
@@ -236,6 +280,8 @@ static pl_err repair_key(struct job *j, const char *key)
         copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
                             pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
     PL_TRY(pl_custody_settle(c));
+    if (!pl_is_removal(c->plan.state))
+        exchange_cards(j, &c->stored.d);
     /* Any other descriptor may be outdated, and the further copy the only one in use. */
     PL_TRY(c->record ? pl_custody_freeze_further(c) : PL_OK);
     PL_TRY(pl_custody_remove_files(c, all));
@@ -362,6 +408,47 @@ static size_t review(struct repair *r, bool outside, bool reports)
     return found;
 }
 
+/* The descriptor stays as it is, so its user need not take part. */
+static void repair_tracked(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_descriptor_read(&d, NULL, pl_span_of(e->key.descriptor)) != PL_OK)
+        return;
+    exchange_cards(&j, &d);
+    bool lacks_copy = false;
+    PL_EACH_HOLDER(c, e) {
+        struct pl_copy at = {0};
+        lacks_copy |= c->presence == PL_ABSENT && !pl_entry_rebuilds(e, c);
+        if (!pl_entry_rebuilds(e, c))
+            continue;
+        memcpy(at.vault_id, c->vault->place.vault_id, PL_ID_BYTES);
+        pl_hsm_enter();
+        const pl_err result =
+            r->order.dry_run ? PL_OK : pl_share_rebuild(r->run.hsm, &d, c->holder.handle);
+        if (result == PL_OK)
+            on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
+        else
+            report_failure(&j, "cannot rebuild a share: ", result);
+    }
+    e->lacks_copy &= lacks_copy; /* review() reports only what was not tried here */
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+/* Returns how many needed it. */
+static size_t repair_all_tracked(struct repair *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; may_rebuild(r) && i < r->inventory->entries; i++) {
+        struct pl_health_entry *e = r->inventory->entry[i];
+        if (!e->key.outside || !(pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
+            continue;
+        repair_tracked(r, e);
+        n++;
+    }
+    return n;
+}
+
 /* An entry that this caller cannot remove is left for an administrator's repair. */
 static void untrack_deleted(struct repair *r)
 {
@@ -400,6 +487,7 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
         PL_TRY(take_inventory(r));
         (void)review(r, false, true);
     }
+    each->total += repair_all_tracked(r);
     each->total += review(r, true, true);
     untrack_deleted(r);
     return PL_OK;

@@ -2,6 +2,7 @@
 #include "client/change.h"
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
+#include "client/kinds/rebuild.h"
 #include "policy/change.h"
 
 #include <inttypes.h>
@@ -333,6 +334,23 @@ static pl_err reshare(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
+/* If the vaults can never do it, the plan goes on to a reshare, and explains only that. */
+static pl_err rebuild(struct pl_custody *c, struct pl_action a)
+{
+    const pl_err e = pl_share_rebuild(c->run->hsm, &c->stored.d, a.at->handle);
+    a.at->failed |= 1U << a.kind;
+    if (e != PL_OK) {
+        c->failure[a.kind].error = e;
+        (void)snprintf(c->failure[a.kind].detail, PL_DETAIL_SIZE, "%s", pl_hsm_detail());
+        c->plan.rebuilds = pl_err_code(e) != PL_E_SHARE_CARDS && pl_err_code(e) != PL_E_DENIED;
+        return PL_OK;
+    }
+    tell(c, a);
+    pl_plan_apply(&c->plan, a);
+    pl_custody_lose(c, a.other, PL_FAIL(NET_CONNECT), "");
+    return pl_custody_survey(c);
+}
+
 /* A file that cannot be written ends the loop, since nothing is done without a record. */
 static bool is_local(pl_err e)
 {
@@ -362,11 +380,14 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
         [PL_DO_ROTATE] = change_versions, [PL_DO_SET_MIN_VERSION] = change_versions,
         [PL_DO_ADOPT] = change_holders,   [PL_DO_UPDATE_PROFILES] = update_profiles,
         [PL_DO_RELEASE] = change_holders};
+    /* These learn their effect from the vaults. */
+    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
+        [PL_DO_TRANSFER] = transfer, [PL_DO_RESHARE] = reshare, [PL_DO_REBUILD] = rebuild};
     const bool rewrites = actions[a.kind] == change_holders;
     PL_TRY(hold(c, a, rewrites));
     pl_hsm_enter();
-    if (!c->order.dry_run && (a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE))
-        return a.kind == PL_DO_TRANSFER ? transfer(c, a) : reshare(c, a);
+    if (!c->order.dry_run && surveying[a.kind])
+        return surveying[a.kind](c, a);
     const pl_err e = actions[a.kind] && !c->order.dry_run ? actions[a.kind](c, a) : PL_OK;
     if (e == PL_OK) {
         tell(c, a);

@@ -85,6 +85,7 @@ struct pl_custody_order {
     bool pending; /* the descriptor is still DESCRIPTOR.pending */
     unsigned goals;
     bool insists;
+    bool rebuilds;                /* prefer rebuilding a lost share to a reshare */
     bool searches;                /* also look for copies that nothing records */
     const char *target, *leaving; /* prefixes of vault ids; may be NULL */
     enum pl_connect_as as;

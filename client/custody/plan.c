@@ -6,11 +6,6 @@ static struct pl_action unanswered(struct pl_copy *c)
     return left(c->state == PL_COPY_HIDDEN ? PL_LEFT_HIDDEN : PL_LEFT_SILENT, c);
 }
 
-static bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
-{
-    return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;
-}
-
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role)
 {
     PL_EACH_COPY(c, p)
@@ -514,7 +509,9 @@ static struct pl_action release(const struct pl_plan *p, struct pl_copy *holder)
 static struct pl_action replace_shares(const struct pl_plan *p)
 {
     unsigned active = 0, possible = 0, places = 0;
-    struct pl_action a = nothing;
+    struct pl_action a = pl_plan_rebuild_share(p);
+    if (a.kind)
+        return a;
     PL_EACH_COPY(c, p) {
         places += pl_copy_takes_share(c);
         if (!is_holder(c) || c->gone)

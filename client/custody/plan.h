@@ -52,6 +52,7 @@ enum pl_action_kind {
     PL_DO_ABANDON,  /* give up the transfer */
     PL_DO_RELEASE,  /* take a holder out of the descriptor */
     PL_DO_RESHARE,
+    PL_DO_REBUILD, /* the other holders give a successor the share that `other` had */
     PL_DO_KINDS,
 };
 
@@ -121,6 +122,7 @@ struct pl_plan {
     bool insists;          /* a person has asked for exactly this, so one vault's word is enough */
     bool changes_state;    /* this command is the one that changes the state */
     bool sets_min_version; /* likewise */
+    bool rebuilds;         /* the vaults may be able to rebuild a lost share for this caller */
     bool assured;          /* this command has just made and checked the present shares */
     bool aborts, destroys, allow_unreachable;
 

@@ -179,6 +179,14 @@ static void apply_reshare(struct pl_plan *p)
     p->resharing = false;
 }
 
+static void apply_rebuild(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *lost)
+{
+    PL_EACH_COPY(c, p)
+        if (pl_copy_stays(c))
+            target->state = c->state;
+    apply_adoption(p, target, lost);
+}
+
 void pl_plan_apply(struct pl_plan *p, struct pl_action a)
 {
     static const enum pl_copy_state states[PL_DO_KINDS] = {[PL_DO_FREEZE] = PL_COPY_FROZEN,
@@ -199,6 +207,8 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a)
         apply_transfer(p, c, a.other);
     if (a.kind == PL_DO_RESHARE)
         apply_reshare(p);
+    if (a.kind == PL_DO_REBUILD)
+        apply_rebuild(p, c, a.other);
     if (a.kind == PL_DO_CHOOSE)
         c->role = PL_ROLE_INCOMING;
     if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)

@@ -1,4 +1,5 @@
-/* The plan for the members of a threshold key. */
+/* The plan for holders that act together: the members of a threshold key, and the vaults that
+ * rebuild a share. */
 #include "client/custody/plan_shared.h"
 
 struct pl_action pl_plan_update_profiles(const struct pl_plan *p)
@@ -60,4 +61,26 @@ bool pl_plan_member_is_stuck(const struct pl_plan *p)
         if (c->version && has_failed(c, PL_DO_ROTATE) && c->version < pl_plan_usable_version(p))
             return true;
     return false;
+}
+
+/* The share takes its state and policy from the holders, so they must have every recorded change.
+ */
+struct pl_action pl_plan_rebuild_share(const struct pl_plan *p)
+{
+    unsigned live = 0;
+    PL_EACH_COPY(c, p) {
+        if (pl_copy_stays(c) && (!pl_copy_is_live(c) || !pl_plan_is_current(p, c)))
+            return nothing;
+        live += pl_copy_stays(c);
+    }
+    if (!p->rebuilds || p->resharing || live < p->needed)
+        return nothing;
+    PL_EACH_COPY(c, p) {
+        if (!c->successor || c->state != PL_COPY_ABSENT || has_failed(c, PL_DO_REBUILD))
+            continue;
+        PL_EACH_COPY(lost, p)
+            if (is_holder(lost) && !pl_copy_stays(lost) && same_handle(lost, c))
+                return act(PL_DO_REBUILD, c, lost);
+    }
+    return nothing;
 }

@@ -63,4 +63,12 @@ unsigned pl_plan_witnesses(const struct pl_plan *p);
 /* The newest version that is recorded, or that this many holders have. */
 uint32_t pl_plan_confirmed_version(const struct pl_plan *p, unsigned witnesses);
 
+static inline bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
+{
+    return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;
+}
+
+/* PL_DO_REBUILD for a lost share of a split secret, or nothing. */
+struct pl_action pl_plan_rebuild_share(const struct pl_plan *p);
+
 #endif

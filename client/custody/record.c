@@ -1,5 +1,6 @@
 /* From a descriptor and its wanted state to the copies of a plan, and back. */
 #include "client/custody/custody.h"
+#include "client/kinds/rebuild.h"
 #include "client/place.h"
 #include "client/vault_list/list.h"
 
@@ -281,6 +282,7 @@ pl_err pl_custody_load(struct pl_custody *c)
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
+    c->plan.rebuilds = c->order.rebuilds && pl_descriptor_takes_cards(c->run->anchor, d);
     c->records = c->plan.owner && c->stored.locked && pl_sync_is_writable(c->record);
     c->wanted.record = c->record;
     c->wanted.urgent = c->order.urgent;

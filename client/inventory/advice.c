@@ -141,7 +141,10 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
     else
         (void)snprintf(what, sizeof(what), "%s",
                        *warning || !failing ? warning : failing->holder.detail);
-    say_remedy(p, e, what, left < e->total);
+    if (pl_entry_rebuilds_any(e) && !e->unfinished)
+        say(p, REPAIR, "%s; any administrator can have the vaults rebuild the rest", what);
+    else
+        say_remedy(p, e, what, left < e->total);
 }
 
 static void say_lost_versions(struct pl_problem *p, const struct pl_health_entry *e)
@@ -472,6 +475,15 @@ static void advise_on_total_loss(struct advisor *a)
            "");
 }
 
+static void advise_on_shares(struct advisor *a)
+{
+    struct pl_problem p;
+    for (size_t i = 0; i < a->report->entries; i++)
+        PL_EACH_PART(e, a->report->entry[i])
+            if (pl_shares_problem(&p, a->report, e))
+                add(a, a->report->entry[i]->key.name, p);
+}
+
 static void advise_on_leftovers(struct advisor *a)
 {
     const struct pl_inventory_summary *s = &a->report->summary;
@@ -535,6 +547,7 @@ pl_err pl_health_advise(struct pl_health *h)
                 add(a, h->entry[i]->key.name, p);
     for (size_t i = 0; i < h->entries; i++)
         advise_on_name(a, h->entry[i]);
+    advise_on_shares(a);
     advise_on_leftovers(a);
     advise_on_roster(a);
     pl_health_mounts(h, add_warning, a);

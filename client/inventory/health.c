@@ -1,4 +1,5 @@
 #include "client/inventory/health.h"
+#include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
 #include "client/vault_list/list.h"
 
@@ -179,6 +180,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         e->key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK;
     else if (n)
         e->created_s = creation_time(d->m.vaults.v);
+    e->takes_cards = pl_descriptor_takes_cards(h->hsm->anchor, d);
     e->lineage = pl_descent_of(d);
     return PL_OK;
 }

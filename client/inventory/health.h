@@ -22,12 +22,20 @@ enum pl_source {
     PL_FROM_OLD_LIST,
 };
 
+/* What a holding says about rebuilding the other shares of a split secret. */
+struct pl_cards_health {
+    enum pl_api_cards state;
+    bool rebuildable;
+    struct pl_span machines;
+};
+
 /* One copy that a vault has shown. */
 struct pl_held {
     uint8_t digest[PL_SHA256_BYTES];    /* first: the table is sorted by it */
     const struct pl_api_key_item *item; /* NULL: the caller may not list it */
     const char *frozen_by;              /* NULL: it is not frozen, or the vault does not say why */
     bool live, recoverable, backed_up;
+    struct pl_cards_health cards;
     uint16_t epoch, epochs; /* as in struct pl_share_health */
     bool stale;             /* the team owns it, and a vault has left since it was made */
     bool explained;         /* by a descriptor */
@@ -44,6 +52,7 @@ struct pl_health_vault {
     bool witnessed_by_peers, host_readable;
     const char *refusal; /* why peers refuse its generation; NULL: none does */
     const char *vendor;  /* NULL until it has answered */
+    uint8_t machine[32]; /* SHA-256 of its platform id, once it has answered */
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;
@@ -92,6 +101,7 @@ struct pl_copy_health {
     bool version_due;         /* others have confirmed a change of versions, and it has not */
     bool pin_unknown;         /* its name has a pin, but this vault has not shown its records */
     bool recoverable, backed_up;
+    struct pl_cards_health cards;
     enum pl_presence presence;
 };
 
@@ -123,6 +133,7 @@ struct pl_health_entry {
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */
     bool lacks_copy;          /* one of its vaults has left */
+    bool takes_cards;         /* pl_descriptor_takes_cards() */
     bool hidden;              /* some vault has a copy that it does not list to the caller */
     bool is_split;            /* it is a KV secret in the old format */
     uint32_t value_version;   /* of the KV secret that it is a part of */
@@ -305,6 +316,17 @@ PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
 PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e);
+
+/* ---- shares.c: split secrets; for other entries, all of these are false ---------------------- */
+
+/* Whether all shares are there, and some lack the current cards. */
+bool pl_entry_wants_cards(const struct pl_health_entry *e);
+/* Whether this share, or any, is lost, and one administrator can have it rebuilt. */
+bool pl_entry_rebuilds(const struct pl_health_entry *e, const struct pl_copy_health *lost);
+bool pl_entry_rebuilds_any(const struct pl_health_entry *e);
+/* Why a share could not be rebuilt if it were lost now. */
+bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
+                       const struct pl_health_entry *e);
 
 /* ---- generations.c, exposure.c --------------------------------------------------------------- */
 

@@ -100,9 +100,13 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
                                .stale = c->team && c->vault_left,
                                .recoverable = c->recoverable,
                                .backed_up = c->backed_up,
+                               .cards = {.state = c->cards, .rebuildable = c->rebuildable},
                                .epoch = (uint16_t)c->epoch,
                                .epochs = (uint16_t)c->epochs,
                                .frozen_by = keep_word(h, c->has_frozen_by, c->frozen_by)};
+        const void *machines =
+            c->machines.n ? pl_health_copy(h, c->machines.p, c->machines.n) : NULL;
+        held.cards.machines = pl_span(machines, machines ? c->machines.n : 0);
         memcpy(held.digest, c->digest, sizeof(held.digest));
         PL_TRY(add(h, v, held, c->key.n ? c->key.v : NULL));
     }
@@ -225,6 +229,7 @@ static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struc
     held->explained = true;
     c->recoverable = held->recoverable;
     c->backed_up = held->backed_up;
+    c->cards = held->cards;
     c->holder.frozen_by = held->frozen_by ? held->frozen_by : "";
     c->holder.state = held->frozen_by ? "frozen" : "active";
     if (held->item)

@@ -6,6 +6,7 @@
  * That starts like a bundle with an unknown file, which every release takes for an empty one. No
  * repair therefore reshares the secret, or deletes its copies. */
 #include "client/inventory/sources.h"
+#include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
 #include "client/store/stored.h"
 
@@ -134,6 +135,8 @@ pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor, const 
     pl_wr_vec(&contents, pl_span_str(label));
     pl_wr_vec(&contents, pl_wr_span(&d.copy));
     PL_TRY(pl_wr_end(&contents));
+    (void)!pl_shares_exchange_cards(hsm, &d); /* otherwise the status says what is missing */
+    pl_hsm_enter();
     return store(hsm, name, pl_wr_span(&contents));
 }
 

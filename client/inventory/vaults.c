@@ -57,6 +57,9 @@ static bool answered(struct pl_round *r, size_t i)
     if (r->answer[i]->error == PL_OK) {
         memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
         v->vendor = pl_claims_vendor(&r->claims[i]);
+        const struct pl_span platform =
+            pl_span(r->claims[i].platform_id, r->claims[i].platform_id_n);
+        a->report->no_memory |= pl_sha256_one(a->report->crypto, v->machine, platform) != PL_OK;
     }
     v->error = ++v->requests > REQUESTS_MAX ? PL_FAIL(LIST_LONG) : a->take(a->arg, v, r->answer[i]);
     if (v->error != PL_OK && r->answer[i]->error != PL_OK)

@@ -21,7 +21,7 @@ enum pl_custody_kind {
 enum pl_restoration {
     PL_BY_REPLICATION = 0,
     PL_BY_CEREMONY,  /* the members act together, also to add a version */
-    PL_BY_RESHARING, /* a caller recovers the secret, and splits it again */
+    PL_BY_RESHARING, /* a reader splits the secret again, unless the vaults rebuild the share */
     PL_BY_REWRITING,
 };
 

@@ -1,1 +1,1 @@
-client_sources += files('kinds.c')
+client_sources += files('first_cards.c', 'kinds.c', 'rebuild.c')

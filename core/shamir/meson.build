@@ -1,2 +1,2 @@
-lib_shamir = static_library('pl_shamir', 'combine.c', 'gf.c', 'pack.c', 'shamir.c', 'sharefile.c',
+lib_shamir = static_library('pl_shamir', 'combine.c', 'commitment.c', 'gf.c', 'pack.c', 'shamir.c', 'sharefile.c',
   include_directories: core_inc, c_args: hot_args)

@@ -122,3 +122,18 @@ pl_err pl_shamir_at(uint8_t *out, uint8_t at, const struct pl_share *shares, siz
     pl_arena_release(a, mark);
     return PL_OK;
 }
+
+pl_err pl_shamir_add_term(uint8_t *sum, uint8_t at, struct pl_share share, struct pl_span points,
+                          struct pl_arena *a)
+{
+    const size_t mark = pl_arena_mark(a);
+    const uint8_t *own = memchr(points.p, share.x, points.n);
+    PL_REQUIRE(own && distinct_x(points.p, points.n), SHARE_POINT);
+    PL_REQUIRE(at != 0 && !memchr(points.p, at, points.n), SHARE_POINT);
+    uint8_t *scratch = pl_arena_take(a, PL_SHAMIR_SCRATCH);
+    PL_REQUIRE(scratch, NO_MEMORY);
+    const uint8_t factor = weight(points.p, points.n, (size_t)(own - points.p), at);
+    pl_gf_add_times(&(struct pl_gf_rows){sum, 1, 0, &factor}, share.y.p, share.y.n, scratch);
+    pl_arena_release(a, mark);
+    return PL_OK;
+}

@@ -76,6 +76,13 @@ PL_CHECKED pl_err pl_shamir_insecure_split(uint8_t *out_y, const struct pl_split
 PL_CHECKED pl_err pl_shamir_at(uint8_t *out, uint8_t at, const struct pl_share *shares, size_t k,
                                struct pl_arena *a);
 
+/* Adds one share's term of pl_shamir_at() to `sum`, which has share.y.n bytes. `points` has the x
+ * of all k shares. A term reveals its share, so mask it before it leaves (Laing and Stinson, ePrint
+ * 2017/1155). SHARE_POINT unless the points are distinct, are not 0 and include share.x, and `at`
+ * is a further point that is not 0. NO_MEMORY as above. */
+PL_CHECKED pl_err pl_shamir_add_term(uint8_t *sum, uint8_t at, struct pl_share share,
+                                     struct pl_span points, struct pl_arena *a);
+
 /* ---- Packed: a secret that knows whether it was put together rightly ----
  *
  *   packed = secret || mac key (32) || check (32) || 0x80 || 0x00 ...

@@ -50,7 +50,7 @@ static uint64_t count(const struct pl_vault *v, const struct pl_restore *r)
 pl_err pl_record_reseal(uint8_t *out, const struct resealing *how, const struct record *r)
 {
     struct pl_crypto *c = how->crypto;
-    if (r->birth.type != PL_KEY_RAW_SHARE || r->birth.received_share) {
+    if (r->birth.type != PL_KEY_RAW_SHARE || pl_share_is_versioned(r)) {
         struct pl_wr w = pl_wr_fixed(out, r->sealed_n);
         const struct version_seal to = {c, how->to, r->handle}, from = {c, how->from, r->handle};
         return pl_versions_reseal(&w, &to, &from, pl_span(r->sealed, r->sealed_n), how->secrets);

@@ -2,6 +2,7 @@
  * sealing. */
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
+#include "vault/rebuild/rebuild.h"
 #include "vault/unlock.h"
 
 #include <stdlib.h>
@@ -97,6 +98,7 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
     PL_REQUIRE(v->records.n < t->config->keys_max, VAULT_FULL);
     PL_REQUIRE(!(t->received || t->ceremony) || !pl_vault_find(v, t->handle), KEY_EXISTS);
     PL_REQUIRE(!pl_vault_find(v, t->handle), TURN_AGAIN);
+    PL_TRY(pl_check_siblings(v, t));
     PL_TRY(check_owners(v, t));
     PL_TRY(pl_check_source(v, t));
     return check_grant(v, t);
@@ -136,11 +138,11 @@ static pl_err check_key(const struct pl_turn *t)
     enum pl_state next;
     const struct record *r = t->record;
     bool drops = t->creator && t->asked == PL_OP_DELETE;
-    const bool relays = t->asked == PL_OP_CEREMONY && t->ceremony && t->principal;
+    const bool relays = t->asked == PL_OP_CEREMONY && (t->ceremony || t->rebuild) && t->principal;
     PL_REQUIRE(drops || !t->only_prepared, DENIED);
     if (!drops && !relays)
         PL_TRY(check_accepts(t));
-    PL_TRY(pl_record_fits(r, t->asked));
+    PL_TRY(t->rebuild ? PL_OK : pl_record_fits(r, t->asked));
     PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
     if (!t->answered)
         PL_TRY(pl_record_next(&next, r, t->since, t->asked));
@@ -380,7 +382,7 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     }
     pl_vault_apply(v, &t->change, index, fresh);
     *out_index = index;
-    if (t->change.kind == PL_ENTRY_TRANSFER)
+    if (t->change.kind == PL_ENTRY_TRANSFER || t->rebuild)
         pl_commit_transfer(v, t);
     if (t->ceremony)
         pl_commit_ceremony(v, t);
@@ -444,7 +446,7 @@ static bool catch_up(struct pl_turn *t, struct record *is)
     struct record *was = t->record;
     if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&
         was->policy_version == is->policy_version && was->accepted == is->accepted &&
-        was->staged_n == is->staged_n &&
+        was->staged_n == is->staged_n && pl_span_eq(pl_record_cards(was), pl_record_cards(is)) &&
         pl_span_eq(pl_record_holders(was), pl_record_holders(is))) {
         pl_record_get(is);
         pl_record_put(was);

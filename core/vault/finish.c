@@ -2,6 +2,7 @@
 #include "crypto/montgomery.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -162,6 +163,8 @@ static pl_err finish_ceremony(const struct pl_turn *t, const struct pl_env *env,
                               const struct permit *p, struct pl_wr *body)
 {
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    if (t->rebuild)
+        return pl_finish_rebuild(t, env, p, body);
     if (t->change.step == PL_API_STEP_COMMIT)
         PL_TRY(sign_key(t, env, &carrier, p->record));
     return pl_finish_ceremony(t, env, p, pl_wr_span(&carrier), body);

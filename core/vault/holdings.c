@@ -2,6 +2,7 @@
  * file decides who sees which copy, and keeps the milestones by which copies are dated. */
 #include "vault/holdings.h"
 #include "vault/member/member.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <string.h>
 
@@ -113,6 +114,7 @@ static pl_err describe(struct pl_api_holding *out, const struct pl_turn *t,
                                    .recoverable = is_recoverable(r),
                                    .team = is_teams(t, r),
                                    .vault_left = r->born < when->vault_left};
+    pl_cards_describe(out, t, env, r);
     return pl_holding_digest(env->crypto, out->digest, env->self->vault_id, r->handle);
 }
 

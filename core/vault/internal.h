@@ -8,6 +8,7 @@
 #include "vault/arrival.h"
 #include "vault/collateral.h"
 #include "vault/map.h"
+#include "vault/quota.h"
 #include "vault/team.h"
 #include "vault/versions.h"
 
@@ -271,6 +272,8 @@ struct record *pl_record_reshape(struct record *copy, const struct change *ch);
 /* KEY_TYPE_OP, KEY_THRESHOLD or KEY_NOT_EXPORTABLE if no policy can allow this operation on this
  * key. */
 PL_CHECKED pl_err pl_record_fits(const struct record *r, enum pl_op op);
+/* Whether a share is sealed as version 1 of versions.h, whose public bytes are its cards. */
+bool pl_share_is_versioned(const struct record *r);
 /* Opens a share into the arena. */
 PL_CHECKED pl_err pl_record_share(struct pl_span *out, const struct pl_env *env,
                                   const struct record *r);
@@ -358,63 +361,6 @@ size_t pl_order_from(const struct order *o, struct record **out, size_t max, uin
 size_t pl_order_newest(const struct order *o, struct record **out, size_t max);
 void pl_order_replace(struct order *o, struct record *old, struct record *with); /* NULL: goes */
 void pl_order_free(struct order *o); /* and puts its records */
-
-/* ---- quota.c ------------------------------------------------------------------------------------
- */
-
-enum {
-    WINDOW_ID = 16,
-    WINDOWS_MAX = 4096, /* of one key's quotas: four times what one policy can have */
-    USES_MAX = WINDOWS_MAX + PL_POLICY_PRINCIPALS, /* with the counters of passkeys */
-    COUNTED_MAX = 64,                              /* of them for one request */
-    CHARGE_BYTES = WINDOW_ID + 8 + 4,
-    CHARGES_BYTES = (COUNTED_MAX + PL_STATEMENTS_MAX) * CHARGE_BYTES,
-    USES_BYTES = 24 + USES_MAX * (WINDOW_ID + 1 + 16), /* as pl_code_uses writes them */
-};
-struct window {
-    uint8_t id[WINDOW_ID];
-    int64_t ends_s;
-    uint32_t used;
-    bool counter; /* no window: `used` is the highest that this passkey counted; id: of its key */
-};
-/* What is kept of a key's quotas and passkeys, from their first use on: other keys have none. */
-struct uses {
-    uint64_t last;  /* the entry that charged it last */
-    int64_t seen_s; /* a time that had certainly come by then; windows that ended are not kept */
-    uint32_t n;
-    struct window at[]; /* by id, ascending */
-};
-/* A quota that counts this operation, and one principal that the caller is. */
-struct counted {
-    uint8_t id[WINDOW_ID], quota;
-    bool twin, full;
-    uint64_t who; /* its bit; all bits for a quota by key */
-    int64_t opens_s;
-};
-/* What a passkey signed, with a counter that went on. */
-struct tap {
-    const uint8_t *id;
-    uint32_t count;
-};
-/* Before the decision, under the mutex: passkeys whose counter went back, as far as this key saw.
- */
-void pl_ask_counters(const struct pl_vault *v, struct pl_turn *t);
-/* Before the decision: which windows; under the mutex, whether they have room. After it: what the
- * entry charges, or, for a principal, when there will be room. */
-PL_CHECKED pl_err pl_prepare_quotas(struct pl_turn *t, struct pl_crypto *c);
-void pl_ask_quotas(const struct pl_vault *v, struct pl_turn *t);
-PL_CHECKED pl_err pl_charge_quotas(const struct pl_vault *v, struct pl_turn *t);
-bool pl_tell_quota(const struct pl_turn *t, struct pl_wr *out); /* false: it was no quota */
-/* For state.c and snapshot.c. */
-PL_CHECKED pl_err pl_uses_reserve(struct pl_vault *v, const struct change *ch);
-void pl_uses_apply(struct pl_vault *v, const struct change *ch, uint64_t index);
-void pl_uses_remove(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES]);
-bool pl_uses_are_valid(struct pl_span written); /* empty, or as pl_uses_write() writes them */
-void pl_uses_free(struct pl_vault *v);
-void pl_code_uses(struct coder *k, void *value);
-/* What is kept of this key, for another vault; nothing when nothing is. */
-PL_CHECKED pl_err pl_uses_write(struct pl_wr *w, const struct pl_vault *v,
-                                const uint8_t handle[static PL_HANDLE_BYTES]);
 
 /* ---- register_state.c: for state.c and snapshot.c -------------------------------------------- */
 
@@ -525,6 +471,7 @@ struct pl_vault {
     struct uses *uses_next; /* reserved for the next change */
     struct pl_map policies; /* digest -> struct policy_ref *, not counted */
     struct pl_map pages;    /* SHA-256 of a log's origin -> struct page */
+    struct pl_map shares;   /* commitment -> the handle of the oldest share that has it */
     struct pl_map rounds;   /* see member/rounds.c */
     size_t round_slots;
     struct searches searches;
@@ -564,6 +511,10 @@ PL_CHECKED pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env,
 /* Appends a voucher for the parcel if the team owns the key, and otherwise nothing. */
 PL_CHECKED pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t,
                                    const struct pl_env *env, struct pl_span parcel);
+
+/* PARCEL unless the voucher's vault has signed this text. It need not be listed. */
+PL_CHECKED pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
+                                    const struct pl_api_voucher *voucher, struct pl_span text);
 
 /* Is each request and approval dated after this time? Who signed before did not know of it. */
 bool pl_signed_after(const struct pl_turn *t, int64_t s);
@@ -665,6 +616,8 @@ struct transfer_request {
     struct holders there;                        /* those that the target starts with */
     int64_t not_after_s;                         /* of the target's import key: */
     struct pl_hpke_public public_key;
+    uint8_t machine[32];   /* SHA-256 of the target's platform id */
+    struct pl_wr siblings; /* of a share that arrives with cards: the other shares' commitments */
     /* As they were at the commit. `uses` also holds those that a create received. */
     struct birth birth;
     struct pl_wr uses;
@@ -772,6 +725,8 @@ struct pl_turn {
     struct transfer_request transfer;
     struct arrival arrival;
     struct ceremony *ceremony; /* in the arena, as the items of a use are; NULL: none */
+    struct rebuild *rebuild;   /* likewise */
+    bool imitation;            /* an older share in this vault has the commitment of `record` */
     struct round opened;       /* the key's open ceremony when the turn began */
     bool received;             /* create: from a parcel, or as a new member of a threshold key */
     bool lacks_key;            /* create, rotate: `sealed` holds no key; see struct pl_generation */

@@ -3,6 +3,7 @@
 #include "policy/params.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <string.h>
 
@@ -186,7 +187,8 @@ static pl_err read_explain(struct pl_turn *t, struct pl_api_create *m, struct pl
 static pl_err read_body(struct pl_turn *t, const struct pl_env *env, struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = t->call.body, .scratch = env->secrets};
-    pl_err e = t->call.op == PL_OP_CEREMONY
+    pl_err e = t->call.rebuild ? pl_read_rebuild(t, env, &in)
+               : t->call.op == PL_OP_CEREMONY
                    ? pl_read_ceremony(t, &m->statements, env, &in)
                    : (t->call.explain ? read_explain : readers[t->call.op])(t, m, &in);
     if (e != PL_OK) {
@@ -579,6 +581,8 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
 static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
 {
     const struct birth *b = &t->record->birth;
+    if (t->rebuild)
+        return pl_prepare_rebuild(t, env);
     if (t->ceremony)
         return pl_prepare_ceremony(t, env);
     if (pl_record_fits(t->record, t->call.op) != PL_OK)
@@ -671,12 +675,14 @@ pl_err pl_turn_prepare(struct pl_turn *t, const struct pl_env *env)
 {
     size_t mark = pl_arena_mark(env->secrets);
     pl_err e = prepare(t, env);
-    if (e == PL_OK && (pl_op_is_use(t->call.op) || t->ceremony)) { /* finish needs the request */
+    if (e == PL_OK && (pl_op_is_use(t->call.op) || t->ceremony || t->rebuild)) {
+        /* finish needs the request */
         t->use.arena = env->secrets;
         t->use.mark = mark;
         return PL_OK;
     }
     t->ceremony = NULL;
+    t->rebuild = NULL;
     pl_arena_release(env->secrets, mark); /* the share is sealed now, or not wanted */
     return e;
 }

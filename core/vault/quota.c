@@ -386,3 +386,40 @@ pl_err pl_uses_write(struct pl_wr *w, const struct pl_vault *v,
         pl_code_uses(&k, &u);
     return pl_wr_end(w);
 }
+
+static void free_uses(struct uses **u) { free(*u); }
+
+static struct window higher(struct window a, struct window b)
+{
+    a.used = a.used > b.used ? a.used : b.used;
+    a.ends_s = a.ends_s > b.ends_s ? a.ends_s : b.ends_s;
+    return a;
+}
+
+static void merge_windows(struct uses *out, const struct uses *a, const struct uses *b)
+{
+    for (uint32_t i = 0, j = 0; i < a->n || j < b->n; out->n++) {
+        const int order = i == a->n   ? 1
+                          : j == b->n ? -1
+                                      : memcmp(a->at[i].id, b->at[j].id, WINDOW_ID);
+        out->at[out->n] = order < 0 ? a->at[i] : order > 0 ? b->at[j] : higher(a->at[i], b->at[j]);
+        i += order <= 0;
+        j += order >= 0;
+    }
+}
+
+pl_err pl_uses_merge(struct pl_wr *out, struct pl_span a, struct pl_span b)
+{
+    struct uses *x PL_CLEANUP(free_uses) = NULL, *y PL_CLEANUP(free_uses) = NULL;
+    if (!a.n && !b.n)
+        return PL_OK;
+    PL_REQUIRE(read_uses(&x, a.n ? a : b) == PL_OK && read_uses(&y, b.n ? b : a) == PL_OK, PARCEL);
+    struct uses *both PL_CLEANUP(free_uses) =
+        calloc(1, sizeof(*both) + ((size_t)x->n + y->n) * sizeof(struct window));
+    PL_REQUIRE(both, NO_MEMORY);
+    both->seen_s = x->seen_s < y->seen_s ? x->seen_s : y->seen_s;
+    merge_windows(both, x, y);
+    PL_REQUIRE(both->n <= USES_MAX, PARCEL);
+    pl_code_uses(&(struct coder){.w = out}, (void *)&both);
+    return pl_wr_end(out);
+}

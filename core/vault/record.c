@@ -162,6 +162,9 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
     /* A ceremony generates a prepared key. Its first parcels are subject to pl_check_transfer(). */
     if (r->state == PL_STATE_PREPARED && (op == PL_OP_CEREMONY || op == PL_OP_REPLICATE))
         return PL_OK;
+    /* A frozen share still helps to rebuild another, which is then frozen too. */
+    if (r->state == PL_STATE_FROZEN && op == PL_OP_CEREMONY && r->birth.type == PL_KEY_RAW_SHARE)
+        return PL_OK;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));
     return pl_state_next(out, r->state, event);
 }
@@ -231,16 +234,29 @@ pl_err pl_record_open(struct pl_crypto *c, uint8_t *out, const struct pl_vault_k
     return e;
 }
 
+/* A share that got its cards here has no flag, since released auditors would refuse one in the
+ * entry that restores it. Bare ciphertext has these 28 bytes of a header with probability 2^-224.
+ */
+bool pl_share_is_versioned(const struct record *r)
+{
+    struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n));
+    struct key_version v;
+    return r->birth.received_share ||
+           (pl_version_next(&in, &v) && v.number == 1 && v.created_s == 0 &&
+            pl_span_zero(pl_span(v.seed, VERSION_SEED_BYTES)));
+}
+
 pl_err pl_record_share(struct pl_span *out, const struct pl_env *env, const struct record *r)
 {
     const struct version_seal at = {env->crypto, env->keys, r->handle};
     struct key_version v = {.sealed = pl_span(r->sealed, r->sealed_n)};
-    if (r->birth.received_share)
+    const bool versioned = pl_share_is_versioned(r);
+    if (versioned)
         PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), 1));
     const size_t n = pl_version_secret_bytes(&v);
     uint8_t *share = pl_arena_take(env->secrets, n);
     PL_REQUIRE(share, NO_MEMORY);
     *out = pl_span(share, n);
-    return r->birth.received_share ? pl_version_open(share, &at, &v)
-                                   : pl_record_open(env->crypto, share, env->keys, r);
+    return versioned ? pl_version_open(share, &at, &v)
+                     : pl_record_open(env->crypto, share, env->keys, r);
 }

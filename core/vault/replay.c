@@ -97,9 +97,10 @@ static pl_err check_rotate(const struct pl_vault *v, struct pl_crypto *c, struct
 static pl_err check_ceremony(const struct pl_vault *v, struct pl_crypto *c, struct change *ch)
 {
     const struct record *r = ch->has_handle ? pl_vault_find(v, ch->handle) : NULL;
-    PL_REQUIRE(r && r->birth.typed.threshold, ENTRY_BODY);
-    PL_REQUIRE(ch->min_version >= 1 && ch->min_version <= ch->use.version &&
-                   ch->use.version <= VERSIONS_MAX,
+    PL_REQUIRE(r && ch->min_version <= ch->use.version && ch->use.version <= VERSIONS_MAX,
+               ENTRY_BODY);
+    PL_REQUIRE(r->birth.type == PL_KEY_RAW_SHARE ? ch->use.version == 0
+                                                 : r->birth.typed.threshold && ch->min_version >= 1,
                ENTRY_BODY);
     return pl_span_zero(PL_ARR(ch->sealed_sha256)) ? PL_OK : match_material(v, c, ch);
 }

@@ -20,6 +20,8 @@ static const struct route routes[] = {
     {"GET", "profiles", PL_OP_READ_POLICY},
     /* Another view of the key. */
     {"GET", "ceremony", PL_OP_DESCRIBE},
+    /* The ceremony of a split secret. */
+    {"POST", "rebuild", PL_OP_CEREMONY},
 };
 
 static bool takes_handle(enum pl_op op) { return op != PL_OP_CREATE && op != PL_OP_LIST; }
@@ -131,6 +133,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     }
     out->profiles = pl_span_is(word, "profiles");
     out->ceremony = pl_span_is(word, "ceremony");
+    out->rebuild = pl_span_is(word, "rebuild");
     out->batch = take(&word, "batch/");
     PL_TRY(read_staged(out, &word));
     PL_TRY(match(out, method, word));

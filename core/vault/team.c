@@ -124,9 +124,13 @@ static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const str
         *out = source.use[PL_USE_ATTESTATION];
         return PL_OK;
     }
+    out->type = PL_PUB_P256;
+    if (t->rebuild && memcmp(voucher->vault_id, env->self->vault_id, HOLDER_BYTES) == 0) {
+        memcpy(out->raw, vouching(t, env)->claim.key, sizeof(out->raw));
+        return PL_OK;
+    }
     env->vault_line(env->vault_claims_arg, &line, voucher->vault_id);
     PL_REQUIRE(line.verified, GENERATION_AWAITED);
-    out->type = PL_PUB_P256;
     memcpy(out->raw, line.key, sizeof(out->raw));
     return PL_OK;
 }
@@ -152,13 +156,23 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     return pl_api_write_voucher(out, &m);
 }
 
+pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
+                         const struct pl_api_voucher *voucher, struct pl_span text)
+{
+    struct pl_pub key;
+    uint8_t vouched[VOUCHED_BYTES];
+    PL_TRY(voucher_key(&key, t, env, voucher));
+    PL_TRY(vouched_text(vouched, env->crypto, text, voucher));
+    PL_REQUIRE(pl_pub_verify(env->crypto, &key, PL_ARR(vouched), voucher->signature) == PL_OK,
+               PARCEL);
+    return PL_OK;
+}
+
 static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = m->voucher, .scratch = env->secrets};
     struct pl_api_voucher voucher;
-    struct pl_pub key;
-    uint8_t text[VOUCHED_BYTES];
     PL_REQUIRE(m->has_voucher, PARCEL);
     PL_TRY(pl_api_read_voucher(&voucher, &in));
     pl_arrival_vouched(t, voucher.vault_id);
@@ -167,10 +181,7 @@ static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
                PARCEL);
     if (!voucher.has_provenance)
         memset(voucher.provenance, 0, sizeof(voucher.provenance));
-    PL_TRY(voucher_key(&key, t, env, &voucher));
-    PL_TRY(
-        vouched_text(text, env->crypto, t->ceremony ? pl_ceremony_terms(t) : m->parcel, &voucher));
-    PL_REQUIRE(pl_pub_verify(env->crypto, &key, PL_ARR(text), voucher.signature) == PL_OK, PARCEL);
+    PL_TRY(pl_voucher_verify(t, env, &voucher, t->ceremony ? pl_ceremony_terms(t) : m->parcel));
     if (t->ceremony)
         memcpy(&t->change.birth.provenance, voucher.provenance, sizeof(voucher.provenance));
     return PL_OK;

@@ -1,4 +1,5 @@
 #include "vault/member/member.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -80,6 +81,9 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     if (t->record)
         pl_record_get(t->record);
     pl_note_search(v, t);
+    if (t->record && (call->rebuild || call->op == PL_OP_HAND_OVER))
+        t->imitation = pl_is_team_share(t->record) &&
+                       pl_oldest_share(v, t->record->birth.commitment) != t->record;
     if (call->op == PL_OP_CEREMONY)
         pl_open_rounds_get_ceremony(&t->opened, v, call->handle);
     t->policy = t->record ? t->record->policy : pl_vault_decoy(v, call->handle);
@@ -138,6 +142,7 @@ void pl_release_uses(struct pl_turn *t)
         pl_arena_release(t->use.arena, t->use.mark);
     t->use.arena = NULL;
     t->ceremony = NULL;
+    t->rebuild = NULL;
 }
 
 void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
@@ -159,6 +164,7 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     t->roster = NULL;
     pl_wr_free(&t->sealed);
     pl_wr_free(&t->transfer.uses);
+    pl_wr_free(&t->transfer.siblings);
     pl_release_uses(t);
     pl_wr_free(&t->document);
     pl_wipe(t->arrival.question.mac, sizeof(t->arrival.question.mac));

@@ -247,6 +247,7 @@ struct pl_call {
     bool copies;                    /* describe: the client reads the members about other copies */
     bool provenance;                /* describe: it reads those about the provenance */
     bool ceremony;                  /* describe: the state of a threshold key instead */
+    bool rebuild;                   /* ceremony: of a split secret; see vault/rebuild/rebuild.h */
     uint8_t staged[32];             /* promote, revoke: which */
     bool batch;                     /* the body holds several uses */
     bool has_via;                   /* set by pl_turn_follow_up() alone: the wrapped_blob */

@@ -40,6 +40,10 @@ test('compat_backup', find_program('backup.py'), env: compat_env, depends: compa
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup_pins', find_program('backup_pins.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+foreach commit : ['bbe2c74c']
+  test('compat_shares_' + commit, find_program('shares.py'), args: commit, env: compat_env,
+    depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+endforeach
 test('compat_receipts', find_program('receipts.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_collateral', find_program('collateral.py'), env: compat_env, depends: compat_depends,

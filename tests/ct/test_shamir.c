@@ -55,6 +55,28 @@ TEST(splitting_and_interpolating_bare)
     }
 }
 
+TEST(terms_add_up_to_a_lost_share)
+{
+    struct pl_split s = fixed_split();
+    struct pl_share shares[N];
+    struct pl_arena a = start();
+    const struct pl_span points = pl_span(s.x, K);
+    memset(out, 0, sizeof(out));
+    CHECK_OK(pl_shamir_split(y, &s, PL_ARR(secret), pl_span(random_bytes, (K - 1) * LARGEST), &a));
+    rows(shares, &s, LARGEST);
+    CT_BEGIN();
+    ct_secret(y, K * LARGEST);
+    for (unsigned j = 0; j < K; j++)
+        CHECK_OK(pl_shamir_add_term(out, s.x[K], shares[j], points, &a));
+    CT_END();
+    CHECK(ct_is_secret(out, LARGEST));
+    ct_public(out, sizeof(out));
+    CHECK_BYTES(pl_span(out, LARGEST), shares[K].y);
+    CHECK_ERR(pl_shamir_add_term(out, 0, shares[0], points, &a), SHARE_POINT);
+    CHECK_ERR(pl_shamir_add_term(out, s.x[1], shares[0], points, &a), SHARE_POINT);
+    CHECK_ERR(pl_shamir_add_term(out, s.x[K], shares[K + 1], points, &a), SHARE_POINT);
+}
+
 /* Packs and splits 40 secret bytes; the shares are secret then. */
 static bool split_packed(struct pl_crypto *c, const struct pl_split *s, struct pl_arena *a)
 {

@@ -13,6 +13,7 @@ lib_relay = static_library('pl_relay', '../threshold/guards/relay.c', '../thresh
 # Each is fuzz_<name>.c with seeds in corpus/<name>/; see fuzz.h. What some need beside the core:
 fuzz_more = {
   'request': {'libs': [lib_relay], 'wraps': ['pl_hpke_open', 'pl_rsa_generate'], 'any_signature': true},
+  'rebuild': {'wraps': ['pl_import_unseal', 'pl_policy_text', 'pl_voucher_verify']},
   'ceremony': {'libs': [lib_relay], 'wraps': ['world_call'], 'any_signature': true},
   'agent_server': {'deps': [agent_dep], 'sources': 'agent_doubles.c', 'wraps': agent_doubles + ['poll', 'pthread_create']},
   'desk': {'deps': [client_sim_dep, locksmith_dep], 'any_signature': true,
@@ -129,7 +130,7 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'devices', 'pkcs11', 'servers', 'tool_files', 'web',
   'documents', 'host', 'manage', 'options',
-  'grub', 'h1', 'image', 'input', 'key_file', 'parcel', 'parts', 'pe', 'record', 'roster', 'vault_list',
+  'grub', 'h1', 'image', 'input', 'key_file', 'parcel', 'parts', 'pe', 'rebuild', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',

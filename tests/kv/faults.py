@@ -113,11 +113,8 @@ def vaults_lost(agents):
         stop(victim)
         pleiad('dev', 'up', '--replace', str(vaults()[victim]['number']))
         done = at('ann', 'repair', '--all')
-        if n == 0:
-            ok('an administrator who may not read the values cannot give them new shares',
-               'run `pleiad repair --all` as app [DENIED]' in said(done), said(done))
-            done = at('app2', 'repair', '--all')
-        ok('after a lost vault, a repair by a member of the group does', done.returncode == 0, said(done))
+        ok('after a lost vault, an administrator repairs the values, with or without the right to read them',
+           done.returncode == 0, said(done))
     ok('running agents read every version after three of the four vaults were lost',
        all(agent.value('many', version) == value for agent in agents for version, value in expected.items()),
        read(agents[0].log), read(agents[1].log))

@@ -10,6 +10,7 @@ from world import must
 
 class ByHand(Operators):
     """It has no custodians, and so no backups."""
+    rebuilds = False
 
     def set_up(self):
         self.does('ann', 'team', 'init', 'ann', '--no-passphrase')

@@ -71,9 +71,9 @@ class Model:
         return max([self.unrepaired] + [thing.missing for thing in self.having(ACTIVE, FROZEN)])
 
     def repaired(self):
-        """A frozen key gets no new copy."""
+        """A frozen key gets no new copy, unless the vaults rebuild it."""
         self.unrepaired = 0
-        for thing in self.having(ACTIVE):
+        for thing in self.having(ACTIVE) + [thing for thing in self.having(FROZEN) if thing.is_rebuilt]:
             thing.reshared |= thing.missing > 0
             thing.missing, thing.behind = 0, False
 

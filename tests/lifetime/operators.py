@@ -17,6 +17,8 @@ class Broken(Exception):
 
 
 class Operators(Reference):
+    rebuilds = True  # Its vaults can rebuild a lost share.
+
     def __init__(self, patience_s, verbose):
         self.patience_s, self.verbose = patience_s, verbose
         self.agents, self.agent_options = {}, ()

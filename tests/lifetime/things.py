@@ -26,6 +26,7 @@ class Thing(Promises):
     owner = None  # by default, the administrator who creates it
     shares_key = False  # Then a new one lacks the vaults that have left since the last repair.
     omissions = ()  # the events in which a guide asks for a further step
+    is_rebuilt = False  # The vaults rebuild its lost shares among themselves, even while it is frozen.
     derives = False  # It is a threshold key whose members derive its versions.
 
     def __init__(self, team, kind, admin, options=''):
@@ -209,7 +210,7 @@ class RsaSigner(Signer):
 
 class Secret(Key):
     operations, rotate = 'export', None
-    has_named_shares = True
+    has_named_shares = is_rebuilt = True
 
     def create(self):
         self.team.main(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
@@ -227,7 +228,7 @@ class Secret(Key):
         self.team.main(self.user, 'key', 'reshare', '--key', self.key)
 
     def repairer(self):
-        return self.user
+        return None if self.team.rebuilds else self.user
 
 
 class Attested(Key):
@@ -263,6 +264,7 @@ class Attested(Key):
 
 class Disk(Attested):
     operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
+    is_rebuilt = True
 
     def holders(self):
         return []
@@ -301,7 +303,8 @@ class Disk(Attested):
             os.remove(old_shares)
 
     def repair(self, admin):
-        self.team.insist(self.reshare, admin)
+        if not self.team.rebuilds:
+            self.team.insist(self.reshare, admin)
         self.follow_up(admin)
 
 

@@ -5,6 +5,7 @@
  * in its environment it releases truly; PL_LIE=session: the evidence of its sessions is for another
  * connection; PL_LIE=busy: of three who ask for evidence two are told to come again; PL_LIE=full:
  * of three requests two find no room; PL_LIE=filled: for the first three seconds none does.
+ * With PL_LIE=term, it contributes a wrong term when a lost share is rebuilt.
  * With PL_LEAK it never lies; the private key of its channel is written to that file.
  * With PL_TELL, the path of a socket, whoever listens there says what is lied: see edit.c. */
 #include "api/api.h"
@@ -12,6 +13,7 @@
 #include "platform/net/stream.h"
 #include "platform/platform.h"
 #include "platform/tls/tls.h"
+#include "shamir/shamir.h"
 #include "threshold/agree.h"
 #include "threshold/frost.h"
 #include "threshold/subkeys.h"
@@ -83,6 +85,16 @@ void __wrap_pl_agree_part(uint8_t out[static PL_AGREE_PART_BYTES],
     __real_pl_agree_part(out, key, share, peer, entropy);
     if (corrupts_results())
         out[PL_POINT_BYTES - 1] ^= 0x80; /* a valid point, so only the proof shows the fault */
+}
+
+__typeof__(pl_shamir_add_term) __real_pl_shamir_add_term, __wrap_pl_shamir_add_term;
+
+pl_err __wrap_pl_shamir_add_term(uint8_t *sum, uint8_t at, struct pl_share share,
+                                 struct pl_span points, struct pl_arena *a)
+{
+    const char *other = getenv("PL_LIE");
+    sum[0] ^= other && strcmp(other, "term") == 0;
+    return __real_pl_shamir_add_term(sum, at, share, points, a);
 }
 
 /* Flips a bit in each part that `out` has after `from`. */

@@ -7,6 +7,8 @@
  *     flag frozen, its copies, quota windows and passkey counters (pl_code_annex), then per version
  *     u32 number, i64 time of creation, 16 seed, vec its material
  *
+ * A share may be followed by its cards, and a rebuilt one then by notes (vault/rebuild/rebuild.h).
+ *
  * HPKE's info names the target, and its associated data is the digest of the policy there.
  */
 #ifndef PL_VAULT_OPS_PARCEL_H
@@ -55,6 +57,12 @@ struct parcel_binding {
 };
 void pl_parcel_bind(struct parcel_binding *out, const uint8_t target[static 32],
                     const uint8_t policy_sha256[static 32]);
+
+/* Verifies t->transfer.offer against the key's policy, and sets the target's key and machine. */
+PL_CHECKED pl_err pl_transfer_verify_target(struct pl_turn *t, const struct pl_env *env);
+/* Seals a parcel to that target, for the policy t->document, and appends the answer. */
+PL_CHECKED pl_err pl_parcel_send(const struct pl_turn *t, const struct pl_env *env,
+                                 const struct permit *p, struct pl_span plain, struct pl_wr *body);
 
 /* Whether the target of this transfer will ask for a confirmation, unless the quorum delivers it.
  */

@@ -3,6 +3,7 @@
  * this vault did not generate it. */
 #include "policy/params.h"
 #include "vault/ops/parcel.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <string.h>
 
@@ -65,6 +66,8 @@ static pl_err seal_versions(struct pl_turn *t, const struct pl_env *env, struct 
         PL_REQUIRE(item.created_s >= 0 && item.created_s < TIME_MAX_S, PARCEL);
         struct key_version v = {.number = number, .created_s = item.created_s, .seed = item.seed};
         PL_TRY(take_material(&v, &secret, key, env, b->type, item.material));
+        if (b->type == PL_KEY_RAW_SHARE && pl_rd_left(&k->r) > 0)
+            return pl_receive_with_cards(t, env, secret, &k->r);
         PL_TRY(pl_seal_version(t, env, &v, secret));
     }
     PL_REQUIRE(pl_rd_end(&k->r) == PL_OK, PARCEL);

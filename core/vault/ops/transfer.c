@@ -6,6 +6,7 @@
 #include "policy/transfer.h"
 #include "policy/unlock.h"
 #include "vault/ops/parcel.h"
+#include "vault/rebuild/rebuild.h"
 
 #include <string.h>
 
@@ -26,7 +27,7 @@ static pl_err choose_kem(struct pl_turn *t, const struct pl_env *env,
     return PL_OK;
 }
 
-static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
+pl_err pl_transfer_verify_target(struct pl_turn *t, const struct pl_env *env)
 {
     struct pl_api_import_key key;
     struct pl_claims claims;
@@ -37,6 +38,8 @@ static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_generation_check_target(env, t->roster, &claims, &key));
     PL_REQUIRE(pl_time_before(env->now, key.not_after) == PL_TRUE, IMPORT_EXPIRED);
     t->transfer.not_after_s = key.not_after;
+    PL_TRY(pl_sha256_one(env->crypto, t->transfer.machine,
+                         pl_span(claims.platform_id, claims.platform_id_n)));
     return choose_kem(t, env, &key);
 }
 
@@ -55,10 +58,11 @@ static pl_err choose_owner(const char **out, const struct pl_turn *t)
     return PL_OK;
 }
 
-/* Otherwise one member could gather a team's shares in one vault. */
+/* Otherwise one member could gather a team's shares in one vault, or pass off an imitation as the
+ * successor's share. */
 static bool is_beyond_one_member(const struct pl_turn *t, const struct pl_env *env)
 {
-    return pl_team_limits_creator(t, t->record->created) ||
+    return pl_team_limits_creator(t, t->record->created) || t->imitation ||
            (t->record->birth.type == PL_KEY_RAW_SHARE &&
             !pl_roster_succeeds(t->roster, env->self->vault_id, t->act.params.to_vault));
 }
@@ -73,7 +77,8 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     t->facts.beyond_transfer = pl_policy_names_team(p) && is_beyond_one_member(t, env);
     PL_TRY(pl_prepare_holders(t, env->self->vault_id));
     PL_TRY(choose_owner(&owner, t));
-    PL_TRY(verify_target(t, env));
+    PL_TRY(pl_transfer_verify_target(t, env));
+    PL_TRY(pl_cards_check_hand_over(t));
     PL_TRY(pl_random_secret(salt, sizeof(salt), env, "policy salt"));
     t->document = pl_wr_heap(PL_POLICY_BYTES);
     PL_TRY(pl_policy_relocate(&t->document, p, salt, owner, t->act.params.to_owner));
@@ -201,7 +206,35 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
     memcpy(head.handle, r->handle, sizeof(head.handle));
     PL_TRY(pl_parcel_stamp(&head, t, env, r));
     pl_code_parcel(&(struct coder){.w = out}, &head);
-    return put_material(out, env, r);
+    PL_TRY(put_material(out, env, r));
+    return head.stamp.n ? pl_cards_hand_over(out, t, r) : PL_OK;
+}
+
+pl_err pl_parcel_send(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
+                      struct pl_span plain, struct pl_wr *body)
+{
+    struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
+    struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
+    struct parcel_binding bound;
+    const struct pl_hpke_public *to = &t->transfer.public_key;
+    uint8_t policy_sha256[32];
+    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_ENTROPY_BYTES);
+    PL_REQUIRE(seed, NO_MEMORY);
+    PL_TRY(pl_random_secret(seed, PL_HPKE_ENTROPY_BYTES, env, "parcel"));
+    PL_TRY(pl_sha256_one(env->crypto, policy_sha256, pl_wr_span(&t->document)));
+    pl_wr_be64(&parcel, (uint64_t)to->kem << PARCEL_KEM_SHIFT | (uint64_t)t->transfer.not_after_s);
+    uint8_t *sealed = pl_wr_take(&parcel, plain.n + pl_hpke_overhead(to->kem));
+    PL_REQUIRE(sealed, NO_MEMORY);
+    pl_parcel_bind(&bound, t->act.params.to_vault, policy_sha256);
+    PL_TRY(pl_hpke_seal(env->crypto, sealed, to, seed, &bound.hpke, plain));
+    PL_TRY(pl_voucher_write(&voucher, t, env, pl_wr_span(&parcel)));
+    return pl_api_write_transferred(
+        body, &(struct pl_api_transferred){.index = p->index,
+                                           .parcel = pl_wr_span(&parcel),
+                                           .policy = pl_wr_span(&t->document),
+                                           .type = pl_key_type_word(p->record->birth.type),
+                                           .has_voucher = voucher.n > 0,
+                                           .voucher = pl_wr_span(&voucher)});
 }
 
 pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
@@ -210,30 +243,10 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
     const struct record *r = p->record;
     const size_t room =
         head_bytes(t) + PL_STAMP_BYTES + PARCEL_SECRET_BYTES + t->transfer.uses.n + r->sealed_n;
-    struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
-    struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
-    struct parcel_binding bound;
-    const struct pl_hpke_public *to = &t->transfer.public_key;
-    uint8_t policy_sha256[32];
-    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_ENTROPY_BYTES);
     uint8_t *plain = pl_arena_take(env->secrets, room);
-    PL_REQUIRE(seed && plain, NO_MEMORY);
+    PL_REQUIRE(plain, NO_MEMORY);
     struct pl_wr w = pl_wr_fixed(plain, room);
     PL_TRY(pl_wr_end(&t->transfer.uses));
     PL_TRY(put_parcel(&w, t, env, r));
-    PL_TRY(pl_random_secret(seed, PL_HPKE_ENTROPY_BYTES, env, "parcel"));
-    PL_TRY(pl_sha256_one(env->crypto, policy_sha256, pl_wr_span(&t->document)));
-    pl_wr_be64(&parcel, (uint64_t)to->kem << PARCEL_KEM_SHIFT | (uint64_t)t->transfer.not_after_s);
-    uint8_t *sealed = pl_wr_take(&parcel, w.n + pl_hpke_overhead(to->kem));
-    PL_REQUIRE(sealed, NO_MEMORY);
-    pl_parcel_bind(&bound, t->act.params.to_vault, policy_sha256);
-    PL_TRY(pl_hpke_seal(env->crypto, sealed, to, seed, &bound.hpke, pl_wr_span(&w)));
-    PL_TRY(pl_voucher_write(&voucher, t, env, pl_wr_span(&parcel)));
-    return pl_api_write_transferred(
-        body, &(struct pl_api_transferred){.index = p->index,
-                                           .parcel = pl_wr_span(&parcel),
-                                           .policy = pl_wr_span(&t->document),
-                                           .type = pl_key_type_word(r->birth.type),
-                                           .has_voucher = voucher.n > 0,
-                                           .voucher = pl_wr_span(&voucher)});
+    return pl_parcel_send(t, env, p, pl_wr_span(&w), body);
 }

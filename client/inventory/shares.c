@@ -1,0 +1,105 @@
+/* Whether the vaults can rebuild the shares of a split secret among themselves. */
+#include "client/inventory/health.h"
+#include "client/kinds/rebuild.h"
+#include "client/vault_list/team.h"
+#include "threshold/membership.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static unsigned count_cards(const struct pl_health_entry *e, enum pl_api_cards cards)
+{
+    unsigned n = 0;
+    PL_EACH_HOLDER(c, e)
+        n += c->presence == PL_HELD && c->cards.state == cards;
+    return n;
+}
+
+static bool is_in_use(const struct pl_health_entry *e)
+{
+    return e->kind == PL_KIND_SPLIT && !e->ended && !e->superseded && !e->damaged &&
+           e->key.verdict != PL_VERDICT_LOST;
+}
+
+/* Why they could not, even with cards; NULL if they could. */
+static const char *obstacle(const struct pl_health_entry *e)
+{
+    if (!e->takes_cards)
+        return "a share was moved, or there are more than 16";
+    PL_EACH_HOLDER(c, e)
+        if (c->presence == PL_HELD && !c->cards.rebuildable)
+            return c->cards.state ? "its policy does not let every administrator transfer it"
+                                  : "the team is not its only owner";
+    return NULL;
+}
+
+bool pl_entry_wants_cards(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->presence != PL_HELD || !c->cards.state ||
+            strcmp(c->holder.frozen_by, "restore") == 0)
+            return false;
+    return is_in_use(e) && e->takes_cards && count_cards(e, PL_API_CARDS_CURRENT) < e->total;
+}
+
+static bool had_other_share(const struct pl_health_entry *e, const struct pl_copy_health *lost)
+{
+    uint8_t line[PL_LINE_BYTES] = {(uint8_t)(lost - e->copy)};
+    memcpy(line + 1, lost->vault->machine, sizeof(line) - 1);
+    PL_EACH_HOLDER(c, e)
+        if (c->cards.machines.n % PL_LINE_BYTES == 0 && pl_lines_cross(c->cards.machines, line))
+            return true;
+    return false;
+}
+
+static bool would_expose(const struct pl_health_entry *e, const struct pl_copy_health *lost)
+{
+    const char *holder[PL_CARDS_MAX] = {0};
+    for (size_t i = 0; i < e->key.holders && i < PL_CARDS_MAX; i++)
+        holder[i] = e->copy[i].presence == PL_HELD ? e->copy[i].vault->vendor : NULL;
+    return !e->value_version &&
+           pl_share_would_expose(holder, e->need.to_survive, lost->vault->vendor);
+}
+
+bool pl_entry_rebuilds(const struct pl_health_entry *e, const struct pl_copy_health *lost)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->presence == PL_DELETED ||
+            (c->presence == PL_ABSENT && !c->at_successor && c->vault->member))
+            return false;
+    return is_in_use(e) && lost->presence == PL_ABSENT && lost->at_successor && !obstacle(e) &&
+           !had_other_share(e, lost) && !would_expose(e, lost) &&
+           !count_cards(e, PL_API_CARDS_MISSING) &&
+           count_cards(e, PL_API_CARDS_OUTDATED) >= e->need.to_survive;
+}
+
+bool pl_entry_rebuilds_any(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (pl_entry_rebuilds(e, c))
+            return true;
+    return false;
+}
+
+bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
+                       const struct pl_health_entry *e)
+{
+    *out = (struct pl_problem){.status = PL_HEALTH_OK};
+    if (!is_in_use(e) || e->fresh || !pl_roster_has_annex(pl_anchor_roster(h->hsm->anchor)))
+        return false;
+    PL_EACH_HOLDER(c, e)
+        if (c->presence == PL_HELD && !pl_vault_hides_nothing(c->vault))
+            return false;
+    const char *why = obstacle(e);
+    if (why) {
+        (void)snprintf(out->text, sizeof(out->text),
+                       "the vaults cannot rebuild a lost share, because %s; after a loss, somebody "
+                       "who may read it must reshare it",
+                       why);
+    } else if (pl_entry_wants_cards(e) && count_cards(e, PL_API_CARDS_MISSING)) {
+        (void)snprintf(out->text, sizeof(out->text),
+                       "the vaults are not yet prepared to rebuild a lost share");
+        (void)snprintf(out->command, sizeof(out->command), "pleiad repair --all");
+    }
+    return *out->text != '\0';
+}

@@ -1,0 +1,11 @@
+# Vaults rebuild the lost shares of split secrets.
+foreach script, scenarios : {
+  'relay.py': ['dishonest', 'states', 'imitations'],
+  'repairs.py': ['in_turn', 'unprepared', 'machines', 'faulty_helper'],
+}
+  foreach name : scenarios
+    test('rebuild_' + name, find_program(script), args: name, protocol: 'tap', timeout: 900,
+      env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()}, depends: reference_programs + [vaultd_lying],
+      suite: ['e2e', 'plain'] + (name == 'dishonest' ? [] : ['long']))
+  endforeach
+endforeach
