@@ -253,6 +253,7 @@ PL_CHECKED pl_err pl_holdings_again(struct pl_health **out, const struct pl_heal
 /* Adds the copies that only the same vault of such a report has shown. */
 PL_CHECKED pl_err pl_holdings_merge(struct pl_health *h, struct pl_health_vault *v,
                                     const struct pl_health_vault *complete);
+void pl_holdings_sort(struct pl_health_vault *v); /* once `held` is filled */
 /* Both give NULL if the vault has not shown that copy. */
 struct pl_held *pl_held_by_digest(const struct pl_health_vault *v, const uint8_t digest[static 32]);
 PL_CHECKED pl_err pl_held_find(struct pl_held **out, const struct pl_health *h,

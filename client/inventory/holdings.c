@@ -147,7 +147,7 @@ static pl_err take_page(void *arg, struct pl_health_vault *v, const struct pl_hs
 
 /* ---- All pages ------------------------------------------------------------------------------- */
 
-static void sort(struct pl_health_vault *v)
+void pl_holdings_sort(struct pl_health_vault *v)
 {
     if (v->held.n)
         qsort(v->held.p, v->held.n / sizeof(struct pl_held), sizeof(struct pl_held), by_digest);
@@ -167,7 +167,7 @@ pl_err pl_holdings_read(struct pl_health *h, size_t vaults, enum pl_source sourc
         v->held.n = v->shown.listed ? v->held.n : 0;
         if (v->unwitnessed && v->error == PL_OK)
             v->error = PL_FAIL(WITNESSES_AWAY);
-        sort(v);
+        pl_holdings_sort(v);
     }
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     return PL_OK;
@@ -199,7 +199,7 @@ pl_err pl_holdings_merge(struct pl_health *h, struct pl_health_vault *v,
     PL_TRY(pl_wr_end(&hidden));
     pl_wr_bytes(&v->held, pl_wr_span(&hidden));
     PL_TRY(pl_wr_end(&v->held));
-    sort(v);
+    pl_holdings_sort(v);
     v->shown.complete = true;
     v->source = PL_FROM_DIGESTS;
     return PL_OK;

@@ -267,6 +267,9 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     const pl_err e = pl_kv_entry_parse(s->reader, v);
     if (e != PL_OK)
         return damaged(&named->recorded, s->report, named->name, "record", e);
+    named->version = 0;
+    PL_EACH_SLOT(slot, slots)
+        named->version = slot->version > named->version ? slot->version : named->version;
     if (named->guarded)
         condense(s, &s->reader->slots);
     named->added_s = s->reader->added_s;
@@ -281,7 +284,7 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     return PL_OK;
 }
 
-static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
+pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
 {
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
     struct pl_span label, descriptor;
@@ -313,7 +316,7 @@ static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
 static void on_newer(void *arg, const struct pl_value *v)
 {
     struct pl_sources *s = arg;
-    const pl_err e = s->failure ? s->failure : take_value(s, v);
+    const pl_err e = s->failure ? s->failure : pl_sources_take(s, v);
     s->failure = e == PL_OK ? NULL : e;
     const struct pl_named *named = pl_sources_find(s, v->name);
     if (named && named->recorded)

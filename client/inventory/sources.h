@@ -23,6 +23,7 @@ struct pl_named {
     struct pl_span sets;
     struct pl_kv_slots slots;
     struct pl_kv_slots settled; /* as they were before the vaults were asked */
+    uint32_t version;           /* of its newest value */
     bool guarded;
     int64_t added_s;
 };
@@ -55,6 +56,10 @@ void pl_sources_free(struct pl_sources *s);
 PL_CHECKED pl_err pl_sources_read(struct pl_sources *s);
 /* Reads the records that have changed since, and notes what could not be read. */
 PL_CHECKED pl_err pl_sources_reread(struct pl_sources *s);
+/* Takes the newest value of one record. */
+PL_CHECKED pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v);
+/* take.c: matches and judges everything, once the report has the vaults' copies. */
+PL_CHECKED pl_err pl_sources_add_items(struct pl_sources *s);
 /* Notes the faults of its pins in the name's recorded entry, once that has its holdings. */
 void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named);
 struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name);

@@ -101,7 +101,7 @@ static int by_name(const void *a, const void *b)
                   (*(struct pl_health_entry *const *)b)->key.name);
 }
 
-static pl_err add_items(struct pl_sources *s)
+pl_err pl_sources_add_items(struct pl_sources *s)
 {
     struct pl_health *h = s->report;
     for (struct pl_named *named = s->names; named; named = named->next)
@@ -237,7 +237,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order)
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
     PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
     PL_TRY(pl_sources_reread(&s));
-    PL_TRY(add_items(&s));
+    PL_TRY(pl_sources_add_items(&s));
     PL_TRY(find_unaccounted(&s, as_operator ? as_operator : h->hsm));
     return pl_health_summarise(h);
 }

@@ -220,6 +220,9 @@ struct pl_listing {
 /* Fails only if no vault can be listed. A further call adds what has changed since. Free *l in any
  * case. */
 PL_CHECKED pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l);
+/* Adds a slot of the listing's kind, as if that vault had listed it. l->name is left unsorted. */
+PL_CHECKED pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                                 const struct pl_api_record_slot *slot);
 const struct pl_listed *pl_listing_find(const struct pl_listing *l, const char *name);
 /* Whether the name must be read to learn what its pins say. */
 static inline bool pl_listed_is_doubted(const struct pl_listed *l)

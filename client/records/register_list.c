@@ -205,6 +205,12 @@ static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, siz
     return take_value(l, reg, vault, &cell, slot->promised);
 }
 
+pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                      const struct pl_api_record_slot *slot)
+{
+    return (l->guarded ? take_guarded : take_slot)(l, reg, vault, slot);
+}
+
 static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                         const struct pl_api_record_slot *slot)
 {
@@ -239,7 +245,7 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
     }
     PL_TRY(m.mark.n ? take_mark(l, reg, vault, m.mark.v) : PL_OK);
     for (size_t i = 0; i < m.slots.n; i++)
-        PL_TRY((l->guarded ? take_guarded : take_slot)(l, reg, vault, &m.slots.v[i]));
+        PL_TRY(pl_listing_add(l, reg, vault, &m.slots.v[i]));
     *out_more = m.more;
     if (!m.pending || m.more) /* what may still be undone is listed again */
         *cursor = m.next;

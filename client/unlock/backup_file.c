@@ -181,23 +181,29 @@ void pl_backup_reader_close(struct pl_backup_reader *r)
     pl_parts_free(&r->parts);
 }
 
+pl_err pl_backup_reader_end(struct pl_backup_event *out, struct pl_backup_reader *r)
+{
+    while (!r->chain.complete)
+        PL_TRY(pl_backup_reader_next(r));
+    out->date_s = r->parts.m.date;
+    out->quorum = (unsigned)r->parts.m.custodian_quorum;
+    out->keys = r->page.m.keys;
+    out->records = r->page.m.records;
+    out->left_out = r->page.m.left_out;
+    out->unchecked = !pl_hsm_has_file(r->set->path, PL_INDEX_FILE);
+    while (!feof(r->file)) {
+        PL_TRY(read_line(r));
+        if (r->line.n)
+            return fault(r, PL_FAIL(BACKUP_MIXED), "it follows the last page");
+    }
+    return PL_OK;
+}
+
 static pl_err read_all(struct pl_backup_event *out, const struct pl_backup_set *set)
 {
     struct pl_backup_reader r PL_CLEANUP(pl_backup_reader_close) = {0};
     PL_TRY(pl_backup_reader_open(&r, set, out->vault_id));
-    while (!r.chain.complete)
-        PL_TRY(pl_backup_reader_next(&r));
-    out->date_s = r.parts.m.date;
-    out->quorum = (unsigned)r.parts.m.custodian_quorum;
-    out->keys = r.page.m.keys;
-    out->records = r.page.m.records;
-    out->left_out = r.page.m.left_out;
-    while (!feof(r.file)) {
-        PL_TRY(read_line(&r));
-        if (r.line.n)
-            return fault(&r, PL_FAIL(BACKUP_MIXED), "it follows the last page");
-    }
-    return PL_OK;
+    return pl_backup_reader_end(out, &r);
 }
 
 void pl_backup_fail(struct pl_backup_event *event, pl_err e)
@@ -282,6 +288,16 @@ pl_err pl_backup_report(const struct pl_backup_order *order, const struct pl_bac
     return event->error ? event->error : PL_OK;
 }
 
+static pl_err verify_index(const struct pl_backup_order *order, const struct pl_backup_set *set)
+{
+    struct pl_backup_event event = {.path = set->path, .team = set->m.team};
+    struct pl_index_head head;
+    pl_hsm_enter();
+    const pl_err e = pl_index_check(&head, set);
+    pl_backup_fail(&event, e == PL_OK && head.incomplete ? PL_FAIL(BACKUP_INCOMPLETE) : e);
+    return event.error ? pl_backup_report(order, &event) : PL_OK;
+}
+
 static pl_err verify_one(const struct pl_backup_order *order, const char *path)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
@@ -295,7 +311,7 @@ static pl_err verify_one(const struct pl_backup_order *order, const char *path)
         const pl_err e = pl_backup_report(order, &event);
         first = first == PL_OK ? e : first;
     }
-    return first;
+    return first == PL_OK ? verify_index(order, &set) : first;
 }
 
 pl_err pl_backup_verify(const struct pl_backup_order *given)

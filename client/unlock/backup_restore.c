@@ -170,6 +170,18 @@ static pl_err open_backup(struct restoring *r, const char *path)
     return PL_OK;
 }
 
+/* A successor restores only one backup, so nobody may choose an incomplete one unawares. */
+static pl_err refuse_incomplete(const struct restoring *r)
+{
+    struct pl_index_head head;
+    if (r->order.force || pl_index_peek(&head, &r->set) != PL_OK || !head.incomplete)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(BACKUP_PARTIAL),
+                          "%s lacks items, which `pleiad constellation backup --verify` names; "
+                          "name an earlier backup, or restore this one with --force",
+                          r->set.path);
+}
+
 static pl_err choose_backup(struct restoring *r)
 {
     struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
@@ -297,6 +309,7 @@ pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_
     r->roster = pl_anchor_roster(r->team->anchor);
     PL_TRY(pl_backup_order_read(&r->order, order));
     PL_TRY(choose_backup(r));
+    PL_TRY(refuse_incomplete(r));
     inspect_all(r);
     pl_hsm_enter();
     if (!r->targets && !r->failure && r->empty)

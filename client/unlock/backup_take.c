@@ -1,5 +1,5 @@
-/* Taking a backup. It is written under a temporary name, verified and renamed, and only then are
- * the vaults given receipts and older backups removed. */
+/* Taking a backup. It is written under a temporary name, verified, rehearsed, renamed and uploaded.
+ * Only then are the vaults given receipts, and older good backups removed. */
 #include "client/hsm/round.h"
 #include "client/store/stored.h"
 #include "client/team/documents.h"
@@ -7,65 +7,41 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <time.h>
 #include <unistd.h>
 
-enum { KEEP = 7, BATCH_MS = 20000, REQUEST_BYTES = 4096, OPEN_FOLDERS = 8 };
-
 struct taking {
-    struct pl_hsm *hsm;
+    struct pl_backup_draft d;
     struct pl_backup_order order;
     const struct pl_vault_list *list;
-    const struct pl_roster *roster;
-    struct pl_replica *vault;
-    struct pl_crypto *crypto;
     int lock;
-    char temporary[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
+    char path[PL_HSM_PATH_SIZE]; /* its final one */
+    bool published;
+    char unrehearsed[PL_DETAIL_SIZE]; /* why its rehearsal has failed, if it has */
 
     struct pl_api_backup_manifest manifest;
     struct pl_api_backup_file file[PL_MANIFEST_FILES];
     char file_path[PL_MANIFEST_FILES][256];
-
-    struct pl_round_request each[PL_VAULTS_MAX];
-    struct pl_wr request[PL_VAULTS_MAX], parts[PL_VAULTS_MAX];
-    struct pl_report report;
-    struct pl_backup_event event[PL_VAULTS_MAX];
-    char detail[PL_VAULTS_MAX][PL_DETAIL_SIZE];
-    size_t taken;
 };
-
-static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
-{
-    (void)st, (void)kind, (void)at;
-    return remove(path);
-}
-
-static pl_err remove_tree(const char *path)
-{
-    if (nftw(path, remove_entry, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT)
-        return PL_OK;
-    return pl_hsm_explain(pl_file_err(errno), "%s", path);
-}
 
 static void taking_free(struct taking **taking)
 {
     struct taking *t = *taking;
     if (!t)
         return;
-    if (*t->temporary)
-        (void)!nftw(t->temporary, remove_entry, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS);
+    if (*t->d.path)
+        (void)!pl_backup_remove(t->d.path);
     if (t->lock >= 0)
         close(t->lock);
     for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
-        pl_wr_free(&t->request[i]);
-        pl_wr_free(&t->parts[i]);
+        pl_wr_free(&t->d.file[i].header);
+        pl_wr_free(&t->d.file[i].parts);
     }
-    pl_crypto_free(t->crypto);
-    free(t->vault);
+    pl_wr_free(&t->d.index.plain);
+    pl_crypto_free(t->d.crypto);
+    free(t->d.vault);
     free(t);
 }
 
@@ -95,27 +71,13 @@ static pl_err lock_folder(struct taking *t)
     if (pl_hsm_has_file(folder, PL_MANIFEST_FILE))
         return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "%s is a backup; name the folder above it",
                               folder);
-    PL_TRY(pl_hsm_join(t->temporary, folder, "/.unfinished"));
-    PL_TRY(remove_tree(t->temporary));
-    return mkdir(t->temporary, 0777) == 0 ? PL_OK
-                                          : pl_hsm_explain(pl_file_err(errno), "%s", t->temporary);
+    PL_TRY(pl_hsm_join(t->d.path, folder, PL_UNFINISHED));
+    PL_TRY(pl_backup_remove(t->d.path));
+    return mkdir(t->d.path, 0777) == 0 ? PL_OK
+                                       : pl_hsm_explain(pl_file_err(errno), "%s", t->d.path);
 }
 
 /* ---- The public files ------------------------------------------------------------------------ */
-
-/* Unlike a member's files, these get the modes that the umask allows. */
-static pl_err append(const char *path, struct pl_span bytes, bool line)
-{
-    const int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
-    if (fd < 0)
-        return pl_hsm_explain(pl_file_err(errno), "%s", path);
-    pl_err e = pl_fd_write(fd, bytes);
-    if (e == PL_OK && line)
-        e = pl_fd_write(fd, PL_LIT("\n"));
-    if (close(fd) != 0 && e == PL_OK)
-        e = pl_file_err(errno);
-    return pl_hsm_explain(e, "%s", path);
-}
 
 static pl_err add_file(void *arg, const char *relative, struct pl_span content)
 {
@@ -124,8 +86,8 @@ static pl_err add_file(void *arg, const char *relative, struct pl_span content)
     char path[PL_HSM_PATH_SIZE];
     if (i == PL_MANIFEST_FILES || strlen(relative) >= sizeof(t->file_path[i]))
         return pl_hsm_explain(PL_FAIL(LIST_LONG), "a backup has at most 256 files of trust");
-    PL_TRY(pl_hsm_join(path, t->temporary, relative));
-    for (char *slash = path + strlen(t->temporary); (slash = strchr(slash + 1, '/'));) {
+    PL_TRY(pl_hsm_join(path, t->d.path, relative));
+    for (char *slash = path + strlen(t->d.path); (slash = strchr(slash + 1, '/'));) {
         *slash = '\0';
         if (mkdir(path, 0777) != 0 && errno != EEXIST)
             return pl_hsm_explain(pl_file_err(errno), "%s", path);
@@ -134,29 +96,30 @@ static pl_err add_file(void *arg, const char *relative, struct pl_span content)
     snprintf(t->file_path[i], sizeof(t->file_path[i]), "%s", relative);
     t->file[i].path = t->file_path[i];
     t->manifest.files.n++;
-    PL_TRY(pl_sha256_one(t->crypto, t->file[i].sha256, content));
-    return append(path, content, false);
+    PL_TRY(pl_sha256_one(t->d.crypto, t->file[i].sha256, content));
+    return pl_backup_append(path, content, false);
 }
 
 /* In the middle of a change, neither the folder nor a vault may have the roster's yet. */
 static pl_err add_config(struct taking *t)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_CONFIG_BYTES);
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = t->vault,
-                                                   .vaults = pl_first_vaults(t->roster->m.vaults.n),
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = t->d.vault,
+                                                   .vaults =
+                                                       pl_first_vaults(t->d.roster->m.vaults.n),
                                                    .method = "GET",
                                                    .path = "/v1/config"};
     char root[65], name[96], path[PL_HSM_PATH_SIZE];
-    pl_hex(root, PL_ARR(t->roster->m.config));
+    pl_hex(root, PL_ARR(t->d.roster->m.config));
     snprintf(name, sizeof(name), "/configs/%s.json", root);
-    PL_TRY(pl_hsm_join(path, t->hsm->folder, name));
+    PL_TRY(pl_hsm_join(path, t->d.hsm->folder, name));
     if (pl_file_read(&text, path, PL_LIMIT_CONFIG_BYTES) == PL_OK &&
-        pl_backup_is_config(t->crypto, t->roster, pl_wr_span(&text)))
+        pl_backup_is_config(t->d.crypto, t->d.roster, pl_wr_span(&text)))
         return add_file(t, name, pl_wr_span(&text));
-    PL_TRY(pl_round_run(&r, t->hsm));
-    for (size_t i = 0; i < t->roster->m.vaults.n; i++) {
+    PL_TRY(pl_round_run(&r, t->d.hsm));
+    for (size_t i = 0; i < t->d.roster->m.vaults.n; i++) {
         const struct pl_span answer = pl_span(r.answer[i]->bytes, r.answer[i]->n);
-        if (r.answer[i]->error == PL_OK && pl_backup_is_config(t->crypto, t->roster, answer))
+        if (r.answer[i]->error == PL_OK && pl_backup_is_config(t->d.crypto, t->d.roster, answer))
             return add_file(t, name, answer);
     }
     return PL_OK;
@@ -170,10 +133,11 @@ static pl_err add_annex(struct taking *t, const struct pl_roster *r)
     if (!pl_roster_has_annex(r))
         return PL_OK;
     pl_annex_file_name(name, r->annex_sha256);
-    if (pl_hsm_has_file(t->temporary, name))
+    if (pl_hsm_has_file(t->d.path, name))
         return PL_OK;
-    const struct pl_document_sources from = {pl_hsm_lock(t->hsm), t->hsm->folder, &t->roster->m};
-    PL_TRY(pl_hsm_unlock(t->hsm, pl_annex_obtain(&text, from, r)));
+    const struct pl_document_sources from = {pl_hsm_lock(t->d.hsm), t->d.hsm->folder,
+                                             &t->d.roster->m};
+    PL_TRY(pl_hsm_unlock(t->d.hsm, pl_annex_obtain(&text, from, r)));
     PL_REQUIRE(text.n > 0, ROSTER_ANNEX);
     return add_file(t, name, pl_wr_span(&text));
 }
@@ -183,293 +147,202 @@ static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_MANIFEST_BYTES);
     char path[PL_HSM_PATH_SIZE];
     t->manifest.files.v = t->file;
-    memcpy(t->manifest.team, t->roster->team, sizeof(t->manifest.team));
+    memcpy(t->manifest.team, t->d.roster->team, sizeof(t->manifest.team));
     PL_TRY(pl_clock_wall(&t->manifest.date));
     PL_TRY(pl_entropy(t->manifest.nonce, sizeof(t->manifest.nonce)));
-    PL_TRY(pl_team_chain_path(path, "", t->roster->team));
+    PL_TRY(pl_team_chain_path(path, "", t->d.roster->team));
     PL_TRY(add_file(t, path, pl_wr_span(&t->list->text)));
     for (size_t i = 0; i < t->list->chain.n; i++)
         PL_TRY(add_annex(t, t->list->chain.roster[i]));
     PL_TRY(add_config(t));
-    PL_TRY(pl_folder_each_trusted(t->hsm->folder, add_file, t));
+    PL_TRY(pl_folder_each_trusted(t->d.hsm->folder, add_file, t));
     PL_TRY(pl_api_write_backup_manifest(&text, &t->manifest));
-    PL_TRY(pl_sha256_one(t->crypto, out_sha256, pl_wr_span(&text)));
-    PL_TRY(pl_hsm_join(path, t->temporary, PL_MANIFEST_FILE));
-    return append(path, pl_wr_span(&text), true);
+    PL_TRY(pl_sha256_one(t->d.crypto, out_sha256, pl_wr_span(&text)));
+    PL_TRY(pl_hsm_join(path, t->d.path, PL_MANIFEST_FILE));
+    return pl_backup_append(path, pl_wr_span(&text), true);
 }
 
-/* ---- The vaults' files ----------------------------------------------------------------------- */
+/* ---- Checking -------------------------------------------------------------------------------- */
 
-static pl_err set_request(struct taking *t, size_t i, const struct pl_api_backup_request *m)
+static bool is_indexed(const struct pl_backup_draft *d)
 {
-    pl_wr_free(&t->request[i]);
-    t->request[i] = pl_wr_heap(REQUEST_BYTES);
-    PL_TRY(pl_api_write_backup_request(&t->request[i], m));
-    t->each[i].body = pl_wr_span(&t->request[i]);
-    return PL_OK;
+    return d->vaults && d->vaults == d->index.vaults;
 }
 
-/* The pages are verified afterwards, as they are on the disk. */
-static pl_err take_batch(bool *out_more, struct taking *t, size_t i, const struct pl_hsm_result *a)
+static void on_rehearsed(void *arg, const struct pl_backup_event *event)
 {
-    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_backup_batch m;
+    struct taking *t = arg;
+    const struct pl_roster *roster = t->d.roster;
+    const size_t i = (size_t)(pl_roster_vault(roster, event->vault_id) - roster->m.vaults.v);
+    if (!event->error || (pl_err_code(event->error) == PL_E_NO_ROUTE && !t->d.index.vaults))
+        return;
+    snprintf(t->unrehearsed, sizeof(t->unrehearsed), "the vault at %.80s: %.120s [%s]",
+             t->d.vault[i].place.endpoint,
+             *event->detail ? event->detail : pl_error_text(event->error),
+             pl_error_name(event->error));
+    if (pl_err_class(event->error) == PL_C_CORRUPT)
+        pl_backup_draft_fail(&t->d, i, event->error);
+}
+
+/* Removes the files that are not whole, and an index that counts on them. */
+static pl_err remove_faulty(struct taking *t)
+{
+    struct pl_backup_draft *d = &t->d;
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_explain(a->error, "%s", pl_hsm_result_detail(a)));
-    PL_REQUIRE(pl_parse(&memory, PL_API_backup_batch, &m, pl_span(a->bytes, a->n)) == PL_OK &&
-                   m.pages.n > 0,
-               VAULT_ANSWER);
-    PL_TRY(pl_backup_vault_path(path, t->temporary, t->vault[i].place.vault_id));
-    PL_TRY(m.has_parts ? append(path, m.parts, true) : PL_OK);
-    pl_wr_bytes(&t->parts[i], m.parts);
-    for (size_t n = 0; n < m.pages.n; n++)
-        PL_TRY(append(path, m.pages.v[n], true));
-    const struct pl_span header = pl_json_member(m.pages.v[m.pages.n - 1], "header");
-    PL_TRY(set_request(t, i, &(struct pl_api_backup_request){.has_after = true, .after = header}));
-    *out_more = pl_span_is(pl_json_member(pl_json_member(header, "statement"), "last"), "false");
-    return PL_OK;
-}
-
-static void keep_detail(struct taking *t, size_t i)
-{
-    snprintf(t->detail[i], sizeof(t->detail[i]), "%s", t->event[i].detail);
-    t->event[i].detail = t->detail[i];
-}
-
-static bool answered(struct pl_round *r, size_t i)
-{
-    struct taking *t = r->user;
-    bool more = false;
-    pl_hsm_enter();
-    pl_backup_fail(&t->event[i], take_batch(&more, t, i, r->answer[i]));
-    keep_detail(t, i);
-    return more;
-}
-
-static pl_err fetch(struct taking *t)
-{
-    struct pl_api_backup_request start = {.has_manifest = true};
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = t->vault,
-                                                   .vaults = pl_first_vaults(t->roster->m.vaults.n),
-                                                   .method = "POST",
-                                                   .path = "/v1/backup",
-                                                   .each = t->each,
-                                                   .deadline_ms = BATCH_MS,
-                                                   .as = PL_AS_OWNER,
-                                                   .repeatable = true,
-                                                   .answered = answered,
-                                                   .user = t,
-                                                   .report = &t->report};
-    PL_TRY(write_manifest(start.manifest, t));
-    for (size_t i = 0; i < t->roster->m.vaults.n; i++) {
-        t->event[i] = (struct pl_backup_event){.error = PL_FAIL(NET_DEADLINE), .detail = ""};
-        t->parts[i] = pl_wr_heap(PL_PARTS_BYTES);
-        PL_TRY(set_request(t, i, &start));
+    for (size_t i = 0; i < d->roster->m.vaults.n; i++) {
+        struct pl_backup_event *event = &d->file[i].event;
+        event->path = t->path;
+        event->vault_id = d->vault[i].place.vault_id;
+        event->team = d->roster->team;
+        event->unchecked = !is_indexed(d);
+        PL_TRY(pl_backup_vault_path(path, d->path, event->vault_id));
+        PL_TRY(event->error ? pl_backup_remove(path) : PL_OK);
     }
-    return pl_round_run(&r, t->hsm);
+    PL_TRY(pl_hsm_join(path, d->path, PL_INDEX_FILE));
+    return is_indexed(d) ? PL_OK : pl_backup_remove(path);
 }
 
-/* Removes the files that are not whole. */
-static pl_err verify(struct taking *t)
+static pl_err check(struct taking *t)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_backup_open(&set, t->temporary));
-    for (size_t i = 0; i < t->roster->m.vaults.n; i++) {
-        struct pl_backup_event *event = &t->event[i];
-        const uint8_t *id = t->vault[i].place.vault_id;
-        if (!event->error) {
-            pl_backup_check(event, &set, id);
-            keep_detail(t, i);
-        }
-        event->path = t->path;
-        event->vault_id = id;
-        event->team = t->roster->team;
-        t->taken += !event->error;
-        PL_TRY(pl_backup_vault_path(path, t->temporary, id));
-        PL_TRY(event->error ? remove_tree(path) : PL_OK);
+    struct pl_backup_draft *d = &t->d;
+    PL_TRY(pl_backup_open(&set, d->path));
+    for (size_t i = 0; i < d->roster->m.vaults.n; i++) {
+        struct pl_backup_event *event = &d->file[i].event;
+        if (event->error)
+            continue;
+        pl_backup_check(event, &set, d->vault[i].place.vault_id);
+        if (event->error)
+            pl_backup_draft_fail(d, i, event->error);
     }
-    return PL_OK;
-}
-
-static int sync_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
-{
-    (void)st, (void)kind, (void)at;
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const int failed = fd < 0 || fsync(fd) != 0, error = errno;
-    if (fd >= 0)
-        close(fd);
-    errno = error;
-    return failed;
-}
-
-/* A second backup within one second takes the next second's name. */
-static pl_err publish(struct taking *t)
-{
-    char name[32];
-    struct tm tm;
-    for (time_t s = t->manifest.date; !*t->path || pl_file_there(t->path); s++) {
-        PL_REQUIRE(gmtime_r(&s, &tm) && strftime(name, sizeof(name), "/%Y%m%dT%H%M%SZ", &tm),
-                   CLOCK);
-        PL_TRY(pl_hsm_join(t->path, t->order.folder, name));
-    }
-    if (nftw(t->temporary, sync_entry, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS) != 0 ||
-        rename(t->temporary, t->path) != 0 || fsync(t->lock) != 0)
-        return pl_hsm_explain(pl_file_err(errno), "%s", t->path);
-    return PL_OK;
+    PL_TRY(is_indexed(d) ? pl_index_write(&d->index, &set, d->hsm) : PL_OK);
+    if (t->order.rehearse)
+        PL_TRY(pl_backup_rehearse_set(&(uint64_t){d->vaults}, d->hsm, &set,
+                                      &PL_BACKUP_ORDER(.report = on_rehearsed, .arg = t)));
+    return remove_faulty(t);
 }
 
 /* ---- Receipts -------------------------------------------------------------------------------- */
 
-/* Replaces the request for a further batch, which has the last header, by the receipt. */
-static pl_err set_receipt(struct taking *t, size_t i)
-{
-    struct pl_wr last PL_CLEANUP(pl_wr_free) = t->request[i];
-    const struct pl_api_backup_receipt m = {.header = pl_json_member(pl_wr_span(&last), "after"),
-                                            .parts = pl_wr_span(&t->parts[i])};
-    t->request[i] = pl_wr_heap(PL_PARTS_BYTES + REQUEST_BYTES);
-    PL_TRY(pl_api_write_backup_receipt(&t->request[i], &m));
-    t->each[i].body = pl_wr_span(&t->request[i]);
-    return PL_OK;
-}
-
 /* The backup is valid whatever happens here. Vaults of release 0.2.0 take no receipts. */
-static void send_receipts(struct taking *t)
+static void send_receipts(struct pl_backup_draft *d)
 {
-    const size_t n = t->roster->m.vaults.n;
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = t->vault,
-                                                   .vaults = pl_first_vaults(n),
+    const size_t n = d->roster->m.vaults.n;
+    struct pl_round_request each[PL_VAULTS_MAX] = {0};
+    struct pl_wr body[PL_VAULTS_MAX] = {0};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = d->vault,
+                                                   .vaults = d->vaults,
                                                    .method = "POST",
                                                    .path = "/v1/backup/receipt",
-                                                   .each = t->each,
-                                                   .deadline_ms = BATCH_MS,
+                                                   .each = each,
+                                                   .deadline_ms = PL_BACKUP_REQUEST_MS,
                                                    .as = PL_AS_OWNER,
                                                    .repeatable = true};
     pl_err e = PL_OK;
-    for (size_t i = 0; e == PL_OK && i < n; i++)
-        e = set_receipt(t, i);
+    for (size_t i = 0; e == PL_OK && i < n; i++) {
+        const struct pl_api_backup_receipt m = {.header = pl_wr_span(&d->file[i].header),
+                                                .parts = pl_wr_span(&d->file[i].parts)};
+        body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+        e = pl_api_write_backup_receipt(&body[i], &m);
+        each[i].body = pl_wr_span(&body[i]);
+    }
     if (e == PL_OK)
-        e = pl_round_run(&r, t->hsm);
+        e = pl_round_run(&r, d->hsm);
     for (size_t i = 0; i < n; i++) {
         const pl_err outcome = e == PL_OK ? r.answer[i]->error : e;
         if (outcome != PL_OK && pl_err_code(outcome) != PL_E_NO_ROUTE)
-            t->event[i].receipt_error = outcome;
+            d->file[i].event.receipt_error = outcome;
+        pl_wr_free(&body[i]);
     }
-}
-
-/* ---- Older backups --------------------------------------------------------------------------- */
-
-static bool is_superseded(const struct pl_backup_list *list, size_t at, const uint8_t *vault_id)
-{
-    char path[PL_HSM_PATH_SIZE];
-    for (size_t i = 0; i < at; i++)
-        if (pl_backup_list_path(path, list, i) == PL_OK && pl_backup_has_vault(path, vault_id))
-            return true;
-    return false;
-}
-
-static bool is_restored(const struct pl_roster *roster, const uint8_t *vault_id, int64_t date_s)
-{
-    for (size_t i = 0; i < roster->m.restored.n; i++) {
-        const struct pl_api_team_restore *one = &roster->m.restored.v[i];
-        if (one->date == date_s && pl_roster_succeeds(roster, vault_id, one->vault_id))
-            return true;
-    }
-    return false;
-}
-
-/* Backups of successors must not displace the one that the custodians are about to restore.
- * What cannot be read, or is another team's, is left to a person. */
-static bool must_stay(const struct taking *t, const struct pl_backup_list *list, size_t at,
-                      const char *path)
-{
-    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    struct pl_backup_event event;
-    if (strcmp(path, t->path) == 0 || pl_backup_open(&set, path) != PL_OK ||
-        memcmp(set.m.team, t->roster->team, sizeof(set.m.team)) != 0)
-        return true;
-    const struct pl_api_roster *m = &set.roster->m;
-    for (size_t i = 0; i < m->vaults.n; i++) {
-        const uint8_t *id = m->vaults.v[i].vault_id;
-        if (!pl_backup_has_vault(path, id) || is_superseded(list, at, id))
-            continue;
-        pl_backup_check(&event, &set, id);
-        if (event.error || t->taken < t->roster->m.vaults.n ||
-            (event.keys > 0 && !is_restored(t->roster, id, event.date_s)))
-            return true;
-    }
-    return false;
-}
-
-/* A backup loses its name first, so that an interruption leaves no partial one. */
-static pl_err prune(struct taking *t)
-{
-    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
-    char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_backup_list(&list, t->order.folder));
-    for (size_t i = t->order.keep ? t->order.keep : KEEP; i < list.n; i++) {
-        PL_TRY(pl_backup_list_path(path, &list, i));
-        if (must_stay(t, &list, i, path))
-            continue;
-        if (rename(path, t->temporary) != 0)
-            return pl_hsm_explain(pl_file_err(errno), "%s", path);
-        PL_TRY(remove_tree(t->temporary));
-    }
-    return PL_OK;
 }
 
 /* ---- The whole ------------------------------------------------------------------------------- */
 
 static pl_err begin(struct taking *t)
 {
-    const struct pl_anchor *anchor = t->hsm->anchor;
-    if (!anchor || !anchor->team || !t->hsm->folder)
+    const struct pl_anchor *anchor = t->d.hsm->anchor;
+    if (!anchor || !anchor->team || !t->d.hsm->folder)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                               "only a team's vaults have such backups; a sole owner has `pleiad "
                               "vault backup`");
     t->list = anchor->list;
-    t->roster = pl_anchor_roster(anchor);
-    PL_REQUIRE(t->roster->m.custodians.n > 0, BACKUP_CUSTODIANS);
-    if (t->roster->m.vaults.n == 0)
+    t->d.roster = pl_anchor_roster(anchor);
+    PL_REQUIRE(t->d.roster->m.custodians.n > 0, BACKUP_CUSTODIANS);
+    if (t->d.roster->m.vaults.n == 0)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "the team's roster lists no vault");
-    t->vault = pl_backup_vaults(t->hsm, t->roster);
-    PL_REQUIRE(t->vault, NO_MEMORY);
-    PL_TRY(pl_crypto_new(&t->crypto));
+    t->d.vault = pl_backup_vaults(t->d.hsm, t->d.roster);
+    PL_REQUIRE(t->d.vault, NO_MEMORY);
+    PL_TRY(pl_crypto_new(&t->d.crypto));
     return lock_folder(t);
+}
+
+static pl_err explain_faults(const struct taking *t)
+{
+    const struct pl_backup_draft *d = &t->d;
+    const size_t n = d->roster->m.vaults.n;
+    pl_hsm_enter();
+    if (*t->unrehearsed)
+        return pl_hsm_explain(PL_FAIL(BACKUP_REHEARSAL), "%s", t->unrehearsed);
+    if (!d->vaults)
+        return pl_hsm_explain(d->file[0].event.error, "no backup was made");
+    if (d->vaults != pl_first_vaults(n))
+        return pl_hsm_explain(
+            PL_FAIL(BACKUP_PARTIAL),
+            "%s has only %d of %zu vaults; take another backup once the others serve", t->path,
+            __builtin_popcountll(d->vaults), n);
+    if (d->index.lacking)
+        return pl_hsm_explain(PL_FAIL(BACKUP_INCOMPLETE), "%s lacks %s%s, which kept changing",
+                              t->path, d->index.example,
+                              d->index.lacking > 1 ? " and other items" : "");
+    return PL_OK;
+}
+
+static pl_err store(struct taking *t)
+{
+    const struct pl_backup_order *order = &t->order;
+    const bool faultless = explain_faults(t) == PL_OK;
+    const bool suffices = is_indexed(&t->d) && !t->d.index.lacking && !*t->unrehearsed;
+    PL_TRY(pl_backup_name(t->path, order->folder, t->manifest.date));
+    PL_TRY(pl_backup_publish(order->folder, t->path, !order->stored && !*t->unrehearsed));
+    t->published = true;
+    if (order->stored && (faultless || suffices)) {
+        /* Failed or killed uploads must not pile up. A fault here is reported by the next call. */
+        (void)!pl_backup_prune(order, t->d.roster, t->path);
+        pl_hsm_enter();
+        PL_TRY(order->stored(order->arg, t->path));
+        PL_TRY(pl_backup_confirm(order->folder, t->path, true));
+    }
+    if (faultless)
+        send_receipts(&t->d);
+    return pl_backup_prune(order, t->d.roster, t->path);
 }
 
 static pl_err conclude(struct taking *t)
 {
-    const size_t n = t->roster->m.vaults.n;
-    const pl_err first = t->event[0].error;
-    if (!t->taken && pl_err_code(first) == PL_E_DENIED)
+    const struct pl_backup_draft *d = &t->d;
+    char detail[PL_DETAIL_SIZE];
+    if (!d->vaults && pl_err_code(d->file[0].event.error) == PL_E_DENIED)
         return PL_FAIL(TEAM_MEMBER);
-    PL_TRY(t->taken ? publish(t) : PL_OK);
-    if (t->taken == n)
-        send_receipts(t);
-    for (size_t i = 0; i < n; i++)
-        pl_backup_report(&t->order, &t->event[i]);
-    if (!t->taken)
-        return pl_hsm_explain(first, "no backup was made");
-    PL_TRY(prune(t));
-    pl_hsm_enter();
-    return pl_hsm_explain(
-        t->taken == n ? PL_OK : PL_FAIL(BACKUP_PARTIAL),
-        "%s has only %zu of %zu vaults; take another backup once the others serve", t->path,
-        t->taken, n);
+    const pl_err e = d->vaults ? store(t) : PL_OK;
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    for (size_t i = 0; i < d->roster->m.vaults.n; i++)
+        if (t->published || d->file[i].event.error)
+            pl_backup_report(&t->order, &d->file[i].event);
+    return e == PL_OK ? explain_faults(t) : pl_hsm_explain(e, "%s", detail);
 }
 
 pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order)
 {
     struct taking *t PL_CLEANUP(taking_free) = calloc(1, sizeof(*t));
     PL_REQUIRE(t, NO_MEMORY);
-    t->hsm = hsm;
+    t->d.hsm = hsm;
     t->lock = -1;
     PL_TRY(pl_backup_order_read(&t->order, order));
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(begin(t));
-    PL_TRY(fetch(t));
-    PL_TRY(verify(t));
+    PL_TRY(write_manifest(t->d.manifest, t));
+    PL_TRY(pl_backup_fetch(&t->d));
+    PL_TRY(check(t));
     pl_hsm_enter();
     return conclude(t);
 }

@@ -8,7 +8,9 @@
  *     1   a cell, as in register_state.c
  *     2   vec the body of a RETURNED entry, vec the material, sealed under a key of the backup
  *
- * Records come before keys, so that a backup has the key of each descriptor in it. */
+ * The first pass takes all records, and then all keys. A caller who keeps the backup `open` can add
+ * passes over what has changed since. When such a pass ends, the backup has everything that the
+ * vault has at that moment. In a restore, a later item replaces an earlier one. */
 #ifndef PL_VAULT_BACKUP_H
 #define PL_VAULT_BACKUP_H
 
@@ -35,6 +37,9 @@ struct pl_backup_call {
     struct pl_roster *roster;
     uint8_t config_root[32];
     struct pl_wr items, uses;
+    struct pl_wr left_out;             /* handles */
+    size_t shown;                      /* bytes of values that the answer repeats */
+    struct pl_api_backup_batch answer; /* where the caller goes on */
     struct record *key[PL_LIST_PAGE];
     size_t keys;
 };
@@ -119,5 +124,44 @@ PL_CHECKED pl_err pl_restore_status(struct pl_wr *out, uint64_t *out_wait,
  * that the team alone owns, that were active in the backup and that nobody has changed since. */
 PL_CHECKED pl_err pl_restore_confirm(bool *out_more, struct pl_vault *v, const struct pl_log *log,
                                      struct pl_interval now);
+
+/* ---- Rehearsing ------------------------------------------------------------------------------ */
+
+/* A request holds only one page, so the vault keeps the starts of a few batches in memory. Zeroed:
+ * there are none. */
+enum { PL_OPEN_BATCHES = 8 };
+struct pl_open_batches {
+    struct pl_open_batch {
+        uint8_t page[32]; /* the digest of its last header so far */
+        struct pl_wr plain;
+    } at[PL_OPEN_BATCHES];
+    size_t next;
+};
+void pl_open_batches_free(struct pl_open_batches *all);
+
+/* One request, which runs a restore of one page without pl_restore_commit(). Zero it, set the first
+ * members, and call the following functions in their order. */
+struct pl_rehearsal {
+    const struct pl_env *env;
+    const struct pl_peer *peer;
+    const struct pl_api_backup_rehearsal *m;
+    const uint8_t *log_secret;
+
+    /* Private. */
+    struct pl_page page; /* only its header */
+    uint8_t team[32];
+    struct pl_restoring state;
+    bool continues;
+};
+/* DENIED, or BACKUP_DAMAGED unless this vault has signed the page. */
+PL_CHECKED pl_err pl_rehearsal_prepare(struct pl_rehearsal *call);
+/* Under the mutex. DENIED, or BACKUP_PARTIAL if the vault does not have the start of the batch. */
+PL_CHECKED pl_err pl_rehearsal_begin(struct pl_rehearsal *call, const struct pl_vault *v,
+                                     struct pl_open_batches *all);
+/* Appends a backup_opened. BACKUP_EXPIRED if the vault has renewed its secret since the backup, and
+ * the errors of a restore. */
+PL_CHECKED pl_err pl_rehearsal_run(struct pl_rehearsal *call, struct pl_wr *out);
+/* Under the mutex, in any case once pl_rehearsal_begin() has succeeded. */
+void pl_rehearsal_end(struct pl_rehearsal *call, struct pl_open_batches *all);
 
 #endif

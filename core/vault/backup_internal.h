@@ -9,7 +9,8 @@ enum {
     ITEM_CELL = 1,
     ITEM_KEY = 2,
     ITEM_PINNED_CELL = 3,
-    BATCH_BYTES = PL_BATCH_PAGES * PL_PAGE_PLAIN
+    BATCH_BYTES = PL_BATCH_PAGES * PL_PAGE_PLAIN,
+    CONTENTS_BYTES = 2 * BATCH_BYTES,
 };
 _Static_assert(SEALED_MAX + PL_POLICY_BYTES + USES_BYTES + 4096 <= BATCH_BYTES,
                "a batch holds the largest key");
@@ -31,9 +32,42 @@ struct change pl_change_returning(const struct record *r, struct pl_interval now
 PL_CHECKED pl_err pl_vault_return(struct pl_vault *v, const struct pl_log *log, struct change *ch,
                                   struct record *fresh);
 
-/* ---- backup_pages.c: each result lies in the arena ------------------------------------------- */
+/* ---- backup_contents.c ----------------------------------------------------------------------- */
 
-/* Only `record` is set. */
+/* A backup_contents that is being built. Zero it. It borrows the values of its cells. */
+struct contents {
+    struct pl_api_record_slot record[PL_LIST_PAGE];
+    struct pl_api_backup_copy copy[PL_LIST_PAGE];
+    size_t records, copies;
+};
+void pl_contents_free(struct contents **c);
+PL_CHECKED pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell);
+PL_CHECKED pl_err pl_contents_add_key(struct contents *c, const struct pl_env *env,
+                                      const uint8_t team[static 32], const struct record *r,
+                                      bool active);
+PL_CHECKED pl_err pl_contents_write(struct pl_wr *out, const struct contents *c);
+
+/* ---- backup_restore.c ------------------------------------------------------------------------ */
+
+/* An item between pl_restore_prepare() and pl_restore_commit(). Nothing else refers to `fresh` or
+ * its policy yet, so it can be freed without the mutex. */
+struct returning {
+    uint8_t kind;
+    struct cell cell;
+    struct change change;
+    struct record *fresh;
+};
+
+/* Reads the rest of an item of this kind into a zeroed cell. BACKUP_DAMAGED. */
+PL_CHECKED pl_err pl_backup_read_cell(struct cell *cell, uint8_t kind, struct pl_rd *in);
+
+/* ---- backup_pages.c -------------------------------------------------------------------------- */
+
+PL_CHECKED pl_err pl_backup_key(uint8_t out[static PL_PART_BYTES], struct pl_crypto *c,
+                                const uint8_t *log_secret,
+                                const struct pl_api_backup_header *header);
+
+/* The results of the next two lie in the arena. Here only `record` is set. */
 PL_CHECKED pl_err pl_backup_material_keys(const struct pl_vault_keys **out,
                                           const struct pl_env *env,
                                           const uint8_t key[static PL_PART_BYTES]);

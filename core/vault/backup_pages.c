@@ -1,20 +1,35 @@
 /* Taking a backup: see vault/backup.h. */
 #include "vault/backup_internal.h"
+#include "vault/holdings.h"
 #include "vault/ops/ops.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-enum { ITEM_OVERHEAD = 2048, CLOCK_SKEW_S = 600 };
+enum {
+    ITEM_OVERHEAD = 2048,
+    CLOCK_SKEW_S = 600,
+    ANSWER_BYTES = 640 * 1024, /* of items and repeated values, so that the response has 1 MiB */
+};
+_Static_assert(3 * PL_LIMIT_RECORD_BYTES + ITEM_OVERHEAD <= ANSWER_BYTES, "any record fits");
+
+/* The cursor of an open backup after its first pass. */
+#define AFTER_ALL_KEYS PL_U53_MAX
 
 /* ---- Keys of a backup ------------------------------------------------------------------------ */
+
+pl_err pl_backup_key(uint8_t out[static PL_PART_BYTES], struct pl_crypto *c,
+                     const uint8_t *log_secret, const struct pl_api_backup_header *header)
+{
+    return pl_hkdf(c, out, PL_PART_BYTES, pl_span(log_secret, PL_ROOT_KEY_BYTES),
+                   PL_ARR(header->salt), PL_LIT("pleiad backup key 1"));
+}
 
 static pl_err derive_key(uint8_t **out, const struct pl_backup_call *call)
 {
     *out = pl_arena_take(call->env->secrets, PL_PART_BYTES);
     PL_REQUIRE(*out, NO_MEMORY);
-    return pl_hkdf(call->env->crypto, *out, PL_PART_BYTES,
-                   pl_span(call->log_secret, PL_ROOT_KEY_BYTES), PL_ARR(call->page.m.salt),
-                   PL_LIT("pleiad backup key 1"));
+    return pl_backup_key(*out, call->env->crypto, call->log_secret, &call->page.m);
 }
 
 pl_err pl_backup_material_keys(const struct pl_vault_keys **out, const struct pl_env *env,
@@ -40,49 +55,54 @@ pl_err pl_backup_page_key(const uint8_t **out, const struct pl_env *env,
 
 /* ---- Under the mutex ------------------------------------------------------------------------- */
 
-static void take_cells(struct pl_backup_call *call, const struct pl_vault *v)
+static bool fits(const struct pl_backup_call *call, size_t bytes, size_t shown)
 {
-    struct pl_api_backup_header *h = &call->page.m;
+    return bytes <= BATCH_BYTES && (!call->m->open || bytes + shown <= ANSWER_BYTES);
+}
+
+/* Takes the cells that have changed from *cursor on, and returns whether it has taken all. */
+static bool take_cells(struct pl_backup_call *call, const struct pl_vault *v, uint64_t *cursor)
+{
     const struct cell *mark = pl_cell_mark(v);
     for (size_t n = 0; n < PL_LIST_PAGE; n++) {
-        const struct cell *found = pl_cell_from(v, h->cursor);
-        if (!found) {
-            h->in_keys = true;
-            h->cursor = 0;
-            return;
-        }
+        const struct cell *found = pl_cell_from(v, *cursor);
+        if (!found)
+            return true;
         const size_t bytes = found->value.n + pl_cell_older_value(found).n + ITEM_OVERHEAD;
-        if (call->items.n + bytes > BATCH_BYTES)
-            return;
-        h->cursor = found->changed + 1;
+        if (!fits(call, call->items.n + bytes, call->shown + found->value.n))
+            return false;
+        *cursor = found->changed + 1;
         if (found == mark || (!found->value.n && !found->pin.value.n))
             continue;
         struct cell cell = *found;
         pl_wr_u8(&call->items, pl_cell_has_pin(found) ? ITEM_PINNED_CELL : ITEM_CELL);
         pl_code_pinned_cell(&(struct coder){.w = &call->items}, &cell);
-        h->records++;
+        call->shown += found->value.n;
+        call->page.m.records++;
     }
+    return false;
 }
 
-static pl_err take_keys(struct pl_backup_call *call, const struct pl_vault *v)
+/* Takes the first *out_taken of these keys, as many as fit. */
+static pl_err take_keys(size_t *out_taken, struct pl_backup_call *call, const struct pl_vault *v,
+                        struct record *const *found, size_t n)
 {
     struct pl_api_backup_header *h = &call->page.m;
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
-    struct record *found[PL_LIST_PAGE];
-    const size_t n = pl_order_from(&v->order, found, PL_LIST_PAGE, h->cursor);
     size_t bytes = call->items.n;
-    for (size_t i = 0; i < n; h->cursor = found[i++]->born + 1) {
-        struct record *r = found[i];
+    for (*out_taken = 0; *out_taken < n; ++*out_taken) {
+        struct record *r = found[*out_taken];
         if (!pl_record_is_live(r))
             continue;
         if (!pl_policy_lifecycle(r->policy->policy)->recoverable) {
+            pl_wr_bytes(&call->left_out, PL_ARR(r->handle));
             h->left_out++;
             continue;
         }
         uses.n = 0;
         PL_TRY(pl_uses_write(&uses, v, r->handle));
         bytes += r->sealed_n + pl_policy_text(r->policy->policy).n + uses.n + ITEM_OVERHEAD;
-        if (bytes > BATCH_BYTES)
+        if (!fits(call, bytes, call->shown))
             return PL_OK;
         pl_wr_u8(&call->uses, pl_record_state(r, v->since) == PL_STATE_ACTIVE);
         pl_wr_vec(&call->uses, pl_wr_span(&uses));
@@ -90,7 +110,68 @@ static pl_err take_keys(struct pl_backup_call *call, const struct pl_vault *v)
         call->key[call->keys++] = r;
         h->keys++;
     }
-    h->last = n < PL_LIST_PAGE;
+    return PL_OK;
+}
+
+static pl_err take_first_pass(struct pl_backup_call *call, const struct pl_vault *v)
+{
+    struct pl_api_backup_header *h = &call->page.m;
+    struct pl_api_backup_batch *a = &call->answer;
+    struct record *found[PL_LIST_PAGE];
+    size_t taken;
+    if (!h->in_keys) {
+        if (!take_cells(call, v, &h->cursor))
+            return PL_OK;
+        h->in_keys = true;
+        h->cursor = 0;
+        a->has_keys_from = a->has_records_from = call->m->open;
+        a->keys_from = a->records_from = v->applied;
+    }
+    const size_t n = pl_order_from(&v->order, found, PL_LIST_PAGE, h->cursor);
+    PL_TRY(take_keys(&taken, call, v, found, n));
+    a->more = taken < n || n == PL_LIST_PAGE;
+    h->last = !a->more && !call->m->open;
+    if (taken)
+        h->cursor = found[taken - 1]->born + 1;
+    if (!a->more && call->m->open)
+        h->cursor = AFTER_ALL_KEYS;
+    return PL_OK;
+}
+
+/* Finds the first keys, in the order of their last changes, that have changed from this entry on.
+ */
+static size_t find_changed(struct record *out[static PL_LIST_PAGE], const struct order *all,
+                           uint64_t from)
+{
+    size_t n = 0;
+    for (size_t c = 0; c < all->chunks; c++)
+        for (unsigned i = 0; i < all->chunk[c]->n; i++) {
+            struct record *r = all->chunk[c]->at[i];
+            if (r->last < from || (n == PL_LIST_PAGE && r->last > out[n - 1]->last))
+                continue;
+            size_t at = n < PL_LIST_PAGE ? n++ : n - 1;
+            for (; at > 0 && out[at - 1]->last > r->last; at--)
+                out[at] = out[at - 1];
+            out[at] = r;
+        }
+    return n;
+}
+
+static pl_err take_changes(struct pl_backup_call *call, const struct pl_vault *v)
+{
+    struct pl_api_backup_batch *a = &call->answer;
+    struct record *found[PL_LIST_PAGE];
+    size_t taken;
+    PL_REQUIRE(call->page.m.cursor == AFTER_ALL_KEYS, BACKUP_PARTIAL);
+    a->has_records_from = call->m->has_records_from;
+    a->records_from = call->m->records_from;
+    if (a->has_records_from && !take_cells(call, v, &a->records_from))
+        return PL_OK;
+    const size_t n = find_changed(found, &v->order, call->m->keys_from);
+    PL_TRY(take_keys(&taken, call, v, found, n));
+    a->more = taken < n || n == PL_LIST_PAGE;
+    a->has_keys_from = true;
+    a->keys_from = taken ? found[taken - 1]->last + 1 : call->m->keys_from;
     return PL_OK;
 }
 
@@ -122,9 +203,8 @@ pl_err pl_backup_collect(struct pl_backup_call *call, struct pl_vault *v)
         return PL_OK;
     }
     PL_REQUIRE(is_current(call, v), BACKUP_EXPIRED);
-    if (!call->page.m.in_keys)
-        take_cells(call, v);
-    PL_TRY(call->page.m.in_keys ? take_keys(call, v) : PL_OK);
+    PL_TRY(call->m->has_keys_from ? take_changes(call, v) : take_first_pass(call, v));
+    PL_TRY(pl_wr_end(&call->left_out));
     return pl_wr_end(&call->uses);
 }
 
@@ -137,6 +217,7 @@ pl_err pl_backup_end(struct pl_backup_call *call, struct pl_vault *v, const stru
     pl_roster_put(call->roster);
     pl_wr_free(&call->items);
     pl_wr_free(&call->uses);
+    pl_wr_free(&call->left_out);
     if (e != PL_OK || call->m->has_after)
         return e;
     memcpy(ch.caller, call->peer->spki_sha256, sizeof(ch.caller));
@@ -152,6 +233,9 @@ pl_err pl_backup_prepare(struct pl_backup_call *call)
 {
     call->items = pl_wr_heap(BATCH_BYTES);
     call->uses = pl_wr_heap(BATCH_BYTES);
+    call->left_out = pl_wr_heap(BATCH_BYTES);
+    call->answer = (struct pl_api_backup_batch){.has_more = call->m->open, .more = true};
+    PL_REQUIRE(call->m->has_keys_from ? call->m->open : !call->m->has_records_from, JSON_MISSING);
     PL_REQUIRE(call->m->has_after != call->m->has_manifest, JSON_MISSING);
     if (!call->m->has_after)
         return PL_OK;
@@ -203,7 +287,7 @@ static pl_err write_page(struct pl_wr *out, struct pl_backup_call *call, const u
 }
 
 struct batch {
-    struct pl_wr parts, page[PL_BATCH_PAGES];
+    struct pl_wr parts, contents, left_out, page[PL_BATCH_PAGES];
     struct pl_span text[PL_BATCH_PAGES];
     size_t pages;
 };
@@ -211,6 +295,8 @@ struct batch {
 static void batch_free(struct batch *b)
 {
     pl_wr_free(&b->parts);
+    pl_wr_free(&b->contents);
+    pl_wr_free(&b->left_out);
     for (size_t i = 0; i < b->pages; i++)
         pl_wr_free(&b->page[i]);
 }
@@ -264,12 +350,40 @@ static pl_err write_start(struct batch *b, struct pl_backup_call *call)
     return write_pages(b, call, key);
 }
 
+/* Before the keys are written, call->items has only cells. */
+static pl_err describe(struct batch *b, const struct pl_backup_call *call)
+{
+    struct contents *c PL_CLEANUP(pl_contents_free) = calloc(1, sizeof(*c));
+    const struct pl_env *env = call->env;
+    struct pl_rd taken = pl_rd(pl_wr_span(&call->uses));
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_REQUIRE(c, NO_MEMORY);
+    for (struct pl_rd in = pl_rd(pl_wr_span(&call->items)); pl_rd_left(&in);) {
+        struct cell cell = {0};
+        PL_TRY(pl_backup_read_cell(&cell, pl_rd_u8(&in), &in));
+        PL_TRY(pl_contents_add_cell(c, &cell));
+    }
+    for (size_t i = 0; i < call->keys; i++) {
+        PL_TRY(pl_contents_add_key(c, env, call->roster->team, call->key[i], pl_rd_u8(&taken)));
+        (void)pl_rd_vec(&taken, USES_BYTES);
+    }
+    for (size_t at = 0; at < call->left_out.n; at += PL_HANDLE_BYTES) {
+        PL_TRY(pl_holding_digest(env->crypto, digest, env->self->vault_id, call->left_out.p + at));
+        pl_wr_bytes(&b->left_out, PL_ARR(digest));
+    }
+    PL_TRY(pl_wr_end(&b->left_out));
+    return pl_contents_write(&b->contents, c);
+}
+
 static pl_err write_batch(struct batch *b, struct pl_backup_call *call)
 {
     const struct pl_env *env = call->env;
     struct resealing how = {.crypto = env->crypto, .from = env->keys, .secrets = env->secrets};
     struct pl_rd taken = pl_rd(pl_wr_span(&call->uses));
     uint8_t *key;
+    if (call->m->has_keys_from && !call->items.n && !call->keys && !call->left_out.n)
+        return pl_wr_end(&call->items);
+    PL_TRY(call->m->open ? describe(b, call) : PL_OK);
     PL_TRY(derive_key(&key, call));
     PL_TRY(pl_backup_material_keys(&how.to, env, key));
     for (size_t i = 0; i < call->keys; i++)
@@ -279,13 +393,21 @@ static pl_err write_batch(struct batch *b, struct pl_backup_call *call)
 
 pl_err pl_backup_write(struct pl_backup_call *call, struct pl_wr *out)
 {
-    struct batch b PL_CLEANUP(batch_free) = {.parts = pl_wr_heap(PL_PARTS_BYTES)};
+    struct batch b PL_CLEANUP(batch_free) = {.parts = pl_wr_heap(PL_PARTS_BYTES),
+                                             .contents = pl_wr_heap(CONTENTS_BYTES),
+                                             .left_out = pl_wr_heap(BATCH_BYTES)};
+    struct pl_api_backup_batch m = call->answer;
     const size_t mark = pl_arena_mark(call->env->secrets);
     const pl_err e = call->m->has_after ? write_batch(&b, call) : write_start(&b, call);
     pl_arena_release(call->env->secrets, mark);
     PL_TRY(e);
-    return pl_api_write_backup_batch(out,
-                                     &(struct pl_api_backup_batch){.pages = {b.text, b.pages},
-                                                                   .has_parts = b.parts.n > 0,
-                                                                   .parts = pl_wr_span(&b.parts)});
+    m.pages.v = b.text;
+    m.pages.n = b.pages;
+    m.has_parts = b.parts.n > 0;
+    m.parts = pl_wr_span(&b.parts);
+    m.has_contents = b.contents.n > 0;
+    m.contents = pl_wr_span(&b.contents);
+    m.has_left_out = b.left_out.n > 0;
+    m.left_out = pl_wr_span(&b.left_out);
+    return pl_api_write_backup_batch(out, &m);
 }

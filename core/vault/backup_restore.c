@@ -6,15 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An item between pl_restore_prepare() and pl_restore_commit(). Nothing else refers to `fresh` or
- * its policy yet, so it can be freed without the mutex. */
-struct returning {
-    uint8_t kind;
-    struct cell cell;
-    struct change change;
-    struct record *fresh;
-};
-
 static void item_free(struct pl_restoring *r)
 {
     if (r->item)
@@ -204,12 +195,16 @@ pl_err pl_restore_prepare(struct pl_restoring *r, const struct pl_env *env)
         pl_arena_release(env->secrets, mark);
         return e;
     }
-    struct coder k = {.r = r->unread};
-    struct cell *cell = &r->item->cell;
-    const bool pinned = r->item->kind == ITEM_PINNED_CELL;
+    return pl_backup_read_cell(&r->item->cell, r->item->kind, &r->unread);
+}
+
+pl_err pl_backup_read_cell(struct cell *cell, uint8_t kind, struct pl_rd *in)
+{
+    struct coder k = {.r = *in};
+    const bool pinned = kind == ITEM_PINNED_CELL;
     (pinned ? pl_code_pinned_cell : pl_code_cell)(&k, cell);
-    r->unread = k.r;
-    PL_REQUIRE(pinned ? pl_cell_has_pin(cell) && !cell->guarded : r->item->kind == ITEM_CELL,
+    *in = k.r;
+    PL_REQUIRE(pinned ? pl_cell_has_pin(cell) && !cell->guarded : kind == ITEM_CELL,
                BACKUP_DAMAGED);
     PL_REQUIRE(!k.r.bad && (cell->value.n || cell->pin.value.n) &&
                    !pl_span_zero(PL_ARR(cell->address)),
@@ -230,10 +225,21 @@ static pl_err commit_cell(const struct cell *cell, struct pl_vault *v, const str
     return pl_cell_write(v, log, cell->value.n ? PL_REGISTER_ACCEPT : PL_REGISTER_DROP, *cell, now);
 }
 
-/* A key that is here already came with an interrupted batch, or from a survivor. */
+/* A backup has a key again if that changed meanwhile. The earlier copy gives way, unless somebody
+ * has changed it here. If the vault stops before it logs the later one, the batch is sent again. */
+static pl_err drop_earlier(const struct change *later, struct pl_vault *v, const struct pl_log *log)
+{
+    const struct record *r = pl_vault_find(v, later->handle);
+    struct change ch = {.kind = PL_ENTRY_LAPSE, .now = later->now, .lapsed = PL_ARR(later->handle)};
+    return r && r->accepted == 0 && r->version == 1 ? pl_vault_write(v, log, &ch) : PL_OK;
+}
+
+/* A copy that a survivor has sent stays. */
 static pl_err commit_key(struct returning *item, struct pl_vault *v, const struct pl_log *log)
 {
     struct record *fresh = item->fresh;
+    if (pl_vault_admits(v, fresh->policy->policy))
+        PL_TRY(drop_earlier(&item->change, v, log));
     struct policy_ref *known = pl_vault_policy(v, pl_policy_sha256(fresh->policy->policy));
     item->fresh = NULL;
     if (known) {

@@ -84,6 +84,27 @@ static pl_err tell_changes(struct pl_conn *c, const struct pl_request *r, struct
     return e == PL_OK ? pl_api_write_changes(&p->body, &m) : e;
 }
 
+static pl_err rehearse(struct pl_conn *c, struct pl_span body, struct parked *p)
+{
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct vaultd *vd = w->vd;
+    const struct client *cl = pl_conn_user(c);
+    struct pl_api_backup_rehearsal m;
+    struct pl_rehearsal call = {
+        .env = &w->env, .peer = &cl->peer, .m = &m, .log_secret = vd->root->log[0].secret};
+    PL_TRY(parse(&m, PL_API_backup_rehearsal, w, body));
+    PL_TRY(pl_rehearsal_prepare(&call));
+    pthread_mutex_lock(&vd->mutex);
+    pl_err e = pl_rehearsal_begin(&call, vd->vault, &vd->rehearsals);
+    pthread_mutex_unlock(&vd->mutex);
+    PL_TRY(e);
+    e = pl_rehearsal_run(&call, &p->body);
+    pthread_mutex_lock(&vd->mutex);
+    pl_rehearsal_end(&call, &vd->rehearsals);
+    pthread_mutex_unlock(&vd->mutex);
+    return e;
+}
+
 /* ---- Restoring: under vd->restore.mutex ------------------------------------------------------ */
 
 static pl_err take_part(struct worker *w, struct pl_span body)
@@ -157,8 +178,9 @@ static pl_err restore(struct pl_conn *c, const struct pl_request *r, struct park
 bool backup_has_route(struct pl_span path)
 {
     return pl_span_is(path, "/v1/backup") || pl_span_is(path, "/v1/backup/receipt") ||
-           pl_span_is(path, "/v1/restore") || pl_span_is(path, "/v1/restore/part") ||
-           pl_span_is(path, "/v1/restore/page") || pl_span_is(path, "/v1/team/changes");
+           pl_span_is(path, "/v1/backup/rehearse") || pl_span_is(path, "/v1/restore") ||
+           pl_span_is(path, "/v1/restore/part") || pl_span_is(path, "/v1/restore/page") ||
+           pl_span_is(path, "/v1/team/changes");
 }
 
 pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
@@ -175,6 +197,9 @@ pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct park
         e = take(c, r->body, p);
     } else if (pl_span_is(r->path, "/v1/backup/receipt")) {
         e = take_receipt(c, r->body, p);
+    } else if (pl_span_is(r->path, "/v1/backup/rehearse")) {
+        e = rehearse(c, r->body, p);
+        pl_conn_budget(c, e == PL_OK ? 0 : SIGNED_WORK);
     } else {
         pthread_mutex_lock(&w->vd->restore.mutex);
         e = restore(c, r, p);
@@ -200,5 +225,6 @@ void backup_upkeep(struct vaultd *vd)
 void backup_stop(struct vaultd *vd)
 {
     pl_restoring_free(&vd->restore.state);
+    pl_open_batches_free(&vd->rehearsals);
     pl_locked_unmap(&vd->restore.locked);
 }

@@ -252,6 +252,7 @@ struct vaultd {
         struct pl_locked locked;
         struct pl_restoring state;
     } restore;
+    struct pl_open_batches rehearsals; /* under the state's mutex */
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];

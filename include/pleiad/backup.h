@@ -44,8 +44,8 @@ struct pl_backup_event {
     /* Only from pl_backup_take(): why the vault did not log that the backup is stored, or NULL.
      * The backup is valid, but the vault does not count its copies as backed up. */
     pl_err receipt_error;
-    /* Only from pl_backup_take() and pl_backup_verify(): the backup has no index, so nobody has
-     * checked whether it is complete. */
+
+    /* The backup has no index, so nobody has checked whether it is complete. */
     bool unchecked;
 };
 
@@ -81,7 +81,7 @@ struct pl_backup_order {
  *
  *     BACKUP_PARTIAL      only some vaults answered; `stored` was called if they have everything
  *     BACKUP_INCOMPLETE   some items kept changing, and the index names them
- *     BACKUP_REHEARSAL    the detail says why; a backup that did not open is not kept
+ *     BACKUP_REHEARSAL    the detail says why; a vault's file that is damaged is not kept
  *
  * and other BACKUP_*, TEAM_MEMBER, FILE_* and those of `stored`. */
 PL_API_CHECKED pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order);
@@ -148,8 +148,8 @@ struct pl_backup_index {
     size_t items;
     const struct pl_backup_item *const *item; /* sorted by name */
 };
-/* Reads the index of a backup, or of the newest in a folder of backups that has one. `hsm` is from a
- * member's folder, and no vault is asked. Errors: FILE_MISSING if there is no index, ROSTER_TEAM,
+/* Reads the index of a backup, or of the newest in a folder of backups that has one. `hsm` is from
+ * a member's folder, and no vault is asked. Errors: FILE_MISSING if there is no index, ROSTER_TEAM,
  * TEAM_FOLDER, BACKUP_DAMAGED, BACKUP_PARTIAL, BACKUP_MIXED. */
 PL_API_CHECKED pl_err pl_backup_index_read(struct pl_backup_index **out, struct pl_hsm *hsm,
                                            const char *folder);

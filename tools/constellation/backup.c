@@ -4,6 +4,7 @@
 #include "tools/constellation/constellation.h"
 #include "tools/cli/pins.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { JSON_BYTES = 64 << 20, ANCHOR_BYTES = 64 * 1024, NAMES_SHOWN = 20 };
@@ -13,12 +14,21 @@ const struct tool_opt tool_backup_opts[] = {
     {.name = "verify",
      .arg = TOOL_FLAG,
      .help = "only check the backups in the folder; this needs no vault and no key"},
+    {.name = "rehearse",
+     .arg = TOOL_FLAG,
+     .help = "only have the vaults open the newest backup as a restore would; nothing changes"},
+    {.name = "keep-days",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = 10000,
+     .help = "also keep the last good backup of each of the last N days"},
     {.name = "keep",
      .arg = TOOL_NUMBER,
      .meta = "N",
      .min = 1,
      .max = 10000,
-     .help = "how many backups stay in the folder (default: 7)"},
+     .help = "how many good backups stay in the folder (default: 7)"},
     {0},
 };
 
@@ -56,6 +66,8 @@ static void put_json(struct tool_backup_output *out, const struct pl_backup_even
         put_number(&j, "left_out", event->left_out);
         put_number(&j, "records", event->records);
         put_number(&j, "custodian_quorum", event->quorum);
+        pl_jw_key(&j, "indexed");
+        pl_jw_bool(&j, !event->unchecked);
     }
     if (out->pgp && !event->error) {
         put_number(&j, "parts", event->shares);
@@ -92,7 +104,10 @@ static void begin_backup(struct tool_backup_output *out, const struct pl_backup_
     if (!out->t->json) {
         tool_put(stdout, event->path);
         printf(", of the team %.16s:\n", team);
+        if (event->unchecked)
+            printf("  completeness unknown: it has no index\n");
     }
+    out->unchecked |= event->unchecked;
     if (pl_span_zero(PL_ARR(out->team)) || memcmp(out->team, event->team, 32) == 0)
         return;
     out->foreign = true;
@@ -162,17 +177,103 @@ static pl_err read_team(uint8_t out[static 32], const struct tool_home *h)
     return pl_unhex(out, 32, pl_span_str(id));
 }
 
+static pl_err open_folder(struct pl_hsm **out, struct tool *t)
+{
+    return pl_hsm_open(out, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
+}
+
+/* ---- The index ------------------------------------------------------------------------------- */
+
+static const char *const lack_text[] = {
+    [PL_LACK_UNRECOVERABLE] = "its policy does not set lifecycle.recoverable",
+    [PL_LACK_LOST] = "it was lost before, so keep the earlier backups",
+    [PL_LACK_RESHARING] = "its reshare is unfinished; run `pleiad repair`, and take another backup",
+    [PL_LACK_VAULTS] = "the saved vaults have too few of its copies",
+    [PL_LACK_CHANGING] = "it kept changing while the backup was taken",
+};
+
+static void name_lacking(struct tool *t, size_t *named, const char *name, enum pl_backup_lack lack)
+{
+    if (lack && (++*named <= NAMES_SHOWN || t->verbose))
+        tool_note(t, "this backup cannot restore %s: %s", name, lack_text[lack]);
+}
+
+static void count_unnamed(struct tool *t, size_t named)
+{
+    if (named > NAMES_SHOWN && !t->verbose)
+        tool_note(t, "it cannot restore %zu more, which --verbose names", named - NAMES_SHOWN);
+}
+
+static void print_index(const struct tool *t, const struct pl_backup_index *index)
+{
+    size_t n[PL_ITEM_CLASSES] = {0};
+    for (size_t i = 0; i < index->items; i++)
+        n[index->item[i]->item_class] += !index->item[i]->lack;
+    tool_put(stdout, index->path);
+    printf(" restores %zu keys, %zu secrets and %zu disks.\n", n[PL_ITEM_KEY], n[PL_ITEM_SECRET],
+           n[PL_ITEM_DISK]);
+    for (size_t i = 0; t->verbose && i < index->items; i++) {
+        const struct pl_backup_item *item = index->item[i];
+        if (item->lack)
+            continue;
+        printf("  ");
+        tool_put(stdout, item->name);
+        if (item->version)
+            printf("  version %u", (unsigned)item->version);
+        printf("\n");
+    }
+    (void)fflush(stdout);
+}
+
+/* Shows the folder's newest index, if it has one. Returns `code` unless that fails. */
+static int show_index(struct tool *t, struct pl_hsm *hsm, const char *folder, int code)
+{
+    struct pl_backup_index *index;
+    size_t named = 0;
+    const pl_err e = pl_backup_index_read(&index, hsm, folder);
+    if (e != PL_OK)
+        return code == TOOL_DONE && pl_err_class(e) == PL_C_CORRUPT ? tool_use_fail(t, folder, e)
+                                                                    : code;
+    if (!t->json)
+        print_index(t, index);
+    for (size_t i = 0; i < index->items; i++)
+        name_lacking(t, &named, index->item[i]->name, index->item[i]->lack);
+    count_unnamed(t, named);
+    pl_backup_index_free(index);
+    return code;
+}
+
+/* ---- Verifying and rehearsing ---------------------------------------------------------------- */
+
 static int verify(struct tool *t)
 {
     struct tool_backup_output out;
     struct tool_home h;
+    struct pl_hsm *hsm;
     const struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
-    const pl_err e = tool_home(&h, t, false) == PL_OK && pl_team_is_folder(h.dir)
-                         ? read_team(out.team, &h)
-                         : PL_OK;
-    const int code = tool_backup_end(&out, order.folder, e == PL_OK ? pl_backup_verify(&order) : e);
+    const bool is_member = tool_home(&h, t, false) == PL_OK && pl_team_is_folder(h.dir);
+    const pl_err e = is_member ? read_team(out.team, &h) : PL_OK;
+    int code = tool_backup_end(&out, order.folder, e == PL_OK ? pl_backup_verify(&order) : e);
+    if (is_member && open_folder(&hsm, t) == PL_OK) {
+        code = show_index(t, hsm, order.folder, code);
+        pl_hsm_close(hsm);
+    }
     if (code == TOOL_DONE && !t->json)
-        printf("Each is complete, and is what its vaults signed.\n");
+        printf("Each %s, and is what its vaults signed.\n",
+               out.unchecked ? "has all its files" : "is complete");
+    return code;
+}
+
+static int rehearse(struct tool *t, struct pl_hsm *hsm)
+{
+    struct tool_backup_output out;
+    const struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
+    const pl_err e = pl_backup_rehearse(hsm, &order);
+    int code = tool_backup_end(&out, order.folder, e);
+    if (e == PL_OK || pl_err_code(e) == PL_E_BACKUP_INCOMPLETE)
+        code = show_index(t, hsm, out.path, code);
+    if (code == TOOL_DONE && !t->json)
+        printf("Each vault has opened its file as a restore would.\n");
     return code;
 }
 
@@ -187,33 +288,36 @@ static void on_taken(void *arg, const struct pl_backup_event *event)
     on_event(arg, event);
 }
 
-/* Returns NULL if the saved vaults would restore the item, as far as the caller can see. */
-static const char *why_unrestorable(const struct tool_backup_output *out, const struct pl_health *h,
-                                    const struct pl_key_health *item)
+/* For an item that no index has: whether the saved vaults would restore it as it is now. */
+static enum pl_backup_lack estimate_lack(const struct tool_backup_output *out,
+                                         const struct pl_health *h,
+                                         const struct pl_key_health *item)
 {
     if (item->verdict == PL_VERDICT_LOST)
-        return "it was lost before, so keep the earlier backups";
+        return PL_LACK_LOST;
     if (item->unrecoverable)
-        return "its policy does not set lifecycle.recoverable";
-    return pl_inventory_judge(h, item, out->missing, out->failed, false).loses
-               ? "the saved vaults have too few of its copies"
-               : NULL;
+        return PL_LACK_UNRECOVERABLE;
+    return pl_inventory_judge(h, item, out->missing, out->failed, false).loses ? PL_LACK_VAULTS
+                                                                               : PL_LACK_NONE;
 }
 
-static void name_unrestorable(const struct tool_backup_output *out, const struct pl_health *h)
+static int by_name(const void *name, const void *item)
+{
+    return strcmp(name, (*(const struct pl_backup_item *const *)item)->name);
+}
+
+static void name_unindexed(const struct tool_backup_output *out, const struct pl_health *h,
+                           const struct pl_backup_index *index)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
-    size_t more = 0;
-    for (size_t i = 0, named = 0; i < pl_health_keys(h); i++) {
+    size_t named = 0;
+    for (size_t i = 0; i < pl_health_keys(h); i++) {
         const struct pl_key_health *item = pl_health_key(h, i);
-        const char *why = why_unrestorable(out, h, item);
-        if (why && (out->t->verbose || named++ < NAMES_SHOWN))
-            tool_note(out->t, "this backup cannot restore %s: %s", item->name, why);
-        else
-            more += why != NULL;
+        if (!index || !bsearch(item->name, (const void *)index->item, index->items,
+                               sizeof(struct pl_backup_item *), by_name))
+            name_lacking(out->t, &named, item->name, estimate_lack(out, h, item));
     }
-    if (more)
-        tool_note(out->t, "it cannot restore %zu more, which --verbose names", more);
+    count_unnamed(out->t, named);
     if (*s->unreadable)
         tool_note(out->t, "the backup may lack further items: %s", s->unreadable);
     if (out->failed && s->unaccounted)
@@ -228,46 +332,64 @@ static void show_progress(void *t, const char *doing, uint64_t done)
     tool_progress(t, doing, done, 0);
 }
 
-/* It runs once the backup is stored, so that no fault of the inventory can prevent one. */
+/* The index lacks the descriptors that only this folder has, and the faults of names. This runs
+ * once the backup is stored, so that no fault of the inventory can prevent one. */
 static void check_coverage(const struct tool_backup_output *out, struct pl_hsm *hsm)
 {
     struct pl_health *h = NULL;
+    struct pl_backup_index *index = NULL;
+    (void)!pl_backup_index_read(&index, hsm, out->path);
     const pl_err e =
         pl_inventory_take(&h, hsm, &PL_INVENTORY_ORDER(.progress = show_progress, .arg = out->t));
     tool_progress_end(out->t);
     if (e == PL_OK)
-        name_unrestorable(out, h);
+        name_unindexed(out, h, index);
     else
         tool_note(out->t,
                   "the backup is stored, but what it can restore was not checked [%s]; run `pleiad "
                   "status`",
                   pl_error_name(e));
     pl_health_free(h);
+    pl_backup_index_free(index);
 }
 
-int tool_backup(struct tool *t)
+static int take(struct tool *t, struct pl_hsm *hsm)
 {
     struct tool_backup_output out;
-    struct pl_hsm *hsm;
-    if (tool_flag(t, "verify"))
-        return tool_text(t, "keep") ? tool_usage(t, "--verify removes nothing, so omit --keep")
-                                    : verify(t);
-    const pl_err e =
-        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
-    if (e != PL_OK)
-        return tool_use_fail(t, tool_home_name(t), e);
     struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
     order.keep = (unsigned)tool_number(t, "keep", 0);
+    order.keep_days = (unsigned)tool_number(t, "keep-days", 0);
     order.report = on_taken;
     const pl_err taken = pl_backup_take(hsm, &order);
-    const int code = tool_backup_end(&out, order.folder, taken);
-    if (out.saved)
+    int code = tool_backup_end(&out, order.folder, taken);
+    if (out.saved) {
+        code = show_index(t, hsm, out.path, code);
         check_coverage(&out, hsm);
-    pl_hsm_close(hsm);
+    }
     if (out.left_out)
         tool_note(t,
                   "%llu shares or replicas are left out, because their policies do not set "
                   "lifecycle.recoverable; they are lost with their vaults",
                   (unsigned long long)out.left_out);
     return pl_err_code(taken) == PL_E_BACKUP_PARTIAL ? TOOL_UNREACHABLE : code;
+}
+
+int tool_backup(struct tool *t)
+{
+    const bool verifies = tool_flag(t, "verify"), rehearses = tool_flag(t, "rehearse");
+    struct pl_hsm *hsm;
+    if (verifies && rehearses)
+        return tool_usage(t,
+                          "--rehearse also verifies the newest backup, so give only one of them");
+    if ((verifies || rehearses) && (tool_text(t, "keep") || tool_text(t, "keep-days")))
+        return tool_usage(t, "--%s removes nothing, so omit --keep and --keep-days",
+                          verifies ? "verify" : "rehearse");
+    if (verifies)
+        return verify(t);
+    const pl_err e = open_folder(&hsm, t);
+    if (e != PL_OK)
+        return tool_use_fail(t, tool_home_name(t), e);
+    const int code = rehearses ? rehearse(t, hsm) : take(t, hsm);
+    pl_hsm_close(hsm);
+    return code;
 }

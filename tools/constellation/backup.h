@@ -18,6 +18,7 @@ struct tool_backup_output {
     char path[PATH_MAX];                    /* of the backup that was named last */
     uint8_t team[32];                       /* that the backups must be of; zeros: any */
     bool foreign;                           /* one was of another */
+    bool unchecked;                         /* one has no index */
     uint64_t left_out;                      /* keys */
     size_t waiting;                         /* vaults that need further custodians */
     size_t saved, failed;                   /* vaults */

@@ -1,0 +1,30 @@
+/* The inventory of a backup that is being taken. Its records and copies are those that the vaults
+ * describe with each batch, and they are judged as the vaults' own are. It contacts no vault. */
+#ifndef PL_CLIENT_INVENTORY_SAVED_H
+#define PL_CLIENT_INVENTORY_SAVED_H
+
+#include "client/inventory/health.h"
+#include "pleiad/backup.h"
+
+struct pl_saved;
+/* Vaults are numbered as in `roster`. RECORD_ROSTER unless that is the newest of `hsm`. Free *out
+ * in any case. */
+PL_CHECKED pl_err pl_saved_new(struct pl_saved **out, struct pl_hsm *hsm,
+                               const struct pl_roster *roster);
+void pl_saved_free(struct pl_saved *s); /* NULL is allowed */
+/* Adds the `contents` and `left_out` of a backup_batch. VAULT_ANSWER. */
+PL_CHECKED pl_err pl_saved_add(struct pl_saved *s, size_t vault, struct pl_span contents,
+                               struct pl_span left_out);
+
+struct pl_saved_order {
+    uint64_t vaults; /* that the backup has */
+    /* Each has added all its changes since the last judgement. A gap that is still the same is then
+     * one that the vaults have too. */
+    bool caught_up;
+    bool awaits_reshares; /* a ceremony that has not advanced still counts as running */
+    void (*each)(void *arg, const struct pl_backup_item *item); /* in the order of their names */
+    void *arg;
+};
+PL_CHECKED pl_err pl_saved_judge(struct pl_saved *s, const struct pl_saved_order *order);
+
+#endif
