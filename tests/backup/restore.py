@@ -16,8 +16,9 @@ def rewrite(path, change):
 
 
 def flipped(lines):
-    at = len(lines[-1]) // 4
-    return lines[:-1] + [lines[-1][:at] + ('B' if lines[-1][at] == 'A' else 'A') + lines[-1][at + 1:]]
+    page = lines[2]
+    at = len(page) // 4
+    return lines[:2] + [page[:at] + ('B' if page[at] == 'A' else 'A') + page[at + 1:]] + lines[3:]
 
 
 def faulty(good, other):

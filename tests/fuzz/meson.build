@@ -114,6 +114,7 @@ fuzz_more = {
   'note': {'any_signature': true},
   'receipt': {'any_signature': true},
   'witness': {'any_signature': true},
+  'backup_index': {'deps': [client_sim_dep]},
   'backup': {'any_signature': true},
   'carrier': {'any_signature': true},
   'state': {'any_signature': true},
@@ -125,7 +126,7 @@ fuzz_more = {
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
-  'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
+  'agent_messages', 'agent_transit', 'backup', 'backup_index', 'client_text', 'lukstab', 'public_key', 'sshsig',
   'logins', 'move', 'rsa_parts', 'subkeys', 'threshold',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'devices', 'pkcs11', 'servers', 'tool_files', 'web',

@@ -177,11 +177,6 @@ static pl_err read_team(uint8_t out[static 32], const struct tool_home *h)
     return pl_unhex(out, 32, pl_span_str(id));
 }
 
-static pl_err open_folder(struct pl_hsm **out, struct tool *t)
-{
-    return pl_hsm_open(out, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
-}
-
 /* ---- The index ------------------------------------------------------------------------------- */
 
 static const char *const lack_text[] = {
@@ -254,7 +249,9 @@ static int verify(struct tool *t)
     const bool is_member = tool_home(&h, t, false) == PL_OK && pl_team_is_folder(h.dir);
     const pl_err e = is_member ? read_team(out.team, &h) : PL_OK;
     int code = tool_backup_end(&out, order.folder, e == PL_OK ? pl_backup_verify(&order) : e);
-    if (is_member && open_folder(&hsm, t) == PL_OK) {
+    /* The index needs the folder's instance id, but not the member's key. */
+    const struct pl_app_config keyless = {.no_tee = true};
+    if (is_member && pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = h.dir, .app = &keyless)) == PL_OK) {
         code = show_index(t, hsm, order.folder, code);
         pl_hsm_close(hsm);
     }
@@ -386,7 +383,7 @@ int tool_backup(struct tool *t)
                           verifies ? "verify" : "rehearse");
     if (verifies)
         return verify(t);
-    const pl_err e = open_folder(&hsm, t);
+    const pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
     if (e != PL_OK)
         return tool_use_fail(t, tool_home_name(t), e);
     const int code = rehearses ? rehearse(t, hsm) : take(t, hsm);

@@ -1,0 +1,48 @@
+/* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items. */
+#include "fuzz.h"
+
+#include "client/unlock/backup.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { CHECKED_BYTES = 127 };
+
+static void read_head(struct pl_span input)
+{
+    static struct pl_backup_set set;
+    struct pl_index_head head;
+    uint8_t bytes[CHECKED_BYTES + PL_SHA256_BYTES];
+    if (!set.crypto)
+        FUZZ_CHECK(pl_crypto_new(&set.crypto) == PL_OK);
+    FUZZ_CHECK(pl_index_parse_head(&head, &set, input) != PL_OK || head.vaults);
+    if (input.n < CHECKED_BYTES)
+        return;
+    memcpy(bytes, input.p, CHECKED_BYTES);
+    FUZZ_CHECK(pl_sha256_one(set.crypto, bytes + CHECKED_BYTES, pl_span(bytes, CHECKED_BYTES)) ==
+               PL_OK);
+    FUZZ_CHECK(pl_index_parse_head(&head, &set, PL_ARR(bytes)) != PL_OK || head.vaults);
+}
+
+static void read_items(struct pl_span input)
+{
+    struct pl_index *index PL_CLEANUP(pl_index_free) = calloc(1, sizeof(*index));
+    FUZZ_CHECK(index);
+    index->plain = pl_wr_heap(sizeof(index->contents) + input.n);
+    pl_wr_zeros(&index->plain, sizeof(index->contents));
+    pl_wr_bytes(&index->plain, input);
+    if (pl_index_parse(index) != PL_OK)
+        return;
+    for (size_t i = 0; i < index->shown.items; i++) {
+        const struct pl_backup_item *item = index->shown.item[i];
+        FUZZ_CHECK(strlen(item->name) + strlen(item->record) < input.n);
+        FUZZ_CHECK(item->item_class < PL_ITEM_CLASSES && item->lack <= PL_LACK_CHANGING);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    read_head(pl_span(data, size));
+    read_items(pl_span(data, size));
+    return 0;
+}
