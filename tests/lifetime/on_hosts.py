@@ -233,6 +233,7 @@ def repair(life, _, admin):
 
 def back_up(life, _, admin):
     life.team.insist(life.team.main, admin, 'constellation', 'backup', 'backups')
+    life.team.must(admin, 'constellation', 'backup', '--rehearse', 'backups')
     life.model.backed_up = {thing: (thing.state, len(thing.results)) for thing in life.model.having(ACTIVE, FROZEN)}
 
 
