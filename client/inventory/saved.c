@@ -269,7 +269,8 @@ static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
                                   .record = e->source,
                                   .item_class = e->key.item_class,
                                   .is_path = e->key.is_path,
-                                  .version = e->key.is_path ? named->version : pl_entry_reach(e).held};
+                                  .version =
+                                      e->key.is_path ? named->version : pl_entry_reach(e).held};
     if (!e->key.is_path && (e->ended || e->superseded))
         return PL_OK;
     PL_EACH_PART(part, e) {

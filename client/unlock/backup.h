@@ -127,6 +127,7 @@ struct pl_index {
     char path[PL_HSM_PATH_SIZE];
     struct pl_wr plain;
     struct pl_backup_item *item;
+    const struct pl_backup_item **pointers; /* behind shown.item */
 };
 /* TEAM_FOLDER or ROSTER_TEAM unless `hsm` is from a folder of the backup's team. */
 PL_CHECKED pl_err pl_backup_require_team(const struct pl_backup_set *set, const struct pl_hsm *hsm);

@@ -200,7 +200,7 @@ pl_err pl_index_parse(struct pl_index *index)
         PL_TRY(read_item(&(struct pl_backup_item){0}, &counting));
     const struct pl_backup_item **item =
         (const struct pl_backup_item **)calloc(n + 1, sizeof(struct pl_backup_item *));
-    index->shown.item = item;
+    index->shown.item = index->pointers = item;
     index->item = calloc(n + 1, sizeof(*index->item));
     PL_REQUIRE(item && index->item, NO_MEMORY);
     for (size_t i = 0; i < n; i++) {
@@ -254,7 +254,7 @@ void pl_index_free(struct pl_index **index)
     if (!*index)
         return;
     pl_wr_free(&(*index)->plain);
-    free((void *)(*index)->shown.item);
+    free((void *)(*index)->pointers);
     free((*index)->item);
     free(*index);
 }

@@ -87,7 +87,7 @@ def in_steps(agent):
     ok('that backup is not uploaded, and the good one stays', 'stored' not in taken.steps and taken.good == good, taken)
     refused('anybody can see that it is incomplete', verify('outrun'), 'BACKUP_INCOMPLETE')
     done = ann('constellation', 'backup', '--verify', 'outrun')
-    ok('and a member sees what it lacks', done.returncode == 1 and done.stderr.count('cannot restore') == 1 and
+    ok('and a member sees what it lacks', done.returncode == 1 and done.stderr.count('this backup') == 1 and
        'cannot restore old/small: it kept changing' in done.stderr, said(done))
 
     taken = take('reshared', keys=once(lambda: pleiad('key', 'reshare', '--key', 'secret')))

@@ -383,7 +383,8 @@ int tool_backup(struct tool *t)
                           verifies ? "verify" : "rehearse");
     if (verifies)
         return verify(t);
-    const pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
+    const pl_err e =
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
     if (e != PL_OK)
         return tool_use_fail(t, tool_home_name(t), e);
     const int code = rehearses ? rehearse(t, hsm) : take(t, hsm);
