@@ -211,6 +211,20 @@ static pl_err spawn(struct tool_proc *out, const struct tool_proc_start *how, in
     return PL_OK;
 }
 
+int tool_proc_finish(const char *const *argv, int64_t limit_ms)
+{
+    struct tool_proc p;
+    int status = -1;
+    if (spawn(&p, &(struct tool_proc_start){.argv = argv}, 2, 2, -1) != PL_OK)
+        return -1;
+    int fd PL_CLEANUP(close_fd) = pidfd_open(p.pid, 0);
+    if (fd >= 0 && !gone(fd, pl_clock_mono_ms() + limit_ms))
+        kill(-p.pid, SIGKILL);
+    while (waitpid(p.pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
 static pl_err open_log(int *out, const char *path)
 {
     *out = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);

@@ -41,6 +41,9 @@ struct tool_proc tool_proc_find(const char *pid_file);
 PL_CHECKED pl_err tool_proc_stop(struct tool_proc p, const char *pid_file);
 /* Runs to the end with stdout in a new file (NULL: dropped); DEV_START unless it exits with 0. */
 PL_CHECKED pl_err tool_proc_wait(const char *const *argv, const char *out, const char *log);
+/* Runs with its output on standard error, and returns its exit status. Returns -1 if it cannot be
+ * started, is killed, or outlasts the limit, which ends its whole process group. */
+int tool_proc_finish(const char *const *argv, int64_t limit_ms);
 
 /* Acts as a service manager. It returns in a child process, whose pid is then in `pid_file`. When
  * that child exits with status 75, or ends after the parent got SIGHUP, it returns in a new child.

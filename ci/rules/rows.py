@@ -28,7 +28,7 @@ TOOL_FAMILIES = [
     'cli/ input/ args.c client.c client.h completion.c help.c home.c home.h job.c job.h main.c nouns.def output.c '
     'policy_diff.c policy_diff.h policy_set.c policy_set.h proc.c proc.h prompt.c registry.c registry.h roots.h '
     'seats.c seats.h tool.h console/config.c console/send.c console/send.h',  # any command may send to the inbox
-    'key/ use/ access/ custody/ import/ openpgp/ replicas/ status/ grant.c key.c key_list.c key_rows.h',
+    'key/ use/ access/ custody/ import/ openpgp/ replicas/ status/ maintain/ grant.c key.c key_list.c key_rows.h',
     'policy/ approval/ approval.c approval_show.h document.c document.h fido2.c fido2.h policy.c policy_explain.c '
     'policy_new.h policy_simulate.c policy_simulate.h policy_vaults.c policy_vaults.h policy_what_if.c profile.c '
     'profile.h profile_review.c',

@@ -21,7 +21,6 @@ struct pl_changes {
     uint64_t serial; /* of the roster */
     bool maintains;  /* the caller is a maintainer or an administrator */
     bool awaiting_restore;
-    unsigned custodians;
     size_t vaults;
     struct pl_vault_changes vault[PL_VAULTS_MAX];
 };

@@ -432,6 +432,9 @@ static const struct tool_opt up_opts[] = {
      .arg = TOOL_FLAG,
      .help =
          "at the first start: found a team with witnesses, custodians, agents and an application"},
+    {.name = "no-maintainer",
+     .arg = TOOL_FLAG,
+     .help = "do not run the team's maintainer, until --team is given without this option"},
     {.name = "vaults",
      .letter = 'n',
      .arg = TOOL_NUMBER,

@@ -10,7 +10,13 @@
 enum { TOOL_DEV_VAULTS_MAX = 32 };
 
 /* In the order in which they are stopped: vaults withdraw their entries from the registry. */
-enum tool_dev_kind { TOOL_DEV_VAULT, TOOL_DEV_REGISTRY, TOOL_DEV_MACHINE, TOOL_DEV_KINDS };
+enum tool_dev_kind {
+    TOOL_DEV_MAINTAINER,
+    TOOL_DEV_VAULT,
+    TOOL_DEV_REGISTRY,
+    TOOL_DEV_MACHINE,
+    TOOL_DEV_KINDS
+};
 
 enum tool_dev_role {
     TOOL_DEV_JOINING, /* `dev up` is about to add it */
@@ -146,6 +152,8 @@ int tool_dev_team_choose(struct dev *d);
  * the team is complete. */
 int tool_dev_team_found(struct dev *d);
 int tool_dev_team_complete(struct dev *d);
+/* Starts the maintainer unless it runs. --no-maintainer stops it, until --team is given without. */
+PL_CHECKED pl_err tool_dev_team_maintain(struct dev *d);
 /* The other administrators' keys, ended by NULL; NULL in another folder. */
 const char *const *tool_dev_cosigners(const struct dev *d);
 void tool_dev_team_print(const struct dev *d);

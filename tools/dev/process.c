@@ -8,8 +8,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static const char *const kind_name[TOOL_DEV_KINDS] = {
-    [TOOL_DEV_VAULT] = "vault", [TOOL_DEV_REGISTRY] = "registry", [TOOL_DEV_MACHINE] = "machine"};
+static const char *const kind_name[TOOL_DEV_KINDS] = {[TOOL_DEV_MAINTAINER] = "maintainer",
+                                                      [TOOL_DEV_VAULT] = "vault",
+                                                      [TOOL_DEV_REGISTRY] = "registry",
+                                                      [TOOL_DEV_MACHINE] = "machine"};
 
 pl_err tool_dev_about(struct dev *d, const char *what, pl_err e)
 {

@@ -18,6 +18,7 @@ static const struct person {
     {"cy", NULL, NULL},
     {"agent1", "creator", "agents"},
     {"agent2", "creator", "agents"},
+    {"maintainer", "maintainer", NULL},
     {"custodian1", NULL, NULL},
     {"custodian2", NULL, NULL},
     {"custodian3", NULL, NULL},
@@ -256,6 +257,33 @@ int tool_dev_team_complete(struct dev *d)
     return has_file(d, "founding") ? tool_dev_report(d, complete(d)) : -1;
 }
 
+pl_err tool_dev_team_maintain(struct dev *d)
+{
+    char self[PATH_MAX], home[PATH_MAX], backups[PATH_MAX], metrics[PATH_MAX], log[PATH_MAX],
+        pid[PATH_MAX];
+    const char *const argv[] = {self,       "maintain", "--json",    "--interval=2", "--dir", home,
+                                "--backup", backups,    "--metrics", metrics,        NULL};
+    unsigned stopped = 0;
+    if (!has_file(d, "reference") || !has_file(d, "maintainer"))
+        return PL_OK;
+    if (tool_flag(d->t, "no-maintainer"))
+        PL_TRY(write_file(d, "no-maintainer", PL_LIT("")));
+    else if (tool_flag(d->t, "team"))
+        PL_TRY(tool_dev_remove(d, "no-maintainer"));
+    if (has_file(d, "no-maintainer"))
+        return tool_dev_stop(d, TOOL_DEV_MAINTAINER, 0, &stopped);
+    tool_dev_pid(pid, d, "maintainer", 0);
+    if (tool_proc_find(pid).pid)
+        return PL_OK;
+    PL_TRY(tool_dev_about(d, "pleiad", tool_program(self, "pleiad")));
+    tool_path(home, &d->h, "maintainer");
+    tool_path(backups, &d->h, "backups");
+    tool_path(metrics, &d->h, "maintainer/metrics.prom");
+    tool_path(log, &d->h, "log/maintainer.log");
+    return tool_dev_start(d, &d->started[TOOL_DEV_MAINTAINER][0],
+                          &(struct tool_proc_start){.argv = argv, .log = log, .pid_file = pid});
+}
+
 void tool_dev_team_print(const struct dev *d)
 {
     if (tool_flag(d->t, "team"))
@@ -263,6 +291,7 @@ void tool_dev_team_print(const struct dev *d)
                "  ben, cy          administrators; two of the three must agree\n"
                "  custodian1 to 3  custodians; two of them can open the vaults and their backups\n"
                "  agent1, agent2   agents, with policies/kv.json and policies/transit.json\n"
+               "  maintainer       repairs the vaults, and backs them up to backups/\n"
                "  app              the attested application billing, with the other policies\n",
                tool_home_name(d->t));
 }

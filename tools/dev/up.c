@@ -397,6 +397,8 @@ static int start_all(struct dev *d)
                    : tool_dev_change(d);
     if (code < 0)
         code = tool_dev_team_complete(d);
+    if (code < 0)
+        code = tool_dev_report(d, tool_dev_team_maintain(d));
     return code < 0 ? tool_dev_report(d, start_spares(d)) : code;
 }
 

@@ -125,18 +125,27 @@ static void put_metrics(FILE *f, const struct pl_health *h)
     put_time(f, "pleiad_drill_timestamp_seconds", "when the drill ran", time(NULL));
 }
 
-/* The file is replaced at once, so that a collector never reads half of it. */
-pl_err tool_metrics_write(const char *path, const struct pl_health *h)
+char *tool_metrics_text(const struct pl_health *h)
 {
     char *text = NULL;
     size_t n = 0;
     FILE *f = open_memstream(&text, &n);
-    PL_REQUIRE(f, NO_MEMORY);
+    if (!f)
+        return NULL;
     put_metrics(f, h);
     const bool whole = !ferror(f);
-    const pl_err e = fclose(f) == 0 && whole
-                         ? pl_file_write(path, pl_span(text, n), 0644, PL_FILE_REPLACE)
-                         : PL_FAIL(NO_MEMORY);
+    if (fclose(f) == 0 && whole)
+        return text;
+    free(text);
+    return NULL;
+}
+
+/* The file is replaced at once, so that a collector never reads half of it. */
+pl_err tool_metrics_write(const char *path, const struct pl_health *h)
+{
+    char *text = tool_metrics_text(h);
+    PL_REQUIRE(text, NO_MEMORY);
+    const pl_err e = pl_file_write(path, pl_span_str(text), 0644, PL_FILE_REPLACE);
     free(text);
     return e;
 }

@@ -1,0 +1,109 @@
+/* When the maintainer takes a backup, and what it does with it. */
+#include "tools/maintain/maintain.h"
+#include "tools/proc.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { KEEP_DAYS = 30 };
+
+static void find_newest(struct maintainer *m)
+{
+    if (pl_backup_newest(&m->good, m->folder) != PL_OK)
+        m->good = (struct pl_good_backup){0};
+}
+
+static uint64_t saved_size(const struct pl_good_backup *good, const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < good->vaults; i++)
+        if (memcmp(good->vault[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+            return good->vault[i].log_size;
+    return 0;
+}
+
+bool maintain_backup_is_due(struct maintainer *m)
+{
+    find_newest(m);
+    bool due = m->good.roster_serial != m->now.serial || maintain_is_older(m->good.date_s, DAY_S);
+    for (const struct pl_vault_changes *v = m->now.vault; v < m->now.vault + m->now.vaults; v++) {
+        const uint64_t saved = saved_size(&m->good, v->vault_id);
+        due |= !saved || v->material > saved ||
+               (v->changed > saved && maintain_is_older(m->good.date_s, HOUR_S));
+    }
+    return due;
+}
+
+struct attempt {
+    struct maintainer *m;
+    bool uploads; /* it has come as far as that */
+    pl_err upload;
+};
+
+static void on_vault(void *arg, const struct pl_backup_event *event)
+{
+    const struct attempt *a = arg;
+    char id[17] = "";
+    if (event->vault_id)
+        pl_hex(id, pl_span(event->vault_id, 8));
+    if (event->error)
+        maintain_say(a->m, "backup", event->error, "%s%s%s: %s", event->path, *id ? ", vault " : "",
+                     id, pl_error_message(event->error, event->detail));
+}
+
+static pl_err upload(void *arg, const char *path)
+{
+    struct attempt *a = arg;
+    const char *command = tool_text(a->m->t, "after");
+    const uint64_t limit_s = tool_number(a->m->t, "wait", HOUR_S);
+    char setting[sizeof("PLEIAD_BACKUP=") + PATH_MAX];
+    a->uploads = true;
+    if (!command)
+        return PL_OK;
+    (void)snprintf(setting, sizeof(setting), "PLEIAD_BACKUP=%s", path);
+    const char *const argv[] = {"/usr/bin/env", setting, "/bin/sh", "-c",
+                                command,        "sh",    path,      NULL};
+    const int status = tool_proc_finish(argv, (int64_t)limit_s * 1000);
+    a->upload = status == 0 ? PL_OK : PL_FAIL(BACKUP_UPLOAD);
+    if (status > 0)
+        maintain_say(a->m, "upload", a->upload, "%s: the command of --after exited with status %d",
+                     path, status);
+    if (status < 0)
+        maintain_say(a->m, "upload", a->upload,
+                     "%s: the command of --after was killed, or did not end within %llu s (--wait)",
+                     path, (unsigned long long)limit_s);
+    return a->upload;
+}
+
+bool maintain_back_up(struct maintainer *m)
+{
+    struct attempt a = {.m = m, .upload = PL_OK};
+    const pl_err e = pl_backup_take(
+        m->use.hsm,
+        &PL_BACKUP_ORDER(.folder = m->folder, .keep = (unsigned)tool_number(m->t, "keep", 0),
+                         .keep_days = KEEP_DAYS, .rehearse = true, .stored = upload,
+                         .report = on_vault, .arg = &a));
+    const bool unrehearsed = pl_err_code(e) == PL_E_BACKUP_REHEARSAL;
+    (void)maintain_outcome(m, STEP_BACKUP, unrehearsed || e == a.upload ? PL_OK : e,
+                           pl_hsm_detail());
+    if (unrehearsed || a.uploads)
+        (void)maintain_outcome(m, STEP_REHEARSAL, unrehearsed ? e : PL_OK, pl_hsm_detail());
+    if (a.uploads)
+        (void)maintain_outcome(m, STEP_UPLOAD, a.upload, NULL);
+    find_newest(m);
+    if (e == PL_OK)
+        maintain_say(m, "backup", NULL, "%s is complete and rehearsed%s", m->good.path,
+                     tool_text(m->t, "after") ? ", and the command of --after has succeeded" : "");
+    return e == PL_OK;
+}
+
+/* A disk can damage a backup after its rehearsal. */
+bool maintain_verify(struct maintainer *m)
+{
+    struct attempt a = {.m = m};
+    if (!m->good.date_s)
+        return true;
+    const pl_err e =
+        pl_backup_verify(&PL_BACKUP_ORDER(.folder = m->good.path, .report = on_vault, .arg = &a));
+    m->backup.wanted |= e != PL_OK;
+    return maintain_outcome(m, STEP_VERIFY, e, m->good.path);
+}

@@ -1,0 +1,109 @@
+/* The command line and the loop of pleiad maintain. */
+#include "pleiad/team.h"
+#include "tools/maintain/maintain.h"
+
+#include <poll.h>
+#include <stdlib.h>
+
+enum { INTERVAL_S = 10 };
+
+static void maintainer_end(struct maintainer *m)
+{
+    tool_use_end(&m->use);
+    pl_wr_free(&m->advice);
+    free(m->totals);
+}
+
+static int exit_status(const struct maintainer *m)
+{
+    bool failed = m->now.awaiting_restore;
+    for (size_t i = 0; i < STEPS; i++)
+        failed |= m->failures[i] > 0;
+    if (m->failing[STEP_VAULTS] && m->now.maintains)
+        return TOOL_UNREACHABLE;
+    return failed ? TOOL_REFUSED : TOOL_DONE;
+}
+
+/* A service that cannot write its metrics goes on, and its last ones raise an alert by their age.
+ */
+static int serve(struct maintainer *m)
+{
+    const char *metrics = tool_text(m->t, "metrics");
+    for (bool complained = false;; (void)poll(NULL, 0, (int)m->interval_ms)) {
+        maintain_pass(m);
+        const pl_err e = metrics ? maintain_write_metrics(m, metrics) : PL_OK;
+        if (e != PL_OK && !complained)
+            maintain_say(m, "metrics", e, "%s", pl_error_message(e, metrics));
+        complained = e != PL_OK;
+        if (tool_flag(m->t, "once"))
+            return complained ? TOOL_REFUSED : exit_status(m);
+    }
+}
+
+static int maintain(struct tool *t)
+{
+    struct maintainer m PL_CLEANUP(maintainer_end) = {
+        .t = t,
+        .folder = tool_text(t, "backup"),
+        .interval_ms = 1000 * (int64_t)tool_number(t, "interval", INTERVAL_S)};
+    if (!m.folder && (tool_text(t, "after") || tool_text(t, "keep")))
+        return tool_usage(t, "--after and --keep need --backup");
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return tool_fail(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER));
+    const int code = tool_use_connect(t, &m.use, true, tool_text(t, "identity"));
+    if (code >= 0)
+        return code;
+    if (m.folder)
+        (void)maintain_backup_is_due(&m); /* for the metrics, even if no vault answers */
+    if (!tool_flag(t, "once") || !m.folder)
+        maintain_say(&m, "ready", NULL, "%s%s",
+                     m.folder ? "backups go to " : "without --backup, no backups are taken",
+                     m.folder ? m.folder : "");
+    return serve(&m);
+}
+
+static const struct tool_opt maintain_opts[] = {
+    {.name = "backup", .arg = TOOL_DIR, .meta = "FOLDER", .help = "keep backups in this folder"},
+    {.name = "after",
+     .arg = TOOL_TEXT,
+     .meta = "COMMAND",
+     .help = "a shell command that copies each rehearsed backup, $PLEIAD_BACKUP, off the site"},
+    {.name = "wait",
+     .arg = TOOL_NUMBER,
+     .meta = "SECONDS",
+     .min = 1,
+     .max = DAY_S,
+     .help = "how long that command may take (default: an hour)"},
+    {.name = "keep",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = 10000,
+     .help = "how many backups stay, besides one for each of the last 30 days (default: 7)"},
+    {.name = "metrics",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "write metrics for Prometheus to this file after each pass"},
+    {.name = "interval",
+     .arg = TOOL_NUMBER,
+     .meta = "SECONDS",
+     .min = 1,
+     .max = HOUR_S,
+     .help = "the pause between passes (default: 10)"},
+    {.name = "once", .arg = TOOL_FLAG, .help = "make one pass, and fail if any step fails"},
+    TOOL_IDENTITY_OPT,
+    TOOL_OWN_ANCHOR_OPT,
+    TOOL_CALL_DEADLINE_OPT,
+    TOOL_HOME_OPT,
+    {0},
+};
+
+const struct tool_cmd tool_maintain[] = {
+    {.verb = "",
+     .summary = "restore lost copies, and take, rehearse and upload backups, until it is stopped",
+     .args = "",
+     .opts = maintain_opts,
+     .example = "pleiad maintain --backup backups --once",
+     .run = maintain},
+    {0},
+};

@@ -1,0 +1,1 @@
+tool_sources += files('backups.c', 'command.c', 'pass.c', 'report.c')

@@ -1,0 +1,133 @@
+/* What the maintainer does when. */
+#include "platform/platform.h"
+#include "pleiad/repair.h"
+#include "tools/maintain/maintain.h"
+
+#include <string.h>
+#include <time.h>
+
+enum {
+    REST_FACTOR = 9, /* so each chore takes at most a tenth of the time */
+    RETRY_MAX_MS = 15 * 60 * 1000,
+    PROMPT_REPAIRS = 4, /* attempts that do not rest, since keys may be lacking copies */
+    CLOCK_SKEW_S = 300,
+    LINES_MAX = 50,
+};
+
+bool maintain_is_older(int64_t then_s, int64_t seconds)
+{
+    const int64_t age_s = time(NULL) - then_s;
+    return age_s >= seconds || age_s < -CLOCK_SKEW_S;
+}
+
+/* Does the work if it is wanted or `period_s` has passed, unless it has to pause. */
+static bool attend(struct maintainer *m, struct chore *c, int64_t period_s,
+                   bool (*work)(struct maintainer *m))
+{
+    const int64_t began_ms = pl_clock_mono_ms();
+    c->wanted |= period_s && maintain_is_older(c->done_s, period_s);
+    if (!c->wanted || began_ms < c->rested_ms || began_ms < c->retry_ms)
+        return false;
+    m->lines = 0;
+    c->wanted = !work(m);
+    const int64_t ended_ms = pl_clock_mono_ms();
+    const int64_t pause_ms = m->interval_ms << (c->failures < 10 ? c->failures : 10) >> 1;
+    c->failures = c->wanted ? c->failures + 1 : 0;
+    c->done_s = time(NULL);
+    c->rested_ms = ended_ms + REST_FACTOR * (ended_ms - began_ms);
+    c->retry_ms = c->wanted ? ended_ms + (pause_ms < RETRY_MAX_MS ? pause_ms : RETRY_MAX_MS) : 0;
+    return true;
+}
+
+/* ---- Chores ---------------------------------------------------------------------------------- */
+
+static void on_repair(void *arg, const struct pl_repair_event *event)
+{
+    struct maintainer *m = arg;
+    if (event->news != PL_REPAIR_FINISHED && (m->t->verbose || m->lines++ < LINES_MAX))
+        maintain_say(m, event->error ? "left" : "repaired", event->error, "%s: %s", event->key,
+                     event->text);
+}
+
+static bool repair(struct maintainer *m)
+{
+    const pl_err e = pl_hsm_repair(m->use.hsm, &PL_REPAIR_ORDER(.report = on_repair, .arg = m));
+    if (m->lines > LINES_MAX)
+        maintain_say(m, "repair", NULL, "--verbose would show %zu more lines",
+                     m->lines - LINES_MAX);
+    return maintain_outcome(m, STEP_REPAIR, e, pl_hsm_detail());
+}
+
+static bool take_inventory(struct maintainer *m)
+{
+    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    pl_err e = pl_inventory_take(&h, m->use.hsm, NULL);
+    if (e == PL_OK)
+        e = maintain_report_inventory(m, h);
+    for (size_t i = 0; e == PL_OK && i < pl_inventory_summary(h)->pieces; i++)
+        m->repair.wanted |=
+            strcmp(pl_inventory_summary(h)->advice[i]->command, "pleiad repair --all") == 0;
+    return maintain_outcome(m, STEP_INVENTORY, e, pl_hsm_detail());
+}
+
+/* ---- Watching the vaults --------------------------------------------------------------------- */
+
+/* What has failed before may succeed now. */
+static void start_afresh(struct maintainer *m)
+{
+    m->repair = (struct chore){.wanted = true};
+    m->inventory = (struct chore){.wanted = true};
+    m->backup = (struct chore){.wanted = m->backup.wanted};
+}
+
+static void note_changes(struct maintainer *m, const struct pl_changes *before)
+{
+    if (m->now.serial != before->serial)
+        start_afresh(m);
+    for (size_t i = 0; i < m->now.vaults; i++) {
+        const struct pl_vault_changes *is = &m->now.vault[i], *was = &before->vault[i];
+        if (is->starts && is->starts != was->starts)
+            start_afresh(m);
+        if (is->material > was->material)
+            m->backup.retry_ms = 0;
+        m->inventory.wanted |= is->changed != was->changed;
+    }
+}
+
+static bool ask_vaults(struct maintainer *m)
+{
+    const struct pl_changes before = m->now;
+    pl_err e = pl_hsm_changes(&m->now, m->use.hsm);
+    const char *detail = pl_hsm_detail();
+    if (pl_err_code(e) == PL_E_TEAM_MEMBER || (m->now.serial && !m->now.maintains)) {
+        e = PL_FAIL(TEAM_ROLE);
+        detail = "this folder's key is no maintainer of a team; ask the administrators to run "
+                 "`pleiad team add --role maintainer NAME=FILE` with its identity.pem.pub";
+    }
+    note_changes(m, &before);
+    if (m->now.awaiting_restore && !before.awaiting_restore)
+        maintain_say(m, "waiting", NULL,
+                     "nothing is repaired or backed up until the restore is confirmed");
+    return (e == PL_OK || !m->failing[STEP_VAULTS]) && maintain_outcome(m, STEP_VAULTS, e, detail);
+}
+
+/* Returns whether it has tried to change anything. */
+static bool look_after(struct maintainer *m)
+{
+    const bool repaired = attend(m, &m->repair, DAY_S, repair);
+    if (m->repair.wanted && m->repair.failures > 0 && m->repair.failures < PROMPT_REPAIRS)
+        m->repair.rested_ms = 0;
+    if (!m->folder || (repaired && !ask_vaults(m)) || m->now.awaiting_restore)
+        return repaired;
+    m->backup.wanted |= maintain_backup_is_due(m);
+    (void)attend(m, &m->verify, HOUR_S, maintain_verify);
+    return attend(m, &m->backup, 0, maintain_back_up) || repaired;
+}
+
+void maintain_pass(struct maintainer *m)
+{
+    if (ask_vaults(m) && !m->now.awaiting_restore && look_after(m))
+        m->inventory = (struct chore){.wanted = true};
+    if (m->now.maintains)
+        (void)attend(m, &m->inventory, HOUR_S, take_inventory);
+}

@@ -1,0 +1,126 @@
+/* The maintainer's log and metrics. */
+#include "platform/platform.h"
+#include "tools/maintain/maintain.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { LINE_BYTES = 20 * 1024, ADVICE_BYTES = 8 << 20, METRICS_BYTES = 256 << 20 };
+
+static const char *const step_name[STEPS] = {
+    [STEP_VAULTS] = "vaults",       [STEP_REPAIR] = "repair", [STEP_BACKUP] = "backup",
+    [STEP_REHEARSAL] = "rehearsal", [STEP_UPLOAD] = "upload", [STEP_VERIFY] = "verify",
+    [STEP_INVENTORY] = "inventory"};
+
+static void print_json(const struct tool *t, const char *event, pl_err e, const char *text)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)8 * LINE_BYTES);
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "code");
+    pl_jw_text(&j, e ? pl_error_name(e) : "");
+    pl_jw_key(&j, "event");
+    pl_jw_text(&j, event);
+    pl_jw_key(&j, "level");
+    pl_jw_text(&j, e ? "error" : "info");
+    pl_jw_key(&j, "text");
+    pl_jw_text(&j, text);
+    pl_jw_key(&j, "time");
+    pl_jw_time(&j, time(NULL));
+    pl_jw_close(&j, '}');
+    if (pl_wr_end(&w) == PL_OK)
+        (void)!tool_json(t, pl_wr_span(&w));
+}
+
+void maintain_say(struct maintainer *m, const char *event, pl_err e, const char *format, ...)
+{
+    char text[LINE_BYTES], now[PL_TIME_LEN + 1];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    if (m->t->json) {
+        print_json(m->t, event, e, text);
+    } else {
+        pl_time_format(now, time(NULL));
+        printf("%s %s: ", now, event);
+        tool_put(stdout, text);
+        if (e)
+            printf(" [%s]", pl_error_name(e));
+        putchar('\n');
+    }
+    (void)fflush(stdout);
+}
+
+bool maintain_outcome(struct maintainer *m, enum step step, pl_err e, const char *detail)
+{
+    if (e != PL_OK)
+        maintain_say(m, step_name[step], e, "%s", pl_error_message(e, detail));
+    else if (m->failing[step])
+        maintain_say(m, step_name[step], NULL, "this step succeeds again");
+    m->failing[step] = e != PL_OK;
+    m->failures[step] += e != PL_OK;
+    return e == PL_OK;
+}
+
+pl_err maintain_report_inventory(struct maintainer *m, const struct pl_health *h)
+{
+    const struct pl_inventory_summary *s = pl_inventory_summary(h);
+    struct pl_wr before PL_CLEANUP(pl_wr_free) = m->advice;
+    m->advice = pl_wr_heap(ADVICE_BYTES);
+    for (size_t i = 0; i < s->pieces; i++) {
+        const struct pl_advice *a = s->advice[i];
+        const struct pl_span text = pl_span(a->text, strlen(a->text) + 1);
+        pl_wr_bytes(&m->advice, text);
+        if (!before.n || !memmem(before.p, before.n, text.p, text.n))
+            maintain_say(m, "status", NULL, "%s%s%s", a->text, *a->command ? "; remedy: " : "",
+                         a->command);
+    }
+    if (!s->pieces && (before.n || !m->totals))
+        maintain_say(m, "status", NULL, "all is well");
+    free(m->totals);
+    m->totals = tool_metrics_text(h);
+    PL_REQUIRE(m->totals, NO_MEMORY);
+    return PL_OK;
+}
+
+/* Appends a metric with one value, or with one for each step. */
+static void put_metric(struct pl_wr *w, const char *name, const char *help, const uint64_t *value,
+                       size_t n)
+{
+    char line[256];
+    (void)snprintf(line, sizeof(line), "# HELP %s %s\n# TYPE %s %s\n", name, help, name,
+                   strstr(name, "_total") ? "counter" : "gauge");
+    pl_wr_str(w, line);
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(line, sizeof(line), "{step=\"%s\"} ", step_name[i]);
+        pl_wr_str(w, name);
+        pl_wr_str(w, n > 1 ? line : " ");
+        pl_wr_decimal(w, value[i]);
+        pl_wr_u8(w, '\n');
+    }
+}
+
+pl_err maintain_write_metrics(const struct maintainer *m, const char *path)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(METRICS_BYTES);
+    uint64_t failing[STEPS];
+    for (size_t i = 0; i < STEPS; i++)
+        failing[i] = m->failing[i];
+    pl_wr_str(&w, m->totals ? m->totals : "");
+    put_metric(&w, "pleiad_maintain_pass_timestamp_seconds", "when the last pass ended",
+               &(uint64_t){(uint64_t)time(NULL)}, 1);
+    if (m->folder)
+        put_metric(&w, "pleiad_maintain_backup_timestamp_seconds",
+                   "when the last good backup began", &(uint64_t){(uint64_t)m->good.date_s}, 1);
+    put_metric(&w, "pleiad_maintain_awaiting_restore", "1 until a restore is confirmed",
+               &(uint64_t){m->now.awaiting_restore}, 1);
+    put_metric(&w, "pleiad_maintain_failing", "1 if the last attempt of a step failed", failing,
+               STEPS);
+    put_metric(&w, "pleiad_maintain_failures_total", "failed attempts of each step", m->failures,
+               STEPS);
+    PL_TRY(pl_wr_end(&w));
+    return pl_file_write(path, pl_wr_span(&w), 0644, PL_FILE_REPLACE);
+}
