@@ -39,7 +39,7 @@ def reference(w: Any) -> Iterator[str]:
     """The first administrator's folder of a new reference deployment. After a failure, the world stops it."""
     home = tempfile.mkdtemp(prefix='team.', dir=w.dir)
     w.homes.add(home)
-    w.run(['pleiad', 'dev', 'up', '--team', '--dir', home])
+    w.run(['pleiad', 'dev', 'up', '--team', '--no-maintainer', '--dir', home])
     require(w, home, REFERENCE)
     yield home
     w.run(['pleiad', 'dev', 'down', '--dir', home])

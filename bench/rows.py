@@ -15,6 +15,7 @@ import generations
 import growth
 import items
 import kv
+import maintenance
 import languages
 import logins
 import locksmith as quorum
@@ -665,6 +666,7 @@ ROWS = {
     **custody.ROWS,
     **console.ROWS,
     **kv.ROWS,
+    **maintenance.ROWS,
     **logins.ROWS,
     **trips.ROWS,
     **items.ROWS,

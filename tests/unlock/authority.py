@@ -8,67 +8,20 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
-import threading
 
-VAULTD = os.path.abspath(os.environ['VAULTD'])
+os.environ['VAULTD'] = os.path.abspath(os.environ['VAULTD'])
 from updates import all_serve, states  # noqa: E402
 
 from application import Application  # noqa: E402
 from desks import (PLEIAD, Agent, at, change, does, end, join, key_of, ok, play, pleiad, read, refused,  # noqa: E402
                    run, said, until, write)
+from tpm_host import Host  # noqa: E402
 from world import must, start  # noqa: E402
 
-RESTART = 75  # the exit status with which a vault asks for that
 QUORUM = '--sign-with', key_of('ben')
 WITHDRAW = 'constellation', 'set', '--yes', '--withdraw-authority'
 SIGNERS = ['signer', 'joint']
-
-
-class Host:
-    def __init__(self, name, authority='.pleiad'):
-        os.mkdir(name)
-        self.name, self.vault = name, None
-        self.env = {'PLEIAD_TPM': f'swtpm:path={name}/tpm', 'PLEIAD_TPM_CERTIFICATE': f'{name}/tpm.pem'}
-        with socket.create_server(('127.0.0.1', 0)) as free:
-            self.address = '%s:%d' % free.getsockname()
-        start('swtpm', 'socket', '--tpm2', '--tpmstate', f'dir={name}', '--flags', 'not-need-init,startup-clear',
-              '--server', f'type=unixio,path={name}/tpm', '--ctrl', f'type=unixio,path={name}/tpm.ctrl',
-              stderr=subprocess.DEVNULL)
-        self.next_build()
-        self.certify(authority)
-        self.start()
-
-    def next_build(self):
-        until(lambda: run('tpm2_pcrextend', '-T', self.env['PLEIAD_TPM'], '11:sha256=' + '1' * 64).returncode == 0)
-
-    def certify(self, authority):
-        pleiad('tpm', 'certify', '--dir', authority, '--out', f'{self.name}/tpm.pem',
-               input=pleiad('tpm', 'key', env=self.env))
-
-    def supervise(self, operator):
-        with open(self.name + '/log', 'a') as log:
-            while not self.vault or self.vault.wait() == RESTART:
-                self.vault = start(VAULTD, '--dir', self.name + '/vault', '--workers', '1', '--listen', self.address,
-                                   '--operator', operator, env={**os.environ, **self.env}, stdout=log, stderr=log)
-
-    def start(self):
-        self.vault, log = None, write(self.name + '/log', '')
-        self.supervisor = threading.Thread(target=self.supervise, args=[pleiad('vault', 'operator').strip()],
-                                           daemon=True)
-        self.supervisor.start()
-        if not until(lambda: re.search('"(ready|locked|waiting-for-witnesses)"', read(log))):
-            raise RuntimeError(read(log))
-
-    def restart(self, authority=None, updates=False):
-        self.vault.terminate()
-        self.supervisor.join()
-        if authority:
-            self.certify(authority)
-        if updates:
-            self.next_build()
-        self.start()
 
 
 def roster():
