@@ -30,6 +30,7 @@ pl_err pl_hsm_changes(struct pl_changes *out, struct pl_hsm *hsm)
     PL_REQUIRE(self, TEAM_MEMBER);
     out->serial = roster->m.serial;
     out->maintains = self->maintains || self->admin_bit;
+    out->awaiting_restore = pl_roster_awaits_restore(roster);
     out->vaults = run.places;
     round.vaults = pl_first_vaults(run.places);
     PL_TRY(pl_round_get(&round, hsm, run.place, run.places));

@@ -18,7 +18,7 @@ def refused(name, cause, action, *args, **more):
 
 def generous_policy(team, kind):
     """It gives the maintainer, and every administrator, all uses."""
-    text = team.does('ann', 'policy', 'new', kind, '--client', 'maintainer', '--client', 'admins')
+    text = team.does('ann', 'policy', 'new', kind, '--client', 'maintainer', '--client', 'creators')
     return write(kind + '.json', text)
 
 

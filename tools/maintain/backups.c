@@ -2,6 +2,7 @@
 #include "tools/maintain/maintain.h"
 #include "tools/proc.h"
 
+#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,8 +10,13 @@ enum { KEEP_DAYS = 30 };
 
 static void find_newest(struct maintainer *m)
 {
+    const struct pl_good_backup known = m->good;
     if (pl_backup_newest(&m->good, m->folder) != PL_OK)
         m->good = (struct pl_good_backup){0};
+    if (strcmp(m->good.path, known.path) >= 0)
+        return;
+    (void)maintain_outcome(m, STEP_VERIFY, PL_FAIL(BACKUP_DAMAGED), known.path);
+    m->backup.wanted = m->verify.wanted = true;
 }
 
 static uint64_t saved_size(const struct pl_good_backup *good, const uint8_t *vault_id)
@@ -96,14 +102,35 @@ bool maintain_back_up(struct maintainer *m)
     return e == PL_OK;
 }
 
+/* A backup that is too damaged to be recognised is not among the good ones. Any other later one is
+ * from an attempt whose failure has been reported. */
+static pl_err verify_later(char out_path[static PATH_MAX], const struct maintainer *m)
+{
+    DIR *folder = opendir(m->folder);
+    const char *good = m->good.date_s ? strrchr(m->good.path, '/') + 1 : "";
+    pl_err e = PL_OK;
+    for (struct dirent *one; folder && e == PL_OK && (one = readdir(folder));) {
+        if (*one->d_name != '2' || strcmp(one->d_name, good) <= 0)
+            continue;
+        (void)snprintf(out_path, PATH_MAX, "%s/%s", m->folder, one->d_name);
+        e = pl_backup_verify(&PL_BACKUP_ORDER(.folder = out_path));
+        e = pl_err_code(e) == PL_E_BACKUP_DAMAGED ? e : PL_OK;
+    }
+    if (folder)
+        closedir(folder);
+    return e;
+}
+
 /* A disk can damage a backup after its rehearsal. */
 bool maintain_verify(struct maintainer *m)
 {
     struct attempt a = {.m = m};
-    if (!m->good.date_s)
-        return true;
-    const pl_err e =
-        pl_backup_verify(&PL_BACKUP_ORDER(.folder = m->good.path, .report = on_vault, .arg = &a));
+    char path[PATH_MAX];
+    pl_err e = verify_later(path, m);
+    if (e == PL_OK && m->good.date_s) {
+        (void)snprintf(path, sizeof(path), "%s", m->good.path);
+        e = pl_backup_verify(&PL_BACKUP_ORDER(.folder = path, .report = on_vault, .arg = &a));
+    }
     m->backup.wanted |= e != PL_OK;
-    return maintain_outcome(m, STEP_VERIFY, e, m->good.path);
+    return maintain_outcome(m, STEP_VERIFY, e, e == PL_OK ? NULL : path);
 }
