@@ -45,6 +45,10 @@ struct change {
     bool proposed;   /* the edit may have reached a vault */
     uint32_t number; /* that it has given the value */
     bool stored;     /* the entry is as this call has just written it */
+    /* What that edit found: the metadata, and the highest version, if there was one. */
+    struct pl_wr metadata;
+    struct pl_kv_slot highest;
+    bool changes_metadata;
     /* The values that the entry had when it was edited. Those that it lacks in the end are garbage,
      * also if it is unknown whose write has dropped them. */
     struct pl_kv_slots dropped;
@@ -53,6 +57,7 @@ struct change {
 static void change_free(struct change *c)
 {
     pl_kv_entry_free(c->entry);
+    pl_wr_free(&c->metadata);
     free(c->dropped.at);
 }
 
@@ -143,6 +148,24 @@ static pl_err announce(struct change *c)
     return pl_kv_entry_announce(e, &c->sealed);
 }
 
+static pl_err note_base(struct change *c)
+{
+    c->changes_metadata = false;
+    c->highest = (struct pl_kv_slot){0};
+    PL_EACH_SLOT(slot, &c->entry->slots)
+        if (slot->version > c->highest.version)
+            c->highest = *slot;
+    pl_wr_free(&c->metadata);
+    c->metadata = pl_wr_heap(c->entry->metadata.n);
+    pl_wr_bytes(&c->metadata, pl_wr_span(&c->entry->metadata));
+    return pl_wr_end(&c->metadata);
+}
+
+static bool has_base_metadata(const struct change *c)
+{
+    return pl_span_eq(pl_wr_span(&c->metadata), pl_wr_span(&c->entry->metadata));
+}
+
 static pl_err commit(struct change *c)
 {
     struct pl_kv_slot *slot = pl_kv_slots_find(&c->entry->slots, c->sealed.id);
@@ -152,7 +175,10 @@ static pl_err commit(struct change *c)
     if (slot->version) /* the previous attempt has succeeded after all */
         return PL_OK;
     pl_kv_slots_remove(&c->entry->slots, slot);
-    return edit_with_value(c);
+    PL_TRY(note_base(c));
+    PL_TRY(edit_with_value(c));
+    c->changes_metadata = !has_base_metadata(c);
+    return PL_OK;
 }
 
 static pl_err withdraw(struct change *c)
@@ -201,6 +227,25 @@ static pl_err write_value(struct change *c, struct pl_span value)
     return e == PL_OK ? PL_OK : give_up(c, e);
 }
 
+static bool has_converted(const struct pl_kv_entry *e, const struct pl_sealed *sealed)
+{
+    PL_EACH_SLOT(slot, &e->slots)
+        if (slot->version && sealed->method &&
+            memcmp(slot->sealed.id, sealed->id, PL_KV_KEPT_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* For a converted entry that lacks the value, which may also have been added and destroyed. It was
+ * not if the edit has left no trace, or if another value has its number. Neither holds for a path
+ * that may have been removed since. */
+static bool was_never_added(const struct change *c)
+{
+    return (c->changes_metadata && c->metadata.n && has_base_metadata(c)) ||
+           (c->number && pl_kv_slot_of(c->entry, c->number) &&
+            has_converted(c->entry, &c->highest.sealed));
+}
+
 /* A failure may mean that a migration has converted the record, with or without the new value. */
 static pl_err unless_converted(struct change *c, pl_err error)
 {
@@ -209,16 +254,11 @@ static pl_err unless_converted(struct change *c, pl_err error)
     if (pl_kv_entry_read(c->entry) != PL_OK || !*c->entry->policy)
         return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
     pl_hsm_enter();
-    PL_EACH_SLOT(slot, &c->entry->slots)
-        if (slot->version && c->sealed.method &&
-            memcmp(slot->sealed.id, c->sealed.id, PL_KV_KEPT_ID_BYTES) == 0)
-            return PL_OK;
-    /* Values are dropped oldest first, so this one was never added if its predecessor remains. */
-    const bool absent =
-        c->number && (pl_kv_slot_of(c->entry, c->number) || pl_kv_slot_of(c->entry, c->number - 1));
+    if (has_converted(c->entry, &c->sealed))
+        return PL_OK;
     (void)!pl_sealed_discard(c->kv->hsm, c->entry->cell.name, &c->sealed);
     pl_hsm_enter();
-    return !c->proposed || absent ? PL_FAIL(RECORD_GUARDED) : PL_FAIL(RECORD_OUTCOME);
+    return !c->proposed || was_never_added(c) ? PL_FAIL(RECORD_GUARDED) : PL_FAIL(RECORD_OUTCOME);
 }
 
 pl_err pl_kv_change_split(struct pl_kv_request *r)

@@ -4,10 +4,12 @@ foreach name, more : {'kv': ['kv.py', ['plain']], 'kv_faults': ['faults.py', ['l
   test(name, find_program(more[0]), env: custody_env + {'LATER': agent_later.full_path()}, suite: ['e2e'] + more[1],
     depends: typed_programs + [pleiad_agent, agent_later], protocol: 'tap', timeout: 600)
 endforeach
+kv_overtaken = executable('overtaken', 'overtaken.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_kv_entry_store')
 foreach name : ['mounts', 'migration']
   test('kv_' + name, find_program(name + '.py'), suite: ['e2e', 'long'],
-    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
-    depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 600)
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'OVERTAKEN': kv_overtaken.full_path()},
+    depends: reference_programs + [overwrite_record, kv_overtaken], protocol: 'tap', timeout: 600)
 endforeach
 test('kv_move', find_program('move.py'), args: full_size ? '1000' : '40', env: reference_env, suite: ['e2e', 'long', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: full_size ? 3600 : 600)

@@ -98,6 +98,28 @@ def erasing(team, agent):
     ok('the secrets do', is_intact(agent))
 
 
+def overtaken(team):
+    for fate, expected in {'lost': 'done 2', 'rival': 'done 3', 'stored': 'done 2',
+                           'destroyed': 'RECORD_OUTCOME 2'}.items():
+        done = subprocess.run([os.environ['OVERTAKEN'], team.folder('agent1'), policy('kv'), fate],
+                              capture_output=True, text=True)
+        ok(f'a write that a migration overtakes acts once: {fate}', done.stdout.strip() == expected, done)
+
+
+def plain_settings(team):
+    """The mount `deep` is migrating. The settings of `deep/er` are still plain, so an administrator could set them."""
+    mounts = '--kv', 'deep/er'
+    admin = team.store('cy', 'own.json', mounts=mounts)
+    assert admin.call('PUT', 'deep/er/config', max_versions=1, delete_version_after='1h')[0] == 204
+    team.refuses("an administrator's settings are not converted", 'skipped', 'agent1', 'kv', 'migrate', 'deep')
+    agent = team.store(mounts=mounts)
+    written = [agent.http('PUT', '/v1/deep/er/data/db', json.dumps({'data': {'a': n}}))[1] for n in range(2)]
+    ok('they destroy and hide no version in the new format',
+       agent.call('GET', 'deep/er/data/db?version=1')[1].get('data') == {'a': 0} and
+       written[1]['data']['deletion_time'] == '' and 'not migrated' in str(written[1]['warnings']), written)
+    admin.stop(), agent.stop()
+
+
 def digest_of(team, name):
     return next(p['sha256'] for p in json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['policies']
                 if p['name'] == name)
@@ -187,6 +209,8 @@ def test():
     agent = team.store()
     migration(team, agent)
     erasing(team, agent)
+    overtaken(team)
+    plain_settings(team)
     other_policies(team)
     claimed_mount(team)
     replaced_policy(team)
