@@ -5,7 +5,8 @@
  * as destroyed, because it could not be undeleted.
  *
  * The result is marked as a copy, and any other change removes the mark. Only a marked secret takes
- * further requests, so a restore never undoes what a client has done here. */
+ * further requests, so a restore never undoes what a client has done here. The mark lists the
+ * versions whose values a restore has destroyed, and those never get a value again. */
 #include "daemons/agent/kv.h"
 #include "platform/input/input.h"
 
@@ -105,7 +106,8 @@ pl_err kv_history_read(struct kv_secret *out, const json_t *metadata)
 
 bool kv_history_continues(const struct kv_secret *later, const struct kv_secret *earlier)
 {
-    bool same = later->created_us == earlier->created_us && later->current >= earlier->current;
+    bool same = later->created_us == earlier->created_us && later->current >= earlier->current &&
+                later->oldest >= earlier->oldest;
     for (size_t i = 0; same && i < earlier->versions; i++) {
         const struct kv_version *v = kv_version_find(later, earlier->version[i].number);
         same = v ? v->created_us == earlier->version[i].created_us
@@ -151,6 +153,32 @@ static bool adapt(struct kv_version *v, const struct restore *r, const struct kv
     return true;
 }
 
+static bool is_listed(const json_t *numbers, uint32_t number)
+{
+    for (size_t i = 0; i < json_array_size(numbers); i++)
+        if (json_integer_value(json_array_get(numbers, i)) == number)
+            return true;
+    return false;
+}
+
+/* Carries the list of the present mark over to the next, with what this request destroys. */
+static pl_err keep_erased(const struct restore *r, const struct kv_secret *s, const json_t *mark)
+{
+    json_auto_t *erased = json_array();
+    for (const struct kv_version *had = s->version; had < s->version + s->versions; had++) {
+        const struct kv_version *v = kv_version_find(&r->source, had->number);
+        if (!v || !(had->destroyed ? is_listed(json_object_get(mark, "erased"), v->number)
+                                   : v->destroyed))
+            continue;
+        if (!v->destroyed)
+            return TRANSIT_INVALID(
+                "version %u has been destroyed, and a restore never brings one back", v->number);
+        PL_REQUIRE(json_array_append_new(erased, json_integer(v->number)) == 0, NO_MEMORY);
+    }
+    PL_REQUIRE(json_object_set(r->mark, "erased", erased) == 0, NO_MEMORY);
+    return PL_OK;
+}
+
 static pl_err copy(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
 {
     const struct restore *r = arg;
@@ -162,6 +190,7 @@ static pl_err copy(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
     if (held && !held->destroyed)
         return TRANSIT_INVALID("version %u " KV_HAS_VALUE ", and a restore never replaces one",
                                r->number);
+    PL_TRY(keep_erased(r, s, mark));
     struct kv_secret next = r->source;
     next.version = calloc(r->source.versions + 1, sizeof(*next.version));
     PL_REQUIRE(next.version, NO_MEMORY);

@@ -50,6 +50,25 @@ def commands(team, agent):
     ok('with --all it removes the path', agent.names('cli') == [])
 
 
+def restores(agent):
+    time = '2020-01-01T00:00:00Z'
+
+    def restore(first, value=None, version=1):
+        """`first` describes version 1 of two, or is None once that is too old to be kept."""
+        versions = {'2': {'created_time': time}} | ({} if first is None else {'1': {'created_time': time, **first}})
+        metadata = {'created_time': time, 'updated_time': time, 'current_version': 2,
+                    'oldest_version': int(min(versions)), 'versions': versions}
+        return agent.call('PUT', 'secret/restore/moved', metadata=metadata,
+                          **({'version': version, 'data': {'value': value}} if value else {}))[0]
+    deleted, destroyed = {'deletion_time': time}, {'destroyed': True}
+    answers = [restore(deleted), restore({}, 'first')]
+    ok('a deleted version gets its value later', answers == [204] * 2 and agent.value('moved', 1) == 'first', answers)
+    answers = [restore(destroyed), restore(destroyed, 'second', 2), restore({}, 'other'), restore({}), restore(deleted),
+               restore(None), restore({}, 'other')]
+    ok('a destroyed or dropped one never gets another', answers == [204, 204, 400, 400, 400, 204, 400] and
+       agent.value('moved', 1)[0] == 404 and agent.value('moved') == 'second', answers)
+
+
 def administrator(team, agent):
     team.refuses('an administrator reads no secret', 'DENIED', 'cy', 'kv', 'get', 'secret/db')
     own = team.store('cy')
@@ -81,6 +100,7 @@ def test():
     first_writes((one, two))
     values(one, two)
     commands(team, one)
+    restores(one)
     administrator(team, one)
     room(team, two)
     done = team.at('ann', 'team', 'remove', 'agent1', 'agent2', '--out', 'removal.json')
