@@ -1,8 +1,10 @@
 /* Finding the text of a KV policy, of which the roster has only the digest. */
 #include "client/kv/wrapped.h"
 #include "client/vault_list/team.h"
+#include "policy/annex.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define TEAM  "\"team\":\"0000000000000000000000000000000000000000000000000000000000000000\""
 #define OWNER "{\"by\":[\"owner/*\"]}"
@@ -65,6 +67,78 @@ static size_t try_client(char out[static TEXT_BYTES], struct pl_kv *kv, const ch
     return found;
 }
 
+/* ---- Other policies that the caller's secrets may have ----------------------------------------
+ */
+
+struct rivals {
+    struct pl_listing listing;
+    struct pl_kv_entry *reader;
+    const char *mount; /* with its slash */
+    bool has_old_values;
+};
+
+static void rivals_free(struct rivals *r)
+{
+    pl_listing_free(&r->listing);
+    pl_kv_entry_free(r->reader);
+}
+
+static void note_old_values(void *arg, const struct pl_value *v)
+{
+    struct rivals *r = arg;
+    r->has_old_values |= !*v->policy && pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY &&
+                         pl_kv_entry_parse(r->reader, v) == PL_OK && r->reader->slots.n &&
+                         strncmp(r->reader->path, r->mount, strlen(r->mount)) == 0;
+}
+
+/* Whether the policy has a KV key that the vaults do not deny to the caller. */
+static bool may_use(struct pl_kv *kv, const struct pl_listing *l,
+                    const struct pl_api_team_policy *policy)
+{
+    char prefix[PL_KV_PREFIX_SIZE];
+    pl_kv_key_prefix(prefix, policy->name, policy->sha256);
+    for (size_t i = 0; i < l->names; i++) {
+        struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+        const char *name = l->name[i]->name;
+        if (!l->name[i]->removed && strncmp(name, prefix, strlen(prefix)) == 0 &&
+            pl_err_code(pl_kv_key_open(&key, kv, pl_span_str(name), policy->name)) != PL_E_DENIED)
+            return true;
+    }
+    return false;
+}
+
+/* The roster does not say whom its other policies name, but the secrets under them leave traces. */
+static pl_err require_no_rival(struct pl_kv *kv, const char *mount, const char *usual)
+{
+    struct rivals r PL_CLEANUP(rivals_free) = {.listing = {.newer = note_old_values, .arg = &r},
+                                               .mount = mount};
+    PL_TRY(pl_kv_entry_new(&r.reader, kv->hsm, NULL, ""));
+    const struct pl_register *reg = &r.reader->reg;
+    const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
+    PL_TRY(pl_register_list(reg, &r.listing));
+    if (!pl_sets_covered(reg, r.listing.mark.sets, r.listing.vaults))
+        return pl_register_few(reg, r.listing.error, "a listing needs a majority");
+    for (size_t i = 0; i < roster->policies.n; i++) {
+        const struct pl_api_team_policy *other = &roster->policies.v[i];
+        if (strcmp(other->name, usual) == 0 || strcmp(other->name, PL_ANNEX_POLICY) == 0)
+            continue;
+        if (r.has_old_values)
+            return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
+                                  "the mount has secrets in the old format, whose policy may not "
+                                  "be %s; give the approved policy's file",
+                                  usual);
+        if (may_use(kv, &r.listing, other))
+            return pl_hsm_explain(
+                PL_FAIL(TEAM_CONSENT),
+                "your secrets may have the policy %s or %s; give the approved policy's file", usual,
+                other->name);
+    }
+    pl_hsm_enter();
+    return PL_OK;
+}
+
+/* ---- Choosing -------------------------------------------------------------------------------- */
+
 /* A writer of any policy can have claimed the mount, so its record never decides who reads a value.
  */
 static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *path, bool for_values)
@@ -96,6 +170,8 @@ static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *pat
         return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
                               "%s known to name you as a client; give the approved policy's file",
                               found ? "several KV policies are" : "no KV policy is");
+    /* The mount's own path stands for a migration, which checks the policy of each value. */
+    PL_TRY(for_values && strcmp(path, e->path) != 0 ? require_no_rival(kv, e->path, name) : PL_OK);
     return pl_result_deliver(out, pl_result_new(pl_span_str(text), 0));
 }
 

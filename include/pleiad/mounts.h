@@ -32,7 +32,8 @@ PL_API bool pl_kv_beside_is_foreign(const struct pl_kv_entry *entry);
 PL_API bool pl_kv_is_key_name(const char *name);
 /* An approved policy under which the caller can write this path: the only one that
  * `pleiad policy new kv` gives for the caller or one of their groups, unless the mount has another.
- * RECORD_WRITER, TEAM_CONSENT. */
+ * It also refuses if the caller's secrets may have another policy, except for the path MOUNT/,
+ * which stands for a migration. RECORD_WRITER, TEAM_CONSENT. */
 PL_API_CHECKED pl_err pl_kv_find_policy(struct pl_hsm_result **out, struct pl_kv *kv,
                                         const char *path);
 

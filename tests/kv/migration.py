@@ -48,6 +48,8 @@ def migration(team, agent):
     planter = team.store('cy', write('own.json', team.does('cy', 'policy', 'new', 'secret', '--client', 'creators')))
     ok('an administrator can plant a value in an old mount, and status warns of that',
        planter.store('planted', 'chosen')[0] == 200 and 'pleiad kv migrate' in team.advice())
+    team.refuses('put does not guess the policy of old secrets', 'old format, whose policy', 'agent1', 'kv', 'put',
+                 'secret/app/0', input='{}')
     command = 'kv', 'migrate', 'secret'
     team.refuses('only a writer migrates', 'RECORD_WRITER', 'cy', *command, '--policy', policy('kv'))
     team.refuses('only under an approved policy', 'not approved', 'cy', *command, '--policy', 'own.json')

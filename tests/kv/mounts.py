@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import comparison
 from store import RECORDED, differences
-from writers import Team, end, ok, play, policy, read, until
+from writers import Team, end, ok, play, policy, read, until, write
 
 
 def first_writes(agents):
@@ -85,6 +85,17 @@ def administrator(team, agent):
     ok('Transit does not serve that key', answer[0] >= 400, answer)
 
 
+def custom_policy(team):
+    document = json.loads(team.does('ann', 'policy', 'new', 'kv', '--client', 'agent2'))
+    document['operations'][0]['id'] = 'own'
+    team.does('ann', 'team', 'add', '--policy', write('own.json', json.dumps(document)), 'own', *team.quorum())
+    team.does('agent2', 'kv', 'put', 'secret/own/db', '--policy', 'own.json', input='{}')
+    team.refuses('put does not choose between a usual and a custom policy', 'kv or own', 'agent2', 'kv', 'put',
+                 'secret/own/next', input='{}')
+    done = team.at('agent1', 'kv', 'put', 'secret/usual', input='{}')
+    ok("another member's custom policy is not in the way", done.returncode == 0, done.stderr)
+
+
 def room(team, agent):
     before = team.status()['secret_records']
     agent.call('DELETE', 'secret/metadata/large')
@@ -103,6 +114,7 @@ def test():
     restores(one)
     administrator(team, one)
     room(team, two)
+    custom_policy(team)
     done = team.at('ann', 'team', 'remove', 'agent1', 'agent2', '--out', 'removal.json')
     ok('no warning says that the secrets need their writers', done.returncode == 0 and
        'has written' not in done.stderr, done.stderr)
