@@ -186,6 +186,24 @@ static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e
             pl_kind_is_restored(e->kind, PL_BY_REPLICATION) ? "replicate" : "reshare");
 }
 
+/* Whoever froze or deleted a KV key may not know which secrets need it. */
+static bool say_if_key_stopped(struct pl_problem *p, const struct pl_health_entry *key)
+{
+    char command[sizeof("pleiad key unfreeze --key  --out FOLDER") + PL_NAME_MAX];
+    const struct pl_tally t = pl_tally(key);
+    if (key->ended ? t.deleted + t.possible < key->need.to_survive
+                   : key->key.verdict != PL_VERDICT_SUSPENDED)
+        return false;
+    (void)snprintf(command, sizeof(command), "pleiad key %s --key %s --out FOLDER",
+                   key->ended ? "restore" : "unfreeze", key->key.name);
+    p->status = key->ended ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED;
+    say(p, command, "unreadable, because the KV key is %s",
+        key->ended ? "deleted; the quorum must restore it within seven days of the deletion, and "
+                     "then unfreeze it"
+                   : "frozen; the quorum can unfreeze it");
+    return true;
+}
+
 static enum pl_health_status status_of(enum pl_item_verdict verdict)
 {
     if (verdict == PL_VERDICT_LOST || verdict == PL_VERDICT_UNAVAILABLE)
@@ -198,6 +216,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
     *out = (struct pl_problem){.status = status_of(verdict), .as = ""};
+    if (e->kv_key && say_if_key_stopped(out, e->kv_key))
+        return true;
     if (e->reshared && !e->superseded)
         say(out, "",
             "the shares from before a reshare can still open it; unless a clone needs them, get "

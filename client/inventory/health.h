@@ -138,6 +138,7 @@ struct pl_health_entry {
     bool is_split;            /* it is a KV secret in the old format */
     uint32_t value_version;   /* of the KV secret that it is a part of */
     uint32_t last_value;      /* the highest version of a KV secret that has a value */
+    const struct pl_health_entry *kv_key; /* that this part of a KV secret needs; may be NULL */
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version, wanted_min_version;

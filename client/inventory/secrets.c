@@ -143,8 +143,11 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
 {
     const struct pl_named *named = pl_sources_find(s, (const char *)slot->key.p);
     const struct pl_health_entry *key = named ? named->recorded : NULL;
-    if (!key || key->ended)
-        return add_lost(s, item, slot, key ? "its key is deleted" : "its key is gone");
+    if (!key || key->ended) {
+        PL_TRY(add_lost(s, item, slot, key ? "its key is deleted" : "its key is gone"));
+        item->parts->kv_key = key;
+        return PL_OK;
+    }
     if (is_retired(key, slot))
         return add_lost(s, item, slot, "its version of the key is retired");
     if (!holders_of_parts(s, path, slot))
@@ -154,6 +157,7 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
             return PL_OK;
     struct pl_health_entry *e = pl_health_copy(s->report, key, sizeof(*key));
     PL_REQUIRE(e, NO_MEMORY);
+    e->kv_key = key;
     /* What concerns the key's name or age is said once, about the key. */
     e->pins = PL_PINS_NONE;
     e->contest = e->forged_pin = NULL;

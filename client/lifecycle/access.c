@@ -1,5 +1,6 @@
 /* Whom a name means, and the view of who can do what. */
 #include "client/lifecycle/access.h"
+#include "pleiad/mounts.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -125,6 +126,7 @@ struct view {
     struct pl_wr text;
     const struct pl_policy *p;
     const struct pl_roster *roster;
+    bool is_kv_key; /* only its owner deletes it, whatever the policy says */
 };
 
 static void view_free(struct view *v) { pl_wr_free(&v->text); }
@@ -214,6 +216,8 @@ static void put_rights(struct view *v, size_t principal)
                 {"unfreeze", PL_GUARD_THAW},
                 {"replicate and move", PL_GUARD_TRANSFER},
                 {"delete", PL_GUARD_LIFECYCLE_ACTS}};
+    const bool deletes =
+        !v->is_kv_key || pl_policy_principal(v->p, principal)->group == PL_GROUP_OWNER;
     for (size_t i = 0; i < pl_policy_rules(v->p); i++) {
         const struct pl_rule_info rule = pl_policy_rule(v->p, i);
         if (rule.deny || !(rule.to >> principal & 1) || !(rule.ops & ~pl_policy_never(v->p)))
@@ -222,7 +226,8 @@ static void put_rights(struct view *v, size_t principal)
         put_rule(v, i);
     }
     for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++)
-        if (pl_policy_guard_by(v->p, acts[i].guard) >> principal & 1)
+        if (pl_policy_guard_by(v->p, acts[i].guard) >> principal & 1 &&
+            (deletes || acts[i].guard != PL_GUARD_LIFECYCLE_ACTS))
             put_act(v, principal, acts[i].act, acts[i].guard);
     if (pl_policy_staging(v->p) >> principal & 1)
         put_act(v, principal, "propose builds", PL_GUARD_NONE);
@@ -254,7 +259,8 @@ static pl_err describe(struct pl_hsm_result **out, struct pl_admin *a,
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     struct view v PL_CLEANUP(view_free) = {.j = pl_jw(&json),
                                            .text = pl_wr_heap((size_t)8 * PL_POLICY_BYTES),
-                                           .roster = pl_anchor_roster(a->key.anchor)};
+                                           .roster = pl_anchor_roster(a->key.anchor),
+                                           .is_kv_key = pl_kv_is_key_name(a->info.name)};
     struct pl_grantee who = {.all = UINT64_MAX};
     PL_TRY(pl_admin_read(a));
     PL_TRY(common_policy(&v.p, a));

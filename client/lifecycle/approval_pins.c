@@ -114,6 +114,26 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
     return PL_OK;
 }
 
+/* Nor can vaults see which secrets need a KV key, and a command of release 0.2.0 does not look. */
+static pl_err check_secret(const struct pl_approval *a, const struct pl_health_entry *item)
+{
+    PL_EACH_PART(e, item) {
+        unsigned named = 0, left = 0;
+        if (!e->kv_key)
+            continue;
+        PL_EACH_HOLDER(c, e->kv_key) {
+            named += names_copy(a, c, true);
+            left += !names_copy(a, c, true) && c->presence == PL_HELD;
+        }
+        if (named && left < e->kv_key->need.to_use)
+            return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
+                                  "the secret %.200s still needs the key %s; first remove it, or "
+                                  "have a writer run `pleiad kv migrate`",
+                                  item->key.name, e->kv_key->key.name);
+    }
+    return PL_OK;
+}
+
 pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_health *inventory)
 {
     pl_hsm_enter();
@@ -121,5 +141,7 @@ pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_healt
         return PL_OK;
     for (size_t i = 0; i < inventory->entries; i++)
         PL_TRY(check_name(a, inventory, inventory->entry[i]));
+    for (size_t i = 0; a && !a->content->roster.next && i < inventory->entries; i++)
+        PL_TRY(check_secret(a, inventory->entry[i]));
     return PL_OK;
 }

@@ -6,6 +6,7 @@
 #include "policy/annex.h"
 #include "policy/backup.h"
 #include "policy/change.h"
+#include "policy/extraction.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -321,6 +322,11 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
         pl_wr_u8(p->w, '\n');
         PL_TRY(pl_policy_render(p->w, policy));
         p->w->n--;
+        if (pl_policy_exporters(policy) && pl_policy_group(policy, PL_GROUP_CLIENTS))
+            pl_display_line(
+                p->w, "If KV secrets use this policy, `export` reads them, and the creators among "
+                      "its clients write and destroy them. Their KV key is an exception to the "
+                      "rules above: nobody exports it, and only its owner deletes it.");
         return PL_OK;
     }
     if (!has_policy(p->request->current, one))

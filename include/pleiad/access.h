@@ -58,7 +58,8 @@ struct pl_health;
 /* Whether the request removes a vault or deletes copies, whose pins of names end with them. */
 PL_API bool pl_approval_ends_pins(const struct pl_approval *a);
 /* APPROVAL_REFUSED if, according to this inventory, the request could end the pins that keep a name
- * with its key while that key stays. NULL stands for the removal of any vault. */
+ * with its key while that key stays, or deletes a KV key that a secret needs. NULL stands for the
+ * removal of any vault. */
 PL_API_CHECKED pl_err pl_approval_check_pins(const struct pl_approval *a,
                                              const struct pl_health *inventory);
 

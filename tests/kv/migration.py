@@ -84,14 +84,20 @@ def erasing(team, agent):
     kept = team.does('agent1', 'wrap', *key, input='a data key')
     team.does('cy', 'key', 'freeze', *key)
     ok('a freeze stops reads, despite the cache', agent.value('app/0')[0] == 403)
-    team.does('ann', 'key', 'unfreeze', *key, *team.approval('ann', 'approval', 'request', '--op', 'unfreeze', *key))
+    team.follow_advice('the KV key is frozen')
+    ok('the advice of status ends that', is_intact(agent) and 'frozen' not in team.advice())
+    access = team.does('cy', 'key', 'access', *key)
+    ok('only the quorum is shown to delete the key', access.count('delete') == 1, access)
     team.does('cy', 'key', 'rotate', '--fresh', *key)
     team.back_up()
     retire = 'key', 'rotate', *key, '--min-version', '2'
     approval = team.approval('ann', *retire)
     team.refuses('no version is retired while a secret needs it', 'still needs', 'ann', *retire, *approval)
-    team.refuses('nor is the key deleted', 'still needs', 'ann', 'key', 'delete', *key,
-                 *team.approval('ann', 'approval', 'request', '--op', 'delete', *key))
+    team.does('ann', 'approval', 'request', '--op', 'delete', *key, '--out', 'deletion')
+    sign = 'approval', 'sign', 'deletion', '--yes', '--out', 'deletion.signed'
+    team.refuses("nor is the key's deletion signed", 'still needs', 'ben', *sign)
+    team.does('ben', *sign, '--force')
+    team.refuses('or carried out', 'still needs', 'ann', 'key', 'delete', *key, '--approval', 'deletion.signed')
     ok('a migration moves every secret to the newest version', team.migrate()['changed'] == len(TEXTS) + 1)
     for who in 'cy', 'agent1':
         team.refuses(f'{who} alone retires nothing', 'DENIED', who, *retire)
@@ -134,6 +140,8 @@ def other_policies(team):
     team.refuses('a policy with an expiry keeps its mount old', 'an expiry', 'agent1', 'kv', 'migrate', 'other',
                  '--policy', 'ends.json')
     write('second.json', team.does('ann', 'policy', 'new', 'kv', '--client', 'agent2'))
+    shown = team.at('ann', 'team', 'add', '--policy', 'second.json', 'second', '--out', 'second.request').stderr
+    ok('signers read who deletes a KV key', 'only its owner deletes it' in shown, shown)
     team.does('ann', 'team', 'add', '--policy', 'second.json', 'second', *team.quorum())
     name = f'pleiad.kv.second.{digest_of(team, "second")[:8]}-'
     create = 'key', 'create', '--type', 'aes256_gcm', '--name', name + '1', '--policy'

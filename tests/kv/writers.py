@@ -18,6 +18,12 @@ class Team(Reference):
     def advice(self):
         return '\n'.join(piece['text'] for piece in self.status()['advice'])
 
+    def follow_advice(self, words):
+        """Runs the command that status gives for this problem, with the quorum's approval."""
+        command = next(piece['command'] for piece in self.status()['advice'] if words in piece['text'])
+        args = command.removesuffix(' --out FOLDER').split()[1:]
+        self.does('ann', *args, '--yes', *self.approval('ann', *args))
+
     def refuses(self, what, words, who, *args, **more):
         done = self.at(who, *args, **more)
         ok(what, done.returncode != 0 and words in said(done), said(done))
