@@ -31,3 +31,6 @@ done
 ci/meson.py build gcc tests/inventory/overwrite_record > /dev/null
 PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/inventory/overwrite_record \
     PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 tests/inventory/records.py "$bin/pleiad"
+
+PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 \
+    tests/kv/deleted_key.py "$bin/pleiad"
