@@ -6,14 +6,14 @@ import time
 from reference import PLEIAD, read
 from world import start
 
-PATIENCE_S = 300
+PATIENCE_S = float(os.environ.get('PATIENCE_S', 300))
 
 
 def eventually(condition):
     """The service rests for nine times as long as it has worked, which takes a while on a slow machine."""
     deadline = time.monotonic() + PATIENCE_S
     while not (result := condition()) and time.monotonic() < deadline:
-        time.sleep(0.5)
+        time.sleep(1)
     return result
 
 

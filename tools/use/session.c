@@ -27,7 +27,8 @@ static void name_faulty(void *arg, const char *key_name, const struct pl_place *
 int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity)
 {
     const char *folder = tool_home_name(t), *anchor = tool_text(t, "anchor");
-    const struct pl_app_config app = {.client_key = identity, .token = tool_text(t, "token")};
+    const struct pl_app_config app = {.client_key = identity,
+                                      .token = tool_nth_if_taken(t, "token", 0)};
     /* An application needs only an anchor and a descriptor. */
     const bool needs_folder = as_owner || !anchor || tool_text(t, "dir") || tool_exists(folder);
     const struct pl_hsm_config config =
