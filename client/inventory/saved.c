@@ -256,7 +256,7 @@ static pl_err judge_part(enum pl_backup_lack *out, struct pl_saved *s, const str
     if (*out == PL_LACK_UNRECOVERABLE || (*out == PL_LACK_NONE && !outdated))
         return PL_OK;
     PL_TRY(is_lasting(&lasting, s, named, e));
-    if (!lasting || !order->caught_up || (*out == PL_LACK_RESHARING && order->awaits_reshares))
+    if (!lasting || (*out == PL_LACK_RESHARING && order->awaits_reshares))
         *out = PL_LACK_CHANGING;
     return PL_OK;
 }

@@ -17,14 +17,13 @@ PL_CHECKED pl_err pl_saved_add(struct pl_saved *s, size_t vault, struct pl_span 
                                struct pl_span left_out);
 
 struct pl_saved_order {
-    uint64_t vaults; /* that the backup has */
-    /* Each has added all its changes since the last judgement. A gap that is still the same is then
-     * one that the vaults have too. */
-    bool caught_up;
+    uint64_t vaults;      /* that the backup has */
     bool awaits_reshares; /* a ceremony that has not advanced still counts as running */
     void (*each)(void *arg, const struct pl_backup_item *item); /* in the order of their names */
     void *arg;
 };
+/* Each vault must have added all its changes since the last judgement. A gap that is still the same
+ * is then one that the vaults have too. */
 PL_CHECKED pl_err pl_saved_judge(struct pl_saved *s, const struct pl_saved_order *order);
 
 #endif

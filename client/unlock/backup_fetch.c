@@ -1,12 +1,10 @@
 /* Fetching the vaults' files while others keep writing:
  *
- *  1. Every vault gives all its records and keys.
- *  2. All vaults add what has changed since, until each needs only one batch for that. Each file
- *     then has its vault's state at nearly the same moment.
- *  3. They add the keys that have changed once more, because the newest record of one vault may
- * name copies that another has only just received.
- *  4. The inventory judges what has been saved. If an item has a new gap, steps 2 to 4 are
- * repeated.
+ *  1. Every vault gives the records and keys from before the backup's start.
+ *  2. All vaults add what has changed since, as of the moment at which they are asked.
+ *  3. They add newer key material, because the newest record of one vault may need copies that
+ *     another had not yet received.
+ *  4. The inventory judges what was saved. If an item has a new gap, steps 2 to 4 are repeated.
  *
  * A vault of release 0.2.0 can only do the first step, so its backups have no index. */
 #include "client/hsm/round.h"
@@ -22,7 +20,6 @@ enum {
     ATTEMPTS = 8,
     RESHARE_ATTEMPTS = 5, /* after which a ceremony that has not advanced counts as stuck */
     PAUSE_MS = 150,       /* times the attempt */
-    ALIGNING_PASSES = 4,
     /* Writers who are faster than the backup must not fill the disk. Changes may take so many
      * batches, and twice as many as the vault's earlier state. */
     SPARE_BATCHES = 512,
@@ -33,7 +30,8 @@ enum pass { FIRST, CHANGES, KEYS, LAST };
 struct source {
     struct pl_wr request;
     uint64_t log_size, keys_from, records_from;
-    int64_t spare; /* batches */
+    uint64_t material_from; /* keys_from in a pass for KEYS, which skips other changes */
+    int64_t spare;          /* batches */
     bool older, described, ended;
 };
 
@@ -41,8 +39,6 @@ struct fetching {
     struct pl_backup_draft *d;
     struct pl_saved *saved; /* NULL: the backup cannot be judged */
     enum pass pass;
-    bool lagged;    /* a vault has needed several batches in this pass */
-    bool overrun;   /* a pass was cut short */
     pl_err failure; /* of this machine */
     const char *detail;
     struct source source[PL_VAULTS_MAX];
@@ -68,15 +64,16 @@ static pl_err set_request(struct fetching *f, size_t i)
 {
     struct source *s = &f->source[i];
     const struct pl_span after = pl_wr_span(&f->d->file[i].header);
-    struct pl_api_backup_request m = {.has_after = after.n > 0,
-                                      .after = after,
-                                      .has_keys_from = f->pass == CHANGES || f->pass == KEYS,
-                                      .keys_from = s->keys_from,
-                                      .has_manifest = after.n == 0,
-                                      .has_open = !s->older && f->pass != LAST,
-                                      .open = true,
-                                      .has_records_from = f->pass == CHANGES,
-                                      .records_from = s->records_from};
+    struct pl_api_backup_request m = {
+        .has_after = after.n > 0,
+        .after = after,
+        .has_keys_from = f->pass == CHANGES || f->pass == KEYS,
+        .keys_from = f->pass == KEYS ? s->material_from : s->keys_from,
+        .has_manifest = after.n == 0,
+        .has_open = !s->older && f->pass != LAST,
+        .open = true,
+        .has_records_from = !s->older && after.n > 0 && f->pass <= CHANGES,
+        .records_from = s->records_from};
     memcpy(m.manifest, f->d->manifest, sizeof(m.manifest));
     pl_wr_free(&s->request);
     s->request = pl_wr_heap(REQUEST_BYTES);
@@ -100,7 +97,8 @@ static pl_err take_parts(struct fetching *f, size_t i, struct pl_span text)
 {
     struct pl_parts parts PL_CLEANUP(pl_parts_free) = {0};
     PL_REQUIRE(pl_parts_load(&parts, f->d->crypto, text) == PL_OK, VAULT_ANSWER);
-    f->source[i].log_size = parts.m.log_size;
+    struct source *s = &f->source[i];
+    s->log_size = s->records_from = s->keys_from = parts.m.log_size;
     pl_wr_bytes(&f->d->file[i].parts, text);
     return pl_wr_end(&f->d->file[i].parts);
 }
@@ -146,7 +144,8 @@ static pl_err take_batch(bool *out_more, struct fetching *f, size_t i, struct pl
     PL_TRY(m.pages.n ? take_header(f, i, m.pages.v[m.pages.n - 1]) : PL_OK);
     PL_TRY(take_contents(f, i, &m));
     s->spare -= m.pages.n == 0;
-    s->keys_from = m.has_keys_from ? m.keys_from : s->keys_from;
+    s->material_from = m.keys_from;
+    s->keys_from = f->pass == CHANGES ? m.keys_from : s->keys_from;
     s->records_from = m.has_records_from ? m.records_from : s->records_from;
     *out_more = !s->ended && (m.more || s->older);
     return PL_OK;
@@ -163,13 +162,10 @@ static pl_err take_answer(bool *out_more, struct fetching *f, size_t i,
     }
     PL_TRY(pl_hsm_explain(a->error, "%s", pl_hsm_result_detail(a)));
     PL_TRY(take_batch(out_more, f, i, pl_span(a->bytes, a->n)));
-    f->lagged |= *out_more;
-    if (!*out_more || s->spare > 0)
-        return set_request(f, i);
-    *out_more = false;
-    f->overrun |= f->pass != FIRST;
-    return pl_hsm_explain(f->pass == FIRST ? PL_FAIL(BACKUP_INCOMPLETE) : PL_OK,
-                          "the vault's records change faster than they can be copied");
+    if (*out_more && s->spare <= 0)
+        return pl_hsm_explain(PL_FAIL(BACKUP_INCOMPLETE),
+                              "the vault's records change faster than they can be copied");
+    return set_request(f, i);
 }
 
 static bool answered(struct pl_round *r, size_t i)
@@ -202,7 +198,6 @@ static pl_err run_pass(struct fetching *f, enum pass pass)
                                                    .user = f,
                                                    .report = &f->report};
     f->pass = pass;
-    f->lagged = false;
     for (size_t i = 0; i < f->d->roster->m.vaults.n; i++) {
         if (!(f->d->vaults >> i & 1) || f->source[i].ended)
             continue;
@@ -213,32 +208,23 @@ static pl_err run_pass(struct fetching *f, enum pass pass)
     return f->failure == PL_OK ? PL_OK : pl_hsm_explain(f->failure, "%s", f->detail);
 }
 
-static pl_err catch_up(struct fetching *f)
-{
-    unsigned passes = 0;
-    do
-        PL_TRY(run_pass(f, CHANGES));
-    while (f->lagged && !f->overrun && ++passes < ALIGNING_PASSES);
-    return run_pass(f, KEYS);
-}
-
 static void add_item(void *index, const struct pl_backup_item *item) { pl_index_add(index, item); }
 
 static pl_err complete(struct fetching *f)
 {
     struct pl_index_draft *index = &f->d->index;
     for (unsigned attempt = 1;; attempt++) {
-        PL_TRY(catch_up(f));
+        PL_TRY(run_pass(f, CHANGES));
+        PL_TRY(run_pass(f, KEYS));
         if (!f->saved)
             return PL_OK;
         pl_index_clear(index);
         PL_TRY(pl_saved_judge(
             f->saved, &(struct pl_saved_order){.vaults = f->d->vaults,
-                                               .caught_up = !f->overrun,
                                                .awaits_reshares = attempt <= RESHARE_ATTEMPTS,
                                                .each = add_item,
                                                .arg = index}));
-        if (!index->changing || f->overrun || attempt == ATTEMPTS)
+        if (!index->changing || attempt == ATTEMPTS)
             return PL_OK;
         poll(NULL, 0, (int)(PAUSE_MS * attempt));
     }

@@ -1,6 +1,6 @@
 /* Backups over the network (policy/backup.h), and restoring one in a new vault.
  *
- * A vault keeps no session for a backup. Its key follows from the newest log secret and the salt of
+ * A vault needs no session for a backup. Its key follows from the newest log secret and the salt of
  * the parts, and each request returns the last signed header, which says where to go on.
  *
  * The plaintext of a batch of pages is a list of items, each a byte and then:
@@ -9,8 +9,8 @@
  *     2   vec the body of a RETURNED entry, vec the material, sealed under a key of the backup
  *
  * The first pass takes all records, and then all keys. A caller who keeps the backup `open` can add
- * passes over what has changed since. When such a pass ends, the backup has everything that the
- * vault has at that moment. In a restore, a later item replaces an earlier one. */
+ * passes over what has changed since. After such a pass, the backup has everything that the vault
+ * had at one moment. In a restore, a later item replaces an earlier one. */
 #ifndef PL_VAULT_BACKUP_H
 #define PL_VAULT_BACKUP_H
 
@@ -21,6 +21,25 @@ enum { PL_BACKUP_S = 6 * 3600 }; /* after its start, in which its pages can be f
 
 /* ---- Taking a backup ------------------------------------------------------------------------- */
 
+/* A writer can replace a large value faster than it is fetched, so a pass over changes holds on to
+ * the records and keys of its start. If a hold is lost, the pass goes on from a later moment.
+ * Zeroed: nothing is held. */
+enum { PL_BACKUP_HOLDS = 4 };
+struct pl_backup_holds {
+    struct pl_held_changes {
+        uint8_t parts[32]; /* of its backup */
+        int64_t used_s;
+        bool with_records;
+        bool truncated;                   /* further records had changed, so it has no keys */
+        struct pl_wr cells, keys;         /* counted pointers, in the order of their changes */
+        size_t next_cell, next_key;       /* for the next request, */
+        uint64_t records_from, keys_from; /* which has these */
+    } at[PL_BACKUP_HOLDS];
+};
+/* Under the mutex: releases those that are idle, and all for INT64_MAX. Do that before the vault is
+ * freed. */
+void pl_backup_holds_expire(struct pl_backup_holds *all, int64_t now_s);
+
 /* One request. Zero it, and set the first members. */
 struct pl_backup_call {
     const struct pl_env *env; /* with fresh entropy */
@@ -29,6 +48,7 @@ struct pl_backup_call {
     const uint8_t *log_secret;
     struct pl_span key_list;
     int64_t now_s;
+    struct pl_backup_holds *holds; /* for a request with keys_from */
 
     uint64_t wait, roster_serial; /* for struct pl_wait, after pl_backup_end() */
 
@@ -41,7 +61,7 @@ struct pl_backup_call {
     size_t shown;                      /* bytes of values that the answer repeats */
     struct pl_api_backup_batch answer; /* where the caller goes on */
     struct record *key[PL_LIST_PAGE];
-    size_t keys;
+    size_t keys, cells;
 };
 PL_CHECKED pl_err pl_backup_prepare(struct pl_backup_call *call);
 /* Under the mutex: checks the caller, and takes one batch. Errors: DENIED, BACKUP_SEALED,

@@ -32,6 +32,25 @@ struct change pl_change_returning(const struct record *r, struct pl_interval now
 PL_CHECKED pl_err pl_vault_return(struct pl_vault *v, const struct pl_log *log, struct change *ch,
                                   struct record *fresh);
 
+/* ---- backup_changes.c: under the mutex ------------------------------------------------------- */
+
+/* The hold that the request continues, or else a new one. */
+PL_CHECKED pl_err pl_held_find_changes(struct pl_held_changes **out,
+                                       const struct pl_backup_call *call, const struct pl_vault *v);
+void pl_held_release(struct pl_held_changes *held);
+
+static inline size_t pl_held_count(const struct pl_wr *table) { return table->n / sizeof(void *); }
+
+static inline struct cell **pl_held_cells(const struct pl_held_changes *held)
+{
+    return (struct cell **)(void *)held->cells.p;
+}
+
+static inline struct record **pl_held_keys(const struct pl_held_changes *held)
+{
+    return (struct record **)(void *)held->keys.p;
+}
+
 /* ---- backup_contents.c ----------------------------------------------------------------------- */
 
 /* A backup_contents that is being built. Zero it. It borrows the values of its cells. */

@@ -60,27 +60,22 @@ static bool fits(const struct pl_backup_call *call, size_t bytes, size_t shown)
     return bytes <= BATCH_BYTES && (!call->m->open || bytes + shown <= ANSWER_BYTES);
 }
 
-/* Takes the cells that have changed from *cursor on, and returns whether it has taken all. */
-static bool take_cells(struct pl_backup_call *call, const struct pl_vault *v, uint64_t *cursor)
+/* Returns false if the batch is full. */
+static bool take_cell(struct pl_backup_call *call, const struct cell *found)
 {
-    const struct cell *mark = pl_cell_mark(v);
-    for (size_t n = 0; n < PL_LIST_PAGE; n++) {
-        const struct cell *found = pl_cell_from(v, *cursor);
-        if (!found)
-            return true;
-        const size_t bytes = found->value.n + pl_cell_older_value(found).n + ITEM_OVERHEAD;
-        if (!fits(call, call->items.n + bytes, call->shown + found->value.n))
-            return false;
-        *cursor = found->changed + 1;
-        if (found == mark || (!found->value.n && !found->pin.value.n))
-            continue;
-        struct cell cell = *found;
-        pl_wr_u8(&call->items, pl_cell_has_pin(found) ? ITEM_PINNED_CELL : ITEM_CELL);
-        pl_code_pinned_cell(&(struct coder){.w = &call->items}, &cell);
-        call->shown += found->value.n;
-        call->page.m.records++;
-    }
-    return false;
+    const size_t bytes = found->value.n + pl_cell_older_value(found).n + ITEM_OVERHEAD;
+    const bool is_mark = pl_span_zero(PL_ARR(found->address));
+    struct cell cell = *found;
+    if (call->cells++ == PL_LIST_PAGE ||
+        !fits(call, call->items.n + bytes, call->shown + found->value.n))
+        return false;
+    if (is_mark || (!found->value.n && !found->pin.value.n))
+        return true;
+    pl_wr_u8(&call->items, pl_cell_has_pin(found) ? ITEM_PINNED_CELL : ITEM_CELL);
+    pl_code_pinned_cell(&(struct coder){.w = &call->items}, &cell);
+    call->shown += found->value.n;
+    call->page.m.records++;
+    return true;
 }
 
 /* Takes the first *out_taken of these keys, as many as fit. */
@@ -113,65 +108,76 @@ static pl_err take_keys(size_t *out_taken, struct pl_backup_call *call, const st
     return PL_OK;
 }
 
-static pl_err take_first_pass(struct pl_backup_call *call, const struct pl_vault *v)
+/* Takes the cells from before this entry, and returns whether it has taken all. */
+static bool take_first_cells(struct pl_backup_call *call, const struct pl_vault *v, uint64_t before)
 {
     struct pl_api_backup_header *h = &call->page.m;
-    struct pl_api_backup_batch *a = &call->answer;
+    for (const struct cell *c; (c = pl_cell_from(v, h->cursor)) && c->changed < before;
+         h->cursor = c->changed + 1)
+        if (!take_cell(call, c))
+            return false;
+    h->in_keys = true;
+    h->cursor = 0;
+    return true;
+}
+
+static pl_err take_first_pass(struct pl_backup_call *call, const struct pl_vault *v)
+{
+    const uint64_t before = call->m->has_records_from ? call->m->records_from : UINT64_MAX;
+    struct pl_api_backup_header *h = &call->page.m;
     struct record *found[PL_LIST_PAGE];
     size_t taken;
-    if (!h->in_keys) {
-        if (!take_cells(call, v, &h->cursor))
-            return PL_OK;
-        h->in_keys = true;
-        h->cursor = 0;
-        a->has_keys_from = a->has_records_from = call->m->open;
-        a->keys_from = a->records_from = v->applied;
-    }
-    const size_t n = pl_order_from(&v->order, found, PL_LIST_PAGE, h->cursor);
+    if (!h->in_keys && !take_first_cells(call, v, before))
+        return PL_OK;
+    size_t n = pl_order_from(&v->order, found, PL_LIST_PAGE, h->cursor);
+    while (n && found[n - 1]->born >= before)
+        n--;
     PL_TRY(take_keys(&taken, call, v, found, n));
-    a->more = taken < n || n == PL_LIST_PAGE;
-    h->last = !a->more && !call->m->open;
+    call->answer.more = taken < n || n == PL_LIST_PAGE;
+    h->last = !call->answer.more && !call->m->open;
     if (taken)
         h->cursor = found[taken - 1]->born + 1;
-    if (!a->more && call->m->open)
+    if (!call->answer.more && call->m->open)
         h->cursor = AFTER_ALL_KEYS;
     return PL_OK;
 }
 
-/* Finds the first keys, in the order of their last changes, that have changed from this entry on.
- */
-static size_t find_changed(struct record *out[static PL_LIST_PAGE], const struct order *all,
-                           uint64_t from)
+static pl_err take_held(struct pl_backup_call *call, const struct pl_vault *v,
+                        struct pl_held_changes *held)
 {
-    size_t n = 0;
-    for (size_t c = 0; c < all->chunks; c++)
-        for (unsigned i = 0; i < all->chunk[c]->n; i++) {
-            struct record *r = all->chunk[c]->at[i];
-            if (r->last < from || (n == PL_LIST_PAGE && r->last > out[n - 1]->last))
-                continue;
-            size_t at = n < PL_LIST_PAGE ? n++ : n - 1;
-            for (; at > 0 && out[at - 1]->last > r->last; at--)
-                out[at] = out[at - 1];
-            out[at] = r;
-        }
-    return n;
+    const size_t left = pl_held_count(&held->keys) - held->next_key;
+    size_t taken = 0;
+    for (; held->next_cell < pl_held_count(&held->cells); held->next_cell++) {
+        const struct cell *c = pl_held_cells(held)[held->next_cell];
+        if (!take_cell(call, c))
+            return PL_OK;
+        held->records_from = c->changed + 1;
+    }
+    if (left)
+        PL_TRY(take_keys(&taken, call, v, pl_held_keys(held) + held->next_key,
+                         left < PL_LIST_PAGE ? left : PL_LIST_PAGE));
+    held->next_key += taken;
+    if (taken)
+        held->keys_from = pl_held_keys(held)[held->next_key - 1]->last + 1;
+    return PL_OK;
 }
 
 static pl_err take_changes(struct pl_backup_call *call, const struct pl_vault *v)
 {
     struct pl_api_backup_batch *a = &call->answer;
-    struct record *found[PL_LIST_PAGE];
-    size_t taken;
+    struct pl_held_changes *held;
     PL_REQUIRE(call->page.m.cursor == AFTER_ALL_KEYS, BACKUP_PARTIAL);
-    a->has_records_from = call->m->has_records_from;
-    a->records_from = call->m->records_from;
-    if (a->has_records_from && !take_cells(call, v, &a->records_from))
-        return PL_OK;
-    const size_t n = find_changed(found, &v->order, call->m->keys_from);
-    PL_TRY(take_keys(&taken, call, v, found, n));
-    a->more = taken < n || n == PL_LIST_PAGE;
+    PL_TRY(pl_held_find_changes(&held, call, v));
+    PL_TRY(take_held(call, v, held));
+    const bool all = held->next_cell == pl_held_count(&held->cells) &&
+                     held->next_key == pl_held_count(&held->keys);
+    a->more = !all || held->truncated;
+    a->has_records_from = held->with_records;
+    a->records_from = held->records_from;
     a->has_keys_from = true;
-    a->keys_from = taken ? found[taken - 1]->last + 1 : call->m->keys_from;
+    a->keys_from = held->keys_from;
+    if (all)
+        pl_held_release(held);
     return PL_OK;
 }
 
@@ -235,7 +241,8 @@ pl_err pl_backup_prepare(struct pl_backup_call *call)
     call->uses = pl_wr_heap(BATCH_BYTES);
     call->left_out = pl_wr_heap(BATCH_BYTES);
     call->answer = (struct pl_api_backup_batch){.has_more = call->m->open, .more = true};
-    PL_REQUIRE(call->m->has_keys_from ? call->m->open : !call->m->has_records_from, JSON_MISSING);
+    PL_REQUIRE(call->m->open || (!call->m->has_keys_from && !call->m->has_records_from),
+               JSON_MISSING);
     PL_REQUIRE(call->m->has_after != call->m->has_manifest, JSON_MISSING);
     if (!call->m->has_after)
         return PL_OK;

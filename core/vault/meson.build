@@ -8,7 +8,7 @@ lib_vault = static_library('pl_vault',
   'collateral.c', 'guarded.c', 'guarded_proofs.c', 'guarded_votes.c',
   'member/ceremony.c', 'member/certify.c', 'member/channel.c', 'member/commit.c', 'member/epochs.c', 'member/member.c',
   'generation.c', 'lines.c', 'member/open.c', 'member/signers.c', 'member/rounds.c', 'member/rsa.c', 'member/shares.c', 'member/subkeys.c', 'member/uses.c',
-  'backup_contents.c', 'backup_rehearse.c',
+  'backup_changes.c', 'backup_contents.c', 'backup_rehearse.c',
   'backup_pages.c', 'backup_receipt.c', 'backup_restore.c', 'holdings.c', 'register_pin.c',
   'rebuild/cards.c', 'rebuild/masks.c', 'rebuild/offers.c', 'rebuild/steps.c',
   include_directories: core_inc)

@@ -200,6 +200,12 @@ static pl_err reserve(struct pl_vault *v, const struct cell *cell)
     return PL_OK;
 }
 
+void pl_cell_put(struct cell *cell)
+{
+    if (cell && --cell->refs == 0)
+        free(cell);
+}
+
 static void remove_cell(struct registers *r, struct cell *cell)
 {
     if (!cell)
@@ -212,7 +218,7 @@ static void remove_cell(struct registers *r, struct cell *cell)
     pl_map_remove(&cells->at, cell->address);
     if (find(&r->aliases, cell->alias) == cell)
         pl_map_remove(&r->aliases, cell->alias);
-    free(cell);
+    pl_cell_put(cell);
 }
 
 static struct pl_span copy_to(uint8_t **at, struct pl_span bytes)
@@ -229,6 +235,7 @@ static void put_cell(struct registers *r, const struct cell *from)
     struct cell *cell = r->next;
     r->next = NULL;
     *cell = *from;
+    cell->refs = 1;
     uint8_t *at = (uint8_t *)(cell + 1);
     cell->value = copy_to(&at, from->value);
     cell->pin.value =
@@ -322,7 +329,7 @@ pl_err pl_cell_write(struct pl_vault *v, const struct pl_log *log, enum pl_regis
 static void free_cells(struct cells *r)
 {
     for (size_t i = 0; i < r->n; i++)
-        free(r->order[i].cell);
+        pl_cell_put(r->order[i].cell);
     pl_map_free(&r->at);
     free(r->order);
 }

@@ -30,7 +30,9 @@ struct cell {
     uint8_t maker[PL_RECORD_MAKER];
     struct pl_span value; /* empty: it has only a promise or a pin */
     struct pin pin;
+    uint32_t refs; /* of a stored cell, under the mutex: the table's, and those of backups */
 };
+void pl_cell_put(struct cell *cell); /* NULL is allowed */
 
 struct cells {
     struct pl_map at; /* address -> struct cell *, with its value behind it */

@@ -25,6 +25,7 @@ static pl_err take(struct pl_conn *c, struct pl_span body, struct parked *p)
                                   .peer = &cl->peer,
                                   .m = &m,
                                   .log_secret = vd->root->log[0].secret,
+                                  .holds = &vd->backup_holds,
                                   .key_list = pl_wr_span(&vd->key_list)};
     PL_TRY(parse(&m, PL_API_backup_request, w, body));
     PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
@@ -213,6 +214,12 @@ void backup_upkeep(struct vaultd *vd)
 {
     bool more = true;
     pl_err e = PL_OK;
+    int64_t now_s;
+    if (vaultd_about(vd, &now_s) != PL_OK)
+        now_s = INT64_MAX;
+    pthread_mutex_lock(&vd->mutex);
+    pl_backup_holds_expire(&vd->backup_holds, now_s);
+    pthread_mutex_unlock(&vd->mutex);
     for (int i = 0; more && e == PL_OK && i < CONFIRM_STEPS; i++) {
         pthread_mutex_lock(&vd->mutex);
         e = pl_restore_confirm(&more, vd->vault, &vd->log, vaultd_now(vd));
@@ -225,6 +232,7 @@ void backup_upkeep(struct vaultd *vd)
 void backup_stop(struct vaultd *vd)
 {
     pl_restoring_free(&vd->restore.state);
+    pl_backup_holds_expire(&vd->backup_holds, INT64_MAX);
     pl_open_batches_free(&vd->rehearsals);
     pl_locked_unmap(&vd->restore.locked);
 }

@@ -252,7 +252,8 @@ struct vaultd {
         struct pl_locked locked;
         struct pl_restoring state;
     } restore;
-    struct pl_open_batches rehearsals; /* under the state's mutex */
+    struct pl_open_batches rehearsals;   /* under the state's mutex */
+    struct pl_backup_holds backup_holds; /* likewise */
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];

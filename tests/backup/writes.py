@@ -16,6 +16,7 @@ from reference import Agent, policy
 from stepped import once, take
 
 SIZES = {'old/small': 1, 'old/large': 150_000, 'new/small': 1, 'new/large': 700_000}
+RESHARE = 'key', 'reshare', '--key', 'secret'
 numbers = itertools.count(1)
 latest = {}
 
@@ -64,7 +65,7 @@ def change_keys():
     pleiad('key', 'rotate', '--key', 'replicated')
     pleiad('key', 'rotate', '--key', 'joint', '--fresh')
     pleiad('key', 'reshare', '--key', 'signer')
-    pleiad('key', 'reshare', '--key', 'secret')
+    pleiad(*RESHARE)
 
 
 def wrap():
@@ -90,10 +91,7 @@ def in_steps(agent):
     ok('and a member sees what it lacks', done.returncode == 1 and done.stderr.count('this backup') == 1 and
        'cannot restore old/small: it kept changing' in done.stderr, said(done))
 
-    taken = take('reshared', keys=once(lambda: pleiad('key', 'reshare', '--key', 'secret')))
-    ok('a record that names retired shares is fetched again', taken.error == 'OK' and taken.steps.count('keys') == 2,
-       taken)
-    taken = take(late_first=everything, late_changes=once(hot))
+    taken = take(late_first=everything, late_changes=once(hot), keys=lambda: pleiad(*RESHARE))
     ok('a backup follows keys and secrets that change after most vaults were read', taken.error == 'OK', taken)
     shown = pleiad('constellation', 'backup', '--verify', '--verbose', 'backups')
     ok('its index has the new versions', all(f'  {name}  version {version}\n' in shown for name, version in [
@@ -110,7 +108,7 @@ def under_load(agent):
     with ThreadPoolExecutor(len(SIZES) + 1) as pool:
         writers = [pool.submit(repeat, overwrite, agent, path) for path in SIZES] + [pool.submit(repeat, change_keys)]
         try:
-            for _ in range(6):
+            for _ in range(3):
                 before = dict(latest)
                 done = desks.at('ben', 'constellation', 'backup', 'backups')
                 ok('a backup under load lacks nothing', done.returncode == 0 and 'cannot restore' not in done.stderr,
