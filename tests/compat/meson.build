@@ -38,6 +38,8 @@ test('compat_from_vault', find_program('from_vault.py'), env: compat_env, depend
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup', find_program('backup.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_backup_index', find_program('backup_index.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
+  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 test('compat_backup_pins', find_program('backup_pins.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 foreach commit : ['bbe2c74c']
