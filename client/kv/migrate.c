@@ -77,9 +77,10 @@ static pl_err choose_key(struct migration *m)
         PL_TRY(judge_key(&usable, m, paths->items > 0));
         if (usable)
             return PL_OK;
-        struct pl_hsm_key *unusable PL_CLEANUP(pl_hsm_key_cleanup) = m->key;
-        m->key = NULL;
-        PL_TRY(pl_kv_key_find(&m->key, &m->writer, unusable));
+        struct pl_hsm_key *next;
+        PL_TRY(pl_kv_key_find(&next, &m->writer, m->key));
+        pl_hsm_key_close(m->key);
+        m->key = next;
     }
     return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "too many keys are named %s*; delete unused ones",
                           m->writer.key_prefix);

@@ -67,6 +67,18 @@ static size_t try_client(char out[static TEXT_BYTES], struct pl_kv *kv, const ch
     return found;
 }
 
+/* The same for the caller and for every group. */
+static size_t try_caller(char out[static TEXT_BYTES], struct pl_kv *kv)
+{
+    const struct pl_anchor *anchor = kv->hsm->anchor;
+    const struct pl_api_roster *roster = &pl_anchor_roster(anchor)->m;
+    const struct pl_roster_member *member = pl_anchor_member(anchor, kv->hsm->app);
+    size_t found = member ? try_client(out, kv, "member", member->name) : 0;
+    for (size_t i = 0; i < roster->groups.n; i++)
+        found += try_client(out, kv, "group", roster->groups.v[i].name);
+    return found;
+}
+
 /* ---- Other policies that the caller's secrets may have ----------------------------------------
  */
 
@@ -152,12 +164,7 @@ static pl_err find(struct pl_hsm_result **out, struct pl_kv *kv, const char *pat
     const bool writes_mount = e->mount.state && usable_as(kv, e->mount.policy);
     if (writes_mount && !for_values)
         return pl_result_deliver(out, pl_result_new(e->mount.policy, 0));
-    const struct pl_anchor *anchor = kv->hsm->anchor;
-    const struct pl_api_roster *roster = &pl_anchor_roster(anchor)->m;
-    const struct pl_roster_member *member = pl_anchor_member(anchor, kv->hsm->app);
-    size_t found = member ? try_client(text, kv, "member", member->name) : 0;
-    for (size_t i = 0; i < roster->groups.n; i++)
-        found += try_client(text, kv, "group", roster->groups.v[i].name);
+    const size_t found = try_caller(text, kv);
     const char *name = found == 1 ? usable_as(kv, pl_span_str(text)) : NULL;
     pl_hsm_enter();
     PL_REQUIRE(found || writes_mount || !e->mount.state, RECORD_WRITER);
