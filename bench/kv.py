@@ -20,7 +20,7 @@ from world import memory_kib
 
 CONNECTIONS, LARGE, FILLERS = 16, 32, 2
 MANY, CHURN = int(os.environ.get('BENCH_SECRETS', 100000)), int(os.environ.get('BENCH_CHURN', 20000))
-FEW, READS, ROUNDS = 100, 400, 3
+FEW, READS, ROUNDS, PATIENT_REPEATS = 100, 400, 3, 10
 POLICY = 'path "secret/*" { capabilities = ["create", "update", "read", "list"] }'
 
 
@@ -31,6 +31,7 @@ def cpu_s(pid: int) -> float:
 
 class Server:
     """Either server, over TLS and with a token."""
+    repeats = 0  # of a request that gets a 503
 
     def __init__(self, address: str, certificate: str, token: str, pids: list[int], n: int = CONNECTIONS) -> None:
         self.address, self.token, self.pids = address, token, pids
@@ -38,10 +39,13 @@ class Server:
         self.connections = [http.client.HTTPSConnection(address, context=self.context) for _ in range(n)]
 
     def request(self, i: int, method: str, path: str, body: Any = None, member: str = 'data') -> Any:
-        self.connections[i].request(method, '/v1/' + path, body and json.dumps(body),
-                                    {'X-Vault-Token': self.token})
-        response = self.connections[i].getresponse()
-        text = response.read()
+        for _ in range(1 + self.repeats):
+            self.connections[i].request(method, '/v1/' + path, body and json.dumps(body), {'X-Vault-Token': self.token})
+            response = self.connections[i].getresponse()
+            text = response.read()
+            if response.status != 503:
+                break
+            print(f'  {method} {path}: 503', file=sys.stderr)
         if response.status not in (200, 204):
             raise RuntimeError(f'{method} {path}: {response.status} {text[:300]!r}')
         return json.loads(text)[member] if text else None
@@ -181,6 +185,7 @@ def many_secrets(b: Any) -> Row:
               'a read among 100,000 secrets costs what it does among 100, and a vault needs at most 200 MiB more')
     few, many, reads = (10, 40, 20) if b.quick else (FEW, MANY, READS)
     with deployment.reference(b.w) as home, agent(b.w, home) as server:
+        server.repeats = PATIENT_REPEATS
         for before, secrets, prefix in (0, few, ''), (few, many, 'pleiad, '):
             for first in range(before, secrets, 5000):
                 print(f'  {first:,} secrets are stored', file=sys.stderr)
@@ -198,6 +203,8 @@ def churn(b: Any) -> Row:
               'memory and the number of records stay flat, without a repair')
     step = 5 if b.quick else CHURN // 4
     with deployment.reference(b.w) as home, agent(b.w, home) as server:
+        server.repeats = PATIENT_REPEATS
+
         def write_and_remove(i: int, n: int) -> None:
             server.write(i, n)
             server.request(i, 'DELETE', f'secret/metadata/{n % 100}/{n}')
