@@ -87,9 +87,8 @@ unsigned pl_health_opened_by_peers(const struct pl_health *h, const struct pl_he
 static void take_vendors(struct pl_vendors *v, struct pl_health *h, const struct pl_health_entry *e)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    const bool is_split = !e->key.threshold;
-    *v = (struct pl_vendors){.threshold = is_split ? e->need.to_survive : e->key.threshold,
-                             .is_split = is_split,
+    *v = (struct pl_vendors){.threshold = e->key.threshold ? e->key.threshold : e->need.to_survive,
+                             .is_split = e->kind == PL_KIND_SPLIT,
                              .to_open = pl_health_opened_by_peers(h, e)};
     PL_EACH_HOLDER(c, e)
         if (v->members < PL_VAULTS_MAX && !(c->at_successor && c->presence == PL_ABSENT))
@@ -101,10 +100,15 @@ static void take_vendors(struct pl_vendors *v, struct pl_health *h, const struct
     }
 }
 
+static bool is_at_provider(const struct pl_health_vault *vault)
+{
+    return vault && vault->vendor && pl_provider_parse(pl_span_str(vault->vendor));
+}
+
 static bool is_rented(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (c->vault && c->vault->vendor && pl_provider_parse(pl_span_str(c->vault->vendor)))
+        if (is_at_provider(c->vault))
             return true;
     return false;
 }
@@ -133,11 +137,20 @@ static void warn_of_providers(struct pl_health *h, const struct pl_health_entry 
     }
 }
 
+static bool has_key_material(const struct pl_health_entry *e)
+{
+    return !e->ended && e->key.holders && (e->key.whole || e->kind != PL_KIND_REPLICAS);
+}
+
+/* A provider needs only one copy of a whole key, and none if its vaults can open the others. */
 void pl_health_providers(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
-    for (size_t i = 0; i < h->entries; i++)
+    bool rents = false;
+    for (size_t i = 0; i < h->vaults; i++)
+        rents |= is_at_provider(h->vault[i]);
+    for (size_t i = 0; rents && i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i])
-            if (*e->key.vendors && !e->ended && is_rented(e))
+            if (has_key_material(e))
                 warn_of_providers(h, e, h->entry[i]->key.name, warn, arg);
 }
 
