@@ -248,6 +248,18 @@ static int prove_by_provider(struct enrolment *en, struct pl_span key, struct pl
     return code < 0 ? provider_check_proof(&en->cloud, &proof, pl_wr_span(&en->body)) : code;
 }
 
+/* Passes on the result of a proof by certificates. The providers' certificates for single machines
+ * name no revocation list, so the console is the only second check that covers the whole chain. */
+static int note_revocation(const struct enrolment *en, int code, const char *fingerprint)
+{
+    if (code < 0)
+        tool_note(en->t,
+                  "%s: its certificates were not checked for revocation; to rule out a stolen one, "
+                  "check before you add this vault that its console shows the fingerprint %s",
+                  en->endpoint, fingerprint);
+    return code;
+}
+
 /* A refusal does not print the key's fingerprint, which would invite copying it from there. */
 static int prove(struct enrolment *en, struct pl_span key, struct pl_span spki,
                  const char *fingerprint)
@@ -257,9 +269,9 @@ static int prove(struct enrolment *en, struct pl_span key, struct pl_span spki,
         if (strcmp(given, fingerprint) == 0)
             return -1;
     if (en->cloud.provider && !tool_text(en->t, "fingerprint"))
-        return prove_by_provider(en, key, spki);
+        return note_revocation(en, prove_by_provider(en, key, spki), fingerprint);
     if (!en->cloud.provider && en->issuers.n)
-        return prove_by_endorsement(en, key);
+        return note_revocation(en, prove_by_endorsement(en, key), fingerprint);
     return refuse(en,
                   "its key has none of the given fingerprints; compare them with the event "
                   "`enrolment` on its console, and check the address",
