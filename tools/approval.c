@@ -11,6 +11,7 @@
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
 #include "tools/console/send.h"
+#include "tools/constellation/providers.h"
 #include "tools/document.h"
 #include "tools/fido2.h"
 #include "tools/job.h"
@@ -177,6 +178,7 @@ static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
     PL_TRY(check_names(t, a));
     PL_TRY(pl_approval_current(a));
     tool_approval_show(stderr, a);
+    providers_show(stderr, t, a);
     return tool_approval_show_policy(stderr, a);
 }
 
@@ -309,8 +311,10 @@ static int show(struct tool *t)
         e = check_names(t, a);
     if (e == PL_OK)
         e = print_one(t, a, t->args[0]);
-    if (e == PL_OK && !t->json)
+    if (e == PL_OK && !t->json) {
+        providers_show(stdout, t, a);
         e = tool_approval_show_policy(stdout, a);
+    }
     return e == PL_OK ? TOOL_DONE : tool_use_fail(t, t->args[0], e);
 }
 

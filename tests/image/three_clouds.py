@@ -9,7 +9,7 @@ from pathlib import Path
 
 from fleet import desk, read, refused, stop, write
 from rented import Rented, boot_events, machines, open_clouds, stop_machines
-from scene import ok, path, play
+from scene import event, ok, path, play
 
 GUIDE = Path(__file__).resolve().parents[2] / "docs/guides/cloud.md"
 _, FOUND, RENT, FORM, USE, UPDATE, REPLACE, *_ = re.findall(r"^```sh\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
@@ -79,6 +79,29 @@ def update(azure):
     ok("the key still signs, and has a member at Azure", "azure has 1" in said, said)
 
 
+def second_signer(add, new):
+    """Ben's folder asks the vaults itself, so the requester's claim does not decide what it shows."""
+    run(f'! "$PLEIAD" {add.removeprefix("pleiad")} --force --yes --out request.json;'
+        "pleiad team invite > invitation; pleiad join invitation --dir ben --identity ben.pem")
+    request = json.loads(read("request.json"))
+    ok("the request names the new vault's provider, and its majority",
+       re.search("is at aws. WARNING: aws will host a majority", request["reason"]), request["reason"])
+    write("request.json", json.dumps({**request, "reason": "It is at azure."}))
+    said = run("pleiad approval sign request.json --dir ben --yes > /dev/null")
+    ok("the second signer sees both, whatever the request claims",
+       re.findall(r"provider +(\w+)", said) == ["aws", "WARNING"] and "aws will host a majority" in said, said)
+    stop(new.vault.process)
+    said = run("pleiad approval show request.json --dir ben")
+    ok("a vault that does not answer is shown as not verified", "provider   NOT VERIFIED for the vault" in said, said)
+    new.vault.dir += "-other"
+    new.start_vault()
+    new.vault.ready()
+    said = run("pleiad approval show request.json --dir ben")
+    ok("so is another vault at its address", re.findall(r"provider +(\w+)", said) == ["NOT"], said)
+    said = run("pleiad approval show request.json --dir nowhere")
+    ok("and every vault, without a team's folder", "NOT VERIFIED for any vault" in said, said)
+
+
 def third_vault(aws):
     old, new = machines[-1], Rented(aws, "aws2", read("vault.conf"))
     new.boot(boot_events("image2"))
@@ -87,6 +110,7 @@ def third_vault(aws):
     add = f"pleiad constellation add {new.vault.endpoint} --replace {old.vault.endpoint} --build image2/tpm.profile"
     said = run(f"! {add}")
     ok("a change that gives one provider a majority is refused", "aws will host a majority" in said, said)
+    second_signer(add, new)
     said = run(f"{add} --force; ! pleiad repair --key db")
     ok("if it is forced, a repair does not give that provider a third share", "one cloud provider read" in said, said)
     said = desk.pleiad("drill", "--key", "release").stdout
@@ -102,6 +126,9 @@ def test():
     rent(clouds)
     said = run(FORM)
     ok("five machines of three providers enrol", said.count(" is enrolled") == 5, said)
+    ok("each is said to be unchecked for revocation, with the fingerprint of its console",
+       re.findall(r"revocation.* (\w{64})", said) ==
+       [event(read(machine.log), "enrolment")["fingerprint"] for machine in machines], said)
     said = run(USE)
     ok("the key's members are counted by provider",
        all(part in said for part in ("aws has 2", "google has 2", "azure has 1")), said)
@@ -111,6 +138,9 @@ def test():
        set(re.findall(r"(\w+) alone can use", said)) == {"aws", "google"}, said)
     said = desk.pleiad("status").stdout
     ok("and the status says so", "aws alone can use" in said, said)
+    run("pleiad key create --type ed25519 --name whole --replicas 5")
+    said = desk.pleiad("status").stdout
+    ok("one copy of a whole key is enough", "whole: azure alone can use" in said, said)
     refused("there is no fourth vendor",
             desk.pleiad("key", "create", "--type", "ed25519", "--name", "four",
                         "--diversity", "vendor:4"), "3 of the 4")
@@ -122,7 +152,8 @@ def test():
     said = desk.pleiad("status", "-v").stdout
     ok("the status has both, and lists them as needing attention",
        "db: aws has 2 shares, azure has 1, google has 2\n" in said and
-       re.search(r"\d\. open: \w+ alone can read", said) and re.search(r"\d\. weak: aws alone can use", said), said)
+       re.search(r"\d\. open: \w+ alone can read", said) and
+       re.search(r"\d\. weak.*: aws alone can use", said), said)
     ok("a vault shows its provider",
        json.loads(desk.must("vault", "verify", "--json", machines[-1].vault.endpoint))["provider"] == "azure")
     update(clouds[-1])

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
+#include "tools/constellation/providers.h"
 #include "tools/image/image.h"
 
 #include <stdlib.h>
@@ -289,41 +290,11 @@ static int check_growth(const struct constellation *c)
                   "at a time, or give --force");
 }
 
-/* Whether the cloud provider of `one` hosts enough vaults to open the others. */
-static bool hosts_majority(const struct record *r, const struct member *one, bool after)
-{
-    size_t all = 0, hosted = 0;
-    for (const struct member *m = r->member; m < r->member + r->members; m++) {
-        const bool counts = after ? !m->leaves : !m->joins;
-        all += counts;
-        hosted += counts && (m->unseen ? !after : same_fact(m, one, "provider"));
-    }
-    return *fact(one, "provider").text && 2 * hosted > all;
-}
-
-/* A vault that does not answer may have been that provider's, so the majority may not be new. */
-static int check_providers(const struct constellation *c)
-{
-    const struct record *r = &c->r;
-    const struct member *m = r->member;
-    while (m < r->member + r->members && !hosts_majority(r, m, true))
-        m++;
-    if (!c->team.team || m == r->member + r->members)
-        return -1;
-    tool_note(c->t,
-              "warning: %s will host a majority of the vaults, so it alone can use every key; "
-              "rules of --diversity may also stop repairs",
-              fact(m, "provider").text);
-    if (c->r.config.n == 0 || c->order.force || hosts_majority(r, m, false))
-        return -1;
-    return refuse(c, r->name, "choose a vault at another provider, or give --force");
-}
-
 static int check_members(struct constellation *c)
 {
     int code = check_counts(c);
     if (code < 0)
-        code = check_providers(c);
+        code = providers_check(c);
     for (size_t i = 0; code < 0 && i < c->r.members; i++)
         code = check_member(c, &c->r.member[i]);
     if (code >= 0 || record_staying(&c->r) == c->r.members)

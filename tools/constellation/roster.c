@@ -8,6 +8,7 @@
  * is left to the next change of the vaults. */
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
+#include "tools/constellation/providers.h"
 
 #include <string.h>
 
@@ -90,6 +91,7 @@ static pl_err draft(struct constellation *c)
 int roster_propose(struct constellation *c)
 {
     pl_err e = draft(c);
+    providers_tell_signers(c);
     if (e == PL_OK && !c->order.unattended)
         return tool_team_commit(c->t, &c->team);
     if (e == PL_OK)
