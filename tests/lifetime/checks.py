@@ -2,6 +2,8 @@
 
 Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
 """
+import re
+
 import advice
 import keepsakes
 import smuggling
@@ -104,6 +106,26 @@ def expected_verdicts(model, thing):
     return 'ok',
 
 
+def is_exposed(team, thing, provider):
+    """Whether the provider can use it alone. The newest hosts have no copy until a repair."""
+    ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
+    copies = [host for host in team.hosts[:len(team.hosts) - thing.missing] if host.provider == provider and
+              {ids[host.endpoint], *team.predecessors[host]} & set(thing.holders())]
+    has_majority = 2 * sum(host.provider == provider for host in team.hosts) > len(team.hosts)
+    return has_majority or len(copies) >= thing.threshold()
+
+
+def warnings_agree(life, status, provider):
+    """A warning names its first few things, and counts the others."""
+    warnings = ' '.join(piece['text'] for piece in status['advice'] if f'{provider} alone can' in piece['text'])
+    for thing in life.model.having(ACTIVE):
+        if not thing.holders():
+            continue
+        exposed, named = is_exposed(life.team, thing, provider), re.search(rf'\b{thing.label}\b', warnings)
+        if exposed != bool(named) and (named or not re.search(r'\d+ more', warnings)):
+            raise Failed(1, f'{provider} {"can" if exposed else "cannot"} use {thing.label} alone: "{warnings}"')
+
+
 def agreeing_status(life):
     """A slow vault makes the status worse for a moment, so a difference from the model is worth a repetition."""
     status = life.team.status(life.admin())
@@ -114,6 +136,8 @@ def agreeing_status(life):
     is_behind = any(thing.behind for thing in life.model.having(ACTIVE))
     if not life.model.missing() and not is_behind and status['may_fail'] < 1:
         raise Failed(3, 'nothing is missing, yet no vault may fail')
+    for provider in {host.provider for host in life.team.hosts} - {None}:
+        warnings_agree(life, status, provider)
     return status
 
 

@@ -40,7 +40,7 @@ import plans  # noqa: E402
 import waiting  # noqa: E402
 from by_hand import ByHand  # noqa: E402
 from checks import CHECKS  # noqa: E402
-from events import EVENTS  # noqa: E402
+from events import PLANNED  # noqa: E402
 from life import Life  # noqa: E402
 from model import Step, Violation  # noqa: E402
 from operators import Operators  # noqa: E402
@@ -114,10 +114,10 @@ def must_fail(name, steps, is_expected):
 def print_coverage():
     """Returns the pairs that are neither covered nor waiting."""
     marks = {(kind, name): ' ' if not event.concerns(kind) else 'x' if (kind, name) in covered else
-             'w' if waiting.excuses(kind, name) else '.' for kind in THINGS for name, event in EVENTS.items()}
+             'w' if waiting.excuses(kind, name) else '.' for kind in THINGS for name, event in PLANNED.items()}
     for column, kind in enumerate(THINGS):
         print(f'# {"":14}{"| " * column}{kind}')
-    for name in EVENTS:
+    for name in PLANNED:
         print(f'# {name:14}' + ' '.join(marks[kind, name] for kind in THINGS))
     count = Counter(marks.values())
     print(f'# Pairs: {count["x"]} covered (x), {count["w"]} waiting (w), {count["."]} not tried (.)')

@@ -1,5 +1,5 @@
 # Every kind of thing with every kind of event, on the reference deployment. CONTRIBUTING.md describes it.
-lifetime_programs = reference_programs + [kill_at, kill_at_message, compat_preload]
+lifetime_programs = reference_programs + [enrold, kill_at, kill_at_message, compat_preload]
 alias_target('lifetime', lifetime_programs)
 foreach name, run : {
   'lifetime': [['--seeds', '1', '1'], []],
@@ -22,6 +22,9 @@ foreach name, run : {
                           'rotate:threshold-agreer', 'rotate:threshold-rsa', 'rotate:threshold-signer',
                           'freeze:threshold-signer', 'lose:threshold-signer', 'unfreeze:threshold-signer',
                           'rotate:threshold-signer'], ['long']],
+  'lifetime_providers': [['create:replicated-key', 'create:threshold-signer', 'rent:replicated-key',
+                          'rent:threshold-signer:omitted', 'repair:threshold-signer', 'create:split-secret',
+                          'rent:split-secret'], ['long']],
   'lifetime_pairs': [['--pairs'], ['long']],
   'lifetime_waiting': [['--waiting'], ['long']],
   'lifetime_seeds_a': [['--seeds', '101', '115'], ['long']],

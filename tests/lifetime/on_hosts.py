@@ -151,21 +151,22 @@ def wait(life, _, admin):
 
 # ---- Vaults leave
 
-def exchange(life, admin, old):
+def exchange(life, admin, old, new=None, options=()):
     """Replaces hosts without --force. The successor of a dead host has its address."""
     team = life.team
-    new = [Host(len(vault_host.hosts) + 1, None if host.process else host.endpoint, host.build, team.folder(admin))
-           for host in old]
+    new = new or [Host(len(vault_host.hosts) + 1, None if host.process else host.endpoint, host.build,
+                       team.folder(admin)) for host in old]
     ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
     try:
-        team.insist(team.main, admin, 'constellation', 'add', '--yes', *[host.endpoint for host in new],
+        team.insist(team.main, admin, 'constellation', 'add', '--yes', *options, *[host.endpoint for host in new],
                     *[word for host in old for word in ('--replace', ids[host.endpoint])], *team.quorum(admin))
     except Failed:
         for host in new:
             host.switch_off()
         raise
-    for host in old:
+    for host, successor in zip(old, new):
         host.switch_off()
+        team.predecessors[successor] = {ids[host.endpoint], *team.predecessors.get(host, ())}
     team.hosts = [host for host in team.hosts if host not in old] + new
     team.await_vaults()
 

@@ -22,6 +22,7 @@ class Operators(Reference):
     def __init__(self, patience_s, verbose):
         self.patience_s, self.verbose = patience_s, verbose
         self.agents, self.agent_options = {}, ()
+        self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
         self.busy = threading.Event()  # set at each command
         self.disturb = None  # runs the next main command
         super().__init__()

@@ -2,7 +2,7 @@
 import random
 
 import waiting
-from events import EVENTS
+from events import EVENTS, PLANNED
 from model import LOST, OMITTED, Step
 from things import THINGS, Served
 
@@ -40,7 +40,7 @@ def drawn(life, seed, length):
     for kind in kinds:
         yield draw('create', kind)
     while len(life.steps) < len(kinds) + length or life.model.awaits_restore:
-        steps = [step for name in EVENTS for kind in kinds if is_open(life, step := draw(name, kind))]
+        steps = [step for name in PLANNED for kind in kinds if is_open(life, step := draw(name, kind))]
         if not steps:
             return
         yield dice.choices(steps, [EVENTS[step.event].weight for step in steps])[0]
@@ -48,14 +48,14 @@ def drawn(life, seed, length):
 
 def own_events(life):
     """Takes each thing through the events that concern it alone."""
-    steps = [Step(name, kind) for kind in THINGS for name, event in EVENTS.items() if event.needs]
+    steps = [Step(name, kind) for kind in THINGS for name, event in PLANNED.items() if event.needs]
     return (step for step in steps if is_open(life, step))
 
 
 def common_events(life):
     """Takes one thing of each kind through the events that concern them all."""
     steps = [Step('create', kind) for kind in THINGS]
-    steps += [Step(name, steps[0].thing) for name, event in EVENTS.items() if not event.needs]
+    steps += [Step(name, steps[0].thing) for name, event in PLANNED.items() if not event.needs]
     return (step for step in steps if is_open(life, step))
 
 

@@ -73,6 +73,11 @@ class Key(Thing):
         file = json.loads(read(self.descriptor()))
         return [vault['vault_id'] for vault in file.get('descriptor', file)['vaults']]
 
+    def threshold(self):
+        file = json.loads(read(self.descriptor()))
+        descriptor = file.get('descriptor', file)
+        return descriptor.get('k') or descriptor.get('threshold', 1)
+
     def keep_descriptor(self):
         if os.path.exists(self.descriptor()) and read(self.descriptor()) not in map(read, self.old_files):
             self.old_files.append(shutil.copy(self.descriptor(), self.team.new_name('./old') + '.key'))
