@@ -24,6 +24,7 @@ exec nice -n 15 /usr/bin/qemu-system-x86_64 "${@/#host/max,erms=off,la57=off}" $
 # It also adds the second administrator's signature.
 PATIENT = """#!/bin/bash
 [[ "$1 $2" =~ ^constellation.(add|update)$ ]] && set -- "$@" --sign-with ben.pem
+[[ "$1 $2" == "image settings" && $WORK_RATE ]] && echo "work-rate = $WORK_RATE"
 [[ $1 == key || $1 == sign ]] || exec "$PLEIAD" "$@"
 for _ in 1 2 3 4 5; do
     { errors=$("$PLEIAD" "$@" < /dev/stdin 2>&1 >&3); } 3>&1 && exit
@@ -102,6 +103,9 @@ def make_people():
 
 
 def make_site():
+    # A vault limits each address's processor time. An emulated guest counts the time for which its host runs other
+    # work, so on a busy host the rounds of one threshold key's creation exceed the default, with PEER_BUDGET.
+    ENVIRONMENT["WORK_RATE"] = "100000"
     make_people()
     write("bin/qemu-system-x86_64", EMULATOR, 0o700)
     write("etc/qemu/bridge.conf", "allow br0\n")
