@@ -65,11 +65,9 @@ say "Each vault started locked, and the other three opened it, because the roste
 everything_works
 
 step "Two hosts are lost. The others have no quorum until Ann confirms the loss"
+quietly pleiad key track disk.img
 lose 1 2
 quietly pleiad repair --all
-quietly app luks reshare --grant disk.json disk.img
-quietly pleiad luks reshare --retire disk.img
-quietly pleiad key track disk.img
 expect 0 OK pleiad drill --all
 everything_works
 

@@ -128,6 +128,15 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
     }
 }
 
+static void say_rebuildable(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
+{
+    bool all_serve = true;
+    PL_EACH_HOLDER(c, e)
+        all_serve &= !c->vault->member || c->vault->error == PL_OK;
+    say(p, all_serve ? REPAIR : "", "%s; any administrator can have the vaults rebuild the rest%s",
+        what, all_serve ? "" : ", once all of them serve");
+}
+
 static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_tally t = pl_tally(e);
@@ -142,7 +151,7 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
         (void)snprintf(what, sizeof(what), "%s",
                        *warning || !failing ? warning : failing->holder.detail);
     if (pl_entry_rebuilds_any(e) && !e->unfinished)
-        say(p, REPAIR, "%s; any administrator can have the vaults rebuild the rest", what);
+        say_rebuildable(p, e, what);
     else
         say_remedy(p, e, what, left < e->total);
 }

@@ -15,8 +15,13 @@ static unsigned count_cards(const struct pl_health_entry *e, enum pl_api_cards c
     return n;
 }
 
+/* Vaults take no step for a share that has expired, or whose restore is not confirmed. */
 static bool is_in_use(const struct pl_health_entry *e)
 {
+    PL_EACH_HOLDER(c, e)
+        if ((c->expires_s && c->expires_s <= pl_app_now().latest_s) ||
+            strcmp(c->holder.frozen_by, "restore") == 0)
+            return false;
     return e->kind == PL_KIND_SPLIT && !e->ended && !e->superseded && !e->damaged &&
            e->key.verdict != PL_VERDICT_LOST;
 }
@@ -36,8 +41,7 @@ static const char *obstacle(const struct pl_health_entry *e)
 bool pl_entry_wants_cards(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
-        if (c->presence != PL_HELD || !c->cards.state ||
-            strcmp(c->holder.frozen_by, "restore") == 0)
+        if (c->presence != PL_HELD || !c->cards.state)
             return false;
     return is_in_use(e) && e->takes_cards && count_cards(e, PL_API_CARDS_CURRENT) < e->total;
 }

@@ -42,7 +42,7 @@ test('compat_backup_index', find_program('backup_index.py'), env: compat_env, de
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 test('compat_backup_pins', find_program('backup_pins.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
-foreach commit : ['bbe2c74c']
+foreach commit : ['bbe2c74c', 'b02bb76a']
   test('compat_shares_' + commit, find_program('shares.py'), args: commit, env: compat_env,
     depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 endforeach

@@ -40,6 +40,8 @@ def write(c):
     for name in SECRETS:
         c.must("key", "split", "--dir", "cy", "--name", name, "-k", "2", "-n", "3", stdin=secret(name))
         if name == "early":
+            for _ in range(16):  # entries, so that a snapshot is due
+                c.must("key", "describe", "--key", name)
             snapshot(c, 2, next(v for v in c.json("dev", "status")["vaults"] if v["number"] == 2))
     c.must("constellation", "backup", "backups")
     c.must("dev", "down")

@@ -39,6 +39,13 @@ def command(*args):
     return done.returncode
 
 
+def places(name):
+    """The vaults of a key's copies. A rebuilt share is at the successor of the vault that its descriptor names."""
+    if not (TEAM and name == 'secret'):
+        return holders(name)
+    return [copy['vault_id'] if copy.get('state') else named for copy, named in zip(copies(name), holders(name))]
+
+
 class Key:
     """What the owner may rely on, given the commands that have answered."""
 
@@ -69,16 +76,16 @@ class Key:
 
     def hand_over(self):
         listed = sorted(vaults(), key=lambda v: vaults()[v]['number'])
-        source = dice.choice(holders(self.name))
+        source = dice.choice(places(self.name))
         command('key', 'hand-over', '--key', self.name, '--from', source,
-                '--to', dice.choice([v for v in listed if v not in holders(self.name)]))
+                '--to', dice.choice([v for v in listed if v not in places(self.name)]))
 
     def check_repaired(self):
         """What a repair that leaves nothing promises."""
         held = copies(self.name)
         states = {v['state'] for v in held}
         rules = {len(p['operations']) - len(self.policy['operations']) for p in self.policies()}
-        return (len(held) == 3 and set(holders(self.name)) <= set(vaults()) and len(states) == 1
+        return (len(held) == 3 and set(places(self.name)) <= set(vaults()) and len(states) == 1
                 and (states == {'frozen'} or not self.frozen) and len(rules) == 1 and min(rules) >= self.rules)
 
 
@@ -117,8 +124,8 @@ class Secret(Key):
 
 def disturb(keys):
     """Only a vault that no key needs is lost for good."""
-    victim = dice.choice(holders(dice.choice(keys).name))
-    is_whole = all(set(holders(key.name)) <= set(vaults()) for key in keys)
+    victim = dice.choice(places(dice.choice(keys).name))
+    is_whole = all(set(places(key.name)) <= set(vaults()) for key in keys)
     event = dice.choice(['stop', 'stop', 'return', 'return', 'replace' if is_whole else 'return'])
     history.append(f'{event} {victim[:8]}')
     if event == 'stop' and victim in vaults():

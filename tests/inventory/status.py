@@ -30,6 +30,14 @@ def put(agent, name, value):
     assert status == 200, response
 
 
+def forbid_rebuilding(team):
+    """Only their readers can then repair the disk and the KV secret. tests/rebuild covers the other case."""
+    for kind in 'disk', 'kv':
+        document = json.loads(read(policy(kind)))
+        del document['mutability']['transfer']
+        team.does('ann', 'team', 'add', '--policy', write(policy(kind), json.dumps(document)), kind, *team.quorum())
+
+
 def tracking(team):
     made = team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'disk.img')
     status = team.status()
@@ -64,7 +72,8 @@ def healthy(team):
        said(done))
     team.does('ann', *shlex.split(advice(status, 'AT RISK')['command'])[1:])
     left = [piece['text'] for piece in team.status()['advice']]
-    ok('after the advised backup, only the old mount is left', len(left) == 1 and 'kv migrate' in left[0], left)
+    ok('after the advised backup, only the policies and the old mount are left',
+       len(left) == 2 and 'cannot rebuild' in left[0] and 'kv migrate' in left[1], left)
     team.does('ann', 'team', 'custodians', '--quorum', '3', HOME + '/custodians.asc', *team.quorum())
     ok('until the custodians change', team.status()['not_backed_up'] == 5)
     team.does('ann', 'constellation', 'backup', 'backups')
@@ -95,7 +104,7 @@ def degraded(team):
     status = team.status()
     ok('a silent vault is the one problem, and its copies may exist', status['may_fail'] == 0
        and [piece['command'] for piece in status['advice'] if 'former quorum' not in piece['text']] ==
-       ['pleiad dev up', ''] and advice(status, 'kv migrate')['command'] == ''
+       ['pleiad dev up', '', ''] and advice(status, 'kv migrate') and advice(status, 'cannot rebuild')
        and all(item['spare'] >= 2 for item in status['items']), status)
     constellation.replace(constellation.holders('release')[0])
     status = team.status()
@@ -154,6 +163,7 @@ def lost(team):
 
 def test():
     team = Reference()
+    forbid_rebuilding(team)
     team.keep_mount_old()
     tracking(team)
     team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'data', '--threshold', '2')

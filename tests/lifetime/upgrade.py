@@ -176,6 +176,21 @@ def released_keys(team):
         ok(f'it deletes {name}', team.at('ben', 'sign', '--key', name, input='a message').returncode == 1)
 
 
+def rebuilt_shares(team):
+    """Cy's secret is from the released vaults, and the last repair gave it its cards."""
+    for _ in range(3):
+        old = team.hosts.pop(0)
+        old.switch_off()
+        team.hosts.append(Host(team.hosts[-1].number + 2, old.endpoint, NEW_VAULT))
+        team.new_does('ann', 'constellation', 'add', '--yes', old.endpoint, '--replace', old.endpoint, *team.quorum())
+        team.insist(team.new_does, 'ann', 'repair', '--all')
+        team.new_does('cy', 'team', 'show')
+    ok('a released client recovers from rebuilt shares',
+       team.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')
+    done = team.at('cy', 'audit', 'read', '--key', 'cy-split')
+    ok('and verifies their logs', done.returncode == 0 and 'ceremony' in done.stdout, said(done))
+
+
 def released_rosters(team):
     team.does('ann', 'team', 'add', *team.members('job'), *team.quorum())
     ok('a released program changes the roster', 'job' in team.new_does('cy', 'team', 'show'))
@@ -210,6 +225,8 @@ def test():
     ok('all is well after a repair', done.returncode == 0, said(done))
     released_keys(team)
     released_rosters(team)
+    team.new_does('ann', 'repair', '--all')
+    rebuilt_shares(team)
 
 
 play(test, end)

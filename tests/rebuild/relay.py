@@ -74,7 +74,8 @@ def states(team):
     policy = json.loads(team.does('cy', 'policy', 'new', 'secret', '--client', 'cy'))
     policy['mutability']['lifecycle_acts']['by'].append('clients/*')
     policy['quotas'] = [{'id': 'reads', 'ops': ['export'], 'max': 2, 'per': '1d', 'by': 'key'}]
-    partly, frozen, kept, deleted, counted = (team.split(name, '--policy', write('policy.json', json.dumps(policy)))
+    team.does('ann', 'team', 'add', '--policy', write('policy.json', json.dumps(policy)), 'own', *team.quorum())
+    partly, frozen, kept, deleted, counted = (team.split(name, '--policy', 'policy.json')
                                               for name in ('partly', 'frozen', 'kept', 'deleted', 'counted'))
     cy = Courier(team, 'cy', team.endpoints)
     team.does('ben', 'key', 'freeze', '--key', 'frozen')

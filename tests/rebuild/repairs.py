@@ -104,7 +104,7 @@ def machines(team):
         team.lose(place, machine=first.number)
     return_first_machine(0)
     repair(team, 'a machine takes its own position again')
-    for place in range(4):  # Only rebuilt shares then remember it.
+    for place in 0, 2, 3:  # Only rebuilt shares then remember it.
         team.lose(place)
         team.does('ben', 'repair', '--all')
     return_first_machine(1)

@@ -61,7 +61,8 @@ class Team(Reference):
 
     def advice(self, name):
         return [piece for piece in self.status()['advice']
-                if name in piece['text'].partition(': ')[0].split(', ') and 'AT RISK' not in piece['text']]
+                if name in piece['text'].partition(': ')[0].replace(',', '').split()
+                and 'AT RISK' not in piece['text']]
 
 
 class Split:

@@ -193,7 +193,7 @@ def lost_vault():
        done.returncode == 0 and len(set(holders('release')) & set(vaults())) == 3, said(done))
     does('ben', 'key', 'list')
     before = read('ben/keys/secret.key')
-    done = at('ann', 'repair', '--key', 'secret')
+    done = at('ann', 'key', 'reshare', '--key', 'secret', '--replace', lost)
     does('ben', 'key', 'list')
     ok('another desk keeps the descriptor of the former shares',
        [read(name) for name in glob.glob('ben/keys/secret.key.kept-*')] == [before])

@@ -62,7 +62,8 @@ static pl_err choose_owner(const char **out, const struct pl_turn *t)
  * successor's share. */
 static bool is_beyond_one_member(const struct pl_turn *t, const struct pl_env *env)
 {
-    return pl_team_limits_creator(t, t->record->created) || t->imitation ||
+    return pl_team_limits_creator(t, t->record->created) ||
+           (t->imitation && !pl_record_cards(t->record).n) ||
            (t->record->birth.type == PL_KEY_RAW_SHARE &&
             !pl_roster_succeeds(t->roster, env->self->vault_id, t->act.params.to_vault));
 }
@@ -207,7 +208,9 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
     PL_TRY(pl_parcel_stamp(&head, t, env, r));
     pl_code_parcel(&(struct coder){.w = out}, &head);
     PL_TRY(put_material(out, env, r));
-    return head.stamp.n ? pl_cards_hand_over(out, t, r) : PL_OK;
+    /* Any other target may be of a release that cannot read cards. */
+    return pl_roster_vault(t->roster, t->act.params.to_vault) ? pl_cards_hand_over(out, t, r)
+                                                              : PL_OK;
 }
 
 pl_err pl_parcel_send(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,

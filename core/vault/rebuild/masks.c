@@ -3,8 +3,8 @@
  * The last helper writes the parcel, but cannot choose what it says. Each helper's note opens only
  * with the same cards, position and policy, and the share is wrong without it. A note has
  *
- *     vec key of a mask, flag frozen, the time of creation, vec lines, vec quota and passkey counts
- */
+ *     vec key of a mask, flag frozen, the time of creation, vec lines, vec quota and passkey
+ *     counts, i64 expiry */
 #include "vault/rebuild/run.h"
 
 #include <string.h>
@@ -16,6 +16,7 @@ struct note {
     bool frozen;
     struct pl_interval created;
     struct pl_span lines, uses;
+    int64_t ends_s; /* only the last helper confirms the parcel, so the others' word expires */
 };
 
 static void code_note(struct coder *k, struct note *n)
@@ -25,6 +26,7 @@ static void code_note(struct coder *k, struct note *n)
     pl_code_interval(k, &n->created);
     pl_code_vec(k, &n->lines, CARD_LINES_BYTES);
     pl_code_vec(k, &n->uses, NOTE_BYTES);
+    pl_code_i64(k, &n->ends_s);
     pl_code_need(k, n->key.n == MASK_KEY_BYTES && n->lines.n % PL_LINE_BYTES == 0);
 }
 
@@ -116,8 +118,12 @@ static pl_err put_note(struct pl_wr *out, struct masked sum, const struct pl_tur
     PL_TRY(pl_random_secret(key, MASK_KEY_BYTES, env, "target's mask"));
     PL_TRY(apply_mask(sum, env->crypto, key));
     struct pl_wr w = pl_wr_fixed(plain, NOTE_BYTES);
-    struct note note = {pl_span(key, MASK_KEY_BYTES), b->frozen, t->record->created,
-                        pl_span(b->cards.lines, b->cards.lines_n), pl_wr_span(&t->transfer.uses)};
+    struct note note = {pl_span(key, MASK_KEY_BYTES),
+                        b->frozen,
+                        t->record->created,
+                        pl_span(b->cards.lines, b->cards.lines_n),
+                        pl_wr_span(&t->transfer.uses),
+                        pl_ends_after(env->now, PL_LIMIT_CEREMONY_S)};
     code_note(&(struct coder){.w = &w}, &note);
     PL_REQUIRE(!w.bad, TRANSFER_SIZE);
     PL_TRY(
@@ -202,6 +208,7 @@ static pl_err take_notes(struct masked share, struct cards *c, struct pl_turn *t
         struct coder k = {.r = pl_rd(plain)};
         code_note(&k, &note);
         PL_REQUIRE(pl_rd_end(&k.r) == PL_OK, SHARE_TAG);
+        PL_REQUIRE(env->now.earliest_s <= note.ends_s, PARCEL);
         PL_TRY(apply_mask(share, env->crypto, note.key.p));
         PL_TRY(take_state(t, c, &note));
         pl_arena_release(env->secrets, mark);

@@ -41,16 +41,14 @@ pl_err pl_rebuild_open(struct pl_span *out, const struct pl_turn *t, const struc
     return pl_import_unseal(out, t, env, &import);
 }
 
-/* The key is never stored, so a restart ends every run, and no disk reveals a seed that was sent.
- */
 pl_err pl_share_offer_seed(uint8_t out[static MASK_KEY_BYTES], const struct pl_env *env,
                            const uint8_t nonce[static 32], unsigned position)
 {
     const uint8_t to = (uint8_t)position;
     const struct pl_span parts[] = {PL_LIT("pleiad share seed 1"), pl_span(nonce, 32),
                                     pl_span(&to, 1)};
-    PL_REQUIRE(env->stamp_key, SHARE_CARDS);
-    return pl_hmac(env->crypto, out, pl_span(env->stamp_key, 32), parts, 3);
+    return pl_hmac(env->crypto, out,
+                   pl_generation_secret(env->keys, pl_generation_newest(env->keys)), parts, 3);
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
