@@ -7,6 +7,7 @@
 #include "policy/statement.h"
 #include "platform/input/input.h"
 #include "tools/agent/command.h"
+#include "tools/approval/losses.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
@@ -272,6 +273,8 @@ static int sign(struct tool *t)
     if (code >= 0)
         return code;
     e = check_and_show(a, t);
+    if (e == PL_OK)
+        tool_show_further_losses(t, a);
     const int refusal = e == PL_OK ? tool_check_signers_pins(t, &a, 1) : -1;
     if (refusal >= 0)
         return refusal;

@@ -6,6 +6,7 @@
 #include "client/kinds/rebuild.h"
 #include "client/kv/kv.h"
 #include "client/split.h"
+#include "client/vault_list/team.h"
 #include "pleiad/repair.h"
 
 #include <stdio.h>
@@ -209,6 +210,12 @@ static pl_err report_claimed(void *arg, const char *path, bool temporary)
     return PL_OK;
 }
 
+/* Nothing is garbage until the confirmation has chosen between the survivors and the backup. */
+static bool awaits_restore(const struct repair *r)
+{
+    return pl_roster_awaits_restore(pl_anchor_roster(r->run.hsm->anchor));
+}
+
 static bool may_rebuild(const struct repair *r)
 {
     const struct pl_roster_member *member =
@@ -254,11 +261,12 @@ static pl_err repair_key(struct job *j, const char *key)
     static const uint8_t unbound[32];
     struct pl_custody *c = &j->custody;
     const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
+    const unsigned goals = PL_GOAL_ALL - (awaits_restore(j->repair) ? PL_GOAL_FORMERS : 0);
     const struct pl_custody_order order = {.key = key,
                                            .bound = all ? unbound : NULL,
                                            .mode =
                                                dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
-                                           .goals = all ? PL_GOAL_ALL : PL_GOAL_POLICY,
+                                           .goals = all ? goals : PL_GOAL_POLICY,
                                            .lazy = true,
                                            .searches = all,
                                            .rebuilds = may_rebuild(j->repair),
@@ -284,6 +292,10 @@ static pl_err repair_key(struct job *j, const char *key)
         exchange_cards(j, &c->stored.d);
     /* Any other descriptor may be outdated, and the further copy the only one in use. */
     PL_TRY(c->record ? pl_custody_freeze_further(c) : PL_OK);
+    if (awaits_restore(j->repair)) {
+        report_left(j, c);
+        return PL_OK;
+    }
     PL_TRY(pl_custody_remove_files(c, all));
     PL_TRY(pl_custody_forget(&removed, c));
     if (removed)
@@ -307,6 +319,8 @@ static void report_unlisted(struct job *j, const char *name)
 static pl_err repair_value(struct job *j, const char *name)
 {
     enum pl_kv_part part;
+    if (awaits_restore(j->repair))
+        return PL_OK;
     if (j->repair->order.accept_loss)
         return repair_key(j, name);
     PL_TRY(pl_kv_collect_part(&part, &j->repair->run, name, &j->repair->abandoned,
@@ -356,13 +370,14 @@ static bool repair_records(struct repair *r)
 {
     struct job j = {.repair = r, .event.key = "(records)"};
     struct pl_steps steps = {.progress = r->order.progress, .arg = r->order.arg};
-    struct pl_sync_order order = {.fills = true,
-                                  .steps = &steps,
-                                  .accept_loss = r->order.accept_loss,
-                                  .dry_run = r->order.dry_run,
-                                  .values = !r->order.records_only,
-                                  .entry = r->order.records_only ? NULL : collect_entry,
-                                  .arg = &j};
+    struct pl_sync_order order = {
+        .fills = true,
+        .steps = &steps,
+        .accept_loss = r->order.accept_loss,
+        .dry_run = r->order.dry_run,
+        .values = !r->order.records_only,
+        .entry = r->order.records_only || awaits_restore(r) ? NULL : collect_entry,
+        .arg = &j};
     struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     r->run.synced = failure.error == PL_OK;
@@ -489,7 +504,8 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     }
     each->total += repair_all_tracked(r);
     each->total += review(r, true, true);
-    untrack_deleted(r);
+    if (!awaits_restore(r))
+        untrack_deleted(r);
     return PL_OK;
 }
 

@@ -407,7 +407,13 @@ static void advise_on_records(struct advisor *a)
                "you are no member of the team, so the vaults do not show you what it has; an "
                "administrator can add you with `pleiad team add`",
                "");
-    if (r->lost)
+    if (a->report->summary.awaiting_restore)
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+               "most vaults were lost, and agents wait for the restore; the custodians run `pleiad "
+               "constellation recover --backup`, and an administrator then runs `pleiad "
+               "constellation confirm`, with --no-restore if there is no backup",
+               "");
+    else if (r->lost)
         advise(a, PL_HEALTH_UNAVAILABLE, NULL,
                "most of the vaults that kept the team's records have left",
                REPAIR " --accept-loss");
@@ -490,7 +496,8 @@ static void advise_on_total_loss(struct advisor *a)
 {
     const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
     size_t healthy = 0;
-    if (!roster || !roster->m.vaults.n)
+    if (!roster || !roster->m.vaults.n || a->report->summary.awaiting_restore ||
+        *a->report->summary.losses)
         return;
     for (size_t i = 0; i < roster->m.vaults.n; i++)
         if (!awaits_restore(roster, roster->m.vaults.v[i].vault_id))

@@ -186,6 +186,9 @@ pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h, 
     put_number(&j, "administrators", s->administrators);
     put_number(&j, "quorum", s->quorum);
     put_number(&j, "custodians", s->custodians);
+    put_flag(&j, "awaiting_restore", s->awaiting_restore);
+    pl_jw_key(&j, "losses");
+    pl_jw_raw(&j, pl_span_str(*s->losses ? s->losses : "null"));
     put_advice(&j, s);
     if (with_items)
         put_items(&j, h);

@@ -58,7 +58,9 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
         } else if (c->share.voted) {
             lacks_share(e, c, PL_FAIL(RESHARE_UNFINISHED), "a reshare or rotation is unfinished");
         } else if (c->at_successor && e->key.needed > e->key.threshold) {
-            lacks_share(e, c, PL_FAIL(NOT_A_MEMBER), "this successor cannot wrap before a repair");
+            pl_holder_fail(&c->holder, PL_FAIL(NOT_A_MEMBER),
+                           "this successor cannot wrap before a repair");
+            e->key.repairable = true;
         } else if (c->at_successor || c->share.member != i + 1) {
             pl_health_warn(h, e, "its descriptor does not list its present members");
             e->key.repairable = true;

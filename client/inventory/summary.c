@@ -1,10 +1,19 @@
 /* The totals of an inventory. */
 #include "client/inventory/health.h"
+#include "client/records/losses.h"
 #include "client/vault_list/team.h"
 
 #include <limits.h>
+#include <string.h>
 
 static int least(int a, int b) { return a < b ? a : b; }
+
+static const char *copy_losses(struct pl_health *h)
+{
+    const struct pl_losses *l = pl_losses_confirmed(h->hsm);
+    char *text = l ? pl_health_alloc(h, l->text.n + 1) : NULL;
+    return text ? memcpy(text, l->text.p, l->text.n) : "";
+}
 
 static void describe_team(struct pl_health *h)
 {
@@ -20,7 +29,7 @@ static void describe_team(struct pl_health *h)
     s->quorum = roster ? (unsigned)roster->m.quorum : 0;
     s->custodians = roster ? (unsigned)roster->m.custodians.n : 0;
     s->awaiting_restore = pl_roster_awaits_restore(roster);
-    s->losses = "";
+    s->losses = caller && !h->records.too_few ? copy_losses(h) : "";
     for (size_t i = 0; roster && i < roster->m.members.n; i++)
         s->administrators += roster->member[i].admin_bit != 0;
 }

@@ -42,13 +42,24 @@ static bool has_unreadable_path(const struct pl_sources *s, const struct pl_name
     return path ? path->recorded != NULL : !s->listed_all;
 }
 
+/* A restored record lacks the rotations that this folder has seen since the backup. */
+static void prefer_record(const struct pl_sources *s, struct pl_named *named)
+{
+    if (s->reader->reg.by.awaiting &&
+        named->local->wanted_version > named->recorded->wanted_version) {
+        named->recorded->wanted_version = named->local->wanted_version;
+        named->recorded->derived = named->local->derived;
+    }
+    named->local = NULL;
+}
+
 static pl_err add_name(struct pl_sources *s, struct pl_named *named)
 {
     struct pl_health_entry *local = named->local;
     if (pl_kv_name_kind(pl_span_str(named->name)) == PL_KV_PART && !has_unreadable_path(s, named))
         return PL_OK;
     if (local && named->recorded && continues(named->recorded, local))
-        named->local = NULL;
+        prefer_record(s, named);
     else if (local && named->removed)
         local->wanted_state = "destroyed";
     PL_TRY(add_item(s->report, named, named->recorded));

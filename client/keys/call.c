@@ -1,6 +1,7 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/custody/custody.h"
 #include "client/keys/keys.h"
+#include "client/records/losses.h"
 #include "client/threshold/joint.h"
 
 #include <stdlib.h>
@@ -268,7 +269,10 @@ static struct pl_hsm_result *await_following(struct pl_hsm_key *key, const struc
     if (r->error == PL_OK || pl_err_class(r->error) == PL_C_INVALID ||
         pl_engine_is_current(key->hsm->engine) || !pl_register_exists(key->hsm))
         return r;
-    if (pl_hsm_key_may_refetch(key))
+    /* A repair names a successor in the record, however recently that was read. */
+    const bool outdated =
+        pl_err_code(r->error) == PL_E_NOT_A_MEMBER && (key->opened->path || key->opened->fetched);
+    if (outdated || pl_hsm_key_may_refetch(key))
         pl_hsm_key_refetch(key, key->hsm, REFETCH_PATIENCE_MS);
     pl_hsm_enter();
     if (key->opened->newer == newer || e->options.approvals || e->op == PL_HSM_ROTATE)
@@ -308,13 +312,13 @@ pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl_hsm_call *call
 pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                   struct pl_hsm_result **out)
 {
-    return run(key, call, 1, false, out);
+    return pl_losses_explain_key(run(key, call, 1, false, out), key);
 }
 
 pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
                     struct pl_hsm_result **out)
 {
-    return run(key, calls, n, true, out);
+    return pl_losses_explain_key(run(key, calls, n, true, out), key);
 }
 
 /* Only a mismatch is an error with a version. A threshold key lacks those that a restore has lost.
@@ -325,7 +329,7 @@ static bool may_try_older(const struct pl_hsm_key *key, const struct pl_hsm_resu
            (r->version || (key->threshold && pl_err_code(r->error) == PL_E_KEY_VERSION));
 }
 
-pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+static pl_err verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                          struct pl_hsm_result **out)
 {
     struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
@@ -349,4 +353,10 @@ pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
     pl_hsm_result_free(r);
     return pl_hsm_explain(first, "version %u and older are retired and were not tried",
                           (unsigned)e.item->version);
+}
+
+pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                         struct pl_hsm_result **out)
+{
+    return pl_losses_explain_key(verify_any(key, call, out), key);
 }

@@ -1,6 +1,7 @@
 /* Opening a key by its name or path: from its file, or from its team's record. */
 #include "client/keys/open.h"
 #include "client/custody/custody.h"
+#include "client/records/losses.h"
 #include "pleiad/sdk.h"
 
 #include <string.h>
@@ -29,7 +30,8 @@ pl_err pl_hsm_read_descriptor(struct pl_wr *out, char out_path[static PL_HSM_PAT
     if (e == PL_OK)
         return pl_hsm_explain(pl_file_read(out, out_path, PL_DESCRIPTOR_MAX), "%s", out_path);
     out_path[0] = '\0';
-    return pl_sync_is_uncached(hsm, e) ? pl_sync_fetch(out, hsm, name_or_path) : e;
+    return pl_losses_explain_name(
+        pl_sync_is_uncached(hsm, e) ? pl_sync_fetch(out, hsm, name_or_path) : e, hsm, name_or_path);
 }
 
 static pl_err open_file(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *path,
@@ -74,7 +76,7 @@ static pl_err open_key(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *
 
 pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
 {
-    return open_key(out, hsm, name_or_path, false);
+    return pl_losses_explain_name(open_key(out, hsm, name_or_path, false), hsm, name_or_path);
 }
 
 pl_err pl_hsm_key_get(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
@@ -83,5 +85,5 @@ pl_err pl_hsm_key_get(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *n
     PL_REQUIRE(out, CALL_ARGUMENT);
     *out = NULL;
     PL_REQUIRE(hsm && name_or_path, CALL_ARGUMENT);
-    return open_key(out, hsm, name_or_path, true);
+    return pl_losses_explain_name(open_key(out, hsm, name_or_path, true), hsm, name_or_path);
 }

@@ -3,6 +3,8 @@
 #include "client/keys/keys.h"
 #include "client/kv/wrapped.h"
 #include "client/records/sync.h"
+#include "client/vault_list/team.h"
+#include "pleiad/restore.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,15 +22,22 @@ struct pl_kv_key {
     struct pl_kv_key *next;
     struct pl_hsm_key *key;
     struct origin policy;
+    uint64_t era;
 };
 
 /* ---- The cache ------------------------------------------------------------------------------- */
+
+/* A restore can lose a key and free its name, so from then on each roster empties the cache. */
+static uint64_t era_of(const struct pl_anchor *anchor)
+{
+    return pl_anchor_has_losses(anchor) ? pl_anchor_roster(anchor)->m.serial : 0;
+}
 
 static struct pl_hsm_key *recall(struct origin *out_policy, struct pl_kv *kv, struct pl_span name)
 {
     pthread_mutex_lock(&kv->caches);
     const struct pl_kv_key *k = kv->keys;
-    while (k && !pl_span_is(name, k->key->name))
+    while (k && (!pl_span_is(name, k->key->name) || k->era != era_of(kv->hsm->anchor)))
         k = k->next;
     struct pl_hsm_key *key = k ? k->key : NULL;
     if (k) {
@@ -59,6 +68,7 @@ static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key, const struct or
     struct pl_kv_key *k = calloc(1, sizeof(*k));
     PL_REQUIRE(k, NO_MEMORY);
     k->policy = *policy;
+    k->era = era_of(key->anchor);
     k->key = key;
     key->references++;
     pl_kv_key_forget(kv, key);
@@ -159,13 +169,29 @@ bool pl_kv_key_suits(const struct pl_hsm_key *key, const struct pl_kv_writer *w)
            key->replicas + key->vacancies == pl_threshold_members(key->hsm, &spec);
 }
 
+/* A folder may have given the team the descriptor of a key that no backup has brought back. */
+static pl_err refuse_if_lost(struct pl_hsm_key **key)
+{
+    bool moved = false;
+    for (size_t i = 0; i < (*key)->replicas; i++)
+        moved |= (*key)->replica[i].successor;
+    if (!moved || !pl_anchor_has_losses((*key)->anchor))
+        return PL_OK;
+    const pl_err e = pl_hsm_run(*key, &(struct pl_hsm_call){.op = PL_HSM_DESCRIBE}, NULL);
+    if (pl_err_code(e) != PL_E_DENIED && pl_err_code(e) != PL_E_RESTORE_LOST)
+        return PL_OK;
+    pl_hsm_key_close(*key);
+    *key = NULL;
+    return PL_FAIL(DENIED);
+}
+
 static pl_err open_or_create(struct pl_hsm_key **out, const struct pl_kv_writer *w,
                              const char *name)
 {
     struct pl_hsm_key *created PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     pl_err e = pl_kv_key_open_own(out, w, name);
     if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
-        return e;
+        return e == PL_OK ? refuse_if_lost(out) : e;
     const struct pl_hsm_key_spec spec = spec_of(w, name);
     e = pl_hsm_key_create(&created, w->kv->hsm, &spec);
     PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);

@@ -197,6 +197,7 @@ static pl_err update(struct pl_kv *kv, struct view *view)
     uint8_t roster[32];
     /* Reading any entry shows whether the roster is outdated. */
     PL_TRY(pl_kv_entry_new(&u.scratch, kv->hsm, "/", NULL));
+    u.scratch->reg.waits_for_restore = true;
     PL_TRY(pl_kv_entry_read(u.scratch));
     if (u.scratch->unsupported && view != &kv->index->plain)
         return PL_OK;

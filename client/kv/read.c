@@ -56,6 +56,7 @@ pl_err pl_kv_entry_open(struct pl_kv_entry **out, struct pl_kv *kv, const char *
     PL_TRY(pl_kv_entry_new(out, kv->hsm, path, name));
     kv->references++;
     (*out)->kv = kv;
+    (*out)->reg.waits_for_restore = true;
     (*out)->close = pl_kv_close;
     return PL_OK;
 }

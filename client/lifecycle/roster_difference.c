@@ -113,7 +113,12 @@ static void tell_groups(const struct page *p, const struct pl_roster *of,
     for (size_t g = 0; g < of->m.groups.n; g++) {
         const struct pl_api_team_group *group = &of->m.groups.v[g];
         const struct pl_span name = pl_span_str(group->name);
-        if (!pl_roster_has_group(other, name))
+        if (!pl_roster_has_group(other, name) && pl_span_is(name, PL_GROUP_AWAITING))
+            pl_display_line(
+                p->w,
+                adds ? "Have agents and creators WAIT until the quorum confirms a restore."
+                     : "End the wait for a restore, so that every missing name counts as unused.");
+        else if (!pl_roster_has_group(other, name))
             pl_display_line(p->w, "%s the group %s.", adds ? "Add" : "Remove", group->name);
         for (size_t i = 0; i < group->members.n; i++) {
             const struct pl_span who = group->members.v[i];
@@ -264,6 +269,19 @@ static void tell_restored(const struct page *p)
         pl_display_line(p->w,
                         "    This undoes each later freeze, deletion and change of policy that the "
                         "requester has not found.");
+}
+
+static pl_err tell_losses(const struct page *p)
+{
+    const struct pl_span report = pl_losses_among(p->request->m.policies);
+    if (!report.n) {
+        if (pl_roster_awaits_restore(p->was) && !pl_roster_awaits_restore(p->is))
+            pl_display_line(p->w, "The request has NO REPORT of what was lost.");
+        return PL_OK;
+    }
+    pl_display_line(p->w, "The requester reports:");
+    PL_REQUIRE(pl_display_losses(p->w, report, SIZE_MAX) == PL_OK, APPROVAL_FILE);
+    return PL_OK;
 }
 
 /* ---- Documents ------------------------------------------------------------------------------- */
@@ -452,7 +470,7 @@ static const char *const explained[] = {
     /* tell_descent() */
     "/new_basis", "/previous[]",
     /* tell_people() */
-    "/members[]/key", "/members[]/name", "/members[]/role", "/groups[]/name", "/groups[]/members[]",
+    "/members[]/key", "/members[]/name", "/members[]/role", "/groups[]/name", "/groups[]/members",
     "/passkeys[]", "/quorum",
     /* tell_custodians() */
     "/custodians[]", "/custodian_quorum",
@@ -524,6 +542,7 @@ pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                     hex(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
     tell_descent(&change);
+    PL_TRY(tell_losses(&change));
     if (pl_roster_is_shown_whole(r->current, r->next)) {
         pl_display_line(
             out, "Your signature also accepts all that was decided before. This is the WHOLE "

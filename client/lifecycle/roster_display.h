@@ -24,6 +24,14 @@ __attribute__((format(printf, 2, 3))) void pl_display_line(struct pl_wr *w, cons
 void pl_display_paths(struct pl_wr *w, struct pl_span was, struct pl_span is,
                       const char *const *explained);
 
+/* ---- roster_losses.c ------------------------------------------------------------------------- */
+
+/* The loss report among a request's documents; empty if there is none. */
+struct pl_span pl_losses_among(struct pl_spans documents);
+/* Writes a report with at most so many items. JSON_*. */
+PL_CHECKED pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items);
+void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item);
+
 /* ---- roster_builds.c ------------------------------------------------------------------------- */
 
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */

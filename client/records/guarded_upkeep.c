@@ -101,6 +101,9 @@ pl_err pl_guarded_spread(struct pl_filled *out, uint64_t *complete, const struct
 {
     const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
     PL_TRY(pl_register_list(reg, l));
+    /* A copy gets a new ballot, with which a stale survivor would outrank the backup. */
+    if (reg->by.awaiting && !reg->confirms_restore)
+        return PL_OK;
     struct pass s = {.reg = reg,
                      .l = l,
                      .accept_loss = reg->accept_loss || (roster && roster->m.lost.n > 0),

@@ -146,6 +146,9 @@ pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static 
     const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
     struct pl_outage outage = {0};
     char text[PL_MESSAGE_SIZE];
+    for (size_t i = 0; i < reg->n; i++)
+        if (pl_err_code(error[i]) == PL_E_RESTORE_AWAITED)
+            return pl_hsm_explain(error[i], "%s", "");
     for (size_t i = 0; roster && i < reg->n; i++)
         pl_outage_add(&outage, roster->m.vaults.v[i].endpoint, pl_err_code(error[i]));
     if (pl_outage_detail(text, &outage))

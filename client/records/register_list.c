@@ -550,7 +550,7 @@ pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
         return listing_failure(l, reg);
     PL_TRY(check_founding(reg, l, founding));
     PL_TRY(spread_both(&sets, &f, &guarded));
-    const bool drops = f.complete == all && (f.garbage || l->strays);
+    const bool drops = f.complete == all && !reg->by.awaiting && (f.garbage || l->strays);
     out->marked = !pl_sets_are_current(reg, l->mark.sets) || (f.complete & ~l->marked);
     if (out->marked || (drops && l->mark.ballot.serial != reg->by.serial))
         PL_TRY(mark(&f, pl_wr_span(&sets)));

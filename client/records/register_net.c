@@ -24,6 +24,32 @@ static enum pl_patience hear(void *arg, size_t vault, struct pl_hsm_result *answ
     return x->heard(x, vault);
 }
 
+/* Waits for every vault, as accepting a loss requires. A vault of an earlier release awaits no
+ * restore, and knows only the plain route. */
+static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round plain, struct pl_hsm *hsm)
+{
+    char path[64];
+    struct pl_round first = plain;
+    (void)snprintf(path, sizeof(path), "%s" PL_DESPITE_LOSS, plain.path);
+    first.path = path;
+    pl_err e = pl_round_run(&first, hsm);
+    plain.meanwhile = (struct pl_meanwhile){0};
+    plain.vaults = 0;
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+        if (first.answer[i] && pl_err_code(first.answer[i]->error) == PL_E_NO_ROUTE)
+            plain.vaults |= UINT64_C(1) << i;
+    if (e == PL_OK && plain.vaults)
+        e = pl_round_run(&plain, hsm);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+        x->answer[i] = plain.answer[i] ? plain.answer[i] : first.answer[i];
+        if (plain.answer[i])
+            pl_hsm_result_free(first.answer[i]);
+        if (x->answer[i] && x->heard)
+            (void)x->heard(x, i);
+    }
+    return e;
+}
+
 static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
 {
     static const char *const paths[] = {[PL_REGISTER_READ] = "/v1/team/records/read",
@@ -43,7 +69,9 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
         vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
         each[i] = (struct pl_round_request){.body = pl_wr_span(&x->body[i])};
     }
-    if (x->heard)
+    const bool despite_loss =
+        reg->by.awaiting && reg->by.admin && !reg->waits_for_restore && !hsm->waits_for_restore;
+    if (x->heard && !despite_loss)
         return pl_quorum_round_run(&(struct pl_quorum_round){.replica = vault,
                                                              .vaults = x->vaults,
                                                              .path = paths[x->op],
@@ -62,6 +90,8 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
                              .deadline_ms = reg->deadline_ms,
                              .repeatable = true,
                              .meanwhile = x->meanwhile};
+    if (despite_loss)
+        return ask_despite_loss(x, round, hsm);
     const pl_err e = pl_round_run(&round, hsm);
     memcpy((void *)x->answer, (void *)round.answer, sizeof(x->answer));
     return e;
@@ -114,6 +144,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     const struct pl_roster *roster = pl_anchor_roster(anchor);
     *reg = (struct pl_register){.crypto = reg->crypto,
                                 .accept_loss = reg->accept_loss,
+                                .waits_for_restore = reg->waits_for_restore,
                                 .exchange = exchange,
                                 .pause = pause_randomly,
                                 .verify = verify,
@@ -144,6 +175,7 @@ bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err wh
     if (code == PL_E_RECORD_ROSTER && reg->anchor == hsm->anchor)
         pl_hsm_refresh_now(hsm);
     else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST ||
+             (code == PL_E_RESTORE_AWAITED && !reg->by.awaiting) ||
              strncmp(pl_code_name(code), "PROFILE_", 8) == 0) /* a roster changes those too */
         pl_hsm_refresh_urgently(hsm);
     if (reg->anchor == hsm->anchor || pl_register_open(reg, hsm, reg->deadline_ms) != PL_OK) {

@@ -274,6 +274,7 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     s->order = order;
     s->reg.accept_loss = order->accept_loss;
     PL_TRY(pl_register_open(&s->reg, hsm, 0));
+    s->reg.confirms_restore = order->confirms_restore;
     PL_REQUIRE(!order->accept_loss || (s->reg.by.admin && !s->reg.by.maintainer), RECORD_DENIED);
     order->fills &= s->reg.by.admin && !order->dry_run;
     PL_TRY(pl_cache_open(&s->cache, s->reg.crypto, hsm->folder));

@@ -3,6 +3,7 @@
 #include "client/keys/shares.h"
 #include "client/owner_grant.h"
 #include "client/sdk/names.h"
+#include "pleiad/restore.h"
 #include "pleiad/sdk.h"
 
 #include <stdio.h>
@@ -135,7 +136,10 @@ pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
         (void)!pl_hsm_sync(hsm, name);
     if (find_descriptor(&again, hsm, name, &o) != PL_OK ||
         (anchor == hsm->anchor &&
-         pl_span_eq(pl_span(first->bytes, first->n), pl_span(again->bytes, again->n))))
-        return pl_hsm_explain(e, "%s", detail);
+         pl_span_eq(pl_span(first->bytes, first->n), pl_span(again->bytes, again->n)))) {
+        const bool lost =
+            pl_descriptor_check_lost(hsm, (struct pl_bytes){first->bytes, first->n}) != PL_OK;
+        return lost ? e : pl_hsm_explain(e, "%s", detail);
+    }
     return recover(out, hsm, name, again, &o);
 }

@@ -281,6 +281,9 @@ static pl_err change_people(struct pl_roster_draft *d, const struct pl_team_chan
 {
     PL_TRY(c->member ? check_name(c->member) : PL_OK);
     PL_TRY(c->group ? check_name(c->group) : PL_OK);
+    if (c->group && strcmp(c->group, PL_GROUP_AWAITING) == 0)
+        return refuse("only a loss of vaults and `pleiad constellation confirm` change this group",
+                      c->group);
     if (c->remove && c->group)
         return remove_group(d, c->group, c->member);
     if (c->remove)
@@ -505,6 +508,20 @@ static bool keeps_vault(const struct pl_roster_draft *d, const uint8_t *id)
     return false;
 }
 
+/* The loss of a majority loses records. A team that has no room for the group must still be able to
+ * replace its vaults. */
+static pl_err await_restore(struct pl_team *team)
+{
+    const struct pl_api_roster *now = &pl_anchor_roster(team->anchor)->m;
+    struct pl_roster_draft *d = team->draft;
+    size_t lost = 0;
+    for (size_t i = 0; i < now->vaults.n; i++)
+        lost += !keeps_vault(d, now->vaults.v[i].vault_id);
+    if (!now->custodians.n || 2 * lost <= now->vaults.n || d->m.groups.n == LIST_MAX)
+        return PL_OK;
+    return join_group(d, PL_GROUP_AWAITING, NULL);
+}
+
 /* A loss is stated until the vaults next change with their quorum, since the team's records may
  * still name the lost ones. */
 static void change_lost(struct pl_team *team, bool quorum_lost)
@@ -563,6 +580,19 @@ static pl_err change_restored(struct pl_team *team, const struct pl_team_change 
     return PL_OK;
 }
 
+static pl_err change_restore(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_roster_draft *d = team->draft;
+    PL_TRY(c->vaults && c->quorum_lost ? await_restore(team) : PL_OK);
+    if (!c->restores && !c->losses)
+        return PL_OK;
+    PL_TRY(change_restored(team, c));
+    PL_TRY(c->losses ? add_document(d, pl_span_str(c->losses)) : PL_OK);
+    return find_group(d, PL_GROUP_AWAITING) < d->m.groups.n
+               ? remove_group(d, PL_GROUP_AWAITING, NULL)
+               : PL_OK;
+}
+
 static pl_err change_numbers(struct pl_api_roster *m, const struct pl_team_change *c)
 {
     if (c->quorum > PL_ROSTER_ADMINS || c->replicas > PL_REPLICAS_MAX ||
@@ -600,7 +630,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     if (c.vaults)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
-    PL_TRY(c.restores ? change_restored(team, &c) : PL_OK);
+    PL_TRY(change_restore(team, &c));
     PL_TRY(c.upgrade ? upgrade(team, true) : PL_OK);
     d->new_basis |= c.new_basis;
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);

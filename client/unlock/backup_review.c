@@ -4,7 +4,9 @@
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
+#include "client/text.h"
 #include "client/unlock/backup_unrecorded.h"
+#include "client/unlock/restore_report.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -66,12 +68,18 @@ struct review {
     struct pl_review_order order;
     pthread_mutex_t lock; /* guards the members below, and calls of order.report */
     size_t failed;
-    struct pl_wr recorded; /* the handles of the copies that a descriptor names */
+    struct pl_wr recorded;       /* the handles of the copies that a descriptor names */
+    struct pl_health *inventory; /* from before the review changed anything */
+    struct pl_loss_list losses;
+    struct pl_wr reverted; /* the record names of the reverted secrets among those */
 };
 
 static void review_free(struct review *r)
 {
     pl_wr_free(&r->recorded);
+    pl_wr_free(&r->reverted);
+    pl_health_free(r->inventory);
+    pl_loss_list_free(&r->losses);
     pl_run_end(&r->run);
 }
 
@@ -95,6 +103,14 @@ static bool has_other_policy(const struct pl_copy *copy, const uint8_t policy[st
 {
     return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
            memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
+}
+
+/* Whether the survivor has deleted a KV value only for a later one, which is lost. */
+static bool is_reinstated(const struct review *r, const char *name, const struct pl_copy *survivor)
+{
+    return (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT) &&
+           r->reverted.n && pl_kv_name_kind(pl_span_str(name)) == PL_KV_PART &&
+           memmem(r->reverted.p, r->reverted.n, name, PL_KV_ENTRY_NAME);
 }
 
 /* The next three return why a restored copy stays frozen, or NULL. */
@@ -128,7 +144,8 @@ static const char *judge(const struct review *r, const struct pl_custody *c,
 {
     const char *why = NULL;
     PL_EACH_COPY(survivor, &c->plan)
-        if (!why && survivor->role == PL_ROLE_HOLDER && !is_restored(r, survivor))
+        if (!why && survivor->role == PL_ROLE_HOLDER && !is_restored(r, survivor) &&
+            !is_reinstated(r, c->name, survivor))
             why = by_survivor(survivor, copy);
     return why ? why : by_wanted(c, copy);
 }
@@ -197,6 +214,25 @@ static pl_err review_key(struct pl_each_key *each, const char *name)
     return PL_OK;
 }
 
+static pl_err review_descriptor(struct review *r, struct pl_span text)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    PL_TRY(pl_descriptor_read(&d, NULL, text));
+    PL_TRY(survey(&c, r, d.m.name, text));
+    return keep_frozen(r, &c, verdict(r, &c));
+}
+
+/* Only a tracked item has a descriptor in the inventory. */
+static void review_tracked(struct review *r, const struct pl_key_health *item)
+{
+    pl_hsm_enter();
+    const pl_err e =
+        item->descriptor.n ? review_descriptor(r, pl_span_of(item->descriptor)) : PL_OK;
+    if (e != PL_OK)
+        report(r, item->name, pl_hsm_detail(), e);
+}
+
 /* ---- Descriptors that only the backup has ---------------------------------------------------- */
 
 static bool is_usable(const struct pl_custody *c)
@@ -217,6 +253,17 @@ static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span
     snprintf(note, sizeof(note), "%s; the descriptor of the restored copies is %s", why, path);
     report(r, name, note, PL_OK);
     return PL_OK;
+}
+
+/* The backup's record is dropped after the confirmation, and one folder is no safe place for the
+ * last descriptor of a key. */
+static pl_err track_displaced(struct review *r, const char *name, struct pl_span text)
+{
+    char label[PL_HSM_NAME_MAX + sizeof(PL_RENAMED_SUFFIX)];
+    (void)snprintf(label, sizeof(label), "%s" PL_RENAMED_SUFFIX, name);
+    PL_TRY(pl_inventory_track(r->run.hsm, (struct pl_bytes){text.p, text.n}, label));
+    return pl_loss_list_add(&r->losses,
+                            (struct pl_api_loss_item){.kind = PL_LOSS_RENAMED, .name = name});
 }
 
 /* Other desks follow, since no vault has the key that their descriptor names. */
@@ -253,7 +300,9 @@ static pl_err review_earlier(struct review *r, const char *name, struct pl_span 
     PL_TRY(survey(&then, r, name, text));
     if (!known.n || !pl_kin_continues(pl_kinship_of(text, known))) {
         PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
-        return keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name");
+        PL_TRY(
+            keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name"));
+        return known.n ? track_displaced(r, name, text) : PL_OK;
     }
     if (!pl_plan_has_own_handles(&then.plan))
         return PL_OK;
@@ -354,30 +403,77 @@ static void pin_names(struct review *r)
         report(r, "(records)", "may lack their pins until `pleiad repair --all` has run", PL_OK);
 }
 
+static void note_failure(struct review *r, const char *subject, pl_err e)
+{
+    if (e != PL_OK)
+        report(r, subject, pl_hsm_detail(), e);
+}
+
+/* Makes the restored records the team's, and chooses the entry of each KV secret. */
+static pl_err adopt_records(struct review *r, const struct pl_review_order *counted)
+{
+    struct pl_hsm *hsm = r->run.hsm;
+    struct pl_sync_order sync = {.fills = true, .accept_loss = true, .confirms_restore = true};
+    char name[PL_HSM_NAME_MAX + 1];
+    note_failure(r, "(records)", pl_sync_all(hsm, &sync));
+    note_failure(r, "(the loss report)", pl_loss_list_resume(&r->losses, hsm));
+    PL_TRY(pl_inventory_take(&r->inventory, hsm, NULL));
+    PL_TRY(pl_review_entries(&r->losses, hsm, r->inventory, counted));
+    for (size_t i = 0; i < r->losses.n; i++) {
+        PL_TRY(pl_kv_entry_name(name, r->inventory->crypto, pl_span_str(r->losses.item[i].name)));
+        pl_wr_str(&r->reverted, name);
+    }
+    sync = (struct pl_sync_order){.accept_loss = true, .values = true};
+    note_failure(r, "(records)", pl_sync_all(hsm, &sync));
+    r->run.synced = !r->failed;
+    return pl_wr_end(&r->reverted);
+}
+
+static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
+{
+    struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
+    PL_TRY(review_records(r));
+    PL_TRY(pl_each_key_run(&each));
+    for (size_t i = 0; i < r->inventory->entries; i++)
+        review_tracked(r, &r->inventory->entry[i]->key);
+    for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next)
+        review_tracked(r, &e->key);
+    return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
+}
+
+static pl_err report_losses(struct review *r, const struct pl_review_order *counted)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_loss_list_finish(&text, &r->losses, r->run.hsm, counted));
+    note_failure(r, "(the loss report)", pl_losses_store(r->run.hsm, pl_wr_span(&text)));
+    if (r->order.losses) {
+        *r->order.losses = pl_text_copy(pl_wr_span(&text));
+        PL_REQUIRE(*r->order.losses, NO_MEMORY);
+    }
+    return PL_OK;
+}
+
 pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
 {
     struct review r PL_CLEANUP(review_free) = {.lock = PTHREAD_MUTEX_INITIALIZER,
-                                               .recorded = pl_wr_heap(RECORDED_BYTES)};
-    struct pl_each_key each = {.run = &r.run, .job = review_key, .arg = &r};
-    struct pl_sync_order sync = {.fills = true, .accept_loss = true};
+                                               .recorded = pl_wr_heap(RECORDED_BYTES),
+                                               .reverted = pl_wr_heap(RECORDED_BYTES)};
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     pl_run_begin(&r.run, hsm);
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    if (r.order.losses)
+        *r.order.losses = NULL;
     PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
     if (!is_admin(hsm))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator confirms a restore");
-    const pl_err e = pl_sync_all(hsm, &sync);
-    if (e != PL_OK)
-        report(&r, "(records)", pl_hsm_detail(), e);
-    r.run.synced = e == PL_OK;
-    PL_TRY(review_records(&r));
-    PL_TRY(pl_each_key_run(&each));
-    const struct pl_review_order rest =
-        PL_REVIEW_ORDER(.vault = r.order.vault, .vaults = r.order.vaults, .report = report,
-                        .arg = &r);
-    PL_TRY(pl_review_unrecorded(hsm, &rest, &r.recorded));
+    struct pl_review_order counted = r.order; /* its failures count in r.failed */
+    counted.report = report;
+    counted.arg = &r;
+    PL_TRY(adopt_records(&r, &counted));
+    PL_TRY(r.order.vaults ? review_copies(&r, &counted) : PL_OK);
     pin_names(&r);
+    PL_TRY(report_losses(&r, &counted));
     pl_hsm_enter();
     return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
                           "a confirmation could unfreeze keys that must stay frozen");

@@ -320,6 +320,16 @@ static bool would_mislead(const struct pl_vault *v, const struct pl_register_cal
            !pl_cell_has_value(pl_cell_at(v, m->address));
 }
 
+/* A claim, which includes a removal, says that its name has no key. A guarded record is read only
+ * once the confirmation has chosen between the survivors' value and the backup's. */
+static bool must_await_restore(const struct pl_vault *v, const struct pl_register_call *call)
+{
+    if (!call->by.awaiting || (call->despite_loss && call->by.admin && !call->by.maintainer))
+        return false;
+    const struct cell *c = pl_cell_at(v, call->m.address);
+    return call->op != PL_REGISTER_READ || call->m.has_id || !pl_cell_has_value(c) || c->claim;
+}
+
 static pl_err admit(const struct pl_vault *v, const struct pl_register_call *call, bool fenced)
 {
     const struct pl_register_caller *by = &call->by;
@@ -329,6 +339,7 @@ static pl_err admit(const struct pl_vault *v, const struct pl_register_call *cal
     PL_REQUIRE(!call->m.has_id || !pl_span_zero(PL_ARR(call->m.id)), RECORD_FORM);
     PL_REQUIRE(!fenced || (by->vault_listed && memcmp(call->m.roster, by->roster, 32) == 0),
                RECORD_ROSTER);
+    PL_REQUIRE(!must_await_restore(v, call), RESTORE_AWAITED);
     PL_REQUIRE(!would_mislead(v, call), RECORD_GUARDED);
     return PL_OK;
 }

@@ -1,5 +1,6 @@
 /* Reading, writing and patching the values of secrets. */
 #include "daemons/agent/kv.h"
+#include "pleiad/restore.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@ enum {
     PATCH_ATTEMPTS = 32,
     PATCH_PAUSE_MS = 20,
     OVERTAKEN_US = 60 * 1000000,
+    RESTORE_SKIP = 1000000, /* version numbers */
 };
 
 #define CAS_MISMATCH "check-and-set parameter did not match the current version"
@@ -22,6 +24,44 @@ static json_t *describe(const struct kv_secret *s, const struct kv_version *v)
                                   (json_int_t)v->number);
     json_auto_t *all = kv_version_json(v);
     return json_object_update(all, more) == 0 ? json_incref(all) : NULL;
+}
+
+/* ---- Restores -------------------------------------------------------------------------------- */
+
+/* The time of a restore that came after the secret's newest version, and so may have lost later
+ * ones; otherwise 0. */
+static pl_err later_restore(int64_t *out_us, const struct kv_secret *s,
+                            const struct pl_kv_entry *entry)
+{
+    const struct kv_version *newest = kv_version_find(s, s->current);
+    int64_t restored_s = 0;
+    PL_TRY(newest ? agent_sdk(pl_kv_renumber_time(&restored_s, entry)) : PL_OK);
+    *out_us = newest && newest->created_us < restored_s * 1000000 ? restored_s * 1000000 : 0;
+    return PL_OK;
+}
+
+/* Whether a restore has made the secret skip this number, or will at its next write. */
+static bool is_skipped(const struct kv_secret *s, const struct pl_kv_entry *entry, uint32_t number)
+{
+    int64_t restored_us;
+    for (size_t i = 1; i < s->versions; i++)
+        if (s->version[i - 1].number < number && number < s->version[i].number)
+            return s->version[i].number - s->version[i - 1].number > RESTORE_SKIP;
+    return number > s->current && later_restore(&restored_us, s, entry) == PL_OK && restored_us;
+}
+
+/* RESTORE_LOST if a restore explains why the version is missing. */
+static pl_err check_missing(const struct kv_secret *s, const struct pl_kv_entry *entry,
+                            uint32_t number)
+{
+    PL_TRY(agent_sdk(pl_kv_check_lost(entry, s->exists ? number : 0, false)));
+    return is_skipped(s, entry, number) ? agent_sdk(pl_kv_check_lost(entry, number, true)) : PL_OK;
+}
+
+static pl_err explain_unreadable(pl_err e, const struct pl_kv_entry *entry, uint32_t number)
+{
+    const pl_err lost = agent_sdk(e) == PL_OK ? PL_OK : pl_kv_check_lost(entry, number, false);
+    return lost == PL_OK ? e : agent_sdk(lost);
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -48,13 +88,13 @@ static pl_err find(struct found *out, const struct kv_exchange *x, uint32_t numb
         PL_TRY(kv_secret_read_for(&out->secret, &entry, x, number));
         out->version = kv_version_find(&out->secret, number ? number : out->secret.current);
         if (!kv_version_is_readable(out->version))
-            return PL_OK;
+            return out->version ? PL_OK : check_missing(&out->secret, entry, number);
         const pl_err e = pl_kv_value(&out->value, entry, out->version->number);
         if (e == PL_OK && !kv_value_is_valid(agent_result_span(out->value)))
             return agent_explain(PL_FAIL(RECORD_ALTERED),
                                  "another program has stored a value that is not a JSON object");
         if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
-            return agent_sdk(e);
+            return explain_unreadable(e, entry, out->version->number);
     }
     return agent_explain(PL_FAIL(RECORD_FEW), "the secret changes faster than it can be read");
 }
@@ -164,12 +204,10 @@ static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const st
     const uint32_t own = s->settings.max_versions, all = w->mount.max_versions;
     const uint32_t larger = own > all ? own : all;
     const uint32_t kept = s->unversioned ? 1 : larger ? larger : DEFAULT_VERSIONS;
-    size_t gone = 0;
-    if (s->current - s->oldest < kept)
+    if (s->versions < kept)
         return;
-    s->oldest = s->current - kept + 1;
-    while (s->version[gone].number < s->oldest)
-        gone++;
+    const size_t gone = s->versions - kept;
+    s->oldest = s->version[gone].number;
     s->versions -= gone;
     memmove(s->version, s->version + gone, s->versions * sizeof(*s->version));
     pl_kv_drop(entry, 1, s->oldest - 1);
@@ -194,6 +232,19 @@ static pl_err put_written(struct kv_exchange *x, const struct write *w)
     return kv_put(x, json_incref(w->written));
 }
 
+/* The new version is never dated before the restore, or a slow clock would skip again. */
+static pl_err skip_lost_numbers(struct kv_secret *s, const struct pl_kv_entry *entry)
+{
+    int64_t restored_us, restored_s;
+    PL_TRY(agent_sdk(pl_kv_renumber_time(&restored_s, entry)));
+    PL_TRY(later_restore(&restored_us, s, entry));
+    if (restored_us && s->current < UINT32_MAX - 2 * RESTORE_SKIP)
+        s->current += RESTORE_SKIP;
+    if (s->updated_us < restored_s * 1000000)
+        s->updated_us = restored_s * 1000000;
+    return PL_OK;
+}
+
 static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
 {
     struct write *w = arg;
@@ -213,6 +264,7 @@ static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *en
     s->unversioned = w->x->mount->kv_version == 1;
     const int64_t ahead_us = s->updated_us - w->now_us; /* another write has overtaken this one */
     s->updated_us = ahead_us >= 0 && ahead_us < OVERTAKEN_US ? s->updated_us + 1 : w->now_us;
+    PL_TRY(skip_lost_numbers(s, entry));
     const struct kv_version v = {.number = ++s->current,
                                  .created_us = s->updated_us,
                                  .deleted_us = kv_deletion_us(s, &w->mount, s->updated_us)};

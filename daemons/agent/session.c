@@ -4,6 +4,7 @@
  * opened. */
 #include "daemons/agent/internal.h"
 #include "pleiad/access.h"
+#include "pleiad/restore.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -62,7 +63,9 @@ static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config)
         config.measured_anchor |= pl_hsm_anchor_measured(before->hsm);
     }
     config.app = &app;
-    return agent_sdk(pl_hsm_open(out, &config));
+    PL_TRY(agent_sdk(pl_hsm_open(out, &config)));
+    pl_hsm_wait_for_restore(*out);
+    return PL_OK;
 }
 
 static pl_err read_grant(struct pl_wr *out, const char *path)

@@ -86,6 +86,7 @@ struct transit_response transit_failure(pl_err e)
         {PL_E_NAME_UNKNOWN, 400, "key not found"},
         {PL_E_BLOB_CONTEXT, 400, "cipher: message authentication failed"},
         {PL_E_KEY_VERSION_RETIRED, 400, NULL},
+        {PL_E_RESTORE_LOST, 404, NULL},
     };
     char text[AGENT_DETAIL_SIZE];
     const char *message = text;

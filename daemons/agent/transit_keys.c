@@ -1,6 +1,7 @@
 /* Transit's routes below keys/: list, read, create, rotate, config and delete. */
 #include "daemons/agent/transit.h"
 #include "pleiad/access.h"
+#include "pleiad/restore.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -69,6 +70,8 @@ pl_err transit_list(struct transit_exchange *x)
         }
         at += page.n;
     }
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    PL_REQUIRE(!pl_hsm_awaits_restore(session->hsm), RESTORE_AWAITED); /* keys may be missing */
     if (json_array_size(names) == 0)
         x->status = NOT_FOUND;
     else

@@ -37,9 +37,16 @@ static void request_free(struct request **request)
     free(q);
 }
 
+static bool is_despite_loss(struct pl_span path)
+{
+    const size_t n = strlen(PL_DESPITE_LOSS);
+    return path.n > n && pl_span_is(pl_span_sub(path, path.n - n, n), PL_DESPITE_LOSS);
+}
+
 enum pl_register_op register_route(struct pl_span path)
 {
     const size_t n = strlen(PREFIX);
+    path.n -= is_despite_loss(path) ? strlen(PL_DESPITE_LOSS) : 0;
     return path.n > n && memcmp(path.p, PREFIX, n) == 0
                ? pl_register_op_of(pl_span_sub(path, n, path.n - n))
                : 0;
@@ -174,6 +181,7 @@ pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct pa
     q->roster = NULL;
     q->key_list = q->shown = q->answer.values = (struct pl_wr){0};
     q->call = (struct pl_register_call){.op = register_route(r->path),
+                                        .despite_loss = is_despite_loss(r->path),
                                         .now = vaultd_now(w->vd),
                                         .peer = &cl->peer,
                                         .vendor = w->env.vendor,

@@ -178,13 +178,17 @@ struct pl_review_order {
      * Calls come from several threads, one at a time. May be NULL. */
     void (*report)(void *arg, const char *key, const char *text, pl_err error);
     void *arg;
+    /* Receives the report of pleiad/restore.h for pl_team_change.losses, also after KEYS_SOME. Free
+     * it with free(). May be NULL. */
+    char **losses;
+    const struct pl_backup_index *index; /* a further source for that report; may be NULL */
 };
 #define PL_REVIEW_ORDER(...)                                                                       \
     ((struct pl_review_order){.size = sizeof(struct pl_review_order), __VA_ARGS__})
 /* For an administrator. Makes the restored records the team's, as pl_repair_order.accept_loss
  * would. Then it freezes the restored copies of each key for which another vault or the
  * wanted state shows a later freeze, deletion or policy, so that the confirmation leaves them
- * frozen. KEYS_SOME if that failed for any key. */
+ * frozen. Last, it stores the loss report. KEYS_SOME if that failed for any key. */
 PL_API_CHECKED pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order);
 
 #ifdef __cplusplus

@@ -4,6 +4,10 @@ foreach name, suites : {'restore': [], 'survivor': ['long'], 'guards': ['long'],
   test('backup_' + name, find_program(name + '.py'), env: custody_env + reference_env,
     suite: ['e2e', 'plain'] + suites, depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach
+foreach story : ['total', 'stale', 'stale_old', 'taken', 'none']
+  test('backup_losses_' + story, find_program('losses.py'), args: story, env: reference_env,
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
+endforeach
 test('backup_contested', find_program('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)

@@ -50,11 +50,37 @@ def is_valid_or_named_lost(thing, result):
             raise
 
 
+def agents_wait(team):
+    """An agent that has not found the new vaults yet answers with another 503, which is worth a repetition."""
+    for method, route, body in (('GET', 'secret/data/unused', {}), ('PUT', 'secret/data/unused', {'data': {'a': 'b'}}),
+                                ('GET', 'transit/keys/unused', {})):
+        try:
+            team.request(AGENTS[0], method, route, **body)
+        except Failed as failure:
+            if failure.status != 503 or 'RESTORE_AWAITED' not in failure.text:
+                raise
+        else:
+            raise Failed(1, f'{method} {route} succeeds before the restore')
+
+
+def report_is_true(life, admin, shown):
+    """The quorum was shown each thing that this administrator finds lost, and none that has come back."""
+    status = life.team.status(admin)
+    if status['awaiting_restore'] or not status['losses']:
+        raise Violation('lost', None, 'the restore is confirmed, and the status has no report of it')
+    named = {item['name'] for item in status['losses']['items'] if item['kind'] == 'lost' and not item['first']}
+    for thing in life.model.having(ACTIVE, FROZEN, LOST):
+        is_lost = thing.state == LOST and thing.label in verdicts(status)
+        if (thing.label in named) != is_lost or (f'LOST      {thing.label}\n' in shown) != is_lost:
+            raise Violation('lost', thing, f'it is {thing.state}, and the confirmation said:\n{shown}')
+
+
 def loss_is_named(life, thing):
     status = life.team.status(life.admin())
     if life.model.awaits_restore:
-        if status['status'] != 'unavailable':
-            raise Failed(1, f'all vaults are empty, and the status is {status["status"]}')
+        if status['status'] != 'unavailable' or not status['awaiting_restore']:
+            raise Failed(1, f'all vaults are empty, and the status is {status["status"]} or awaits no restore')
+        agents_wait(life.team)
     elif verdicts(status).get(thing.label) != 'lost':
         raise Failed(1, 'it is lost, and the status does not say so')
 

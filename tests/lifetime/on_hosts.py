@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 import advice
 import on_things
 import vault_host
-from checks import must_work
+from checks import agents_wait, must_work, report_is_true
 from model import ACTIVE, FROZEN, LOST, Violation
 from reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
@@ -248,15 +248,27 @@ def lose_all(life, _, admin):
         thing.state = LOST
 
 
+def confirm(team, admin):
+    """Returns what the second signer has read."""
+    request = team.new_name('request')
+    team.must(admin, 'constellation', 'confirm', '--out', request)
+    signing = team.at(team.colleague(admin), 'approval', 'sign', request, '--yes', '--out', request + '.signed')
+    team.must(admin, 'team', 'apply', request + '.signed')
+    team.must(admin, 'constellation', 'confirm')
+    return signing.stderr.partition('further losses')[0]
+
+
 def restore(life, _, admin):
     team, model = life.team, life.model
     for custodian in life.dice.sample(CUSTODIANS, 2):
         team.insist(team.join, custodian, admin)
         team.insist(team.main, custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
-    team.must(admin, 'constellation', 'confirm', *team.quorum(admin))
+    must_work(life, 'lost', None, agents_wait, team)
+    shown = confirm(team, admin)
     model.awaits_restore = False
     for thing, (state, saved) in model.backed_up.items():
         thing.state, thing.reshared = state, True
         if not thing.derives:  # A backup has every version that is derived later.
             thing.unsaved += thing.results[saved:]
+    report_is_true(life, admin, shown)
     repair(life, None, admin)

@@ -1,4 +1,5 @@
 /* pleiad constellation recover --backup, and pleiad constellation confirm. */
+#include "pleiad/restore.h"
 #include "tools/constellation/backup.h"
 #include "platform/platform.h"
 #include "tools/constellation/constellation.h"
@@ -53,9 +54,16 @@ int tool_backup_restore(struct tool *t, const struct tool_custodian *c)
 
 const struct tool_opt tool_confirm_opts[] = {
     TOOL_HOME_OPT,
+    {.name = "backup",
+     .arg = TOOL_DIR,
+     .meta = "FOLDER",
+     .help = "also report as lost what only the index of the newest backup there names"},
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "confirm although a vault is down or still restoring, or a key cannot be checked"},
+    {.name = "no-restore",
+     .arg = TOOL_FLAG,
+     .help = "go on without a backup, and give up what only the lost vaults had"},
     TOOL_ROSTER_REASON_OPT,
     TOOL_ROSTER_OUT_OPT,
     TOOL_SIGN_WITH_OPT,
@@ -72,12 +80,14 @@ struct confirmation {
     struct tool *t;
     struct tool_team team;
     struct pl_hsm *hsm;
+    struct pl_backup_index *index;
     struct pl_restored vault[PL_VAULTS_MAX]; /* those that are not confirmed */
     size_t vaults, confirmed;
 };
 
 static void confirmation_free(struct confirmation *c)
 {
+    pl_backup_index_free(c->index);
     pl_hsm_close(c->hsm);
     tool_team_close(&c->team);
 }
@@ -106,16 +116,22 @@ static void on_key(void *arg, const char *key, const char *text, pl_err e)
 
 static int propose(struct confirmation *c)
 {
-    pl_err e = pl_backup_review(c->hsm, &PL_REVIEW_ORDER(.vault = c->vault, .vaults = c->vaults,
-                                                         .report = on_key, .arg = c));
+    char *losses PL_CLEANUP(tool_text_free) = NULL;
+    const char *backup = tool_text(c->t, "backup");
+    pl_err e = backup ? pl_backup_index_read(&c->index, c->hsm, backup) : PL_OK;
+    if (e != PL_OK)
+        return tool_use_fail(c->t, backup, e);
+    e = pl_backup_review(c->hsm,
+                         &PL_REVIEW_ORDER(.vault = c->vault, .vaults = c->vaults, .report = on_key,
+                                          .arg = c, .losses = &losses, .index = c->index));
     const bool some = pl_err_code(e) == PL_E_KEYS_SOME;
     if (some && !tool_flag(c->t, "force"))
         return tool_fail_with(c->t, c->team.h.dir, e,
                               "nothing was confirmed, because that could unfreeze keys which must "
                               "stay frozen; --force accepts that");
     if (e == PL_OK || some)
-        e = pl_team_change(c->team.team,
-                           &PL_TEAM_CHANGE(.restored = c->vault, .restores = c->vaults));
+        e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault,
+                                                         .restores = c->vaults, .losses = losses));
     return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
 }
 
@@ -135,6 +151,18 @@ static int await_vaults(struct confirmation *c)
     }
 }
 
+static int check_order(const struct confirmation *c, bool awaited)
+{
+    if (tool_flag(c->t, "no-restore"))
+        return c->vaults ? tool_usage(c->t, "the vaults have restored a backup; omit --no-restore")
+                         : -1;
+    if (c->vaults || (c->confirmed && !awaited))
+        return -1;
+    if (awaited)
+        tool_note(c->t, "if there is no backup, --no-restore goes on without one");
+    return tool_fail(c->t, c->team.h.dir, PL_FAIL(BACKUP_UNRESTORED));
+}
+
 int tool_confirm_restore(struct tool *t)
 {
     struct confirmation c PL_CLEANUP(confirmation_free) = {.t = t};
@@ -144,11 +172,11 @@ int tool_confirm_restore(struct tool *t)
     pl_err e = pl_hsm_open(&c.hsm, &PL_HSM_CONFIG(.folder = c.team.h.dir, .as_owner = true));
     if (e == PL_OK)
         e = ask_vaults(&c);
-    if (e == PL_OK && c.vaults + c.confirmed == 0)
-        e = PL_FAIL(BACKUP_UNRESTORED);
     if (e != PL_OK)
         return tool_use_fail(t, c.team.h.dir, e);
-    if (c.vaults)
+    const bool awaited = pl_hsm_awaits_restore(c.hsm);
+    code = check_order(&c, awaited);
+    if (code < 0 && (c.vaults || awaited))
         code = propose(&c);
     if (code < 0)
         code = await_vaults(&c);
@@ -156,6 +184,8 @@ int tool_confirm_restore(struct tool *t)
         return code;
     if (t->json)
         printf("{\"confirmed\":%zu}\n", c.confirmed);
+    else if (tool_flag(t, "no-restore"))
+        printf("The team awaits no restore. Run `pleiad repair --all` next.\n");
     else
         printf("The restore of %zu vaults is confirmed. Run `pleiad repair --all` next.\n"
                "Keys with a later change or another owner stay frozen; `pleiad key list` shows "

@@ -1,4 +1,5 @@
 /* pleiad status: the inventory on one screen. */
+#include "pleiad/restore.h"
 #include "tools/status/status.h"
 
 #include <string.h>
@@ -154,6 +155,15 @@ static void print_advice(const struct tool *t, const struct pl_inventory_summary
         printf("--verbose shows %zu more.\n", s->pieces - n);
 }
 
+static pl_err print_losses(const struct tool *t, struct tool_use *u, const char *report)
+{
+    size_t n;
+    PL_TRY(pl_losses_text(&u->result, report, t->verbose ? SIZE_MAX : NAMES_SHOWN));
+    const void *text = pl_hsm_result_bytes(u->result, &n);
+    printf("\nAfter the last loss of vaults:\n%.*s\n", (int)n, (const char *)text);
+    return PL_OK;
+}
+
 static pl_err print(struct tool *t, struct tool_use *u, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
@@ -166,6 +176,7 @@ static pl_err print(struct tool *t, struct tool_use *u, const struct pl_health *
     print_headline(t, s);
     if (*s->member || !*s->team) /* the vaults show anybody else too little to count */
         print_rows(t, h);
+    PL_TRY(*s->losses ? print_losses(t, u, s->losses) : PL_OK);
     print_advice(t, s);
     return PL_OK;
 }

@@ -1,0 +1,193 @@
+#!/usr/bin/python3
+"""From the loss of most vaults to the confirmation: who waits, what the quorum reads, and what later calls say."""
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
+from reference import CUSTODIANS, Reference, end, ok, play, said, until  # noqa: E402
+from constellation import stop, vaults  # noqa: E402
+
+
+class Team(Reference):
+    def create(self, who, name, type='ed25519', *options):
+        self.does(who, 'key', 'create', '--type', type, '--name', name, *options)
+
+    def back_up(self, folder='backups'):
+        self.does('ann', 'constellation', 'backup', folder)
+
+    def lose(self, lost):
+        numbers = [str(vaults()[vault]['number']) for vault in lost]
+        for vault in lost:
+            stop(vault)
+        return said(self.at('ann', 'dev', 'up', *[word for number in numbers for word in ('--replace', number)]))
+
+    def recover(self):
+        for who in CUSTODIANS[:2]:
+            self.join(who)
+            self.does(who, 'constellation', 'recover', '--backup', 'backups', '--yes')
+
+    def confirm(self, *options):
+        return self.at('ann', 'constellation', 'confirm', *options, *self.quorum())
+
+
+def put(agent, name, value):
+    return agent.http('PUT', '/v1/secret/data/' + name, json.dumps({'data': {'value': value}}))
+
+
+def get(agent, name):
+    return agent.http('GET', '/v1/secret/data/' + name)
+
+
+def has_value(agent, name, value):
+    status, answer = get(agent, name)
+    return status == 200 and answer['data']['data'] == {'value': value}
+
+
+def is_named_lost(response):
+    return response[0] == 404 and 'lost with the vaults before 20' in str(response[1])
+
+
+def encrypt(agent, key):
+    return agent.http('POST', '/v1/transit/encrypt/' + key, '{"plaintext": "AA=="}')
+
+
+def check_waiting(agent, when):
+    until(lambda: 'RESTORE_AWAITED' in str(get(agent, 'db')))
+    responses = [get(agent, 'db'), get(agent, 'unused'), put(agent, 'db', 'early'), put(agent, 'unused', 'early'),
+                 agent.http('DELETE', '/v1/secret/metadata/db'), agent.http('LIST', '/v1/secret/metadata/'),
+                 agent.http('LIST', '/v1/transit/keys'), agent.http('GET', '/v1/transit/keys/unused'),
+                 agent.http('POST', '/v1/transit/keys/unused', '{}'), encrypt(agent, 'unused'), encrypt(agent, 'cards')]
+    ok(f'{when}, every request gets 503', all(status == 503 for status, _ in responses),
+       [(i, response) for i, response in enumerate(responses) if response[0] != 503])
+
+
+def total():
+    team = Team()
+    agent = team.agent()
+    team.create('ann', 'release')
+    team.create('ben', 'orders', 'aes256_gcm')
+    team.create('cy', 'taken')
+    public = team.does('cy', 'key', 'public', '--key', 'taken')
+    agent.http('POST', '/v1/transit/keys/cards', '{}')
+    put(agent, 'db', 'saved')
+    team.back_up()
+    for options in (), ('--fresh',), ():
+        team.does('ann', 'key', 'rotate', '--key', 'release', *options)
+    team.create('ann', 'invoices')
+    put(agent, 'db', 'unsaved')
+    put(agent, 'indexed', 'unsaved')
+    agent.http('POST', '/v1/transit/keys/late', '{}')
+    team.back_up('newer')
+    team.create('ben', 'private')
+
+    text = team.lose(list(vaults()))
+    ok('the replacement says that agents wait', 'now wait for a restore' in text, text)
+    check_waiting(agent, 'before the restore')
+    check_waiting(team.agent('ann'), "under an administrator's identity")
+    status = team.status()
+    ok('the status says so', status['awaiting_restore'] and status['status'] == 'unavailable', status)
+    done = team.confirm()
+    ok('there is nothing to confirm yet', done.returncode and '--no-restore' in done.stderr, said(done))
+    team.recover()
+    check_waiting(agent, 'before the confirmation')
+    ok('a restored backup cannot be passed over', team.confirm('--no-restore').returncode == 2)
+
+    team.does('ann', 'constellation', 'confirm', '--backup', 'newer', '--out', 'request')
+    done = team.at('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
+    report, _, further = done.stderr.partition('further losses')
+    for line in ('LOST      invoices', 'BEHIND    release: a repair derives version 2 again', 'LOST      late',
+                 'LOST      release: versions 3 to 4', 'LOST      secret/db: version 2', 'LOST      secret/indexed'):
+        ok(f'the signer reads "{line}"', line + '\n' in report, said(done))
+    ok("and what only the signer's folder knows", further.count('LOST') == 1 and 'private' in further, said(done))
+    team.does('ann', 'team', 'apply', 'signed')
+    team.does('ann', 'constellation', 'confirm')
+    team.at('ben', 'wrap', '--key', 'orders', input='data')
+    encrypt(agent, 'cards')
+    team.at('ann', 'repair', '--all')
+
+    done, response = team.at('ben', 'wrap', '--key', 'orders', input='data'), encrypt(agent, 'cards')
+    ok('the first wraps after the repair succeed', done.returncode == 0 and response[0] == 200, done.stderr, response)
+    ok('the rest is back', has_value(agent, 'db', 'saved') and team.does('cy', 'key', 'public', '--key', 'taken') == public)
+    for who, key in ('ann', 'invoices'), ('cy', 'late'):
+        done = team.at(who, 'sign', '--key', key, input='text')
+        ok(f'a call on {key} says that it was lost', f'{key} was lost with the vaults' in done.stderr, said(done))
+    for response in get(agent, 'db?version=2'), get(agent, 'indexed'), encrypt(agent, 'late'):
+        ok('so does the agent', is_named_lost(response), response)
+    ok('an unused path is just absent', get(agent, 'unused') == (404, {'errors': []}))
+    numbers = [put(agent, name, 'new')[1]['data']['version'] for name in ('db', 'db', 'unused', 'unused')]
+    ok('numbers skip once, and only where some may be lost', numbers == [1000002, 1000003, 1, 2], numbers)
+    ok('that keeps the history', has_value(agent, 'db?version=1', 'saved'))
+    ok('a skipped number is explained', is_named_lost(get(agent, 'db?version=7')))
+    ok("every member's status has the report", 'LOST      invoices' in team.at('cy', 'status').stdout)
+
+
+def stale_survivor(old_format=False):
+    team = Team()
+    if old_format:
+        team.keep_mount_old()
+    agent = team.agent()
+    survivor, *others = vaults()
+    team.create('ann', 'everywhere', 'ed25519', '--replicas', '4')
+    for name in 'frozen', 'active':
+        team.does('ann', 'key', 'split', '--name', name, '--descriptor', name + '.key', input=name)
+        team.does('ann', 'key', 'track', name + '.key')
+    put(agent, 'db', 'stale')
+    stop(survivor)
+    put(agent, 'db', 'saved')
+    agent.stop()
+    team.does('ann', 'dev', 'up')
+    team.back_up()
+    team.does('ann', 'key', 'freeze', '--descriptor', 'frozen.key')
+    team.lose(others)
+    team.at('ann', 'repair', '--all')
+    ok('a surviving key keeps working', team.at('ann', 'sign', '--key', 'everywhere', input='text').returncode == 0)
+    team.recover()
+    done = team.confirm()
+    ok('tracked descriptors tell similar shares apart', done.returncode == 0 and 'frozen stays frozen' in done.stderr,
+       said(done))
+    codes = [team.at('ann', 'key', 'recover', '--descriptor', name + '.key').returncode for name in ('frozen', 'active')]
+    ok('only the frozen one stays frozen', codes[0] and not codes[1], codes)
+    agent = team.agent()
+    ok('the backup outranks a survivor that missed a write', has_value(agent, 'db', 'saved'), get(agent, 'db'))
+
+
+def taken_name():
+    team = Team()
+    team.create('cy', 'release')
+    team.does('cy', 'constellation', 'backup', 'backups')
+    team.lose(list(vaults()))
+    done = team.at('agent1', 'key', 'create', '--type', 'ed25519', '--name', 'release')
+    ok('a creator waits', 'RESTORE_AWAITED' in done.stderr, said(done))
+    done = team.at('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release')
+    ok('an administrator is warned', done.returncode == 0 and 'awaits a restore' in done.stderr, said(done))
+    team.recover()
+    done = team.confirm()
+    ok('the quorum reads of both keys', done.returncode == 0 and 'RENAMED   release' in done.stderr, said(done))
+    team.at('ann', 'repair', '--all')
+    verdicts = {item['name']: item['verdict'] for item in team.status('ben')['items']}
+    ok('the team keeps both', all(verdicts.get(name, 'lost') != 'lost' for name in ('release', 'release@restored')),
+       verdicts)
+
+
+def no_backup():
+    team = Team()
+    agent = team.agent()
+    team.lose(list(vaults())[:2])
+    ok('the loss of half the vaults makes nobody wait', not team.status()['awaiting_restore'])
+    team.does('ann', 'key', 'split', '--name', 'password', input='text')
+    until(lambda: put(agent, 'db', 'lost')[0] == 200)
+    team.lose(list(vaults()))
+    team.does('ann', 'constellation', 'confirm', '--no-restore', '--out', 'request')
+    ok('one administrator cannot end the wait', team.status()['awaiting_restore'])
+    done = team.confirm('--no-restore')
+    ok('the quorum can', done.returncode == 0 and 'WITHOUT A BACKUP' in done.stderr, said(done))
+    done = team.at('ann', 'key', 'recover', '--key', 'password')
+    ok('a split secret says that it was lost', 'password was lost with the vaults' in done.stderr, said(done))
+    until(lambda: get(agent, 'db')[0] == 404)
+    response = put(agent, 'db', 'new')
+    ok('the agent writes again', response[0] == 200 and has_value(agent, 'db', 'new'), response)
+
+
+play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
+      'taken': taken_name, 'none': no_backup}[sys.argv[1]], end)
