@@ -71,11 +71,12 @@ quietly pleiad repair --all
 expect 0 OK pleiad drill --all
 everything_works
 
-step "A backup goes to a folder that anybody may read. Then all four hosts are lost"
+step "A backup goes to a folder that anybody may read. Ann creates one more key, and then all four hosts are lost"
 expect 0 . pleiad constellation backup backups
+quietly pleiad key create --type ed25519 --name latecomer
 # shellcheck disable=SC2046 # a list of numbers
 lose $(numbers)
-expect 1 . pleiad sign --key release message
+expect 1 'a backup may have it' pleiad sign --key release message
 
 step "Two of the three custodians restore the backup on the new hosts"
 pleiad team invite > invitation.json
@@ -84,8 +85,10 @@ for name in dee fay; do
     echo "    $name\$ pleiad constellation recover --backup backups"
     expect_output 0 . as "$name" constellation recover --backup backups --yes
 done
-say "The keys are back, but frozen until the team's quorum has confirmed the backup's date."
-expect 0 backup pleiad constellation confirm
-quietly pleiad repair --all
+say "The keys are back, but frozen until the team's quorum has read what is lost, and confirmed the restore."
+expect 0 'LOST' pleiad constellation confirm
+expect 1 'latecomer was lost' pleiad sign --key latecomer message
+quietly pleiad repair --key release
+quietly pleiad repair --key orders
 everything_works
-printf '\nNo update and no loss of hosts has cost a key.\n'
+printf '\nNo update and no loss of hosts has cost a key that was backed up.\n'
