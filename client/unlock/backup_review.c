@@ -441,6 +441,19 @@ static pl_err review_copies(struct review *r, const struct pl_review_order *coun
     return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
 }
 
+/* Whether the quorum has signed already, and the vaults are only still unfreezing keys. */
+static bool is_signed(const struct review *r)
+{
+    const struct pl_roster *roster = pl_anchor_roster(r->run.hsm->anchor);
+    for (size_t i = 0; i < r->order.vaults; i++) {
+        const struct pl_restored *vault = &r->order.vault[i];
+        const struct pl_api_team_restore *named = pl_roster_restored(roster, vault->vault_id);
+        if (!named || named->date != vault->date_s || named->log_size != vault->log_size)
+            return false;
+    }
+    return !pl_roster_awaits_restore(roster);
+}
+
 static pl_err report_losses(struct review *r, const struct pl_review_order *counted)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -473,7 +486,7 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     PL_TRY(adopt_records(&r, &counted));
     PL_TRY(r.order.vaults ? review_copies(&r, &counted) : PL_OK);
     pin_names(&r);
-    PL_TRY(report_losses(&r, &counted));
+    PL_TRY(is_signed(&r) ? PL_OK : report_losses(&r, &counted));
     pl_hsm_enter();
     return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
                           "a confirmation could unfreeze keys that must stay frozen");
