@@ -27,8 +27,7 @@ struct pl_kv_key {
 
 /* ---- The cache ------------------------------------------------------------------------------- */
 
-/* A restore can lose a key and free its name, so from then on each roster empties the cache. */
-static uint64_t era_of(const struct pl_anchor *anchor)
+uint64_t pl_kv_era(const struct pl_anchor *anchor)
 {
     return pl_anchor_has_losses(anchor) ? pl_anchor_roster(anchor)->m.serial : 0;
 }
@@ -37,7 +36,7 @@ static struct pl_hsm_key *recall(struct origin *out_policy, struct pl_kv *kv, st
 {
     pthread_mutex_lock(&kv->caches);
     const struct pl_kv_key *k = kv->keys;
-    while (k && (!pl_span_is(name, k->key->name) || k->era != era_of(kv->hsm->anchor)))
+    while (k && (!pl_span_is(name, k->key->name) || k->era != pl_kv_era(kv->hsm->anchor)))
         k = k->next;
     struct pl_hsm_key *key = k ? k->key : NULL;
     if (k) {
@@ -68,7 +67,7 @@ static pl_err remember(struct pl_kv *kv, struct pl_hsm_key *key, const struct or
     struct pl_kv_key *k = calloc(1, sizeof(*k));
     PL_REQUIRE(k, NO_MEMORY);
     k->policy = *policy;
-    k->era = era_of(key->anchor);
+    k->era = pl_kv_era(key->anchor);
     k->key = key;
     key->references++;
     pl_kv_key_forget(kv, key);

@@ -14,6 +14,7 @@ struct pl_kv_cached_mount {
     struct pl_kv_cached_mount *next;
     struct pl_kv_mount mount;
     int64_t read_ms;
+    uint64_t era;
     char name[];
 };
 
@@ -55,6 +56,7 @@ void pl_kv_mount_note(struct pl_kv *kv, const struct pl_kv_entry *entry)
     }
     if (m) {
         m->read_ms = pl_now_ms();
+        m->era = pl_kv_era(entry->reg.anchor);
         m->mount.state = entry->mount.state;
         memcpy(m->mount.policy, entry->policy, sizeof(m->mount.policy));
         snprintf(m->mount.key, sizeof(m->mount.key), "%.*s", (int)key.n,
@@ -67,7 +69,8 @@ bool pl_kv_mount_recall(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
 {
     pthread_mutex_lock(&kv->caches);
     const struct pl_kv_cached_mount *m = find(kv, path);
-    const bool recent = m && pl_now_ms() - m->read_ms <= age_ms;
+    const bool recent =
+        m && pl_now_ms() - m->read_ms <= age_ms && m->era == pl_kv_era(kv->hsm->anchor);
     *out = recent ? m->mount : (struct pl_kv_mount){0};
     pthread_mutex_unlock(&kv->caches);
     return recent;

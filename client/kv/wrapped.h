@@ -54,6 +54,9 @@ PL_CHECKED pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_e
 
 /* ---- key.c ----------------------------------------------------------------------------------- */
 
+/* A restore can lose a mount or a key. From then on this changes with each roster, and what was
+ * cached under another value is read again. */
+uint64_t pl_kv_era(const struct pl_anchor *anchor);
 /* What the names of a policy's keys begin with. It includes four bytes of the policy's digest. */
 void pl_kv_key_prefix(char out[static PL_KV_PREFIX_SIZE], const char *policy,
                       const uint8_t *digest);
