@@ -26,6 +26,7 @@ units_of() {
         etcd-server) echo etcd.service ;;
         openssh-server) printf '%s\n' ssh.service ssh.socket ;;
         nginx | nginx-light) echo nginx.service ;;
+        prometheus | prometheus-node-exporter) echo "$package.service" ;;
         tang) echo tangd.socket ;;
         esac
     done

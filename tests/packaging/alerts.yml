@@ -164,3 +164,150 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="PleiadRatingStale", alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_root_locked{job="pleiad", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_root_locked{job="pleiad", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadVaultLocked", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_root_parts_failing{job="pleiad", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_root_parts_failing{job="pleiad", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRootPartsOutdated", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # a maintainer takes the inventory less often
+      - {series: 'pleiad_drill_timestamp_seconds{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_drill_timestamp_seconds{job="node", instance="good"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_pass_timestamp_seconds{job="node", instance="good"}', values: 0+60x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadDrillStale", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_pass_timestamp_seconds{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_pass_timestamp_seconds{job="node", instance="good"}', values: 0+60x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadMaintainerLate", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # the file disappears
+      - {series: 'pleiad_maintain_pass_timestamp_seconds{job="node", instance="bad"}', values: 0+60x3 stale}
+      - {series: 'pleiad_maintain_pass_timestamp_seconds{job="node", instance="good"}', values: 0+60x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadMaintainerLate", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="vaults", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="vaults", job="node", instance="good"}', values: 0+0x37 1+0x2}
+      - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadMaintainerFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="inventory", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="inventory", job="node", instance="good"}', values: 0+0x37 1+0x2}
+      - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadMaintainerFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="repair", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="repair", job="node", instance="good"}', values: 0+0x37 1+0x2}
+      - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRepairFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="backup", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="backup", job="node", instance="good"}', values: 0+0x37 1+0x2}
+      - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="rehearsal", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="rehearsal", job="node", instance="good"}', values: 0+0x37 1+0x2}
+      - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRehearsalFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="upload", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="upload", job="node", instance="good"}', values: 0+0x37 1+0x2}
+      - {series: 'pleiad_maintain_failing{step="verify", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadUploadFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # new damage, and old
+      - {series: 'pleiad_maintain_failures_total{step="verify", job="node", instance="bad"}', values: 0+0x400 1+0x20}
+      - {series: 'pleiad_maintain_failures_total{step="verify", job="node", instance="good"}', values: 1+0x420}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupDamaged", alertstate="firing"})
+        eval_time: 7h
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # damage before the first scrape
+      - {series: 'pleiad_maintain_failures_total{step="verify", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failures_total{step="verify", job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupDamaged", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_backup_timestamp_seconds{job="node", instance="bad"}', values: -100000+0x40}
+      - {series: 'pleiad_maintain_backup_timestamp_seconds{job="node", instance="good"}', values: -86400+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupStale", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # steady writes, without backups and with hourly ones
+      - {series: 'pleiad_not_backed_up{job="node", instance="bad"}', values: 2+0x110}
+      - {series: 'pleiad_not_backed_up{job="node", instance="good"}', values: 2+0x110}
+      - {series: 'pleiad_maintain_backup_timestamp_seconds{job="node", instance="bad"}', values: 0+0x110}
+      - {series: 'pleiad_maintain_backup_timestamp_seconds{job="node", instance="good"}', values: 0+0x61 3660+0x48}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadNotBackedUp", alertstate="firing"})
+        eval_time: 110m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # at risk for 80 minutes, and for 50
+      - {series: 'pleiad_not_backed_up{job="node", instance="bad"}', values: 2+0x80}
+      - {series: 'pleiad_not_backed_up{job="node", instance="good"}', values: 0+0x30 2+0x49}
+      - {series: 'pleiad_maintain_backup_timestamp_seconds{job="node", instance="bad"}', values: -9000+0x80}
+      - {series: 'pleiad_maintain_backup_timestamp_seconds{job="node", instance="good"}', values: -9000+0x80}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadNotBackedUp", alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_awaiting_restore{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_awaiting_restore{job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRestoreAwaited", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Pleiad as users install it, on a clean Debian 12: from its packages, and from a clone with meson.
-# usage: long.sh [packages|bindings|boot|source|measurement|alerts|kubernetes]...
+# usage: long.sh [packages|bindings|boot|source|measurement|kubernetes]...
 cd "$(dirname "$0")/../.." || exit 1
 unshare -m true 2> /dev/null || { echo 'ok - installation # SKIP nothing can be mounted here' && exit; }
 PLEIAD=none
@@ -200,15 +200,9 @@ kubernetes() {
     sed 's/^/# /' "$work/out"
 }
 
-alerts() {
-    ok "promtool accepts the alert rules" run 0 promtool check rules packaging/prometheus/pleiad.rules.yml
-    ok "each fires when it should, and only then" run 0 promtool test rules tests/packaging/alerts.yml
-}
-
-[[ $# -gt 0 ]] || set -- alerts packages kubernetes bindings boot source measurement
+[[ $# -gt 0 ]] || set -- packages kubernetes bindings boot source measurement
 for part; do
     case $part in
-    alerts) alerts ;;
     kubernetes) kubernetes ;;
     packages) packages ;;
     bindings) bindings ;;

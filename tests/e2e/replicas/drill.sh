@@ -69,7 +69,7 @@ ok "also of all keys" drill 1 '^DEGRADED: db.*vault list expires' --all --metric
 rules=$(sed -n '/name: pleiad-keys/,$p' "$source/packaging/prometheus/pleiad.rules.yml")
 while read -r metric; do
     ok "which writes $metric for the alert rules" grep -q "^${metric}[{ ]" keys.prom
-done < <(grep -oE 'pleiad_[a-z_]+' <<< "$rules" | sort -u)
+done < <(grep -oE 'pleiad_[a-z_]+' <<< "$rules" | grep -v ^pleiad_maintain_ | sort -u)
 ok "metrics that cannot be written are an error" run 3 pleiad drill --all --metrics missing/keys.prom
 ok "a vault is replaced" run 0 pleiad dev up --replace 1
 ok "the remedy for a disk is one that takes disks" drill 1 'pleiad luks reshare --replace' --key disk.img
