@@ -107,6 +107,8 @@ def one_person_is_no_quorum(life):
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
             must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
                         thing.attempt, admin, file)
+        if life.steps[-1].event in ('maintain', 'lose-unattended') and not life.is_over:
+            must_refuse('quorum', thing, 'the maintainer uses it', thing.attempt, 'maintainer')
     for kept in life.model.keepsakes if life.is_over else ():
         if kept.host in life.team.hosts:
             keepsake_is_useless(life, kept)

@@ -93,6 +93,8 @@ EVENTS = {
     'lose': Event(on_hosts.lose(1), None, spare(1), ANY, 1, REPAIR),
     'lose-two': Event(on_hosts.lose(2), None, spare(2), ANY, 0.5, REPAIR),
     'repair': Event(on_hosts.repair, None, always, DISTURBED, 1, REPAIR),
+    'lose-unattended': Event(on_hosts.lose_unattended, None, spare(1), DISTURBED, 1, ('lose', *REPAIR)),
+    'maintain': Event(on_hosts.maintain, None, whole, DISTURBED, includes=('backup',), keeps_backup=True),
     'backup': Event(on_hosts.back_up, None, whole, DISTURBED, keeps_backup=True),
     'lose-all': Event(on_hosts.lose_all, None, whole, ANY, 0.5, ('backup',), keeps_backup=True),
     'restore': Event(on_hosts.restore, None, lambda model, thing: model.awaits_restore, (KILLED,)),

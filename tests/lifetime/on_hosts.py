@@ -1,4 +1,5 @@
 """Events that happen to the machines, and what the deployment guide does about them."""
+import glob
 import json
 import os
 import resource
@@ -235,7 +236,45 @@ def repair(life, _, admin):
 def back_up(life, _, admin):
     life.team.insist(life.team.main, admin, 'constellation', 'backup', 'backups')
     life.team.must(admin, 'constellation', 'backup', '--rehearse', 'backups')
+    note_backup(life)
+
+
+def note_backup(life):
     life.model.backed_up = {thing: (thing.state, len(thing.results)) for thing in life.model.having(ACTIVE, FROZEN)}
+
+
+def maintain(life, _, admin):
+    """One pass of the maintainer. It backs up new keys, and may leave other changes for an hour."""
+    team = life.team
+    before = glob.glob('backups/2*')
+    team.insist(team.join, 'maintainer', admin)
+    team.insist(maintainers_pass, life)
+    if set(glob.glob('backups/2*')) - set(before):
+        note_backup(life)
+
+
+def maintainers_pass(life):
+    """Like a repair, it must leave frozen and lost keys to people."""
+    try:
+        life.team.main('maintainer', 'maintain', '--once', '--json', '--backup', 'backups')
+    except Failed as failure:
+        lines = [json.loads(line) for line in failure.text.splitlines() if line.startswith('{')]
+        left = {line['text'].split(':')[0] for line in lines if line['code'] and line['event'] != 'repair'}
+        if failure.status != 1 or not left or left - {thing.label for thing in life.model.having(FROZEN, LOST)}:
+            raise
+
+
+def lose_unattended(life, thing, admin):
+    """Nobody runs a repair, except of typed keys whose descriptors an application keeps."""
+    disturb, life.team.disturb = life.team.disturb, None
+    destroy(life, admin, victims(life, thing, 1))
+    life.model.vaults_left(1)
+    for other in life.model.having(ACTIVE):
+        if not other.is_rebuilt:
+            life.team.insist(other.repair, admin)
+    life.team.disturb = disturb
+    maintain(life, None, admin)
+    life.model.repaired()
 
 
 def lose_all(life, _, admin):

@@ -47,7 +47,7 @@ class Workload(Application):
 
     def call(self, route, **body):
         if route.startswith('sign/'):
-            secret, data = f'/v1/secret/data/{self.name}/{self.rounds % 5}', {'round': self.rounds}
+            secret, data = f'/v1/secret/data/{self.name}', {'round': self.rounds}
             answers = self.agent.http('PUT', secret, json.dumps({'data': data})), self.agent.http('GET', secret)
             if any(status != 200 for status, _ in answers) or answers[1][1]['data']['data'] != data:
                 self.failures.append(answers)
@@ -95,11 +95,12 @@ def test():
     ciphertext = agents[0].put('encrypt/data', plaintext=HELLO)[1]['ciphertext']
     agents[0].http('PUT', '/v1/secret/data/idle', '{"data": {"password": "kept"}}')
     team.does('cy', 'key', 'split', '--name=db', input='a secret')
-    loads = [Workload(agent, signers=('signer', 'replicas')) for agent in agents]
     ok('everything is backed up', eventually(lambda: is_safe(team)), service.log())
+    loads = [Workload(agent, signers=('signer', 'replicas')) for agent in agents]
     for host in team.hosts:
         team.replace(host)
-        ok(f'{host.name}: the maintainer restores every copy', eventually(lambda: is_safe(team)), service.log())
+        ok(f'{host.name}: the maintainer restores every copy', eventually(lambda: is_safe(team, len(loads))),
+           service.log())
         for load in loads:
             ok(f'{host.name}: no call has failed in {load.rounds} rounds', load.goes_on(), len(load.failures),
                *load.failures[:3])

@@ -54,7 +54,7 @@ def routes(courier):
     (vault, handle), *_ = copies('.pleiad/keys/whole.key').items()
     spare, = courier.endpoints.keys() - copies('.pleiad/keys/whole.key').keys()
     for route, body in (('freeze', {}), ('destroy', {}), ('rotate', {'version': 2}), ('rotate', {'min_version': 1}),
-                        ('sign', {'input': 'AA'}), ('audit', None)):
+                        ('sign', {'data': 'AA'}), ('audit', None)):
         refused(f'a vault refuses it {route} {body}', ROLE, courier.call, vault, f'keys/{handle}/{route}', body)
     refused('it cannot move a key', ROLE, courier.seal, handle, vault, spare, 'hand_over')
     refused('it cannot exceed the number of replicas', 'replica-limit', courier.seal, handle, vault, spare)

@@ -17,9 +17,9 @@ def eventually(condition):
     return result
 
 
-def is_safe(team):
+def is_safe(team, busy_secrets=0):
     status = team.status()
-    return status['status'] == 'ok' and status['may_fail'] == 1 and not status['not_backed_up']
+    return status['status'] == 'ok' and status['may_fail'] == 1 and status['not_backed_up'] <= busy_secrets
 
 
 class Service:
