@@ -51,6 +51,7 @@ struct pl_hsm {
     struct pl_place given_place[PL_VAULTS_MAX];
     size_t given_places;
     _Atomic int64_t attempted_ms, refreshed_ms; /* when the last refresh, and good one, began */
+    _Atomic int64_t restarts_until_ms;          /* see pl_hsm_expects_restart() */
     pthread_t refresher;
     bool has_refresher;
     _Atomic bool refresher_busy;
@@ -142,6 +143,9 @@ void pl_hsm_refresh_now(struct pl_hsm *hsm);      /* even if it was */
 void pl_hsm_refresh_urgently(struct pl_hsm *hsm); /* for a call that would fail otherwise */
 /* The same for the I/O thread, without blocking. `urgent`: a call is waiting for it. */
 void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
+/* Whether a roster has recently changed the configuration, for which all vaults restart together.
+ * A call then waits for them until its deadline, instead of reporting an outage early. */
+bool pl_hsm_expects_restart(const struct pl_hsm *hsm);
 void pl_hsm_views_free(struct pl_hsm *hsm); /* after the engine has stopped */
 
 /* How many replicas a new key gets: spec->replicas, or the default if that applies to it. */

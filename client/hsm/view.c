@@ -54,6 +54,19 @@ static bool same_view(const struct pl_view *a, const struct pl_view *b)
            memcmp(a->place, b->place, sizeof(a->place)) == 0;
 }
 
+static void note_configuration(struct pl_hsm *hsm, const struct pl_roster *next)
+{
+    enum { DELIVERY_MS = 3600 * 1000 }; /* an administrator delivers it with a further command */
+    const struct pl_roster *now = hsm->view ? pl_anchor_roster(hsm->view->anchor) : NULL;
+    if (now && next && memcmp(now->m.config, next->m.config, sizeof(now->m.config)) != 0)
+        hsm->restarts_until_ms = pl_now_ms() + DELIVERY_MS;
+}
+
+bool pl_hsm_expects_restart(const struct pl_hsm *hsm)
+{
+    return pl_now_ms() < hsm->restarts_until_ms;
+}
+
 pl_err pl_hsm_read_view(struct pl_hsm *hsm)
 {
     struct pl_view *v PL_CLEANUP(view_free) = calloc(1, sizeof(*v));
@@ -74,6 +87,7 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
     hsm->default_replicas = replicas;
     hsm->default_threshold = roster ? (unsigned)roster->m.threshold : threshold;
     if (!hsm->view || !same_view(v, hsm->view)) {
+        note_configuration(hsm, roster);
         v->older = hsm->view;
         hsm->view = v;
         hsm->place = v->place;

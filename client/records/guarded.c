@@ -27,8 +27,13 @@ bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err e
         return false;
     if (failures->n == 1)
         return true;
-    if (pl_now_ms() - failures->start_ms >= patience_ms)
+    const int64_t waited_ms = pl_now_ms() - failures->start_ms;
+    if (waited_ms < reg->restart_ms) {
+        failures->n--;
+        failures->waits++;
+    } else if (waited_ms >= patience_ms) {
         return false;
+    }
     reg->pause(reg, LONGEST_PAUSE + 1);
     return true;
 }

@@ -178,7 +178,9 @@ pl_err pl_guarded_edit(struct pl_register *reg, struct pl_cell *cell, struct pl_
     PL_TRY(pl_hsm_check_name(cell->name));
     PL_TRY(pl_entropy(ed.id, sizeof(ed.id)));
     cell->dropped = 0;
-    for (unsigned attempt = 0; !ed.done && attempt < PL_EDIT_ATTEMPTS; attempt++) {
+    for (unsigned attempt = 0;
+         !ed.done && attempt < PL_EDIT_ATTEMPTS + failures.waits && ed.applied < PL_EDIT_ATTEMPTS;
+         attempt++) {
         struct pl_proposal p PL_CLEANUP(pl_proposal_free) = {
             .reg = reg, .cell = cell, .attempt = attempt, .writer = &edit->writer};
         if (attempt == 0)

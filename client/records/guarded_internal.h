@@ -68,6 +68,7 @@ void pl_guarded_pause(const struct pl_register *reg, unsigned attempt);
 struct pl_failures {
     int64_t start_ms; /* of the operation */
     unsigned n;
+    unsigned waits; /* for an expected restart; these do not count as attempts */
 };
 /* Whether an operation should go on after this error. It follows a new roster. */
 bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err e,

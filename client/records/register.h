@@ -60,6 +60,7 @@ struct pl_register {
     void *arg;
     const struct pl_anchor *anchor; /* NULL without register_net.c */
     unsigned deadline_ms;
+    unsigned restart_ms; /* how long to wait for vaults that are expected to restart; 0: none are */
 };
 
 static inline struct pl_voters pl_register_voters(const struct pl_register *reg)

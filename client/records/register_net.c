@@ -154,6 +154,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .arg = hsm,
                                 .anchor = anchor,
                                 .deadline_ms = deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)};
+    reg->restart_ms = pl_hsm_expects_restart(hsm) ? hsm->deadline_ms : 0;
     PL_TRY(reg->crypto ? PL_OK : pl_crypto_new(&reg->crypto));
     if (!roster || !roster->m.vaults.n)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW),
