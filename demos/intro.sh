@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# intro: a team signs a file and stores a secret, loses a host, sees that in the status and repairs it
+# intro: a team signs a file and stores a secret, loses a host, sees that in the status and replaces it
 keep=${1-}
 . "$(dirname "$0")/lib.sh"
 
@@ -25,7 +25,13 @@ sign_and_verify() {
         ssh-keygen -Y verify -f allowed_signers -I acme -n file -s app.txt.sig < app.txt
 }
 read_secret() { "${secret[@]}" | sed 's/.*"data":\({[^}]*}\).*/secret\/db is \1/'; }
-headline() { pleiad status > status.txt && head -n 1 status.txt; }
+headline() { # once the maintainer has finished
+    for _ in {1..180}; do
+        if pleiad status > status.txt && grep -q 'all is well' status.txt; then break; fi
+        sleep 1
+    done
+    head -n 1 status.txt
+}
 
 step "Start four vaults that witness each other, owned by three administrators. Only the hardware is simulated."
 run pleiad dev up --team
@@ -39,17 +45,14 @@ step "Store a secret through the agent, which speaks HashiCorp Vault's API. No s
 start_agent
 quietly "${secret[@]}" -d '{"data": {"password": "correct horse"}}'
 expect_output 0 'correct horse' read_secret
-quietly pleiad constellation backup backups
 
 step "Lose the second host, with its disk."
 kill -9 "$(cut -d' ' -f1 .pleiad/run/vault-2.pid)" "$(cut -d' ' -f1 .pleiad/run/machine-2.pid)"
 rm -rf .pleiad/vault-2 .pleiad/machine-2
 expect 1 '3 of 4 serving' pleiad status
 
-step "Replace the host and repair. One administrator can do that, and needs no right to read the secret."
+step "Replace the host. The maintainer, which can read no secret, restores the lost shares and takes a backup."
 run pleiad dev up --replace 2
-run pleiad repair --all
-run pleiad constellation backup backups
 echo '    $ pleiad status | head -n 1'
 expect_output 0 'all is well' headline
 

@@ -89,7 +89,7 @@ def test():
     time.sleep(61)
     ok('after a minute without vaults, only static tokens are accepted',
        site.statuses(tokens[0]) == UNAVAILABLE and site.statuses(STATIC) == WORKS)
-    site.does('ann', 'dev', 'up', '--team')
+    site.does('ann', 'dev', 'up')
     ok('until the vaults return', until(lambda: site.statuses(tokens[0]) == WORKS))
     ok("the issuer's new key has now replaced the old one",
        [site.log_in('fetched', role='deploy', jwt=by.jwt())[0] for by in (successor, site.issuer)] == [200, 403])
