@@ -254,7 +254,7 @@ groups:
       - alert: PleiadNotBackedUp
         expr: >-
           min_over_time(pleiad_not_backed_up[1h]) > 0 and pleiad_not_backed_up offset 1h > 0
-          unless time() - pleiad_maintain_backup_timestamp_seconds < 3600
+          unless time() - pleiad_maintain_backup_timestamp_seconds < 75 * 60
         for: 15m
         labels: {severity: warning}
         annotations:
