@@ -177,7 +177,10 @@ static pl_err change_guarded(struct change *c)
         pl_kv_policy_read(&c->found, kv->hsm, pl_span(recorded->bytes, recorded->n));
     }
     PL_TRY(pl_kv_writer_open(&c->writer, kv, recorded ? &c->found : &kv->own));
-    return c->request->value.n ? add_value(c) : update(c, only_edit);
+    PL_TRY(c->request->value.n ? add_value(c) : update(c, only_edit));
+    if (!c->entry->slots.n)
+        pl_kv_remember(c->entry, NULL);
+    return PL_OK;
 }
 
 /* ---- Choosing the format --------------------------------------------------------------------- */
