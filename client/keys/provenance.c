@@ -1,6 +1,7 @@
 /* Whether one member can have planted a key for the users of an approved policy. */
 #include "client/custody/custody.h"
 #include "client/keys/keys.h"
+#include "client/records/losses.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
 #include "pleiad/access.h"
@@ -167,10 +168,12 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
     if (reported && take_answer(&q, reported) == PL_OK && q.accepted)
         return PL_OK;
     const pl_err e = inquire(&q, pl_hsm_key_follow(key, false));
-    if (e == PL_OK || q.refused || !pl_hsm_key_may_refetch(key))
+    if (e == PL_OK || q.refused)
         return e;
+    if (!pl_hsm_key_may_refetch(key))
+        return pl_losses_explain_key(e, key);
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
-    return inquire(&q, pl_hsm_key_follow(key, true));
+    return pl_losses_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
 }
 
 /* ---- KV keys --------------------------------------------------------------------------------- */

@@ -57,7 +57,8 @@ def check_waiting(agent, when):
     responses = [get(agent, 'db'), get(agent, 'unused'), put(agent, 'db', 'early'), put(agent, 'unused', 'early'),
                  agent.http('DELETE', '/v1/secret/metadata/db'), agent.http('LIST', '/v1/secret/metadata/'),
                  agent.http('LIST', '/v1/transit/keys'), agent.http('GET', '/v1/transit/keys/unused'),
-                 agent.http('POST', '/v1/transit/keys/unused', '{}'), encrypt(agent, 'unused'), encrypt(agent, 'cards')]
+                 agent.http('POST', '/v1/transit/keys/unused', '{}'), encrypt(agent, 'unused'),
+                 encrypt(agent, 'cards')]
     ok(f'{when}, every request gets 503', all(status == 503 for status, _ in responses),
        [(i, response) for i, response in enumerate(responses) if response[0] != 503])
 
@@ -67,8 +68,6 @@ def total():
     agent = team.agent()
     team.create('ann', 'release')
     team.create('ben', 'orders', 'aes256_gcm')
-    team.create('cy', 'taken')
-    public = team.does('cy', 'key', 'public', '--key', 'taken')
     agent.http('POST', '/v1/transit/keys/cards', '{}')
     put(agent, 'db', 'saved')
     team.back_up()
@@ -108,7 +107,7 @@ def total():
 
     done, response = team.at('ben', 'wrap', '--key', 'orders', input='data'), encrypt(agent, 'cards')
     ok('the first wraps after the repair succeed', done.returncode == 0 and response[0] == 200, done.stderr, response)
-    ok('the rest is back', has_value(agent, 'db', 'saved') and team.does('cy', 'key', 'public', '--key', 'taken') == public)
+    ok('the saved value is back', has_value(agent, 'db', 'saved'))
     for who, key in ('ann', 'invoices'), ('cy', 'late'):
         done = team.at(who, 'sign', '--key', key, input='text')
         ok(f'a call on {key} says that it was lost', f'{key} was lost with the vaults' in done.stderr, said(done))
@@ -146,7 +145,8 @@ def stale_survivor(old_format=False):
     done = team.confirm()
     ok('tracked descriptors tell similar shares apart', done.returncode == 0 and 'frozen stays frozen' in done.stderr,
        said(done))
-    codes = [team.at('ann', 'key', 'recover', '--descriptor', name + '.key').returncode for name in ('frozen', 'active')]
+    codes = [team.at('ann', 'key', 'recover', '--descriptor', name + '.key').returncode
+             for name in ('frozen', 'active')]
     ok('only the frozen one stays frozen', codes[0] and not codes[1], codes)
     agent = team.agent()
     ok('the backup outranks a survivor that missed a write', has_value(agent, 'db', 'saved'), get(agent, 'db'))

@@ -77,6 +77,8 @@ test('compat_threshold_attestations', find_program('threshold_attestations.py'),
   depends: [pleiad, compat_preload], suite: 'e2e', protocol: 'tap', timeout: 60)
 test('compat_vault_list', find_program('vault_list.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_loss_report', find_program('loss_report.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
+  protocol: 'tap', timeout: 60)
 test('compat_luks_token', find_program('luks_token.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 60)
 test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'long'],
