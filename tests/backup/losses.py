@@ -108,8 +108,8 @@ def total():
     done, response = team.at('ben', 'wrap', '--key', 'orders', input='data'), encrypt(agent, 'cards')
     ok('the first wraps after the repair succeed', done.returncode == 0 and response[0] == 200, done.stderr, response)
     ok('the saved value is back', has_value(agent, 'db', 'saved'))
-    for who, key in ('ann', 'invoices'), ('cy', 'late'):
-        done = team.at(who, 'sign', '--key', key, input='text')
+    for who, use, key in ('ann', 'sign', 'invoices'), ('cy', 'wrap', 'late'):
+        done = team.at(who, use, '--key', key, input='text')
         ok(f'a call on {key} says that it was lost', f'{key} was lost with the vaults' in done.stderr, said(done))
     for response in get(agent, 'db?version=2'), get(agent, 'indexed'), encrypt(agent, 'late'):
         ok('so does the agent', is_named_lost(response), response)
