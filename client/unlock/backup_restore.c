@@ -300,6 +300,24 @@ static pl_err restore_all(struct restoring *r)
     return r->failure ? pl_hsm_explain(r->failure, "run the command again to go on") : PL_OK;
 }
 
+/* A vault restores only once, so the custodians choose between a partial backup and an older one.
+ */
+static pl_err explain_failure(const struct restoring *r)
+{
+    struct pl_good_backup good;
+    const bool has_older =
+        pl_backup_newest(&good, r->order.folder) == PL_OK && strcmp(good.path, r->set.path) < 0;
+    pl_hsm_enter();
+    if (has_older && r->targets)
+        return pl_hsm_explain(
+            r->failure,
+            "nothing was sent; --force restores the other vaults, and --backup %s "
+            "restores all from an older backup",
+            good.path);
+    return pl_hsm_explain(r->failure, "nothing was sent%s",
+                          r->targets ? "; --force restores the other vaults" : "");
+}
+
 pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_order *order)
 {
     struct restoring *r PL_CLEANUP(restoring_free) = calloc(1, sizeof(*r));
@@ -318,8 +336,7 @@ pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_
             "%s has neither keys nor records of a lost vault, so nothing was sent", r->set.path);
     PL_REQUIRE(r->targets || r->failure, BACKUP_MIXED);
     if (!r->targets || (r->failure && !r->order.force))
-        return pl_hsm_explain(r->failure, "nothing was sent%s",
-                              r->targets ? "; --force restores the other vaults" : "");
+        return explain_failure(r);
     for (size_t i = 0; r->order.show && i < r->targets; i++)
         r->order.show(r->order.arg, &r->target[i].event);
     return !r->order.agrees || r->order.agrees(r->order.arg) ? restore_all(r) : PL_OK;

@@ -65,7 +65,10 @@ def restore(team):
     for custodian in CUSTODIANS[:2]:
         team.join(custodian)
         done = team.at(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
-        ok(f'{custodian} restores from the downloaded folder', done.returncode == 0, said(done))
+        older = re.search(r'--backup (backups/\w+)', done.stderr)
+        ok('the half-uploaded backup is refused, and the last whole one is named', older, said(done))
+        done = team.at(custodian, 'constellation', 'recover', '--backup', older[1], '--yes')
+        ok(f'{custodian} restores that one', done.returncode == 0, said(done))
     team.does('ann', 'constellation', 'confirm', *team.quorum())
     ok('the maintainer does the rest', eventually(lambda: is_safe(team)), service.log())
     for who in 'ben', 'cy', 'agent2':
