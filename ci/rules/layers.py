@@ -87,7 +87,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/crypto/aead.h', 'core/crypto/edwards.h', 'core/crypto/montgomery.h', 'core/threshold/agree.h',
               'core/threshold/derive.h', 'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
               'core/crypto/modular.h', 'core/threshold/rsa.h',
-              'core/threshold/membership.h', 'core/threshold/terms.h',
+              'core/threshold/membership.h', 'core/threshold/terms.h', 'core/shamir/commitment.h',
               'daemons/agent/kv.h', 'daemons/common/boot_events.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/luks/disk.h',
               'integrations/luks/plugin/settings.h', 'platform/net/lookup.h', 'platform/net/slots.h',

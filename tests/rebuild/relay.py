@@ -102,7 +102,7 @@ def states(team):
     for position in run.a, run.a, run.b:
         counted.call(position, 'export', {}, cy)
     run.deliver(run.seal())
-    refused("the share has the highest of its helpers' quota counts", 'denied', counted.call, run.lost, 'export', {}, cy)
+    refused("the share has its helpers' highest quota count", 'denied', counted.call, run.lost, 'export', {}, cy)
 
 
 def imitations(team):
