@@ -14,4 +14,4 @@ def test():
     ok("the request names its loss", done.returncode == 0 and b"LOST      cards" in done.stdout + done.stderr, done)
 
 
-play(test)
+play(test, lambda: None)
