@@ -321,7 +321,7 @@ TEST(random_histories_keep_the_invariants)
     CHECK(broken == 0);
     /* The histories must reach every action that the model has, and many must need nobody. */
     for (unsigned kind = PL_DO_FREEZE; !only && kind < PL_DO_KINDS; kind++)
-        CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES);
+        CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES || kind == PL_DO_REBUILD);
     CHECK(only || whole > n / 3);
 }
 
@@ -384,6 +384,30 @@ TEST(a_rotation_does_not_repeat_a_withdrawn_retirement)
     pl_plan_want_versions(&p, 3, 0);
     pl_plan_observe(&p);
     CHECK(!copy[1].versions_due && pl_plan_next(&p).kind == PL_DO_NOTHING);
+}
+
+/* The model has no successors. */
+TEST(a_share_is_rebuilt_once_its_holders_have_a_recorded_freeze)
+{
+    struct pl_copy copy[] = {
+        {.role = PL_ROLE_HOLDER, .handle = {1}, .state = PL_COPY_FROZEN},
+        {.role = PL_ROLE_HOLDER, .handle = {2}, .state = PL_COPY_ACTIVE, .state_due = true},
+        {.role = PL_ROLE_HOLDER, .handle = {3}, .gone = true},
+        {.successor = true, .handle = {3}, .state = PL_COPY_ABSENT}};
+    struct pl_plan p = {.state = PL_HSM_FREEZE,
+                        .needed = 2,
+                        .kind = PL_KIND_SPLIT,
+                        .goals = PL_GOAL_ALL,
+                        .owner = true,
+                        .rebuilds = true,
+                        .copy = copy,
+                        .n = 4};
+    CHECK(pl_plan_part(&p, PL_PART_COPIES).kind == PL_DO_NOTHING);
+    pl_plan_apply(&p, pl_plan_next(&p));
+    const struct pl_action a = pl_plan_next(&p);
+    NEED(CHECK(a.kind == PL_DO_REBUILD && a.at == &copy[3] && a.other == &copy[2]));
+    pl_plan_apply(&p, a);
+    CHECK(copy[3].state == PL_COPY_FROZEN && pl_plan_next(&p).kind == PL_DO_NOTHING);
 }
 
 TEST_MAIN()
