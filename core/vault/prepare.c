@@ -620,8 +620,10 @@ static pl_err read_change(struct pl_turn *t, const struct pl_env *env,
 static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
                              const struct pl_api_create *m)
 {
-    if (t->call.op == PL_OP_CREATE)
+    if (t->call.op == PL_OP_CREATE) {
+        PL_REQUIRE(t->received || !t->facts.maintainer, TEAM_ROLE);
         PL_TRY(pl_team_consent(t, env, m));
+    }
     if (t->principal)
         PL_TRY(read_change(t, env, m));
     if (t->unfit == PL_OK)

@@ -258,7 +258,6 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     const uint64_t owner = t->roster ? pl_policy_team_owner(p, t->roster->team) : 0;
     const bool creates = pl_team_manages(t);
     bool consents = (t->facts.is & owner) != 0;
-    PL_REQUIRE(t->received || !t->facts.maintainer, TEAM_ROLE);
     if (!owner)
         return m->kv ? PL_FAIL(TEAM_CONSENT) : PL_OK;
     if (!consents && creates && t->received) {
