@@ -92,6 +92,8 @@ static bool state_in_force(const struct pl_plan *p)
 /* The record cannot tell whether somebody else has undone the change; only such a holder can. */
 static bool state_is_witnessed(const struct pl_plan *p)
 {
+    if (p->doubts_record && !p->changes_state && pl_is_removal(p->state))
+        return false;
     PL_EACH_COPY(c, p)
         if (is_holder(c) && !c->state_due && pl_copy_has_state(c, p->state))
             return true;
@@ -302,7 +304,7 @@ static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy 
         return pl_copy_stays(c) ? behind(p, c, newest) : nothing;
     if (c->version < newest && !has_failed(c, PL_DO_ROTATE))
         return act(PL_DO_ROTATE, c, NULL);
-    return retires && c->version >= p->min_version ? act(PL_DO_SET_MIN_VERSION, c, NULL) : nothing;
+    return retires ? pl_plan_retire_versions(p, c) : nothing;
 }
 
 /* An interrupted rotation may leave a member one version ahead, which does no harm. */

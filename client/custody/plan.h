@@ -111,6 +111,9 @@ struct pl_plan {
     unsigned limit;  /* lifecycle.replicas */
     enum pl_custody_kind kind;
     bool of_team;
+    /* A maintainer may have written the record, and must not borrow the caller's rights. Only the
+     * command that asks for it then deletes a holder, or is the first to retire versions. */
+    bool doubts_record;
     bool resharing;     /* a reshare was interrupted, or a threshold key has vacancies */
     bool changing;      /* a change of policy is unfinished */
     bool reviewed;      /* it results in `policy`, so the owner has signed it */

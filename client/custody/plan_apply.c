@@ -11,6 +11,16 @@ bool pl_plan_lacks_min_version(const struct pl_plan *p, const struct pl_copy *c)
     return p->sets_min_version;
 }
 
+struct pl_action pl_plan_retire_versions(const struct pl_plan *p, struct pl_copy *c)
+{
+    bool trusted = !p->doubts_record || p->sets_min_version;
+    PL_EACH_COPY(other, p)
+        trusted |= is_holder(other) && !other->unproven && other->min_version >= p->min_version;
+    if (!trusted)
+        return left(PL_LEFT_MIN_VERSION, c);
+    return c->version >= p->min_version ? act(PL_DO_SET_MIN_VERSION, c, NULL) : nothing;
+}
+
 /* Beside a due rotation, the next reader takes the number as due as well. So it is left out if no
  * holder could confirm it: while all are due, or if replicas allow those versions again. */
 uint32_t pl_plan_recorded_min_version(const struct pl_plan *p)

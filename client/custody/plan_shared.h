@@ -70,5 +70,7 @@ static inline bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
 
 /* PL_DO_REBUILD for a lost share of a split secret, or nothing. */
 struct pl_action pl_plan_rebuild_share(const struct pl_plan *p);
+/* The action for a copy that lacks the recorded `min_version`. */
+struct pl_action pl_plan_retire_versions(const struct pl_plan *p, struct pl_copy *c);
 
 #endif

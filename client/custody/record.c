@@ -282,6 +282,8 @@ pl_err pl_custody_load(struct pl_custody *c)
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
+    c->plan.doubts_record =
+        pl_roster_has_group(pl_anchor_roster(c->run->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
     c->plan.rebuilds = c->order.rebuilds && pl_descriptor_takes_cards(c->run->anchor, d);
     c->records = c->plan.owner && c->stored.locked && pl_sync_is_writable(c->record);
     c->wanted.record = c->record;

@@ -9,6 +9,7 @@
 #include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
 #include "client/store/stored.h"
+#include "policy/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -156,6 +157,9 @@ pl_err pl_inventory_untrack(struct pl_hsm *hsm, const char *label)
     PL_REQUIRE(label, CALL_ARGUMENT);
     PL_TRY(pl_inventory_take(&h, hsm, NULL));
     PL_REQUIRE(!h->records.too_few, RECORD_FEW);
+    if (strcmp(h->summary.role, PL_ROLE_MAINTAINER) == 0)
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
+                              "a maintainer does not stop tracking; ask an administrator");
     for (const struct pl_health_entry *e = h->obsolete; e; e = e->next)
         PL_TRY(remove_if_called(&found, hsm, e, label));
     for (size_t i = 0; i < h->entries; i++)
