@@ -163,7 +163,8 @@ pl_err pl_backup_publish(const char *folder, const char *backup, bool confirmed)
 enum grade {
     UNREADABLE = 0, /* or another team's; it is left to a person */
     LACKING,        /* it lacks items, or lacks vaults and has no index */
-    SUFFICIENT,     /* it lacks vaults but no item, or is unconfirmed */
+    UNCONFIRMED,    /* its rehearsal or upload has not succeeded */
+    SUFFICIENT,     /* it lacks vaults but no item */
     GOOD,
 };
 
@@ -184,7 +185,7 @@ static enum grade open_graded(struct pl_backup_set *set, const struct folder *f,
         return UNREADABLE;
     if (head.incomplete || (!all && !head.vaults))
         return LACKING;
-    return all && !is_unconfirmed(f, name_of(f, at)) ? GOOD : SUFFICIENT;
+    return is_unconfirmed(f, name_of(f, at)) ? UNCONFIRMED : all ? GOOD : SUFFICIENT;
 }
 
 static pl_err describe(struct pl_good_backup *out, const struct pl_backup_set *set)

@@ -73,7 +73,8 @@ def missed_versions(team, courier):
     rotate = behind, f'keys/{held[behind]}/rotate'
     proof = {'version': 2, 'shown': courier.call(ahead, 'keys/' + held[ahead])['statement'],
              'shown_by': courier.call(ahead, 'identity')['key_list']}
-    for name, change in (("another key's version", {'shown': courier.call(ahead, 'keys/' + others[ahead])['statement']}),
+    foreign = courier.call(ahead, 'keys/' + others[ahead])['statement']
+    for name, change in (("another key's version", {'shown': foreign}),
                          ("another vault's keys", {'shown_by': courier.call(behind, 'identity')['key_list']}),
                          ('a seed of its choice', {'seed': 'A' * 22})):
         refused(f'it cannot add a version with {name}', ROLE, courier.call, *rotate, {**proof, **change})

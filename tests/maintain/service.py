@@ -46,6 +46,12 @@ def uploads(team):
     team.does('ben', 'sign', '--key=key-1', input='text')
     service.await_passes(3)
     ok('neither a restart nor a use causes another', read('uploaded').split() == backups() == [good], service.log())
+    service.kill()
+    team.does('ann', 'constellation', 'backup', 'backups')
+    service = Service(team, *options)
+    ok("a person's backup does not take the place of an uploaded one",
+       eventually(lambda: 'complete and rehearsed' in service.log()) and len(read('uploaded').split()) == 2)
+    good = backups()[-1]
     for script, cause in ('exit 7', 'status 7'), ('sleep 600', 'within 3 s'):
         write('upload', script)
         create(team)

@@ -2,6 +2,7 @@
 #include "tools/constellation/backup.h"
 #include "pleiad/inventory.h"
 #include "tools/constellation/constellation.h"
+#include "tools/cli/maintained.h"
 #include "tools/cli/pins.h"
 
 #include <stdlib.h>
@@ -355,7 +356,10 @@ static int take(struct tool *t, struct pl_hsm *hsm)
     struct tool_backup_output out;
     struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
     order.keep = (unsigned)tool_number(t, "keep", 0);
-    order.keep_days = (unsigned)tool_number(t, "keep-days", 0);
+    char marker[PATH_MAX];
+    (void)snprintf(marker, sizeof(marker), "%s" TOOL_MAINTAINED_FILE, order.folder);
+    order.keep_days =
+        (unsigned)tool_number(t, "keep-days", tool_exists(marker) ? TOOL_MAINTAINED_DAYS : 0);
     order.report = on_taken;
     const pl_err taken = pl_backup_take(hsm, &order);
     int code = tool_backup_end(&out, order.folder, taken);

@@ -1,4 +1,6 @@
 /* When the maintainer takes a backup, and what it does with it. */
+#include "platform/platform.h"
+#include "tools/cli/maintained.h"
 #include "tools/maintain/maintain.h"
 #include "tools/proc.h"
 
@@ -6,7 +8,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { KEEP_DAYS = 30 };
+struct marker {
+    char path[PATH_MAX], text[NAME_MAX + 16];
+};
+
+/* The newest good backup's name, and a checksum that changes with the command of --after. */
+static struct marker marker_of(const struct maintainer *m)
+{
+    struct marker out;
+    const char *slash = strrchr(m->good.path, '/');
+    unsigned sum = 0;
+    for (const char *c = tool_text(m->t, "after"); c && *c; c++)
+        sum = (sum * 257 + (unsigned char)*c) % 65521;
+    (void)snprintf(out.path, sizeof(out.path), "%s" TOOL_MAINTAINED_FILE, m->folder);
+    (void)snprintf(out.text, sizeof(out.text), "%.255s %u\n", slash ? slash + 1 : "", sum);
+    return out;
+}
+
+/* A backup that a person has added to the folder was neither rehearsed nor uploaded. */
+static bool is_own(const struct maintainer *m)
+{
+    const struct marker wanted = marker_of(m);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(sizeof(wanted.text));
+    return pl_file_read(&text, wanted.path, sizeof(wanted.text)) == PL_OK &&
+           pl_span_is(pl_wr_span(&text), wanted.text);
+}
+
+static bool mark_as_own(struct maintainer *m)
+{
+    const struct marker own = marker_of(m);
+    const pl_err e = pl_file_write(own.path, pl_span_str(own.text), 0644, PL_FILE_REPLACE);
+    return maintain_outcome(m, STEP_BACKUP, e, own.path);
+}
 
 static void find_newest(struct maintainer *m)
 {
@@ -30,7 +63,8 @@ static uint64_t saved_size(const struct pl_good_backup *good, const uint8_t *vau
 bool maintain_backup_is_due(struct maintainer *m)
 {
     find_newest(m);
-    bool due = m->good.roster_serial != m->now.serial || maintain_is_older(m->good.date_s, DAY_S);
+    bool due = !is_own(m) || m->good.roster_serial != m->now.serial ||
+               maintain_is_older(m->good.date_s, DAY_S);
     for (const struct pl_vault_changes *v = m->now.vault; v < m->now.vault + m->now.vaults; v++) {
         const uint64_t saved = saved_size(&m->good, v->vault_id);
         due |= !saved || v->material > saved ||
@@ -86,7 +120,7 @@ bool maintain_back_up(struct maintainer *m)
     const pl_err e = pl_backup_take(
         m->use.hsm,
         &PL_BACKUP_ORDER(.folder = m->folder, .keep = (unsigned)tool_number(m->t, "keep", 0),
-                         .keep_days = KEEP_DAYS, .rehearse = true, .stored = upload,
+                         .keep_days = TOOL_MAINTAINED_DAYS, .rehearse = true, .stored = upload,
                          .report = on_vault, .arg = &a));
     const bool unrehearsed = pl_err_code(e) == PL_E_BACKUP_REHEARSAL;
     (void)maintain_outcome(m, STEP_BACKUP, unrehearsed || e == a.upload ? PL_OK : e,
@@ -99,7 +133,7 @@ bool maintain_back_up(struct maintainer *m)
     if (e == PL_OK)
         maintain_say(m, "backup", NULL, "%s is complete and rehearsed%s", m->good.path,
                      tool_text(m->t, "after") ? ", and the command of --after has succeeded" : "");
-    return e == PL_OK;
+    return e == PL_OK && mark_as_own(m);
 }
 
 /* A backup that is too damaged to be recognised is not among the good ones. Any other later one is
@@ -107,7 +141,7 @@ bool maintain_back_up(struct maintainer *m)
 static pl_err verify_later(char out_path[static PATH_MAX], const struct maintainer *m)
 {
     DIR *folder = opendir(m->folder);
-    const char *good = m->good.date_s ? strrchr(m->good.path, '/') + 1 : "";
+    const char *slash = strrchr(m->good.path, '/'), *good = slash ? slash + 1 : "";
     pl_err e = PL_OK;
     for (struct dirent *one; folder && e == PL_OK && (one = readdir(folder));) {
         if (*one->d_name != '2' || strcmp(one->d_name, good) <= 0)

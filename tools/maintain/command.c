@@ -4,6 +4,7 @@
 
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 enum { INTERVAL_S = 10 };
 
@@ -48,6 +49,9 @@ static int maintain(struct tool *t)
         .interval_ms = 1000 * (int64_t)tool_number(t, "interval", INTERVAL_S)};
     if (!m.folder && (tool_text(t, "after") || tool_text(t, "keep")))
         return tool_usage(t, "--after and --keep need --backup");
+    struct stat st;
+    if (m.folder && stat(m.folder, &st) == 0 && !S_ISDIR(st.st_mode))
+        return tool_usage(t, "--backup needs a folder, and %s is a file", m.folder);
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_fail(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER));
     const int code = tool_use_connect(t, &m.use, true, tool_text(t, "identity"));
