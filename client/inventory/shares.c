@@ -85,6 +85,20 @@ bool pl_entry_rebuilds_any(const struct pl_health_entry *e)
     return false;
 }
 
+bool pl_inventory_is_rebuildable(const struct pl_key_health *item)
+{
+    if (!item)
+        return false;
+    PL_EACH_PART(e, (const struct pl_health_entry *)item) {
+        if (e->ended)
+            continue;
+        if (!is_in_use(e) || obstacle(e) || e->need.to_survive >= e->total ||
+            (count_cards(e, PL_API_CARDS_MISSING) && !pl_entry_wants_cards(e)))
+            return false;
+    }
+    return true;
+}
+
 bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
                        const struct pl_health_entry *e)
 {

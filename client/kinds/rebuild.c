@@ -35,7 +35,8 @@ pl_err pl_share_relay_request(struct pl_wr *out, const struct pl_share_relay *r,
     struct pl_span evidence[PL_CARDS_MAX], offer[PL_CARDS_MAX];
     const bool opens = m.step == PL_API_STEP_OPEN;
     for (size_t i = 0; i < r->terms.n; i++) {
-        const bool shown = r->evidence[i].n && (m.step != PL_API_STEP_DEAL || i == m.lost);
+        const bool shown = r->evidence[i].n &&
+                           (!m.has_lost || opens || (m.step == PL_API_STEP_DEAL && i == m.lost));
         evidence[i] = shown ? pl_wr_span(&r->evidence[i]) : PL_LIT("{}");
         offer[i] = r->offer[i].n ? pl_wr_span(&r->offer[i]) : PL_LIT("{}");
     }
@@ -104,7 +105,7 @@ struct run {
     struct pl_share_relay relay;
     struct pl_replica share[PL_CARDS_MAX];
     struct pl_replica vault[PL_CARDS_MAX]; /* without the key's prefix */
-    uint64_t holders;
+    uint64_t listed, holders;
     struct pl_claims *claims;
     struct pl_round round; /* the last one */
 };
@@ -171,6 +172,8 @@ static pl_err find_holders(struct run *r, uint64_t listed)
 {
     PL_TRY(send_step(r, listed, (struct pl_api_rebuild){.step = PL_API_STEP_OPEN}));
     r->holders = listed;
+    for (size_t i = 0; i < PL_CARDS_MAX; i++)
+        pl_wr_free(&r->relay.offer[i]);
     for (; listed; listed &= listed - 1) {
         const size_t i = first_of(listed);
         if (r->share[i].successor && pl_err_code(r->round.answer[i]->error) == PL_E_DENIED)
@@ -204,6 +207,7 @@ static pl_err begin(struct run *r, const struct pl_descriptor *d)
     }
     PL_TRY(ask(r, r->vault, listed, PL_EVIDENCE_PATH, (struct pl_span){0}));
     PL_TRY(collect(r->relay.evidence, r, listed));
+    r->listed = listed;
     return find_holders(r, listed);
 }
 
@@ -239,13 +243,23 @@ static pl_err add_dealing(struct pl_wr *sum, struct pl_wr *notes, struct pl_span
     return pl_wr_end(sum);
 }
 
-static pl_err deliver(struct run *r, size_t lost, struct pl_span answer)
+/* The offers go beside the parcel, where the helper that sealed it cannot change or omit them. */
+static pl_err deliver(struct run *r, size_t lost, uint64_t helpers, struct pl_span answer)
 {
+    const struct pl_api_rebuild terms = {.has_helpers = true,
+                                         .helpers = helpers,
+                                         .has_lost = true,
+                                         .lost = lost,
+                                         .step = PL_API_STEP_CERTIFY};
+    struct pl_wr offers PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_transferred sent;
     PL_REQUIRE(pl_parse(&memory, PL_API_transferred, &sent, answer) == PL_OK, PARCEL);
-    const struct pl_api_create m = {.has_parcel = true,
+    PL_TRY(pl_share_relay_request(&offers, &r->relay, terms));
+    const struct pl_api_create m = {.has_ceremony = true,
+                                    .ceremony = pl_wr_span(&offers),
+                                    .has_parcel = true,
                                     .parcel = sent.parcel,
                                     .policy = sent.policy,
                                     .type = sent.type,
@@ -266,7 +280,7 @@ static pl_err rebuild_with(struct run *r, size_t lost, uint64_t helpers)
                                .lost = lost,
                                .step = PL_API_STEP_OPEN};
     const size_t sealer = first_of(helpers);
-    PL_TRY(step(r, r->holders, m));
+    PL_TRY(step(r, r->listed & ~bit(lost), m));
     m.step = PL_API_STEP_DEAL;
     PL_TRY(step(r, helpers & ~bit(sealer), m));
     for (uint64_t set = helpers & ~bit(sealer); set; set &= set - 1)
@@ -275,7 +289,7 @@ static pl_err rebuild_with(struct run *r, size_t lost, uint64_t helpers)
     m.sum = pl_wr_span(&sum);
     m.notes = pl_wr_span(&notes);
     PL_TRY(step(r, bit(sealer), m));
-    return deliver(r, lost, answer_of(r, sealer));
+    return deliver(r, lost, helpers, answer_of(r, sealer));
 }
 
 /* The k holders from this position on, in a circle. Some start leaves out any one faulty holder. */
@@ -346,7 +360,7 @@ pl_err pl_share_rebuild(struct pl_hsm *hsm, const struct pl_descriptor *d,
     /* The target's offer decides, since a concurrent repair may have been first. */
     if (find_holders(&r, r.holders | bit(lost)) != PL_OK || !(r.holders & bit(lost)))
         return pl_hsm_explain(f.error == PL_OK ? PL_FAIL(VAULT_ANSWER) : f.error, "%s", f.detail);
-    (void)!store_cards(&r); /* otherwise the next repair finds them outdated */
+    PL_TRY(store_cards(&r));
     (void)!pl_hsm_explain(PL_FAIL(SHARE_TAG), "%s", suspects);
     return PL_OK;
 }

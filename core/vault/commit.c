@@ -460,17 +460,10 @@ static bool is_no_refusal(pl_err e)
     return pl_err_class(e) == PL_C_AGAIN || pl_err_class(e) == PL_C_LOCKED;
 }
 
-pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
-                      uint64_t *out_wait)
+static pl_err commit_key(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
+                         uint64_t *out_wait)
 {
     uint64_t index = 0, last = 0;
-    *out_wait = 0;
-    PL_REQUIRE(v->config == t->config && pl_chain_head(&v->rosters) == t->roster, TURN_AGAIN);
-    PL_REQUIRE(v->config, UNBORN);
-    if (t->call.op == PL_OP_LIST)
-        return pl_commit_list(v, t, log, out_wait);
-    if (t->call.has_handle)
-        PL_REQUIRE(catch_up(t, pl_vault_find_called(v, &t->call)), TURN_AGAIN);
     share_policy(v, t->call.has_handle ? &t->next : &t->policy, &t->change);
     pl_err e = judge(v, t, &index, &last);
     if (e == PL_OK && t->use.round == 2) { /* the entries of round one stand for it */
@@ -493,4 +486,19 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     if (pl_err_code(e) != PL_E_TURN_AGAIN)
         pl_turn_refused(v, t, log, e, out_wait);
     return e;
+}
+
+pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
+                      uint64_t *out_wait)
+{
+    *out_wait = 0;
+    PL_REQUIRE(v->config == t->config && pl_chain_head(&v->rosters) == t->roster, TURN_AGAIN);
+    PL_REQUIRE(v->config, UNBORN);
+    if (t->call.op == PL_OP_LIST)
+        return pl_commit_list(v, t, log, out_wait);
+    if (t->call.has_handle)
+        PL_REQUIRE(catch_up(t, pl_vault_find_called(v, &t->call)), TURN_AGAIN);
+    if (pl_rebuild_tells_absence(t) && !pl_vault_find(v, t->call.handle))
+        return pl_commit_absence(t, log, out_wait);
+    return commit_key(v, t, log, out_wait);
 }

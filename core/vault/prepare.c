@@ -25,8 +25,9 @@ static pl_err read_create(struct pl_turn *t, struct pl_api_create *m, struct pl_
 {
     (void)t;
     PL_TRY(pl_api_read_create(m, in));
-    PL_REQUIRE(!m->has_parcel || !m->has_ceremony, USE_MEMBER);
-    if (pl_key_type_of(pl_span_str(m->type)) != PL_KEY_RAW_SHARE || m->has_parcel)
+    const bool is_share = pl_key_type_of(pl_span_str(m->type)) == PL_KEY_RAW_SHARE;
+    PL_REQUIRE(!m->has_parcel || !m->has_ceremony || is_share, USE_MEMBER);
+    if (!is_share || m->has_parcel)
         return PL_OK;
     PL_REQUIRE(m->has_commitment && m->has_generation && m->has_share && m->has_tag, JSON_MISSING);
     const uint64_t of_share = PL_API_BIT(create, commitment) | PL_API_BIT(create, generation) |
@@ -709,5 +710,6 @@ bool pl_turn_timed(const struct pl_turn *t)
              (t->next && pl_policy_by_time(t->next));
     for (size_t i = 0; i < t->listed; i++)
         timed |= pl_policy_by_time(t->list[i]->policy);
-    return timed && (t->principal || t->listed || t->call.op == PL_OP_CREATE);
+    return timed &&
+           (t->principal || t->listed || t->call.op == PL_OP_CREATE || pl_rebuild_tells_absence(t));
 }

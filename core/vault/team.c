@@ -142,13 +142,14 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     const struct record *r = t->record;
     uint8_t text[VOUCHED_BYTES];
     if (!t->roster ||
-        !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team)))
+        (r && !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team))))
         return PL_OK;
     PL_TRY(pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
     struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};
     memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
-    m.has_provenance = t->ceremony && r->birth.provenance.by;
-    memcpy(m.provenance, &r->birth.provenance, sizeof(m.provenance));
+    m.has_provenance = r && t->ceremony && r->birth.provenance.by;
+    if (m.has_provenance)
+        memcpy(m.provenance, &r->birth.provenance, sizeof(m.provenance));
     PL_TRY(vouched_text(text, env->crypto, parcel, &m));
     const struct pl_own_generation *g = vouching(t, env);
     PL_TRY(pl_priv_sign(env->crypto, m.signature, g ? &g->key : &env->keys->use[PL_USE_ATTESTATION],

@@ -102,6 +102,10 @@ PL_API struct pl_judgement pl_inventory_judge(const struct pl_health *h,
                                               const struct pl_place *without, size_t n,
                                               bool and_silent);
 
+/* Whether this item of an inventory is a split secret whose lost shares the vaults can rebuild
+ * without a reader. */
+PL_API bool pl_inventory_is_rebuildable(const struct pl_key_health *item);
+
 /* How many more of `serving` vaults may fail, if each needs `needed` others to cosign its log. It
  * is negative if they have lost that quorum. */
 static inline int pl_witness_margin(size_t serving, unsigned needed)

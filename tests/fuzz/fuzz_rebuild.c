@@ -30,14 +30,16 @@ FUZZ_DOUBLE(struct pl_span, pl_policy_text, (const struct pl_policy *p))
     return PL_LIT("{}");
 }
 
-static void receive(const struct pl_env *env, struct pl_span text, bool has_notes)
+static void receive(const struct pl_env *env, struct pl_span text, struct cards cards)
 {
     static struct pl_turn t;
     static struct policy_ref policy;
     struct pl_rd in = pl_rd(text);
     t = (struct pl_turn){.policy = &policy};
-    /* The fuzzer cannot compute a tag, so no notes may succeed. */
-    FUZZ_CHECK((pl_receive_with_cards(&t, env, PL_LIT("a share"), &in) == PL_OK) == !has_notes);
+    struct pl_span share = PL_LIT("a share");
+    /* The fuzzer cannot compute a tag. */
+    FUZZ_CHECK(pl_receive_with_cards(&t, env, share, &in, PL_LIT("")) != PL_OK);
+    (void)!pl_rebuild_unmask(&share, &cards, &t, env, &in);
     FUZZ_CHECK(pl_uses_are_valid(t.change.uses));
     pl_wr_free(&t.sealed);
     pl_wr_free(&t.transfer.uses);
@@ -63,7 +65,10 @@ static void take_offer(const struct pl_env *env, const struct cards *cards, stru
         offers[i] = i ? PL_LIT("{}") : pl_wr_span(&offer);
     roster.m.vaults.v = &vault;
     roster.m.vaults.n = 1;
-    b = (struct rebuild){.m = {.helpers = 3, .offers = {offers, cards->split.n}},
+    b = (struct rebuild){.m = {.has_lost = true,
+                               .lost = PL_CARDS_MAX - 1,
+                               .helpers = data.n % 2 ? 6 : 3,
+                               .offers = {offers, cards->split.n}},
                          .cards = *cards,
                          .had_cards = true};
     t = (struct pl_turn){.roster = &roster, .rebuild = &b};
@@ -88,7 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(crypto || pl_crypto_new(&crypto) == PL_OK);
     struct pl_arena secrets = pl_arena(memory, sizeof(memory));
     const struct pl_env env = {.crypto = crypto, .keys = &keys, .self = &self, .secrets = &secrets};
-    receive(&env, pl_span(data, size), rest.n > 0);
+    receive(&env, pl_span(data, size), cards);
     take_offer(&env, &cards, rest);
     return 0;
 }

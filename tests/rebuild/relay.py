@@ -62,6 +62,9 @@ def dishonest(team):
     widened = json.loads(json.dumps(parcel['policy']).replace('"member": "cy"', '"member": "ann"'))
     refused('and another policy', 'parcel', run.deliver, {**parcel, 'policy': widened})
     refused('no other vault opens the parcel', 'parcel', team.ann.deliver, split.vault(run.c), parcel)
+    refused('the target needs the offers', 'parcel', run.deliver, {k: v for k, v in parcel.items() if k != 'ceremony'})
+    refused('of all holders', 'ceremony-signature', run.deliver,
+            {**parcel, 'ceremony': {**parcel['ceremony'], 'offers': replaced(run.offers, run.c, {})}})
     ok('nothing was stored so far', split.state(run.lost) is None)
     run.deliver(parcel)
     ok('an honest run gives the identical share',
@@ -131,4 +134,26 @@ def imitations(team):
        said(done))
 
 
-play(lambda: {each.__name__: each for each in (dishonest, states, imitations)}[sys.argv[1]](Team()), end)
+def omitted(team):
+    """The relay does not tell the other holders that a successor has its share."""
+    split, other = team.split('db'), team.split('other')
+    team.lose(0, 1)
+    first = Run(split, (0, 2, 3, 1))
+    refused('an ordinary member is not told that a share is absent', 'denied', first.open, first.c,
+            caller=Courier(team, 'agent1', team.endpoints))
+    first.deliver(first.seal())
+    split.call(first.lost, 'freeze', {})
+    run, unrelated = Run(split, (1, 2, 3, 0)), Run(other, (1, 2, 3, 0))
+    for what, code, offer in (
+            ('that successor cannot be left out', 'ceremony-signature', {}),
+            ('the absence of another share does not count', 'ceremony-terms', unrelated.offers[unrelated.c]),
+            ('nor does an absence at another vault', 'ceremony-signature', first.offers[first.c])):
+        refused(what, code, run.deal, run.a, offers=replaced(run.offers, run.c, offer))
+    ok('its freeze reaches the next share', run.deliver(run.seal())['state'] == 'frozen')
+    team.hosts[1].kill()
+    team.hosts[1].start()
+    team.await_vaults()
+    ok('a log with a statement of absence is replayed', split.state(run.lost) == 'frozen')
+
+
+play(lambda: {each.__name__: each for each in (dishonest, states, imitations, omitted)}[sys.argv[1]](Team()), end)

@@ -6,7 +6,7 @@ import os
 import shutil
 import sys
 
-from shares import Run, Team, refused
+from shares import Courier, Run, Team, refused
 from reference import APP, CUSTODIANS, end, ok, play, policy, read, said, write
 
 LARGEST = 'x' * 65536
@@ -84,6 +84,8 @@ def unprepared(team):
     team.split('db')
     ok('status names a secret whose policy forbids it', not team.advice('db') and
        'cannot rebuild' in str(team.advice('guarded')), team.status()['advice'])
+    warning = team.at('ann', 'team', 'remove', 'cy', '--out', 'removal.json').stderr
+    ok("their maker's removal warns only of that one", 'written 1 of' in warning and 'as guarded' in warning, warning)
     team.lose(0, 1)
     refused('the vaults do refuse', 'denied', Run, guarded)
     ok('status names its reader', ('pleiad repair --all', 'cy') in
@@ -116,11 +118,15 @@ def machines(team):
     ok('who reshares the secret', done.returncode == 0 and not team.advice('db'), said(done))
 
 
-def faulty_helper(team):
+def install_faulty_vault(team, fault):
     liar = os.environ['LYING_VAULT']
-    os.environ['PL_LIE'] = 'term'
+    os.environ['PL_LIE'] = fault
     profile = write('liar.profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', liar))
     team.lose(1, build=liar, options=('--build', profile))
+
+
+def faulty_helper(team):
+    install_faulty_vault(team, 'term')
     needs_all = team.split('needs-all', k=3)
     while (split := team.split(team.new_name('db'))).position_at(1) > 1:
         pass  # until the faulty vault is among the first helpers
@@ -136,4 +142,33 @@ def faulty_helper(team):
        and needs_all.state(needs_all.position_at(0)) is None, said(done))
 
 
-play(lambda: {each.__name__: each for each in (in_turn, unprepared, machines, faulty_helper)}[sys.argv[1]](Team()), end)
+def faulty_parcel(team):
+    os.environ['PL_FAULT'] = fault = os.path.abspath('fault')
+    install_faulty_vault(team, 'parcel')
+    while min((1, 2, 3), key=(split := team.split(team.new_name('db'), k=3)).position_at) != 1:
+        pass  # until a repair has the faulty vault seal the parcel
+    name, other, cy = split.descriptor['name'], team.split('other'), Courier(team, 'cy', team.endpoints)
+    before = other.call(other.position_at(0), 'export', {}, cy)['share']
+    team.lose(0)
+    for omitted in 'notes', 'cards':
+        write(fault, omitted)
+        done = team.at('ben', 'repair', '--key', name)
+        ok(f'a parcel without {omitted} fails the repair', done.returncode and 'contribution was wrong' in said(done)
+           and split.state(split.position_at(0)) is None, said(done))
+    ok('status still reports the loss', '3 of 4 shares left' in said(team.at('ann', 'status')))
+    run = Run(other, (0, 2, 1, 3))
+    for changed in 'tag', 'policy', 'salt', 'provenance':
+        write(fault, changed)
+        refused('the offers expose another ' + changed, 'parcel', run.deliver, run.seal())
+    write(fault, 'notes')
+    refused('the tag is checked in a hand-over too', 'share-tag', run.deliver,
+            {k: v for k, v in run.seal().items() if k != 'ceremony'})
+    write(fault, 'state')
+    run.deliver(run.seal())
+    key = cy.call(other.vault(run.lost), 'keys/' + other.handles[run.lost])
+    ok('the offers decide the state and age', key['state'] == 'active' and key['created_earliest'] > '2020', key)
+    ok('and the share is identical', other.call(run.lost, 'export', {}, cy)['share'] == before)
+
+
+SCENARIOS = in_turn, unprepared, machines, faulty_helper, faulty_parcel
+play(lambda: {each.__name__: each for each in SCENARIOS}[sys.argv[1]](Team()), end)

@@ -100,11 +100,13 @@ class Split:
 
 
 class Run:
-    """Rebuilds the share of the first host, with the helpers `a` and `b`. Holder `c` only makes an offer."""
+    """Rebuilds the share of one host, with the helpers `a` and `b`. Holder `c` only makes an offer."""
 
-    def __init__(self, split):
-        self.split, self.lost = split, split.position_at(0)
-        self.a, self.b, self.c = (position for position in range(4) if position != self.lost)
+    def __init__(self, split, places=None):
+        """`places` has the hosts of the target, a, b and c. By default, the first host is the target."""
+        self.split = split
+        places = places or [0, *sorted((1, 2, 3), key=split.position_at)]
+        self.lost, self.a, self.b, self.c = map(split.position_at, places)
         self.members = {'lost': self.lost, 'helpers': 1 << self.a | 1 << self.b, 'evidence': split.evidence()}
         self.offers = [{} if position == self.lost else self.open(position) for position in range(4)]
 
@@ -123,7 +125,8 @@ class Run:
     def seal(self, dealing=None):
         note, term = dealing or self.dealing(self.a)
         sealed = self.deal(self.b, notes=encode(note), sum=encode(term))
-        return {name: sealed[name] for name in ('parcel', 'policy', 'type', 'voucher')}
+        run = {**self.members, 'step': 'certify', 'split': self.split.terms(), 'evidence': [], 'offers': self.offers}
+        return {'ceremony': run, **{name: sealed[name] for name in ('parcel', 'policy', 'type', 'voucher')}}
 
     def deliver(self, parcel):
         return self.split.team.ann.deliver(self.split.vault(self.lost), parcel)

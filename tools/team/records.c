@@ -24,11 +24,12 @@ static void warn_of_member(const struct tool *t, const struct pl_health *h, cons
     size_t n = 0;
     for (size_t i = 0; (item = pl_health_key(h, i)); i++)
         if (item->item_class == PL_ITEM_SECRET && !item->outside && item->maker &&
-            strcmp(item->maker, member) == 0 && n++ == 0)
+            strcmp(item->maker, member) == 0 && !pl_inventory_is_rebuildable(item) && n++ == 0)
             example = item;
     if (example)
         tool_note(t,
-                  "WARNING: %s has written %zu of the team's secrets, such as %s. Without %s, only "
+                  "WARNING: %s has written %zu of the team's secrets whose shares the vaults "
+                  "cannot rebuild, such as %s. Without %s, only "
                   "a new member with the same name and groups, or an administrator who may read "
                   "them, can give them new shares",
                   member, n, example->name, member);

@@ -49,7 +49,8 @@ static pl_err take_material(struct key_version *v, struct pl_span *out_secret,
 }
 
 /* Versions come newest first and without a gap, down to the replica secret if the type has one. */
-static pl_err seal_versions(struct pl_turn *t, const struct pl_env *env, struct coder *k)
+static pl_err seal_versions(struct pl_turn *t, const struct pl_env *env, struct coder *k,
+                            struct pl_span run)
 {
     const struct birth *b = &t->change.birth;
     const bool rotates = pl_op_fits(PL_OP_ROTATE, b->type);
@@ -67,10 +68,11 @@ static pl_err seal_versions(struct pl_turn *t, const struct pl_env *env, struct 
         struct key_version v = {.number = number, .created_s = item.created_s, .seed = item.seed};
         PL_TRY(take_material(&v, &secret, key, env, b->type, item.material));
         if (b->type == PL_KEY_RAW_SHARE && pl_rd_left(&k->r) > 0)
-            return pl_receive_with_cards(t, env, secret, &k->r);
+            return pl_receive_with_cards(t, env, secret, &k->r, run);
         PL_TRY(pl_seal_version(t, env, &v, secret));
     }
-    PL_REQUIRE(pl_rd_end(&k->r) == PL_OK, PARCEL);
+    /* A helper must not avoid the checks of a rebuilt share by sealing an ordinary parcel. */
+    PL_REQUIRE(pl_rd_end(&k->r) == PL_OK && !run.n, PARCEL);
     return pl_seal_done(t, env);
 }
 
@@ -101,7 +103,7 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
     struct parcel p = {.frozen = false};
     const uint64_t takes = PL_API_BIT(create, parcel) | PL_API_BIT(create, policy) |
                            PL_API_BIT(create, statements) | PL_API_BIT(create, type) |
-                           PL_API_BIT(create, voucher);
+                           PL_API_BIT(create, voucher) | PL_API_BIT(create, ceremony);
     PL_REQUIRE(!(pl_api_members(PL_API_create, m) & ~takes), USE_MEMBER);
     PL_TRY(open_parcel(&plain, t, env, m->parcel));
     struct coder k = {.r = pl_rd(plain)};
@@ -115,7 +117,7 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
     pl_wr_bytes(&t->transfer.uses, p.uses);
     PL_TRY(pl_wr_end(&t->transfer.uses));
     t->change.uses = pl_wr_span(&t->transfer.uses);
-    PL_TRY(seal_versions(t, env, &k));
+    PL_TRY(seal_versions(t, env, &k, m->ceremony));
     /* Until every import key that exists now has expired. */
     struct spent source = {.exp_s = pl_ends_after(env->now, IMPORT_KEY_S)};
     const struct pl_span parts[] = {PL_LIT("pleiad parcel spent 1"), PL_ARR(p.id)};

@@ -1,10 +1,9 @@
 /* A helper's masked term, and the target's removal of the masks.
  *
- * The last helper writes the parcel, but cannot choose what it says. Each helper's note opens only
- * with the same cards, position and policy, and the share is wrong without it. A note has
+ * Each helper's note opens only with the same cards, position and policy, whose salt names the run.
+ * The share is wrong without it, so the last helper cannot replace a note. A note has
  *
- *     vec key of a mask, flag frozen, the time of creation, vec lines, vec quota and passkey
- *     counts, i64 expiry */
+ *     vec key of a mask, flag frozen, vec lines, vec quota and passkey counts, i64 expiry */
 #include "vault/rebuild/run.h"
 
 #include <string.h>
@@ -14,7 +13,6 @@ enum { NOTE_BYTES = 32 * 1024 };
 struct note {
     struct pl_span key;
     bool frozen;
-    struct pl_interval created;
     struct pl_span lines, uses;
     int64_t ends_s; /* only the last helper confirms the parcel, so the others' word expires */
 };
@@ -23,7 +21,6 @@ static void code_note(struct coder *k, struct note *n)
 {
     pl_code_vec(k, &n->key, MASK_KEY_BYTES);
     pl_code_flag(k, &n->frozen);
-    pl_code_interval(k, &n->created);
     pl_code_vec(k, &n->lines, CARD_LINES_BYTES);
     pl_code_vec(k, &n->uses, NOTE_BYTES);
     pl_code_i64(k, &n->ends_s);
@@ -118,11 +115,8 @@ static pl_err put_note(struct pl_wr *out, struct masked sum, const struct pl_tur
     PL_TRY(pl_random_secret(key, MASK_KEY_BYTES, env, "target's mask"));
     PL_TRY(apply_mask(sum, env->crypto, key));
     struct pl_wr w = pl_wr_fixed(plain, NOTE_BYTES);
-    struct note note = {pl_span(key, MASK_KEY_BYTES),
-                        b->frozen,
-                        t->record->created,
-                        pl_span(b->cards.lines, b->cards.lines_n),
-                        pl_wr_span(&t->transfer.uses),
+    struct note note = {pl_span(key, MASK_KEY_BYTES), b->frozen,
+                        pl_span(b->cards.lines, b->cards.lines_n), pl_wr_span(&t->transfer.uses),
                         pl_ends_after(env->now, PL_LIMIT_CEREMONY_S)};
     code_note(&(struct coder){.w = &w}, &note);
     PL_REQUIRE(!w.bad, TRANSFER_SIZE);
@@ -187,8 +181,6 @@ static pl_err take_state(struct pl_turn *t, struct cards *c, const struct note *
     PL_TRY(pl_uses_merge(&t->transfer.uses, pl_wr_span(&before), note->uses));
     t->change.uses = pl_wr_span(&t->transfer.uses);
     t->change.frozen |= note->frozen;
-    if (note->created.earliest_s < t->change.created.earliest_s)
-        t->change.created = note->created;
     for (size_t at = 0; at < note->lines.n; at += PL_LINE_BYTES)
         PL_TRY(pl_cards_add_line(c, note->lines.p[at], note->lines.p + at + 1));
     return PL_OK;
@@ -217,43 +209,12 @@ static pl_err take_notes(struct masked share, struct cards *c, struct pl_turn *t
     return PL_OK;
 }
 
-/* The link secret makes new tags, but no second share for the tag on the card. */
-static pl_err unmask(struct pl_span *share, struct cards *c, struct pl_turn *t,
-                     const struct pl_env *env, struct pl_rd *notes)
+pl_err pl_rebuild_unmask(struct pl_span *share, struct cards *c, struct pl_turn *t,
+                         const struct pl_env *env, struct pl_rd *in)
 {
-    const struct card *card = &c->card[c->own];
-    struct pl_share_place place = {.generation = c->split.generation};
-    struct birth *b = &t->change.birth;
     struct masked m;
-    PL_REQUIRE(place.generation == b->generation, PARCEL);
     PL_TRY(masked_new(&m, env, share->n));
     memcpy(m.xy, share->p, share->n);
-    PL_TRY(take_notes(m, c, t, env, notes));
-    memcpy(place.vault_id, c->split.origin[c->own], sizeof(place.vault_id));
-    memcpy(place.split_id, c->split.split_id, sizeof(place.split_id));
-    PL_TRY(pl_share_tag_verify(env->crypto, PL_ARR(c->split.link_secret), &place,
-                               (struct pl_share){m.xy[0], pl_span(m.xy + 1, m.n - 1)}, card->tag));
     *share = pl_span(m.xy, m.n);
-    memcpy(t->handle, card->handle, sizeof(t->handle));
-    memcpy(b->tag, card->tag, sizeof(b->tag));
-    return pl_split_commitment(env->crypto, b->commitment, &c->split, c->own);
-}
-
-pl_err pl_receive_with_cards(struct pl_turn *t, const struct pl_env *env, struct pl_span share,
-                             struct pl_rd *rest)
-{
-    struct cards c;
-    uint8_t commitment[32];
-    PL_REQUIRE(pl_cards_read(&c, pl_rd_vec(rest, CARDS_BYTES)) == PL_OK, PARCEL);
-    if (pl_rd_left(rest) > 0)
-        PL_TRY(unmask(&share, &c, t, env, rest));
-    memcpy(c.holder[c.own], env->self->vault_id, HOLDER_BYTES);
-    t->transfer.siblings = pl_wr_heap(PL_CARDS_MAX * sizeof(commitment));
-    for (unsigned i = 0; i < c.split.n; i++) {
-        PL_TRY(pl_split_commitment(env->crypto, commitment, &c.split, i));
-        if (i != c.own)
-            pl_wr_bytes(&t->transfer.siblings, PL_ARR(commitment));
-    }
-    PL_TRY(pl_wr_end(&t->transfer.siblings));
-    return pl_cards_seal(t, env, &c, share);
+    return take_notes(m, c, t, env, in);
 }

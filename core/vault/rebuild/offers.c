@@ -1,10 +1,35 @@
 /* A holder's offer, which its voucher signs:
  *
  *     PL_SHARE_OFFER, u8 position, its card, 32 digest of the terms, be64 expiry, u8 frozen,
- *     32 nonce, and for each position a vec that is empty or has a sealed seed */
+ *     2 * be64 time of creation, 32 provenance, 32 nonce, and for each position a vec that is empty
+ *     or has a sealed seed
+ *
+ * A vault without the share signs instead:
+ *
+ *     NO_SHARE, 16 handle, be64 serial of the roster, be64 expiry */
+#include "policy/transfer.h"
 #include "vault/rebuild/run.h"
 
 #include <string.h>
+
+/* A contribution has at least 64 bytes. */
+#define NO_SHARE "pleiad statement of an absent share 1"
+
+pl_err pl_share_terms_digest(struct pl_turn *t, const struct pl_env *env)
+{
+    struct rebuild *b = t->rebuild;
+    uint8_t cards[32], policy[32], numbers[24];
+    struct pl_wr w = pl_wr_fixed(numbers, sizeof(numbers));
+    const struct pl_span parts[] = {b->m.split, PL_ARR(cards), PL_ARR(policy), PL_ARR(numbers)};
+    if (!b->m.has_lost)
+        return pl_sha256_one(env->crypto, b->terms, b->m.split);
+    pl_wr_be64(&w, t->roster->m.serial);
+    pl_wr_be64(&w, b->m.lost);
+    pl_wr_be64(&w, b->m.helpers);
+    PL_TRY(pl_cards_sha256(env->crypto, cards, &b->cards));
+    PL_TRY(pl_policy_shared_sha256(env->crypto, policy, t->policy->policy, NULL));
+    return pl_sha256(env->crypto, b->terms, parts, 4);
+}
 
 static struct pl_hpke_binding binding_of(const uint8_t digest[static 32])
 {
@@ -74,10 +99,21 @@ static pl_err put_seed(struct pl_wr *out, const struct pl_turn *t, const struct 
                            pl_span(seed, MASK_KEY_BYTES));
 }
 
+static pl_err write_absence(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
+{
+    pl_wr_str(out, NO_SHARE);
+    pl_wr_bytes(out, PL_ARR(t->call.handle));
+    pl_wr_be64(out, t->roster->m.serial);
+    pl_wr_be64(out, (uint64_t)pl_ends_after(env->now, PL_LIMIT_CEREMONY_S));
+    return pl_wr_end(out);
+}
+
 pl_err pl_share_offer_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
 {
     const struct rebuild *b = t->rebuild;
     uint8_t nonce[32];
+    if (!t->record)
+        return write_absence(out, t, env);
     PL_TRY(pl_random_secret(nonce, sizeof(nonce), env, "offer nonce"));
     pl_wr_str(out, PL_SHARE_OFFER);
     pl_wr_u8(out, b->cards.own);
@@ -85,6 +121,9 @@ pl_err pl_share_offer_write(struct pl_wr *out, const struct pl_turn *t, const st
     pl_wr_bytes(out, PL_ARR(b->terms));
     pl_wr_be64(out, (uint64_t)pl_ends_after(env->now, PL_LIMIT_CEREMONY_S));
     pl_wr_u8(out, b->frozen);
+    pl_wr_be64(out, (uint64_t)t->record->created.earliest_s);
+    pl_wr_be64(out, (uint64_t)t->record->created.latest_s);
+    pl_wr_bytes(out, pl_span(&t->record->birth.provenance, sizeof(struct provenance)));
     pl_wr_bytes(out, PL_ARR(nonce));
     for (unsigned i = 0; i < b->cards.split.n; i++) {
         const size_t mark = pl_arena_mark(env->secrets);
@@ -150,32 +189,61 @@ static pl_err take_seed(struct pl_turn *t, const struct pl_env *env, unsigned po
     return PL_OK;
 }
 
+static void take_state(struct rebuild *b, struct pl_rd *in)
+{
+    b->frozen |= pl_rd_u8(in) != 0;
+    b->created[b->holders].earliest_s = (int64_t)pl_rd_be64(in);
+    b->created[b->holders].latest_s = (int64_t)pl_rd_be64(in);
+    pl_rd_copy(in, (uint8_t *)&b->provenance[b->holders++], sizeof(struct provenance));
+}
+
+/* A vault that is known to have had the share has destroyed it, which stops the run. */
+static pl_err take_absence(const struct pl_turn *t, const struct pl_env *env, unsigned position,
+                           struct pl_rd *in)
+{
+    const struct rebuild *b = t->rebuild;
+    PL_REQUIRE(b->m.has_lost && !pl_rebuild_helps(b, position) &&
+                   !pl_roster_vault(t->roster, b->cards.holder[position]),
+               CEREMONY_TERMS);
+    PL_REQUIRE(
+        pl_span_eq(pl_rd_bytes(in, PL_HANDLE_BYTES), PL_ARR(b->cards.card[position].handle)) &&
+            pl_rd_be64(in) == t->roster->m.serial,
+        CEREMONY_TERMS);
+    PL_REQUIRE(env->now.earliest_s <= (int64_t)pl_rd_be64(in), CEREMONY_CLOSED);
+    return pl_rd_end(in);
+}
+
 static pl_err take_offer(struct pl_turn *t, const struct pl_env *env, unsigned position,
                          const uint8_t *vault)
 {
     struct rebuild *b = t->rebuild;
     struct pl_span offer;
     PL_TRY(verify(&offer, t, env, vault, b->m.offers.v[position]));
-    struct pl_rd in = pl_rd(offer);
+    struct pl_rd in = pl_rd(offer), absence = in;
+    if (pl_span_is(pl_rd_bytes(&absence, strlen(NO_SHARE)), NO_SHARE))
+        return take_absence(t, env, position, &absence);
     PL_REQUIRE(pl_span_is(pl_rd_bytes(&in, strlen(PL_SHARE_OFFER)), PL_SHARE_OFFER) &&
                    pl_rd_u8(&in) == position,
                CEREMONY_SIGNATURE);
     PL_TRY(take_card(&b->cards, position, &in));
     PL_REQUIRE(pl_span_eq(pl_rd_bytes(&in, sizeof(b->terms)), PL_ARR(b->terms)), CEREMONY_TERMS);
     PL_REQUIRE(env->now.earliest_s <= (int64_t)pl_rd_be64(&in), CEREMONY_CLOSED);
-    b->frozen |= pl_rd_u8(&in) != 0;
+    take_state(b, &in);
     PL_TRY(take_seed(t, env, position, &in));
     memcpy(b->cards.holder[position], vault, HOLDER_BYTES);
     const struct pl_span parts[] = {PL_ARR(b->session), offer};
     return pl_sha256(env->crypto, b->session, parts, 2);
 }
 
-/* A relay must not leave out a holder that knows of a freeze, a deletion or another machine. */
+/* A relay must not leave out a holder that knows of a freeze, a deletion or another machine. Any
+ * successor may have a share that the cards do not show yet. */
 static bool is_required(const struct pl_turn *t, unsigned position)
 {
     const struct rebuild *b = t->rebuild;
     return !b->had_cards || pl_rebuild_helps(b, position) ||
-           (b->m.has_lost && pl_roster_vault(t->roster, b->cards.holder[position]));
+           (b->m.has_lost && position != b->m.lost &&
+            (pl_cards_vault(&b->cards, t->roster, position) ||
+             pl_roster_vault(t->roster, b->cards.holder[position])));
 }
 
 pl_err pl_share_offers_take(struct pl_turn *t, const struct pl_env *env)

@@ -10,11 +10,13 @@
  * Later, k of them are *helpers*, and each step is decided as a hand-over:
  *
  *   open     Every holder verifies the target and logs its machine. A helper's offer also has a
- *            seed for each other helper, sealed to that one's import key.
+ *            seed for each other helper, sealed to that one's import key. A successor
+ *            without a share signs that it has none.
  *   deal     A helper returns its Lagrange term under one mask that it shares with each other
  *            helper, and one more whose key is in a note for the target. The relay adds the
  *            terms, and the last helper seals the sum and the notes in a parcel.
  *
+ * The relay delivers the parcel with the offers, which authenticate its cards, policy and state.
  * The helpers' mutual masks cancel. The target removes the others, and checks the card's tag. */
 #ifndef PL_VAULT_REBUILD_REBUILD_H
 #define PL_VAULT_REBUILD_REBUILD_H
@@ -28,15 +30,23 @@ PL_CHECKED pl_err pl_read_rebuild(struct pl_turn *t, const struct pl_env *env,
                                   struct pl_api_in *in);
 /* For a principal: checks the step, and seals its effect. An error is for t->unfit. */
 PL_CHECKED pl_err pl_prepare_rebuild(struct pl_turn *t, const struct pl_env *env);
+/* Whether an administrator or maintainer asks for the offer of a share that was not found. */
+bool pl_rebuild_tells_absence(const struct pl_turn *t);
+/* Under the mutex: permits that answer. It is logged as an empty list and awaits the witnesses, so
+ * that a second instance of the vault cannot give it from an old state. */
+PL_CHECKED pl_err pl_commit_absence(struct pl_turn *t, const struct pl_log *log,
+                                    uint64_t *out_wait);
 PL_CHECKED pl_err pl_finish_rebuild(const struct pl_turn *t, const struct pl_env *env,
                                     const struct permit *p, struct pl_wr *body);
 
-/* ---- masks.c --------------------------------------------------------------------------------- */
+/* ---- target.c -------------------------------------------------------------------------------- */
 
-/* Seals the share of a parcel into t->sealed. `rest` has its cards and any notes. PARCEL, or
- * SHARE_TAG if a contribution was wrong. */
+/* Seals the share of a parcel into t->sealed. `rest` has its cards and any notes. `run` is the
+ * relay's `rebuild` message, and is empty in a hand-over. PARCEL, or SHARE_TAG if a contribution
+ * was wrong. */
 PL_CHECKED pl_err pl_receive_with_cards(struct pl_turn *t, const struct pl_env *env,
-                                        struct pl_span share, struct pl_rd *rest);
+                                        struct pl_span share, struct pl_rd *rest,
+                                        struct pl_span run);
 
 /* ---- cards.c --------------------------------------------------------------------------------- */
 

@@ -38,6 +38,9 @@ struct rebuild {
     bool frozen;       /* this share is, or one in an offer */
     uint8_t terms[32]; /* a digest of what all holders must agree on */
     /* From the offers: */
+    unsigned holders; /* that have made one; the next two arrays have as many elements */
+    struct pl_interval created[PL_CARDS_MAX];
+    struct provenance provenance[PL_CARDS_MAX];
     uint8_t session[32];                        /* their digest */
     uint8_t nonce[32];                          /* of this vault's */
     uint8_t seed[PL_CARDS_MAX][MASK_KEY_BYTES]; /* from each other helper */
@@ -81,7 +84,9 @@ pl_err pl_rebuild_refuse(struct pl_turn *t, pl_err e, const uint8_t *vault, cons
 
 /* ---- offers.c -------------------------------------------------------------------------------- */
 
-/* Appends this vault's offer. */
+/* Sets t->rebuild->terms. */
+PL_CHECKED pl_err pl_share_terms_digest(struct pl_turn *t, const struct pl_env *env);
+/* Appends this vault's offer, or its statement that it has no share. */
 PL_CHECKED pl_err pl_share_offer_write(struct pl_wr *out, const struct pl_turn *t,
                                        const struct pl_env *env);
 /* Verifies the request's offers, and takes their contents into t->rebuild. */
@@ -111,5 +116,8 @@ PL_CHECKED pl_err pl_rebuild_open(struct pl_span *out, const struct pl_turn *t,
 /* Appends the answer to `deal`. */
 PL_CHECKED pl_err pl_rebuild_deal(const struct pl_turn *t, const struct pl_env *env,
                                   const struct permit *p, struct pl_wr *body);
+/* At the target: removes the masks of the k notes in `in`, and takes their state. */
+PL_CHECKED pl_err pl_rebuild_unmask(struct pl_span *share, struct cards *c, struct pl_turn *t,
+                                    const struct pl_env *env, struct pl_rd *in);
 
 #endif

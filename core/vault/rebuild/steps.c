@@ -73,22 +73,6 @@ static pl_err load_cards(struct pl_turn *t, const struct pl_env *env, uint8_t x)
     return PL_OK;
 }
 
-static pl_err digest_terms(struct pl_turn *t, const struct pl_env *env)
-{
-    struct rebuild *b = t->rebuild;
-    uint8_t cards[32], policy[32], numbers[24];
-    struct pl_wr w = pl_wr_fixed(numbers, sizeof(numbers));
-    const struct pl_span parts[] = {b->m.split, PL_ARR(cards), PL_ARR(policy), PL_ARR(numbers)};
-    if (!b->m.has_lost)
-        return pl_sha256_one(env->crypto, b->terms, b->m.split);
-    pl_wr_be64(&w, t->roster->m.serial);
-    pl_wr_be64(&w, b->m.lost);
-    pl_wr_be64(&w, b->m.helpers);
-    PL_TRY(pl_cards_sha256(env->crypto, cards, &b->cards));
-    PL_TRY(pl_policy_shared_sha256(env->crypto, policy, t->policy->policy, NULL));
-    return pl_sha256(env->crypto, b->terms, parts, 4);
-}
-
 /* ---- The other vaults ------------------------------------------------------------------------ */
 
 static pl_err note_machine(struct pl_turn *t, const struct pl_env *env, unsigned position,
@@ -164,7 +148,7 @@ static pl_err prepare_step(struct pl_turn *t, const struct pl_env *env)
     struct pl_span share;
     PL_TRY(pl_record_share(&share, env, t->record));
     PL_TRY(load_cards(t, env, share.p[0]));
-    PL_TRY(digest_terms(t, env));
+    PL_TRY(pl_share_terms_digest(t, env));
     if (b->m.step == PL_API_STEP_OPEN && !b->m.has_lost)
         return PL_OK;
     PL_REQUIRE(b->m.evidence.n == b->cards.split.n, CEREMONY_TERMS);
@@ -191,6 +175,30 @@ pl_err pl_prepare_rebuild(struct pl_turn *t, const struct pl_env *env)
     const pl_err e = prepare_step(t, env);
     pl_arena_release(env->secrets, mark);
     return e;
+}
+
+bool pl_rebuild_tells_absence(const struct pl_turn *t)
+{
+    return t->rebuild && !t->record && t->asked == PL_OP_HAND_OVER &&
+           t->change.step == PL_API_STEP_OPEN && pl_roster_has_annex(t->roster) &&
+           pl_team_manages(t) && !pl_team_limits_creator(t, t->change.now);
+}
+
+pl_err pl_commit_absence(struct pl_turn *t, const struct pl_log *log, uint64_t *out_wait)
+{
+    struct change ch = {.kind = PL_ENTRY_LIST,
+                        .op = PL_OP_LIST,
+                        .now = t->change.now,
+                        .has_key = true,
+                        .rule = PL_LIT("holdings")};
+    memcpy(ch.caller, t->change.caller, sizeof(ch.caller));
+    t->entry.n = 0;
+    PL_TRY(pl_change_write(&t->entry, &ch));
+    PL_TRY(log->room(log->ctx, 1, t->entry.n));
+    const uint64_t index = log->append(log->ctx, ch.kind, pl_wr_span(&t->entry));
+    t->permit = (struct permit){.valid = true, .op = t->call.op, .index = index};
+    *out_wait = index + 1;
+    return PL_OK;
 }
 
 pl_err pl_finish_rebuild(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
