@@ -210,7 +210,8 @@ static pl_err report_claimed(void *arg, const char *path, bool temporary)
     return PL_OK;
 }
 
-/* Nothing is garbage until the confirmation has chosen between the survivors and the backup. */
+/* Nothing is garbage until the confirmation has chosen between the survivors and the backup.
+ * Nor is anything copied, because a survivor's stale copy would take the place of the backup's. */
 static bool awaits_restore(const struct repair *r)
 {
     return pl_roster_awaits_restore(pl_anchor_roster(r->run.hsm->anchor));
@@ -261,7 +262,8 @@ static pl_err repair_key(struct job *j, const char *key)
     static const uint8_t unbound[32];
     struct pl_custody *c = &j->custody;
     const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
-    const unsigned goals = PL_GOAL_ALL - (awaits_restore(j->repair) ? PL_GOAL_FORMERS : 0);
+    const unsigned goals =
+        awaits_restore(j->repair) ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
     const struct pl_custody_order order = {.key = key,
                                            .bound = all ? unbound : NULL,
                                            .mode =
@@ -496,7 +498,7 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     PL_TRY(pl_each_key_run(each));
     if (!r->order.dry_run)
         pl_store_remove_temporary(&r->run.files);
-    if (!r->inventory)
+    if (!r->inventory || awaits_restore(r))
         return PL_OK;
     if (!r->left && !r->order.dry_run && review(r, false, false)) {
         PL_TRY(take_inventory(r));
@@ -504,9 +506,18 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     }
     each->total += repair_all_tracked(r);
     each->total += review(r, true, true);
-    if (!awaits_restore(r))
-        untrack_deleted(r);
+    untrack_deleted(r);
     return PL_OK;
+}
+
+static pl_err refuse_copies(struct repair *r)
+{
+    struct job j = {.repair = r, .event.key = "(copies)"};
+    report(&j, PL_REPAIR_LEFT, "", NULL,
+           "no lost copy is replaced while a restore is awaited; repair again after `pleiad "
+           "constellation confirm`, with --no-restore if there is no backup",
+           PL_FAIL(RESTORE_AWAITED));
+    return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team awaits a restore");
 }
 
 pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
@@ -525,6 +536,8 @@ pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
     const bool records_left = !r.order.key && repair_records(&r);
     PL_TRY(r.order.key ? run_job(&each, r.order.key) : repair_keys(&r, &each));
     pl_hsm_enter();
+    if (awaits_restore(&r) && !r.order.records_only && !r.order.changes_only)
+        return refuse_copies(&r);
     if (records_left && !r.left)
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team's records are not as wanted");
     return r.left ? pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu of %zu keys are not as wanted", r.left,

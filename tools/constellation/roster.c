@@ -6,8 +6,8 @@
  *
  * A closing roster then accepts only the new configuration. If this desk cannot sign it alone, it
  * is left to the next change of the vaults. */
+#include "pleiad/restore.h"
 #include "policy/config.h"
-#include "policy/roster.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
 
@@ -180,13 +180,12 @@ static int close_change(struct constellation *c)
 
 static bool awaits_restore(const struct constellation *c)
 {
-    struct pl_span group;
-    struct pl_json j;
-    pl_json_init(&j, tool_roster_field(&c->team, "groups"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &group);)
-        if (pl_span_is(pl_json_member(group, "name"), "\"" PL_GROUP_AWAITING "\""))
-            return true;
-    return false;
+    struct pl_hsm *hsm = NULL;
+    const bool awaits =
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)) == PL_OK &&
+        pl_hsm_awaits_restore(hsm);
+    pl_hsm_close(hsm);
+    return awaits;
 }
 
 static void tell_next_steps(const struct constellation *c)
@@ -194,13 +193,13 @@ static void tell_next_steps(const struct constellation *c)
     if (tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
         tool_note(c->t, "if an application still has an anchor from before the adoption, run "
                         "`pleiad constellation resume` now in the folder that has owner.pem");
-    if (tool_roster_field(&c->team, "lost").n)
-        tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
-                        "of the keys that survived");
     if (awaits_restore(c))
         tool_note(c->t, "agents and creators now wait for a restore. The custodians run `pleiad "
                         "constellation recover --backup`, and you then run `pleiad constellation "
                         "confirm`, with --no-restore if there is no backup");
+    else if (tool_roster_field(&c->team, "lost").n)
+        tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
+                        "of the keys that survived");
 }
 
 int roster_apply(struct constellation *c)

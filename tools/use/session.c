@@ -44,8 +44,8 @@ int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const ch
         return tool_use_fail(t, NULL, e);
     pl_hsm_on_faulty(u->hsm, name_faulty, t);
     if (pl_hsm_awaits_restore(u->hsm))
-        tool_note(t, "WARNING: the team awaits a restore, so keys are missing, and a new key may "
-                     "take the name of one in the backup");
+        tool_note(t, "WARNING: the team awaits a restore, so keys are missing, and a new key or "
+                     "replica may take the place of one in the backup");
     if (anchor && pl_hsm_attested(u->hsm) && !pl_hsm_anchor_measured(u->hsm))
         tool_note(t, "%s is not measured input of this process: trusted as a file", anchor);
     return tool_takes(t, "approval") && !u->own_approvals ? tool_approvals_read(t, &u->approvals)
