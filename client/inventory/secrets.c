@@ -122,6 +122,17 @@ static bool is_retired(const struct pl_health_entry *key, const struct pl_kv_slo
     return refusing && key->key.holders - refusing < key->need.to_survive;
 }
 
+/* A member that does not show its share may have the version. */
+static bool lacks_version(const struct pl_health_entry *key, const struct pl_kv_slot *slot)
+{
+    const struct pl_reach reach = pl_entry_reach(key);
+    unsigned possible = 0;
+    PL_EACH_HOLDER(c, key)
+        possible += c->presence == PL_SILENT || c->presence == PL_HIDDEN || c->share.voted ||
+                    c->holder.version >= slot->key_version;
+    return reach.held && slot->key_version > reach.derivable && possible < key->need.to_survive;
+}
+
 /* The vaults that have every part of a value. One that was added just now counts as complete. */
 static uint64_t holders_of_parts(const struct pl_sources *s, const struct pl_named *path,
                                  const struct pl_kv_slot *slot)
@@ -150,6 +161,8 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
     }
     if (is_retired(key, slot))
         return add_lost(s, item, slot, "its version of the key is retired");
+    if (pl_kv_slots_find(&path->settled, slot->sealed.id) && lacks_version(key, slot))
+        return add_lost(s, item, slot, "its version of the key is gone");
     if (!holders_of_parts(s, path, slot))
         return add_lost(s, item, slot, "a part of its value is gone");
     for (const struct pl_health_entry *e = item->parts; e; e = e->next)

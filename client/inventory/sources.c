@@ -240,7 +240,8 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     return PL_OK;
 }
 
-/* Of the values that lie in a guarded record, only the oldest key version of each key matters. */
+/* Keeps one value of each run under the same version of a key, or all of them for a loss report.
+ * What remains borrows nothing from the record. */
 static void condense(struct pl_sources *s, struct pl_kv_slots *slots)
 {
     size_t n = 0;
@@ -253,10 +254,9 @@ static void condense(struct pl_sources *s, struct pl_kv_slots *slots)
                 pl_health_text(s->report, "%.*s", (int)slot->key.n, (const char *)slot->key.p));
         slot->key = s->key;
         slot->box = (struct pl_span){0};
-        if (!last || last->key.p != slot->key.p || last->sealed.parts || slot->sealed.parts)
+        if (!last || last->key.p != slot->key.p || last->sealed.parts || slot->sealed.parts ||
+            last->key_version != slot->key_version || s->reader->reg.by.awaiting)
             slots->at[n++] = *slot;
-        else if (slot->key_version < last->key_version)
-            *last = *slot;
     }
     slots->n = n;
 }
