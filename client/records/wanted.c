@@ -147,6 +147,7 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
                               .text = pl_wr_heap(FILE_BYTES),
                               .written = pl_wr_heap(FILE_BYTES)};
     out->manages = anchor->team ? pl_manages(anchor, app) : out->owner != NULL;
+    out->restorable = anchor->team && pl_anchor_roster(anchor)->m.custodians.n > 0;
     if (!descriptor)
         return PL_OK;
     PL_TRY(pl_store_beside(path, descriptor, PL_STORE_WANTED));
@@ -215,7 +216,9 @@ pl_err pl_wanted_write(struct pl_wanted *w)
         m = (struct pl_api_wanted){.has_change = m.has_change, .change = m.change};
         memcpy(m.id, w->m.id, sizeof(m.id));
     }
-    if (pl_wanted_is_writable(w) && !is_empty(&m)) {
+    /* After the loss of all vaults, nothing else shows that a restored policy was replaced. */
+    const bool remembers_policy = w->restorable && w->exists && m.has_policy;
+    if (pl_wanted_is_writable(w) && (remembers_policy || !is_empty(&m))) {
         PL_TRY(write_file(w, &m));
     } else if (pl_wanted_is_writable(w) && w->exists) {
         PL_TRY(keep_record(w));

@@ -18,6 +18,7 @@ struct pl_wanted {
     bool manages;                /* the caller is that owner, or a creator of the anchor's team */
     const char *descriptor;
     bool exists, is_signed;
+    bool restorable;                     /* the team has custodians */
     struct pl_api_wanted m;              /* zero, apart from its id, if there is no record */
     struct pl_api_change_journal change; /* m.change, parsed */
 
@@ -46,7 +47,8 @@ static inline bool pl_wanted_is_writable(const struct pl_wanted *w)
     return w->manages || !w->is_signed;
 }
 /* Stores w->m durably, unless it is stored already or the caller may not replace the record. A key
- * of which nothing is wanted beyond its descriptor has no file. */
+ * of which nothing is wanted beyond its descriptor has no file, unless a restore may need its
+ * policy. */
 PL_CHECKED pl_err pl_wanted_write(struct pl_wanted *w);
 void pl_wanted_free(struct pl_wanted *w);
 
