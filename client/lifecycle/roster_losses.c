@@ -13,6 +13,9 @@ void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item)
     else if (strcmp(item->kind, PL_LOSS_REVERTED) == 0)
         pl_display_line(w, "REVERTED  %s: the backup's values replace its lost %s", item->name,
                         versions.text);
+    else if (strcmp(item->kind, PL_LOSS_REMOVED) == 0)
+        pl_display_line(w, "REMOVED   %s: the backup has %s, but the team's records no longer do",
+                        item->name, item->first ? versions.text : "it");
     else if (strcmp(item->kind, PL_LOSS_RENAMED) == 0)
         pl_display_line(w,
                         "RENAMED   %s: a newer key has this name, and the backup's key is tracked "

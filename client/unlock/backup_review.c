@@ -99,7 +99,7 @@ static bool is_restored(const struct review *r, const struct pl_copy *copy)
     return pl_review_is_restored(&r->order, copy->vault_id);
 }
 
-static bool has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
+bool pl_review_has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
 {
     return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
            memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
@@ -119,7 +119,7 @@ static const char *by_survivor(const struct pl_copy *survivor, const struct pl_c
 {
     if (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT)
         return "stays frozen, because a surviving vault has deleted it; delete it again";
-    if (has_other_policy(copy, survivor->policy))
+    if (pl_review_has_other_policy(copy, survivor->policy))
         return "stays frozen, because a surviving vault has another policy; repeat that change";
     if (copy->min_version && survivor->min_version > copy->min_version)
         return "stays frozen, because a surviving vault has retired versions that it allows";
@@ -132,7 +132,7 @@ static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *c
     const enum pl_hsm_change state = c->plan.state;
     if (pl_is_removal(state))
         return "stays frozen, because the team's record says that it was deleted; delete it again";
-    if (has_other_policy(copy, c->wanted.m.policy))
+    if (pl_review_has_other_policy(copy, c->wanted.m.policy))
         return "stays frozen, because the team's record has another policy; repeat that change";
     if (copy->min_version && c->wanted.m.min_version > copy->min_version)
         return "stays frozen, because the team's record retires versions that it allows";
@@ -266,6 +266,13 @@ static pl_err track_displaced(struct review *r, const char *name, struct pl_span
                             (struct pl_api_loss_item){.kind = PL_LOSS_RENAMED, .name = name});
 }
 
+static pl_err list_removed(struct review *r, const char *name)
+{
+    const struct pl_api_loss_item item = {.kind = PL_LOSS_REMOVED, .name = name};
+    return pl_kv_name_kind(pl_span_str(name)) == PL_KV_OTHER ? pl_loss_list_add(&r->losses, item)
+                                                             : PL_OK;
+}
+
 /* Other desks follow, since no vault has the key that their descriptor names. */
 static pl_err reinstate(struct review *r, const char *name, const struct pl_bundle *backup)
 {
@@ -302,7 +309,7 @@ static pl_err review_earlier(struct review *r, const char *name, struct pl_span 
         PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
         PL_TRY(
             keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name"));
-        return known.n ? track_displaced(r, name, text) : PL_OK;
+        return known.n ? track_displaced(r, name, text) : list_removed(r, name);
     }
     if (!pl_plan_has_own_handles(&then.plan))
         return PL_OK;
@@ -338,6 +345,32 @@ static pl_err is_outdated(bool *out, const struct pl_register *reg, const char *
     return PL_OK;
 }
 
+/* A survivor that missed a freeze or deletion has given the team its record, which lacks that too.
+ */
+static pl_err deliver_freeze(struct review *r, const char *name, const struct pl_bundled *wanted)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_api_wanted m;
+    if (!wanted ||
+        pl_parse(&memory, PL_API_wanted, &m,
+                 pl_json_member(pl_wr_span(&wanted->bytes), "wanted")) != PL_OK ||
+        !m.state_due.n)
+        return PL_OK;
+    PL_TRY(survey(&c, r, name, (struct pl_span){0}));
+    if (c.plan.state) /* it may be the later one, so a repair leaves any conflict to a person */
+        return PL_OK;
+    pl_custody_take_state(&c, &m);
+    PL_EACH_COPY(copy, &c.plan) {
+        if (!pl_is_narrowing(c.plan.state) || !copy->state_due || copy->state != PL_COPY_ACTIVE)
+            continue;
+        PL_TRY(pl_review_freeze(r->run.hsm, &pl_location_of(&c, copy)->replica));
+        report(r, name, "is now frozen in a surviving vault that missed its freeze or deletion",
+               PL_OK);
+    }
+    return PL_OK;
+}
+
 static pl_err review_record(struct review *r, const struct pl_register *reg,
                             const struct pl_inherited *record, const struct pl_listed *listed)
 {
@@ -351,8 +384,10 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
     PL_TRY(pl_store_path(path, r->run.hsm->folder, record->name, PL_STORE_KEY));
     const pl_err e = pl_file_read(&known, path, PL_DESCRIPTOR_MAX);
     PL_TRY(pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : pl_hsm_explain(e, "%s", path));
-    if (!key || pl_span_eq(pl_wr_span(&known), pl_wr_span(&key->bytes)))
+    if (!key)
         return PL_OK;
+    if (pl_span_eq(pl_wr_span(&known), pl_wr_span(&key->bytes)))
+        return deliver_freeze(r, record->name, pl_bundle_file(&bundle, PL_STORE_WANTED));
     bool outdated;
     PL_TRY(is_outdated(&outdated, reg, record->name, &bundle, pl_wr_span(&known)));
     r->run.synced &= !outdated;
@@ -409,17 +444,21 @@ static void note_failure(struct review *r, const char *subject, pl_err e)
         report(r, subject, pl_hsm_detail(), e);
 }
 
-/* Makes the restored records the team's, and chooses the entry of each KV secret. */
+/* Makes the restored records the team's, and chooses the entry of each KV secret. Without
+ * restored vaults, guarded records stay as they are, since the team may yet restore a backup. */
 static pl_err adopt_records(struct review *r, const struct pl_review_order *counted)
 {
     struct pl_hsm *hsm = r->run.hsm;
-    struct pl_sync_order sync = {.fills = true, .accept_loss = true, .confirms_restore = true};
+    struct pl_sync_order sync = {
+        .fills = true, .accept_loss = true, .confirms_restore = r->order.vaults > 0};
     char name[PL_HSM_NAME_MAX + 1];
     note_failure(r, "(records)", pl_sync_all(hsm, &sync));
     note_failure(r, "(the loss report)", pl_loss_list_resume(&r->losses, hsm));
     PL_TRY(pl_inventory_take(&r->inventory, hsm, NULL));
     PL_TRY(pl_review_entries(&r->losses, hsm, r->inventory, counted));
     for (size_t i = 0; i < r->losses.n; i++) {
+        if (strcmp(r->losses.item[i].kind, PL_LOSS_REVERTED) != 0)
+            continue;
         PL_TRY(pl_kv_entry_name(name, r->inventory->crypto, pl_span_str(r->losses.item[i].name)));
         pl_wr_str(&r->reverted, name);
     }
@@ -427,6 +466,25 @@ static pl_err adopt_records(struct review *r, const struct pl_review_order *coun
     note_failure(r, "(records)", pl_sync_all(hsm, &sync));
     r->run.synced = !r->failed;
     return pl_wr_end(&r->reverted);
+}
+
+/* A tracked item's record has no wanted state. */
+static void warn_of_tracked(struct review *r)
+{
+    for (size_t i = 0; i < r->inventory->entries; i++) {
+        const struct pl_health_entry *e = r->inventory->entry[i];
+        bool survives = false;
+        PL_EACH_HOLDER(c, e)
+            survives |= c->presence != PL_ABSENT &&
+                        !pl_review_is_restored(&r->order, c->vault->place.vault_id);
+        if (!e->key.outside || survives || e->key.verdict == PL_VERDICT_LOST)
+            continue;
+        report(r, "(tracked items)",
+               "that no survivor holds lose each later change that was made through a descriptor "
+               "file or at a desk that does not sign; freeze those again",
+               PL_OK);
+        return;
+    }
 }
 
 static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
@@ -438,6 +496,8 @@ static pl_err review_copies(struct review *r, const struct pl_review_order *coun
         review_tracked(r, &r->inventory->entry[i]->key);
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next)
         review_tracked(r, &e->key);
+    PL_TRY(pl_review_disks(&r->run, counted));
+    warn_of_tracked(r);
     return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
 }
 

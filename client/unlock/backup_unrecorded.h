@@ -1,10 +1,13 @@
-/* What the two parts of pl_backup_review() share. */
+/* What the parts of pl_backup_review() share. */
 #ifndef PL_CLIENT_UNLOCK_BACKUP_UNRECORDED_H
 #define PL_CLIENT_UNLOCK_BACKUP_UNRECORDED_H
 
 #include "client/hsm/round.h"
 #include "client/unlock/backup.h"
 
+struct pl_copy;
+
+bool pl_review_has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32]);
 bool pl_review_is_restored(const struct pl_review_order *order, const uint8_t vault_id[static 32]);
 /* The copy is frozen already. A freeze of its own keeps the confirmation from ending that. */
 PL_CHECKED pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy);

@@ -25,13 +25,17 @@ static uint64_t updated_us(const struct pl_kv_entry *e)
     return pl_undecimal(&us, pl_json_member(pl_wr_span(&e->metadata), "updated")) == PL_OK ? us : 0;
 }
 
+static bool is_part_of(const struct pl_listing *l, size_t at, const struct pl_inherited *entry)
+{
+    return at < l->inheritances && !strncmp(l->inherited[at].name, entry->name, PL_KV_ENTRY_NAME);
+}
+
 /* The records of the values, whose names continue the entry's, are written before it. */
 static pl_err reinstate(const struct entries *s, const struct pl_inherited *entry)
 {
     const struct pl_listing *l = &s->listing;
     uint8_t id[PL_KV_ID_BYTES];
-    for (size_t at = (size_t)(entry->end - l->inherited);
-         at < l->inheritances && !strncmp(l->inherited[at].name, entry->name, PL_KV_ENTRY_NAME);) {
+    for (size_t at = (size_t)(entry->end - l->inherited); is_part_of(l, at, entry);) {
         const struct pl_inherited *part = pl_inherited_next(l, &at);
         const struct pl_listed *listed = pl_listing_find(l, part->name);
         if (pl_kv_part_id(id, part->name) == PL_OK && pl_kv_slots_find(&s->saved->slots, id) &&
@@ -49,6 +53,26 @@ static bool has_other_value(const struct pl_kv_entry *e, const struct pl_kv_entr
     return false;
 }
 
+/* A removal has no time, but a later one has also changed the records of the backup's values. */
+static pl_err review_removal(const struct entries *s, const struct pl_inherited *entry)
+{
+    const struct pl_listing *l = &s->listing;
+    bool untouched = false, removed = false;
+    uint8_t id[PL_KV_ID_BYTES];
+    for (size_t at = (size_t)(entry->end - l->inherited); is_part_of(l, at, entry);) {
+        const struct pl_inherited *part = pl_inherited_next(l, &at);
+        const struct pl_listed *listed = pl_listing_find(l, part->name);
+        if (!listed || pl_kv_part_id(id, part->name) != PL_OK ||
+            !pl_kv_slots_find(&s->saved->slots, id))
+            continue;
+        removed |= listed->removed;
+        untouched |= memcmp(listed->id, part->id, PL_VALUE_ID) == 0;
+    }
+    const struct pl_api_loss_item item = {
+        .kind = PL_LOSS_REMOVED, .name = s->saved->path, .path = true};
+    return untouched && !removed ? reinstate(s, entry) : pl_loss_list_add(s->list, item);
+}
+
 static pl_err review_entry(const struct entries *s, const struct pl_inherited *record)
 {
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
@@ -59,6 +83,8 @@ static pl_err review_entry(const struct entries *s, const struct pl_inherited *r
     PL_TRY(pl_kv_entry_read(now));
     if (*now->policy)
         return PL_OK;
+    if (now->cell.value.removed)
+        return review_removal(s, record);
     if (updated_us(s->saved) > updated_us(now))
         return reinstate(s, record);
     const struct pl_health_entry *item = pl_inventory_find(s->inventory, now->path, true);
@@ -86,7 +112,7 @@ pl_err pl_review_entries(struct pl_loss_list *list, struct pl_hsm *hsm, const st
         const struct pl_inherited *record = pl_inherited_next(&s.listing, &at);
         const struct pl_listed *listed = pl_listing_find(&s.listing, record->name);
         if (pl_kv_name_kind(pl_span_str(record->name)) != PL_KV_ENTRY || record->removed ||
-            !listed || listed->removed || memcmp(listed->id, record->id, PL_VALUE_ID) == 0)
+            !listed || memcmp(listed->id, record->id, PL_VALUE_ID) == 0)
             continue;
         pl_hsm_enter();
         const pl_err e = review_entry(&s, record);

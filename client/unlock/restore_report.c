@@ -122,12 +122,10 @@ static pl_err add(struct pl_loss_list *list, const struct pl_health_entry *e, co
     return first <= last ? pl_loss_list_add(list, item) : PL_OK;
 }
 
-/* Adds the versions up to `known` that the item lacks. */
+/* Adds the versions up to `known` that a key lacks. */
 static pl_err add_versions(struct pl_loss_list *list, const struct pl_health_entry *e,
                            uint32_t known)
 {
-    if (e->key.is_path)
-        return add(list, e, PL_LOSS_LOST, (uint64_t)e->last_value + 1, known);
     const struct pl_reach reach = pl_entry_reach(e);
     if (!reach.held)
         return PL_OK;
@@ -136,7 +134,21 @@ static pl_err add_versions(struct pl_loss_list *list, const struct pl_health_ent
     return add(list, e, PL_LOSS_LOST, (uint64_t)reach.derivable + 1, known);
 }
 
-static pl_err add_item(struct pl_loss_list *list, const struct pl_health_entry *e)
+/* The inventory gives no version to a share that too few others match, such as a survivor's. */
+static pl_err raise_to_held(uint32_t *version, const struct pl_health *h,
+                            const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e) {
+        struct pl_held *held;
+        PL_TRY(pl_held_find(&held, h, c->vault, c->holder.handle));
+        if (held && held->item && held->item->version > *version)
+            *version = (uint32_t)held->item->version;
+    }
+    return PL_OK;
+}
+
+static pl_err add_item(struct pl_loss_list *list, const struct pl_health *h,
+                       const struct pl_health_entry *e)
 {
     uint32_t known = e->wanted_version;
     if (is_all_lost(e))
@@ -146,9 +158,10 @@ static pl_err add_item(struct pl_loss_list *list, const struct pl_health_entry *
             const uint32_t version = part->value_version ? part->value_version : e->last_value;
             PL_TRY(add(list, e, PL_LOSS_LOST, version, version));
         }
-    PL_EACH_HOLDER(c, e)
-        known = c->holder.version > known ? c->holder.version : known;
-    return e->key.is_path ? PL_OK : add_versions(list, e, known);
+    if (e->key.is_path)
+        return PL_OK;
+    PL_TRY(raise_to_held(&known, h, e));
+    return add_versions(list, e, known);
 }
 
 static bool was_removed(const struct pl_health_entry *e)
@@ -159,23 +172,30 @@ static bool was_removed(const struct pl_health_entry *e)
 static pl_err add_inventory(struct pl_loss_list *list, const struct pl_health *h)
 {
     for (size_t i = 0; i < h->entries; i++)
-        PL_TRY(was_removed(h->entry[i]) ? PL_OK : add_item(list, h->entry[i]));
+        PL_TRY(was_removed(h->entry[i]) ? PL_OK : add_item(list, h, h->entry[i]));
     return PL_OK;
 }
 
-/* What the restored backup has, and the team has not, was removed on purpose. */
+/* What the restored backup has, and the team has not, was normally removed on purpose. Only a
+ * person can tell. */
 static pl_err add_index(struct pl_loss_list *list, const struct pl_health *h,
                         const struct pl_backup_index *index, bool is_restored)
 {
     for (size_t i = 0; i < index->items; i++) {
         const struct pl_backup_item *item = index->item[i];
         const struct pl_health_entry *e = pl_inventory_find(h, item->name, item->is_path);
+        const char *kind =
+            is_restored && item->lack == PL_LACK_NONE ? PL_LOSS_REMOVED : PL_LOSS_LOST;
         const struct pl_api_loss_item whole = {
-            .kind = PL_LOSS_LOST, .name = item->name, .path = item->is_path};
-        if ((is_restored && item->lack == PL_LACK_NONE) ||
-            (e && (is_all_lost(e) || was_removed(e))))
+            .kind = kind, .name = item->name, .path = item->is_path};
+        if (e && (is_all_lost(e) || was_removed(e)))
             continue;
-        PL_TRY(e ? add_versions(list, e, item->version) : pl_loss_list_add(list, whole));
+        if (!e)
+            PL_TRY(pl_loss_list_add(list, whole));
+        else if (item->is_path)
+            PL_TRY(add(list, e, kind, (uint64_t)e->last_value + 1, item->version));
+        else
+            PL_TRY(add_versions(list, e, item->version));
     }
     return PL_OK;
 }
@@ -258,20 +278,61 @@ static bool lists(const struct pl_api_loss_report *m, const struct pl_api_loss_i
     return false;
 }
 
-pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm, struct pl_bytes report)
+/* Only a report that still awaits its roster changes, and a full one has no room. */
+static pl_err add_to_stored(struct pl_loss_list *own, struct pl_hsm *hsm)
 {
-    struct pl_losses claimed PL_CLEANUP(pl_losses_free) = {0};
+    struct pl_losses stored PL_CLEANUP(pl_losses_free) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_losses_read(&stored, hsm));
+    if (stored.m.serial <= pl_anchor_roster(hsm->anchor)->m.serial || stored.m.omitted)
+        return PL_OK;
+    for (size_t i = 0; i < stored.m.items.n; i++)
+        PL_TRY(pl_loss_list_add(own, stored.m.items.v[i]));
+    condense(own);
+    PL_TRY(write_report(&text, &stored.m, own));
+    return pl_losses_store(hsm, pl_wr_span(&text));
+}
+
+static void show_change(void *lines, const char *key, const char *text, pl_err e)
+{
+    if (e)
+        pl_display_line(lines, "UNCHECKED %s: %s", key, pl_error_message(e, text));
+    else
+        pl_display_line(lines, "CHANGED   %s %s", key, text);
+}
+
+static pl_err add_own_losses(struct pl_wr *lines, struct pl_hsm *hsm,
+                             const struct pl_api_loss_report *claimed)
+{
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_loss_list own PL_CLEANUP(pl_loss_list_free) = {0};
-    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINES_BYTES);
-    *out = NULL;
-    PL_TRY(pl_losses_parse(&claimed, pl_span_of(report)));
+    struct pl_loss_list further PL_CLEANUP(pl_loss_list_free) = {0};
     PL_TRY(pl_inventory_take(&h, hsm, NULL));
     PL_REQUIRE(!h->summary.records_unread, RECORD_FEW);
     PL_TRY(add_inventory(&own, h));
     condense(&own);
-    for (size_t i = 0; i < own.n; i++)
-        if (!lists(&claimed.m, &own.item[i]))
-            pl_display_loss(&lines, &own.item[i]);
+    for (size_t i = 0; i < own.n; i++) {
+        if (lists(claimed, &own.item[i]))
+            continue;
+        pl_display_loss(lines, &own.item[i]);
+        PL_TRY(pl_loss_list_add(&further, own.item[i]));
+    }
+    return further.n ? add_to_stored(&further, hsm) : PL_OK;
+}
+
+pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm, struct pl_bytes report)
+{
+    struct pl_losses claimed PL_CLEANUP(pl_losses_free) = {0};
+    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINES_BYTES);
+    *out = NULL;
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_REQUIRE(hsm->folder && pl_register_exists(hsm), TEAM_FOLDER);
+    PL_TRY(pl_losses_parse(&claimed, pl_span_of(report)));
+    pl_err e = pl_review_folder(hsm, PL_REVIEW_ORDER(.report = show_change, .arg = &lines));
+    if (e == PL_OK)
+        e = add_own_losses(&lines, hsm, &claimed.m);
+    PL_TRY(lines.n ? PL_OK : e);
+    if (e != PL_OK)
+        show_change(&lines, "the stored report", pl_hsm_detail(), e);
     return pl_result_of(out, &lines, 0);
 }

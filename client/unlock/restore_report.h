@@ -32,8 +32,19 @@ bool pl_secret_is_all_lost(const struct pl_health_entry *secret);
 /* ---- restore_entries.c ----------------------------------------------------------------------- */
 
 /* Gives a KV secret of the old format the backup's entry again, if the survivors' entry is older or
- * names only lost values. The latter are added to the list. order->report must be set. */
+ * names only lost values. The latter are added to the list, and so are the secrets that stay
+ * removed. order->report must be set. */
 PL_CHECKED pl_err pl_review_entries(struct pl_loss_list *list, struct pl_hsm *hsm,
                                     const struct pl_health *h, const struct pl_review_order *order);
+
+/* ---- restore_folder.c ------------------------------------------------------------------------ */
+
+struct pl_run;
+
+/* Both keep restored copies frozen for which the folder has a later change: the first those of
+ * disks, and the second also those of named keys, in all vaults that await a confirmation. The
+ * order's `report` must be set, and hears of each such key and each failure that concerns one. */
+PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_review_order *order);
+PL_CHECKED pl_err pl_review_folder(struct pl_hsm *hsm, struct pl_review_order order);
 
 #endif

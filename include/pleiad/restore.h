@@ -4,7 +4,7 @@
  * When a team with custodians declares most of its vaults lost, a backup may have any name. Until
  * the quorum confirms a restore, opening an unknown key, changing a record, and the functions of
  * pleiad/kv.h therefore fail with RESTORE_AWAITED. Keys that have survived keep working, and an
- * administrator can still create, repair and back up keys.
+ * administrator can still create and back up keys. A repair makes no copies.
  *
  * pl_backup_review() makes a *loss report*, the JSON message loss_report of the API. It travels in
  * the request for the confirmation, and stays in the team's records until the next restore. */
@@ -30,7 +30,9 @@ PL_API_CHECKED pl_err pl_losses_text(struct pl_hsm_result **out, const char *rep
 /* The report in a request for a roster; empty if there is none. */
 PL_API struct pl_bytes pl_approval_losses(const struct pl_approval *request);
 /* For a signer: a line for each loss that the vaults or this folder show, and that the report
- * omits. Blocks. RECORD_FEW, JSON_*, and the errors of pl_inventory_take(). */
+ * omits. It adds those to the stored report. A restored key for which this folder has a later
+ * freeze, deletion or policy is kept frozen, and gets a line too. Blocks. TEAM_FOLDER, RECORD_FEW,
+ * JSON_*, and the errors of pl_inventory_take(). */
 PL_API_CHECKED pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm,
                                        struct pl_bytes report);
 

@@ -2,11 +2,13 @@
 """From the loss of most vaults to the confirmation: who waits, what the quorum reads, and what later calls say."""
 import json
 import os
+import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
 from reference import CUSTODIANS, Reference, end, ok, play, said, until  # noqa: E402
 from constellation import stop, vaults  # noqa: E402
+from disaster import desks, format_disk, luks  # noqa: E402
 
 
 class Team(Reference):
@@ -70,7 +72,13 @@ def total():
     team.create('ben', 'orders', 'aes256_gcm')
     agent.http('POST', '/v1/transit/keys/cards', '{}')
     put(agent, 'db', 'saved')
+    desks.folders.update(team.folders)
+    format_disk()
+    team.does('ann', 'key', 'track', 'disk.img')
+    for name in 'stopped', 'narrowed':
+        team.create('ben', name)
     team.back_up()
+    team.does('ann', 'key', 'freeze', '--key', 'disk.img')
     for options in (), ('--fresh',), ():
         team.does('ann', 'key', 'rotate', '--key', 'release', *options)
     team.create('ann', 'invoices')
@@ -78,7 +86,9 @@ def total():
     put(agent, 'indexed', 'unsaved')
     agent.http('POST', '/v1/transit/keys/late', '{}')
     team.back_up('newer')
-    team.create('ben', 'private')
+    team.does('ben', 'key', 'split', '--name', 'private', input='text')
+    team.does('ben', 'key', 'freeze', '--key', 'stopped')
+    team.does('ben', 'key', 'disallow', '--key', 'narrowed', '--to', 'ben', '--op', 'sign')
 
     text = team.lose(list(vaults()))
     ok('the replacement says that agents wait', 'now wait for a restore' in text, text)
@@ -92,7 +102,9 @@ def total():
     check_waiting(agent, 'before the confirmation')
     ok('a restored backup cannot be passed over', team.confirm('--no-restore').returncode == 2)
 
-    team.does('ann', 'constellation', 'confirm', '--backup', 'newer', '--out', 'request')
+    done = team.at('ann', 'constellation', 'confirm', '--backup', 'newer', '--out', 'request')
+    ok('a disk that this desk froze is named', 'disk.img stays frozen' in done.stderr, said(done))
+    ok('the requester is warned of other tracked items', '(tracked items)' in done.stderr, said(done))
     done = team.at('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
     report, _, further = done.stderr.partition('further losses')
     for line in ('LOST      invoices', 'BEHIND    release: a repair derives version 2 again', 'LOST      late',
@@ -101,6 +113,13 @@ def total():
     ok("and what only the signer's folder knows", further.count('LOST') == 1 and 'private' in further, said(done))
     team.does('ann', 'team', 'apply', 'signed')
     team.does('ann', 'constellation', 'confirm')
+    ok('the disk stays shut', luks('open', '--test').returncode == 1)
+    for name in 'stopped', 'narrowed':
+        ok(f'the key that the signer {name} stays frozen', f'CHANGED   {name} stays frozen' in further and
+           'frozen' in team.at('ann', 'drill', '--key', name, '--json').stdout and
+           team.at('ben', 'sign', '--key', name, input='text').returncode, further)
+    done = team.at('ben', 'key', 'recover', '--key', 'private')
+    ok("the stored report has the signer's loss", 'private was lost with the vaults' in done.stderr, said(done))
     team.at('ben', 'wrap', '--key', 'orders', input='data')
     encrypt(agent, 'cards')
     team.at('ann', 'repair', '--all')
@@ -132,17 +151,31 @@ def stale_survivor(old_format=False):
         team.does('ann', 'key', 'split', '--name', name, '--descriptor', name + '.key', input=name)
         team.does('ann', 'key', 'track', name + '.key')
     put(agent, 'db', 'stale')
+    for name in 'again', 'removed':
+        put(agent, name, 'first')
+    agent.http('DELETE', '/v1/secret/metadata/again')
+    for name in 'rotated', 'stopped':
+        team.create('ben', name, 'aes256_gcm', '--replicas', '4')
     stop(survivor)
-    put(agent, 'db', 'saved')
+    for name in 'db', 'again':
+        put(agent, name, 'saved')
+    team.at('ben', 'key', 'rotate', '--key', 'rotated')
+    team.at('ben', 'key', 'freeze', '--key', 'stopped')
+    blob = team.does('ben', 'wrap', '--key', 'rotated', input='data')
     agent.stop()
     team.does('ann', 'dev', 'up')
-    team.back_up()
+    team.does('maintainer', 'constellation', 'backup', 'backups')
+    team.does('agent1', 'kv', 'delete', '--all', 'secret/removed')
     team.does('ann', 'key', 'freeze', '--descriptor', 'frozen.key')
     team.lose(others)
-    team.at('ann', 'repair', '--all')
+    done = team.at('ann', 'repair', '--all')
+    ok('a repair says that it waits', done.returncode and 'no lost copy is replaced' in said(done), said(done))
+    team.does('ann', 'constellation', 'confirm', '--no-restore', '--out', 'unsigned')
     ok('a surviving key keeps working', team.at('ann', 'sign', '--key', 'everywhere', input='text').returncode == 0)
     team.recover()
-    done = team.confirm()
+    done = team.confirm('--backup', 'backups')
+    ok('the quorum reads of a later removal', done.stderr.count('REMOVED') == 1 and
+       'REMOVED   secret/removed' in done.stderr, said(done))
     ok('tracked descriptors tell similar shares apart', done.returncode == 0 and 'frozen stays frozen' in done.stderr,
        said(done))
     codes = [team.at('ann', 'key', 'recover', '--descriptor', name + '.key').returncode
@@ -150,6 +183,59 @@ def stale_survivor(old_format=False):
     ok('only the frozen one stays frozen', codes[0] and not codes[1], codes)
     agent = team.agent()
     ok('the backup outranks a survivor that missed a write', has_value(agent, 'db', 'saved'), get(agent, 'db'))
+    ok('and an earlier removal', has_value(agent, 'again', 'saved'), get(agent, 'again'))
+    ok('but no later one', get(agent, 'removed')[0] == 404, get(agent, 'removed'))
+    repair = said(team.at('ann', 'repair', '--all'))
+    done = team.at('ben', 'unwrap', '--key', 'rotated', input=blob)
+    ok('a rotation that the survivor missed is back', done.stdout == 'data', said(done), repair)
+    done = team.at('ben', 'wrap', '--key', 'stopped', input='data')
+    ok('so is a freeze', done.returncode and 'frozen' in done.stderr, done.stderr, repair)
+
+
+def lost_versions():
+    team = Team()
+    agent = team.agent()
+    put(agent, 'db', 'saved')
+    put(agent, 'other', 'saved')
+    agent.stop()
+    team.create('ann', 'unrecorded', 'ed25519', '--threshold', '2')
+    kv_key, = (item['name'] for item in team.status()['items'] if item['name'].startswith('pleiad.kv.'))
+    team.back_up()
+    team.does('ann', 'key', 'rotate', '--fresh', '--key', kv_key)
+    copy = shutil.copy(team.folder('ann') + '/keys/unrecorded.key', '.')
+    team.does('ann', 'key', 'rotate', '--fresh', '--key', copy)
+    agent = team.agent()
+    put(agent, 'db', 'unreadable')
+    team.lose(list(vaults())[1:])
+    team.recover()
+    done = team.confirm()
+    for name in kv_key, 'secret/db', 'unrecorded':
+        ok(f'the quorum reads that {name} lost a version', f'LOST      {name}: version 2\n' in done.stderr, said(done))
+    lost = [item['name'] for item in team.status()['items'] if item['verdict'] == 'lost']
+    ok('the status counts only that secret as lost', lost == ['secret/db'], lost)
+
+    restored = done.stderr
+    team.back_up()
+    team.lose(sorted(vaults(), key=lambda vault: vault[:16] in restored)[:3])
+    team.recover()
+    done = team.confirm()
+    ok('a survivor of an earlier restore is not counted', 'restore of 3 vaults' in done.stdout, said(done))
+
+
+def only_survivor():
+    team = Team()
+    agent = team.agent()
+    put(agent, 'db', 'unreadable')
+    team.create('ann', 'everywhere', 'ed25519', '--replicas', '4')
+    team.lose(list(vaults())[1:])
+    done = team.at('ann', 'constellation', 'confirm', '--no-restore', '--out', 'request')
+    ok("the report has the survivor's secret", 'LOST      secret/db' in done.stderr, said(done))
+    team.does('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
+    team.does('ann', 'team', 'apply', 'signed')
+    response = agent.http('GET', '/v1/secret/metadata/db')
+    ok('its record is copied once the quorum has signed', response[0] == 200, response)
+    repair = said(team.at('ann', 'repair', '--all'))
+    ok('a repair copies the key', team.at('ann', 'drill', '--key', 'everywhere').returncode == 0, repair)
 
 
 def taken_name():
@@ -190,4 +276,4 @@ def no_backup():
 
 
 play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
-      'taken': taken_name, 'none': no_backup}[sys.argv[1]], end)
+      'taken': taken_name, 'none': no_backup, 'survived': only_survivor, 'versions': lost_versions}[sys.argv[1]], end)

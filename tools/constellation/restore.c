@@ -129,6 +129,10 @@ static int propose(struct confirmation *c)
         return tool_fail_with(c->t, c->team.h.dir, e,
                               "nothing was confirmed, because that could unfreeze keys which must "
                               "stay frozen; --force accepts that");
+    if (!c->vaults)
+        tool_note(c->t, "WARNING: KV secrets that only survivors have may look unused from when "
+                        "this request is applied until they are copied; stop their writers until "
+                        "an administrator has run `pleiad repair --all`");
     if (e == PL_OK || some)
         e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault,
                                                          .restores = c->vaults, .losses = losses));
@@ -175,6 +179,7 @@ int tool_confirm_restore(struct tool *t)
     if (e != PL_OK)
         return tool_use_fail(t, c.team.h.dir, e);
     const bool awaited = pl_hsm_awaits_restore(c.hsm);
+    const size_t restored = c.vaults;
     code = check_order(&c, awaited);
     if (code < 0 && (c.vaults || awaited))
         code = propose(&c);
@@ -186,10 +191,12 @@ int tool_confirm_restore(struct tool *t)
         printf("{\"confirmed\":%zu}\n", c.confirmed);
     else if (tool_flag(t, "no-restore"))
         printf("The team awaits no restore. Run `pleiad repair --all` next.\n");
+    else if (!restored)
+        printf("The restore is already confirmed. Run `pleiad repair --all` next.\n");
     else
-        printf("The restore of %zu vaults is confirmed. Run `pleiad repair --all` next.\n"
+        printf("The restore of %zu vault%s is confirmed. Run `pleiad repair --all` next.\n"
                "Keys with a later change or another owner stay frozen; `pleiad key list` shows "
                "them.\n",
-               c.confirmed);
+               restored, restored == 1 ? "" : "s");
     return TOOL_DONE;
 }

@@ -1,5 +1,6 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
+#include "pleiad/restore.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"
@@ -228,6 +229,13 @@ static int leave_request(struct tool *t, const struct tool_team *team,
     return given ? TOOL_DONE : TOOL_REFUSED;
 }
 
+/* The survivors' KV records may be copied only once the quorum has given up the backup. */
+static bool gives_up_backup(const struct pl_approval *request)
+{
+    const struct pl_bytes report = pl_approval_losses(request);
+    return report.n && !pl_json_member(pl_span(report.p, report.n), "backup").n;
+}
+
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request)
 {
     static struct pl_report report;
@@ -235,6 +243,8 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
     tool_report_failures(t, &report);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
+    if (request && gives_up_backup(request))
+        tool_team_fill_vaults(t, &team->h);
     if (pl_team_about(team->team)->upgraded &&
         pl_span_is(tool_roster_field(team, "new_basis"), "true"))
         parts_await_and_warn(t, team);
