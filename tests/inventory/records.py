@@ -28,13 +28,14 @@ def tracked(team):
     team.does('ann', 'key', 'split', '--name', 'db', '--descriptor', 'db.key', input='secret')
     team.does('ann', 'key', 'track', 'db.key')
     constellation.replace(next(iter(constellation.vaults())))
-    for program in PLEIAD, *sys.argv[1:]:
+    # A released program cannot have the share rebuilt, and no program may reshare it.
+    for program in *sys.argv[1:], PLEIAD:
         done = run(program, 'repair', '--all')
-        ok('a repair leaves a tracked descriptor alone', 'keys: ' in done.stdout.replace('key: ', 'keys: ')
-           and items(team) == {'db.key': ('degraded', 1)}
+        ok('a repair keeps a tracked descriptor valid', 'keys: ' in done.stdout.replace('key: ', 'keys: ')
+           and items(team) == {'db.key': ('ok', 2) if program == PLEIAD else ('degraded', 1)}
            and team.does('ann', 'key', 'recover', '--descriptor', 'db.key') == 'secret', said(done))
     approval = team.approval('ann', 'approval', 'request', '--op', 'delete', '--descriptor', 'db.key')
-    team.at('ann', 'key', 'delete', '--descriptor', 'db.key', *approval)  # the replaced vault cannot confirm it
+    team.does('ann', 'key', 'delete', '--descriptor', 'db.key', *approval)
     ok('once its copies are deleted, a repair stops tracking it', 'stop tracking' in team.does('ann', 'repair', '--all')
        and 'stop tracking' not in team.does('ann', 'repair', '--all') and items(team) == {})
 

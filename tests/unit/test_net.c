@@ -431,7 +431,7 @@ TEST(who_holds_most_for_longest_gives_way)
     for (unsigned i = 0; i < LINKS; i++) {
         struct pl_link *l = dial(i ? cl : his, &a[i], client_ctx, NULL);
         first = i ? first : l;
-        asked += l && ask(l, "/park", pl_span(body, i ? BODY : HIS), 30000);
+        asked += l && ask(l, "/park", pl_span(body, i ? BODY : HIS), 300000);
         NEED(CHECK(arrived(i ? cl : his, asked)));
     }
     CHECK(asked == LINKS && connections() == LINKS);

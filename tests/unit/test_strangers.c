@@ -26,6 +26,7 @@ static const char *body_of(const char *route, const char *request)
         {"batch", "{\"items\":[{\"data\":\"\"}]}"},
         {"transfer", "{\"offer\":{},\"vault_id\":"
                      "\"0000000000000000000000000000000000000000000000000000000000000000\"}"},
+        {"rebuild", "{\"evidence\":[],\"offers\":[],\"split\":\"AA\",\"step\":\"open\"}"},
         {"stage", "{\"document\":{}}"},
         {"retire", "{\"profile\":\"v1\"}"},
         {"explain", "{\"op\":\"export\"}"}};

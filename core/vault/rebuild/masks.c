@@ -47,7 +47,7 @@ static pl_err masked_new(struct masked *out, const struct pl_env *env, size_t n)
 {
     *out = (struct masked){pl_arena_take(env->secrets, n + PL_GCM_TAG_BYTES), n};
     PL_REQUIRE(out->xy, NO_MEMORY);
-    memset(out->xy, 0, n);
+    pl_wipe(out->xy, n);
     return PL_OK;
 }
 
