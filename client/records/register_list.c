@@ -1,6 +1,7 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
 #include "client/records/bundle.h"
+#include "client/records/given_up.h"
 #include "client/records/guarded_internal.h"
 #include "client/records/pins.h"
 #include "client/vault_list/team.h"
@@ -155,7 +156,8 @@ static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, si
         return PL_OK;
     listed->holders = (order > 0 ? 0 : listed->holders) | UINT64_C(1) << vault;
     listed->ballot = v->ballot;
-    listed->removed = v->removed;
+    struct pl_rd payload = pl_rd(v->payload);
+    listed->removed = v->removed && pl_rd_be64(&payload) < PL_VERSION_GIVEN_UP;
     listed->joint = !pl_sets_are_current(reg, v->sets);
     memcpy(listed->id, v->id, sizeof(listed->id));
     memcpy(cell->name, v->name, sizeof(cell->name));

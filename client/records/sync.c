@@ -1,4 +1,5 @@
 /* Opening a record, its lease, and pushing. */
+#include "client/records/given_up.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
@@ -274,6 +275,9 @@ static uint64_t next_version(const struct pl_sync *r)
     struct pl_rd payload = pl_rd(r->cell.value.payload);
     const uint64_t theirs = pl_rd_be64(&payload), ours = r->cached.bundle.version;
     const uint64_t highest = theirs > ours ? theirs : ours;
+    if (r->removing && highest < PL_VERSION_GIVEN_UP &&
+        pl_key_is_lost(r, pl_payload_file(r->cell.value.payload, PL_STORE_KEY)))
+        return PL_VERSION_GIVEN_UP;
     /* A forged value hides the versions that other folders have seen. None has counted this far. */
     if (r->overruled && highest < (uint64_t)time(NULL))
         return (uint64_t)time(NULL);
