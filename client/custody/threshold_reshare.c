@@ -3,6 +3,7 @@
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
+#include "pleiad/restore.h"
 #include "policy/params.h"
 #include "policy/transfer.h"
 
@@ -602,9 +603,12 @@ pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c
     r->outcome.members = r->view.m.n;
     r->outcome.generation = r->view.m.generation;
     *out = r->outcome;
-    /* The owners have given up the versions that cannot be derived again. */
+    /* The owners have given up the versions that cannot be derived again. Those that a restore
+     * has lost were in use, so the record keeps their numbers for the next rotation to skip. */
+    const bool skips = pl_anchor_has_losses(c->run->anchor) &&
+                       c->plan.version < pl_threshold_last_version(r->view.m.type);
     const struct pl_version_range newest = pl_membership_range(&r->view.m, r->view.m.epochs);
-    if (order->force && c->plan.version > newest.last) {
+    if (order->force && !skips && c->plan.version > newest.last) {
         const uint32_t derived = pl_derived_last(&c->plan.derived, newest.first);
         c->plan.version = derived > newest.last ? derived : newest.last;
         c->plan.derived = (struct pl_derived){0};

@@ -54,8 +54,8 @@ def survivor_ahead(custodians, keys):
         refused('nor does one administrator', ann('key', 'reshare', '--key', name, '--force'), 'takes 2 administrators')
         done = reshare_by_quorum(name, '--force')
         ok('the quorum does', done.returncode == 0, said(done))
-    repair([keys])
     keys.rotate()
+    repair([keys])
     for vault_id in list(vaults()):
         desks.stop(vault_id)
     pleiad('dev', 'up')
