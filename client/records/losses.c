@@ -255,6 +255,17 @@ static pl_err explain_awaited(pl_err e, const struct pl_hsm_key *key, const char
                           key->name);
 }
 
+static bool may_be_newer(const struct pl_hsm_key *key, int64_t backup_s)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_statement m;
+    return pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)) == PL_OK &&
+           pl_parse(&memory, PL_API_key_statement, &m,
+                    pl_json_member(d.m.vaults.v->statement, "statement")) == PL_OK &&
+           m.has_created_latest && m.created_latest >= backup_s;
+}
+
 /* A vault that lacks a key answers as it does to a caller without rights. */
 static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const char *detail)
 {
@@ -268,6 +279,10 @@ static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const cha
     if (!l || !l->m.has_backup || pl_err_code(e) == PL_E_STATE)
         return pl_hsm_explain(e, "%s", detail);
     pl_time_format(date, l->m.backup);
+    /* An agent passes on no detail of a denial. */
+    if (key->hsm->waits_for_restore && pl_err_code(e) == PL_E_DENIED &&
+        may_be_newer(key, l->m.backup))
+        e = PL_FAIL(RESTORE_LOST);
     return pl_hsm_explain(e, "%s was lost if it is newer than the restored backup of %s%s%.600s",
                           key->name, date, *detail ? "; otherwise: " : "", detail);
 }
