@@ -3,6 +3,8 @@
  * The loop then gives it to the other copies, now or in a later repair. */
 #include "client/custody/custody.h"
 #include "client/records/kv_entry.h"
+#include "client/vault_list/team.h"
+#include "policy/backup.h"
 #include "pleiad/admin.h"
 
 #include <stdio.h>
@@ -46,6 +48,41 @@ static bool has_live_holder(const struct pl_plan *p)
     return false;
 }
 
+static bool is_restored(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return copy->successor && pl_roster_restored(pl_anchor_roster(c->run->anchor), copy->vault_id);
+}
+
+static bool has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
+{
+    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
+           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
+}
+
+static bool lacks_later_policy(const struct pl_plan *p, const struct pl_copy *copy)
+{
+    PL_EACH_COPY(other, p)
+        if (pl_copy_stays(other) && has_other_policy(copy, other->policy))
+            return true;
+    return has_other_policy(copy, p->policy);
+}
+
+/* The record has only a digest of the later policy, so a person must repeat the change. */
+static pl_err require_later_policy(struct pl_custody *c)
+{
+    bool restored = false;
+    PL_EACH_COPY(copy, &c->plan)
+        restored |= is_restored(c, copy);
+    PL_TRY(restored ? pl_custody_survey(c) : PL_OK);
+    PL_EACH_COPY(copy, &c->plan)
+        if (is_restored(c, copy) && copy->state == PL_COPY_FROZEN &&
+            lacks_later_policy(&c->plan, copy))
+            return pl_hsm_explain(PL_FAIL(STATE),
+                                  "a restore has undone changes of its policy; first repeat all of "
+                                  "them, or choose its policy with `pleiad policy set`");
+    return PL_OK;
+}
+
 /* Whether the change replaces the recorded one. A freeze never ends a deletion, and vaults refuse
  * to destroy a key that is not deleted, so the loop must not do that either. */
 static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change change)
@@ -63,7 +100,7 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
         PL_TRY(pl_custody_survey(c));
         *out_wanted = !has_live_holder(&c->plan);
     }
-    return PL_OK;
+    return change == PL_HSM_UNFREEZE ? require_later_policy(c) : PL_OK;
 }
 
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,

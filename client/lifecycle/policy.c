@@ -8,6 +8,8 @@
 #include "client/records/wanted.h"
 #include "client/split.h"
 #include "client/store/stored.h"
+#include "client/vault_list/team.h"
+#include "policy/backup.h"
 #include "policy/change.h"
 
 #include <stdio.h>
@@ -103,7 +105,7 @@ static bool has_digest(const struct pl_admin *a, const struct pl_policy *p,
 }
 
 /* Each vault applies a promotion or a retirement to the policy that it has. The result must not
- * become the wanted policy if that may be one which a lagging vault has kept. */
+ * become the wanted policy if that may be one which a lagging or restored vault has kept. */
 static bool starts_from_wanted(const struct pl_admin *a, const struct pl_wanted *w,
                                const uint8_t result[static 32])
 {
@@ -112,7 +114,7 @@ static bool starts_from_wanted(const struct pl_admin *a, const struct pl_wanted 
         const struct pl_update_seat *s = &a->update.at[i];
         if (s->next && !has_digest(a, s->next, result))
             return false;
-        answering += s->next != NULL;
+        answering += s->next && !pl_roster_restored(pl_anchor_roster(a->key.anchor), s->vault_id);
         current += has_digest(a, s->was, w->m.policy) || has_digest(a, s->next, w->m.policy);
     }
     return current > 0 || (!w->m.has_change && (!w->m.has_policy || answering > 1));

@@ -131,7 +131,7 @@ static bool is_authoritys(const struct record *r)
 {
     const struct pl_policy *p = r->policy->policy;
     const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
-    return r->accepted != 0 && (owners & (owners - 1)) == 0 && (r->birth.consents & owners) &&
+    return (owners & (owners - 1)) == 0 && (r->birth.consents & owners) &&
            pl_policy_principal(p, (size_t)__builtin_ctzll(owners))->kind == PL_KIND_TEAM;
 }
 
@@ -141,7 +141,14 @@ bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELI
     for (unsigned i = 0; i < PL_BELIEFS; i++)
         stale |= (r->accepted < since[i] || r->accepted == 0) &&
                  pl_policy_hangs_on(r->policy->policy, (enum pl_belief)i);
-    return stale && !is_authoritys(r);
+    return stale && (r->accepted == 0 || !is_authoritys(r));
+}
+
+/* A team's restored key that the confirmation leaves frozen. */
+static bool is_held_back(const struct record *r)
+{
+    return r->accepted == 0 && r->state == PL_STATE_FROZEN && !r->birth.awaits_confirmation &&
+           is_authoritys(r);
 }
 
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS])
@@ -152,11 +159,12 @@ enum pl_state pl_record_state(const struct record *r, const uint64_t since[stati
 }
 
 /* Whatever a frozen key allows, an active one does, too. Its policy can be replaced where something
- * can be taken away; but not while it is stale, when nobody knows who its principals are. */
+ * can be taken away; but not while it is stale, when nobody knows who its principals are. The
+ * team can repeat a change that a restore has undone, and the key then stays stale. */
 pl_err pl_record_next(enum pl_state *out, const struct record *r,
                       const uint64_t since[static PL_BELIEFS], enum pl_op op)
 {
-    const bool mends = op == PL_OP_UPDATE_POLICY && !pl_record_stale(r, since);
+    const bool mends = op == PL_OP_UPDATE_POLICY && (!pl_record_stale(r, since) || is_held_back(r));
     const enum pl_event event = mends ? PL_EVENT_NARROW : pl_op_row(op)->event;
     *out = r->state;
     /* A ceremony generates a prepared key. Its first parcels are subject to pl_check_transfer(). */
@@ -174,7 +182,9 @@ void pl_record_date(struct record *r, const struct change *ch, uint64_t index)
     const enum pl_event event = pl_op_row(ch->op)->event;
     r->last = index;
     r->born = event == PL_EVENT_CREATE ? index : r->born;
-    if (ch->kind == PL_ENTRY_RETURNED)
+    /* A new policy does not accept a restored key. The index is 0 until the entry is written. */
+    if (ch->kind == PL_ENTRY_RETURNED ||
+        (ch->op == PL_OP_UPDATE_POLICY && (r->accepted == 0 || index == 0)))
         return;
     if (event == PL_EVENT_CREATE || event == PL_EVENT_UNFREEZE || event == PL_EVENT_CHANGE)
         r->accepted = index;

@@ -216,6 +216,9 @@ static void explain_state(struct pl_turn *t)
     if (t->record->birth.awaits_confirmation)
         pl_wr_str(&why, " because it was restored from a backup; `pleiad constellation confirm` "
                         "unfreezes the team's keys");
+    else if (s == PL_STATE_FROZEN && t->record->accepted == 0 &&
+             pl_policy_names_team(t->policy->policy))
+        pl_wr_str(&why, ", and has not been unfrozen since it was restored");
     else if (s == PL_STATE_FROZEN && stale)
         pl_wr_str(&why, "; the vault's trust settings changed, and an owner accepts the change "
                         "by unfreezing the key");
