@@ -156,10 +156,25 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
         say_remedy(p, e, what, left < e->total);
 }
 
+static const char *key_name(const struct pl_health_entry *e)
+{
+    return (e->kv_key ? e->kv_key : e)->key.name;
+}
+
+static void say_survivor_ahead(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    char command[sizeof("pleiad key reshare --force --key  --request FILE") + PL_NAME_MAX];
+    (void)snprintf(command, sizeof(command), "pleiad key reshare --force --key %s --request FILE",
+                   key_name(e));
+    say(p, command,
+        "a surviving vault has a newer share than the restored ones; restore a newer backup, or "
+        "have the quorum give up that share and any versions that only it has");
+}
+
 static void say_lost_versions(struct pl_problem *p, const struct pl_health_entry *e)
 {
     char command[sizeof("pleiad key rotate --fresh --key ") + PL_NAME_MAX];
-    (void)snprintf(command, sizeof(command), "pleiad key rotate --fresh --key %s", e->key.name);
+    (void)snprintf(command, sizeof(command), "pleiad key rotate --fresh --key %s", key_name(e));
     say(p, command, "%s; without one, go on with a fresh version", e->key.warning);
 }
 
@@ -221,6 +236,22 @@ static enum pl_health_status status_of(enum pl_item_verdict verdict)
                                                                        : PL_HEALTH_DEGRADED;
 }
 
+static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (e->undone)
+        say(p, "", "%s", e->undone);
+    else if (e->survivor_ahead && !pl_tally(e).suspended)
+        say_survivor_ahead(p, e);
+    else if (e->key.repairable || e->unfinished || e->lacks_copy)
+        say_repairable(p, e);
+    else if (e->lost_versions)
+        say_lost_versions(p, e);
+    else if (e->revived)
+        say_revived(p, e);
+    else
+        say_other(p, e);
+}
+
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
@@ -242,14 +273,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say(out, "pleiad constellation confirm", "frozen until the restore is confirmed");
     else if (frozen_by(e, "configuration"))
         say(out, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
-    else if (e->key.repairable || e->unfinished || e->lacks_copy)
-        say_repairable(out, e);
-    else if (e->lost_versions)
-        say_lost_versions(out, e);
-    else if (e->revived)
-        say_revived(out, e);
     else
-        say_other(out, e);
+        say_degraded(out, e);
     return *out->text != '\0';
 }
 

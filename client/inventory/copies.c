@@ -4,6 +4,7 @@
 #include "client/split.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
+#include "policy/backup.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -67,6 +68,8 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
 {
     e->wanted_version = (uint32_t)m->version;
     e->wanted_min_version = (uint32_t)m->min_version;
+    if (!m->has_change)
+        memcpy(e->wanted_policy, m->policy, sizeof(e->wanted_policy));
     e->derived = pl_wanted_derived(m);
     e->wanted_state = m->has_state ? state_after(m->state) : NULL;
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING) && m->copies > e->key.holders)
@@ -163,6 +166,22 @@ static void check_retired(struct pl_health *h, struct pl_health_entry *e,
     pl_health_warn(h, e,
                    pl_health_text(h, "the versions below %u were retired, and are still usable",
                                   (unsigned)e->wanted_min_version));
+}
+
+static void check_undone(struct pl_health *h, struct pl_health_entry *e,
+                         const struct pl_copy_health *c)
+{
+    if (!c->at_successor || !pl_state_is_live(c->holder.state, c->holder.frozen_by) ||
+        !pl_roster_restored(pl_anchor_roster(h->hsm->anchor), c->vault->place.vault_id))
+        return;
+    if (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0 && !e->unfinished)
+        e->undone = "a restore has undone its deletion; delete it again";
+    else if (c->has_policy && !pl_span_zero(PL_ARR(e->wanted_policy)) &&
+             memcmp(c->policy, e->wanted_policy, sizeof(c->policy)) != 0)
+        e->undone = "a restore has undone changes of its policy; repeat all of them, or choose its "
+                    "policy with `pleiad policy set`";
+    if (e->undone)
+        pl_health_warn(h, e, e->undone);
 }
 
 static void compare(struct pl_health *h, struct pl_health_entry *e, struct pl_copy_health *c)
@@ -359,6 +378,7 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
         pl_health_judge(h, e, i);
         compare(h, e, &e->copy[i]);
         check_retired(h, e, &e->copy[i]);
+        check_undone(h, e, &e->copy[i]);
         compare_with_wanted(h, e, &e->copy[i].holder);
         check_lost(h, e, &e->copy[i]);
         e->copy[i].presence = presence_of(h, &e->copy[i]);

@@ -118,6 +118,7 @@ struct pl_health_entry {
     const char *contest;      /* who has contested or disputed its name; NULL: nobody */
     const char *forged_pin;   /* a vault whose pin gives the key other contents; NULL: none */
     const char *lost_because; /* of a KV value without holders; may be NULL */
+    const char *undone;       /* what a restore has undone, and the remedy; may be NULL */
     int64_t created_s;        /* of a typed key; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
     bool reshared;            /* it is tracked, and so are later shares of it */
@@ -132,6 +133,7 @@ struct pl_health_entry {
     bool has_former;          /* a former copy of it is not deleted */
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */
+    bool survivor_ahead;      /* a member has a newer share than the restored ones */
     bool lacks_copy;          /* one of its vaults has left */
     bool takes_cards;         /* pl_descriptor_takes_cards() */
     bool hidden;              /* some vault has a copy that it does not list to the caller */
@@ -142,6 +144,7 @@ struct pl_health_entry {
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version, wanted_min_version;
+    uint8_t wanted_policy[32];
     struct pl_derived derived;
     const char *wanted_state; /* "frozen", "deleted" or "destroyed"; otherwise NULL */
 };

@@ -40,6 +40,11 @@ struct pl_tally pl_tally(const struct pl_health_entry *e)
     return count(e, &(struct assumption){0});
 }
 
+static bool needs_change(const struct pl_health_entry *e)
+{
+    return e->unfinished || e->undone || (e->key.threshold && e->key.repairable);
+}
+
 static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct pl_health_entry *e,
                                        const struct pl_tally *t)
 {
@@ -47,7 +52,8 @@ static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct p
     if (t->possible + (t->affected ? 0 : t->deleted) < e->need.to_survive)
         return PL_VERDICT_LOST;
     if (t->suspended && !t->active)
-        return t->possible < e->total || e->unfinished ? PL_VERDICT_DEGRADED : PL_VERDICT_SUSPENDED;
+        return t->possible < e->total || needs_change(e) ? PL_VERDICT_DEGRADED
+                                                         : PL_VERDICT_SUSPENDED;
     if (t->ready + t->hidden < e->need.to_use || h->witness_margin < 0)
         return PL_VERDICT_UNAVAILABLE;
     if (t->ready + t->hidden < e->total || *e->key.warning)

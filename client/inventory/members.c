@@ -44,6 +44,20 @@ static void lacks_share(struct pl_health_entry *e, struct pl_copy_health *c, pl_
     e->key.repairable = true;
 }
 
+/* Members that have voted can still follow the newer share, but restored ones cannot. */
+static bool is_survivor_ahead(const struct pl_health_entry *e,
+                              const struct pl_share_health *present)
+{
+    bool ahead = false, restored = false;
+    PL_EACH_HOLDER(c, e) {
+        if (c->share.voted)
+            return false;
+        ahead |= c->share.member && c->share.generation > present->generation;
+        restored |= c->at_successor && same_membership(&c->share, present);
+    }
+    return ahead && restored;
+}
+
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_share_health *present = present_membership(e);
@@ -66,6 +80,7 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
             e->key.repairable = true;
         }
     }
+    e->survivor_ahead = present && is_survivor_ahead(e, present);
     e->key.vacancies = e->total > e->key.holders ? e->total - e->key.holders : 0;
     if (e->key.vacancies) {
         pl_health_warn(h, e, "a vault was down when it was created");

@@ -120,6 +120,8 @@ const char *pl_health_vendors(struct pl_health *h, const struct pl_health_entry 
     if (!e->key.threshold && !is_rented(e))
         return "";
     take_vendors(&v, h, e);
+    if (!v.members)
+        return "";
     pl_vendors_describe(text, &v);
     return pl_health_text(h, "%s", text);
 }

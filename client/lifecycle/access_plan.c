@@ -90,7 +90,8 @@ static pl_err edit_all(struct pl_access_edit *out, const struct pl_policy **out_
         PL_TRY(pl_admin_digest(answered ? other : first, a->app->crypto, e->policy));
         if (answered && strcmp(first, other) != 0)
             return pl_access_refuse(a->app, PL_FAIL(CHANGE_ALONE),
-                                    "the vaults have different policies; run `pleiad repair`");
+                                    "the vaults have different policies; run `pleiad repair`, or "
+                                    "after a restore choose one with `pleiad policy set`");
         *out_base = answered++ ? *out_base : s->was;
     }
     PL_REQUIRE(answered > 0 && answered >= a->update.k, RECOVER_FEW);

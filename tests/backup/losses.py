@@ -275,5 +275,7 @@ def no_backup():
     ok('the agent writes again', response[0] == 200 and has_value(agent, 'db', 'new'), response)
 
 
-play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
-      'taken': taken_name, 'none': no_backup, 'survived': only_survivor, 'versions': lost_versions}[sys.argv[1]], end)
+if __name__ == '__main__':
+    play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
+          'taken': taken_name, 'none': no_backup, 'survived': only_survivor,
+          'versions': lost_versions}[sys.argv[1]], end)

@@ -8,6 +8,10 @@ foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 've
   test('backup_losses_' + story, find_program('losses.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
+foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved']
+  test('backup_aftermath_' + story, find_program('aftermath.py'), args: story, env: reference_env,
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
+endforeach
 test('backup_contested', find_program('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
