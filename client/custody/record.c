@@ -248,7 +248,8 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
     memcpy(p->policy, m->policy, sizeof(p->policy));
     c->creating = m->creating;
     /* Another program may have added replicas, and an interrupted command may be removing one. */
-    p->copies = pl_plan_staying(p) + p->moves;
+    const bool replaces = p->doubts_record && m->has_leaving && entry_of(c, m->leaving);
+    p->copies = pl_plan_staying(p) + (p->moves || replaces);
     if (m->copies > p->copies && pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
         p->copies = (unsigned)m->copies;
     PL_EACH_COPY(copy, p) {

@@ -247,6 +247,10 @@ static pl_err remove_group(struct pl_roster_draft *d, const char *group, const c
                    ? PL_OK
                    : refuse("the team has no such member", member);
     }
+    if (strcmp(group, PL_GROUP_MAINTAINERS) == 0)
+        return refuse("this group shows that maintainers may have written records, so remove only "
+                      "its members",
+                      group);
     size_t rows = d->m.groups.n;
     REMOVE_AT(d->in_group, rows, g);
     REMOVE_AT(d->group, d->m.groups.n, g);

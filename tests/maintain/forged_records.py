@@ -43,6 +43,14 @@ def deletion(team):
     ok('a forged deletion only freezes', states == ['frozen', 'frozen'], states, repair)
 
 
+def departure(team):
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=kept', '--replicas=3')
+    repair = forge(team, 'kept', leaving=next(iter(copies('.pleiad/keys/kept.key'))), copies=1)
+    ok('a forged departure costs no replica', len(copies('.pleiad/keys/kept.key')) == 3, repair)
+    done = team.at('ann', 'team', 'remove', 'pleiad.maintainers')
+    ok('the group that causes these doubts stays', 'only its members' in done.stderr, said(done))
+
+
 def tracking(team):
     team.does('ann', 'key', 'split', '--name=disk', '--descriptor=./disk.key', input='a secret')
     team.does('ann', 'key', 'track', './disk.key', '--name=disk')
@@ -53,7 +61,7 @@ def tracking(team):
 def test():
     team = Reference()
     team.does('ann', 'team', 'set', '--quorum=1', *team.quorum())
-    for part in retirement, deletion, tracking:
+    for part in retirement, deletion, departure, tracking:
         part(team)
 
 

@@ -6,7 +6,6 @@ An application keeps an agent busy meanwhile, and the hosts are updated afterwar
 import hashlib
 import json
 import os
-import re
 import shutil
 import subprocess
 
@@ -14,8 +13,8 @@ os.environ['VAULTD'] = os.path.abspath(os.environ['VAULTD'])
 from updates import all_serve, states  # noqa: E402
 
 from application import Application  # noqa: E402
-from desks import (PLEIAD, Agent, at, change, does, end, join, key_of, ok, play, pleiad, read, refused,  # noqa: E402
-                   run, said, until, write)
+from desks import (PLEIAD, Agent, at, change, does, end, join, key_of, ok, play, pleiad, refused,  # noqa: E402
+                   said, write)
 from tpm_host import Host  # noqa: E402
 from world import must, start  # noqa: E402
 

@@ -137,9 +137,10 @@ def dev(*options):
     done = recover()
     ok("an application follows with the same measurement", done.stdout == SECRET, done.stderr)
     done = c.run("repair", "--all")
-    ok("a repair restores the shares, except those that only the application may read",
-       holders("db") == {v["vault_id"] for v in after} and done.stdout.count(b"left:") == 1 and
-       b"left: app" in done.stdout, done.stdout, done.stderr)
+    ok("a repair has both shares rebuilt, also those that only the application may read",
+       done.returncode == 0 and b"2 repaired" in done.stdout and
+       all(f"lost share in vault {v['vault_id'][:8]}".encode() in done.stdout for v in after[2:]),
+       done.stdout, done.stderr)
     usable("the secret is the same")
     done = dev_lose(*after)
     ok("all four are replaced", done.returncode == 0 and len(roster()["lost"]) == 6, done.stderr)
