@@ -291,7 +291,10 @@ def confirm(team, admin):
     """Returns what the second signer has read."""
     request = team.new_name('request')
     team.must(admin, 'constellation', 'confirm', '--out', request)
+    team.insist(team.join, team.colleague(admin), admin)  # All addresses may have changed since their last command.
     signing = team.at(team.colleague(admin), 'approval', 'sign', request, '--yes', '--out', request + '.signed')
+    if signing.returncode:
+        raise Failed(signing.returncode, said(signing))
     team.must(admin, 'team', 'apply', request + '.signed')
     team.must(admin, 'constellation', 'confirm')
     return signing.stderr.partition('further losses')[0]

@@ -104,7 +104,7 @@ def memory(vault_id):
 
 def alter(name, vault_id):
     """Flips a bit of the record and of its pin in the vault's memory, where they follow their `struct cell`."""
-    wanted, found_at, cell = address(name, vault_id), [], struct.Struct('168xQ72xQ24x')
+    wanted, found_at, cell = address(name, vault_id), [], struct.Struct('168xQ72xQ32x')
     for low, data in memory(vault_id):
         for match in re.finditer(re.escape(wanted), data):
             value, pinned = cell.unpack(data[match.start():match.start() + cell.size].ljust(cell.size, b'\0'))
