@@ -154,7 +154,8 @@ static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *list
 
 static pl_err upload(struct pass *s, struct pl_sync *r)
 {
-    const bool pins = s->order->fills && pl_sync_needs_pins(r);
+    /* The review of a restore may yet replace this folder's descriptor, and a pin is final. */
+    const bool pins = s->order->fills && !s->order->confirms_restore && pl_sync_needs_pins(r);
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
     PL_TRY(pl_sync_keep(r));

@@ -138,7 +138,7 @@ def test():
     done = ann('constellation', 'confirm', *BEN)
     ok('the true one does', done.returncode == 0 and signature('signing') == signed, said(done))
     ok("a desk's outdated descriptor gives way to the backup's", recovers('secret', fresh_desk('laptop')) and
-       recovers('secret'))
+       recovers('secret'), said(reviewed), said(done))
     ok('a secret that was reshared after the backup opens by its name', "backup's shares again" in reviewed.stderr and
        recovers('reshared') and recovers('reshared', 'laptop'), said(reviewed))
     done = desks.at('ben', 'repair', '--all')

@@ -13,7 +13,8 @@ def test():
         pleiad('key', 'split', '--name', name, '-k', '2', '-n', '4', '--descriptor', name + '.key',
                input='the secret of ' + name)
     backup()
-    for key in 'disk.img', 'frozen.key', 'one.key':
+    desks.does('ben', 'key', 'freeze', '--key', 'disk.img')  # Ann's folder would remember her own freeze.
+    for key in 'frozen.key', 'one.key':
         pleiad('key', 'freeze', '--key', key)
     pleiad('key', 'delete', '--key', 'deleted.key', *approved('delete', 'deleted.key'))
     pleiad('key', 'disallow', '--to', 'ann', '--op', 'sign', '--key', 'narrowed.key')
