@@ -84,7 +84,8 @@ def test():
     done = ann('repair', '--all')
     ok('nothing is left to repair', done.returncode == 0, said(done))
     counts = json.loads(pleiad('constellation', 'backup', 'later', '--json'))
-    ok("and the predecessors' records are gone", {vault['records'] for vault in counts} == {15}, counts)
+    # Each of the 15 keys has a record, and so does the loss report.
+    ok("and the predecessors' records are gone", {vault['records'] for vault in counts} == {16}, counts)
 
 
 play(test, end)
