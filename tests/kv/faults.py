@@ -73,6 +73,7 @@ def killed(survivor):
 
 def unlisted(agents):
     agents[0].store('kept', 'x')
+    pleiad('team', 'remove', '--group', 'kv', 'ann')
     pleiad('team', 'add', '--role', 'admin', '--quorum', '2', join('cy'), '--sign-with', 'cy/identity.pem')
     outsider = Store('outsider', '.pleiad')
     outsider.call('DELETE', 'secret/metadata/kept')
