@@ -81,6 +81,9 @@ static pl_err read_both(struct pl_descriptor *d, struct pl_app *app)
     pl_input_canonical(&d->copy);
     PL_TRY(pl_wr_end(&d->copy));
     struct pl_api_in in = {.body = pl_wr_span(&d->copy), .scratch = &scratch};
+    /* Anybody can own such a key, so it must never stand in for one that the anchor covers. */
+    PL_REQUIRE(!pl_span_is(pl_json_member(in.body, "typ"), "\"pleiad-owned-key-1\""),
+               GRANT_REQUIRED);
     const bool typed = pl_json_member(in.body, "typ").n > 0; /* a split key's is one level down */
     pl_err e = typed ? read_typed(d, &in) : read_split(d, &in);
     if (app)

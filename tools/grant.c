@@ -5,7 +5,7 @@
 #include "tools/client.h"
 #include "tools/team/team.h"
 #include "tools/policy_set.h"
-#include "tools/use/use.h"
+#include "tools/use/data_owner.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,12 +58,16 @@ static int issue(struct tool *t)
     char first[TOOL_PROFILE_NAME] = "";
     const char *profile = tool_text(t, "profile"), *name = tool_text(t, "name"),
                *owner = tool_text(t, "owner");
-    if (pl_team_is_folder(tool_home_name(t)))
-        return tool_not_for_team(t, "a team has no grants; approve the policy with `pleiad team "
-                                    "add --policy FILE NAME`, and give the application that file");
     int code = tool_policy_set(t, tool_text(t, "policy"), &text, first);
     if (code >= 0)
         return code;
+    if (pl_is_data_owners((struct pl_bytes){text.p, text.n}))
+        return tool_data_grant_issue(t, (struct pl_bytes){text.p, text.n});
+    if (tool_text(t, "identity"))
+        return tool_usage(t, "--identity goes with a data owner's template");
+    if (pl_team_is_folder(tool_home_name(t)))
+        return tool_not_for_team(t, "a team has no grants; approve the policy with `pleiad team "
+                                    "add --policy FILE NAME`, and give the application that file");
     if (!*first)
         only_profile(first, pl_wr_span(&text));
     if (!profile && !*first)
@@ -117,6 +121,8 @@ static int show(struct tool *t)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm_result *grant = NULL;
     pl_err e = tool_read(&text, t->args[0], GRANT_BYTES);
+    if (e == PL_OK && pl_is_data_owners((struct pl_bytes){text.p, text.n}))
+        return tool_data_grant_show(t, (struct pl_bytes){text.p, text.n});
     if (e == PL_OK)
         e = pl_grant_describe(&grant, text.p, text.n);
     if (e == PL_OK) {
@@ -143,12 +149,16 @@ static const struct tool_opt issue_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "NAME",
      .help = "your name in principals.owner (default: me)"},
-    {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .help = "the grant's name"},
+    {.name = "name",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "the grant's name, or that of a data owner's key"},
     {.name = "type",
      .arg = TOOL_CHOICE,
      .meta = "TYPE",
      .choices = TOOL_TYPES(granted),
-     .help = "the type of the keys; the default is raw_share, for `key split`"},
+     .help = "the type of the keys; the default is raw_share, for `key split`, or aes256_gcm for a "
+             "data owner"},
     {.name = "count",
      .arg = TOOL_NUMBER,
      .meta = "N",
@@ -162,18 +172,35 @@ static const struct tool_opt issue_opts[] = {
      .max = 365,
      .help = "the validity period (default 1)"},
     TOOL_MIGRATE_OPT,
+    TOOL_DATA_OWNER_KEY_OPT,
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     {0},
 };
 
 const struct tool_cmd tool_grant[] = {
     {.verb = "issue",
-     .summary = "sign a grant for the listed vaults, offline",
+     .summary = "sign a grant for the listed vaults, or a data owner's template, offline",
      .args = "",
      .opts = issue_opts,
      .example = "pleiad grant issue --policy examples/disk.json --set "
                 "profiles.billing-v1=@billing.profile --out grant.json",
      .run = issue},
+    {.verb = "amend",
+     .summary = "as a data owner, agree to new builds or change your key's state, offline",
+     .args = "GRANT",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = tool_grant_amend_opts,
+     .example = "pleiad grant amend alice.grant --state frozen --out frozen.grant",
+     .run = tool_grant_amend},
+    {.verb = "apply",
+     .summary = "send a data owner's new grant to the vaults",
+     .args = "GRANT",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = tool_grant_apply_opts,
+     .example = "pleiad grant apply frozen.grant --descriptor alice.key",
+     .run = tool_grant_apply},
     {.verb = "show",
      .summary = "verify a grant file and print what it allows",
      .args = "FILE",

@@ -8,6 +8,7 @@ tool_sources += files('audit/acts.c', 'audit/copies.c', 'audit/merged.c', 'audit
 tool_sources += files('key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
   'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/origin.c', 'openpgp/packets.c')
 tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
+tool_sources += files('cli/data_grant.c', 'policy/data_owner.c', 'use/data_owner.c')
 tool_sources += files('policy/new.c')
 tool_sources += files('sim/trial.c')
 subdir('collateral')

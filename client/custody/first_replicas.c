@@ -157,7 +157,7 @@ pl_err pl_activate_source(const struct pl_hsm_key *key, struct pl_meanwhile mean
     return PL_OK;
 }
 
-static pl_err write_delivery(struct pl_wr *out, struct pl_span sealed)
+pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_span source)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_transferred parcel;
@@ -168,6 +168,8 @@ static pl_err write_delivery(struct pl_wr *out, struct pl_span sealed)
                                                             .has_parcel = true,
                                                             .parcel = parcel.parcel,
                                                             .policy = parcel.policy,
+                                                            .has_source = source.n > 0,
+                                                            .source = source,
                                                             .type = parcel.type});
 }
 
@@ -181,7 +183,7 @@ static void deliver(void *arg)
         const struct pl_hsm_result *before = f->copies.answer[i];
         q->replica[i].place = f->run.place[i];
         if (has_answer(&f->parcels, i) && (!before || pl_err_code(before->error) == PL_E_PARCEL) &&
-            write_delivery(&q->body[i], answer_of(&f->parcels, i)) == PL_OK)
+            pl_parcel_delivery(&q->body[i], answer_of(&f->parcels, i), PL_LIT("")) == PL_OK)
             f->copies.vaults |= UINT64_C(1) << i;
     }
     f->copies.path = "/v1/keys";

@@ -42,6 +42,9 @@ PL_CHECKED pl_err pl_first_replicas_adopt(struct pl_custody *c, struct pl_first_
 /* A struct pl_meanwhile for the last write of the record. */
 void pl_first_replicas_describe(void *f);
 
+/* Writes the target's request from the answer of a source, whose import offer may be empty. */
+PL_CHECKED pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed,
+                                     struct pl_span source);
 /* Activates a prepared key that has one vault. KEYS_PENDING if that can still be undone. */
 PL_CHECKED pl_err pl_activate_source(const struct pl_hsm_key *key, struct pl_meanwhile meanwhile);
 

@@ -484,10 +484,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     x->signer = c->self.use[PL_USE_ATTESTATION];
     if (x->claims)
         *x->claims = *pl_session_leaf_claims(&c->session);
-    PL_REQUIRE(replica->signer.type == PL_PUB_NONE ||
-                   (replica->signer.type == x->signer.type &&
-                    memcmp(replica->signer.raw, x->signer.raw, sizeof(x->signer.raw)) == 0),
-               ANCHOR_STATEMENT);
+    PL_TRY(pl_replica_accepts(replica, c));
     c->used_ms = now_ms;
     c->retired = pl_only_observes(c->channel->as); /* the next one is to see fresh evidence */
     if (!x->method) {

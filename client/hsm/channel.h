@@ -80,6 +80,9 @@ void pl_channels_rest(struct pl_channels *all);
 /* Closes every connection and completes every exchange with NET_CANCELLED. */
 void pl_channels_close(struct pl_channels *all);
 
+/* exchange.c: ANCHOR_STATEMENT or GRANT_VAULT unless the connection's vault may get the request. */
+PL_CHECKED pl_err pl_replica_accepts(const struct pl_replica *replica, const struct connection *c);
+
 /* ---- spread.c -------------------------------------------------------------------------------- */
 
 /* x->at is the preferred replica. Changes it to another one if the call is to be spread. */

@@ -8,12 +8,15 @@
 
 #include <semaphore.h>
 
+struct pl_policy;
+
 /* A vault that can answer a request. */
 struct pl_replica {
     struct pl_place place;
     char prefix[64];      /* of request paths: /v1/keys/HANDLE, or empty */
     struct pl_pub signer; /* the attestation key that the vault must have; PL_PUB_NONE: any */
     bool successor;       /* of the vault that the descriptor names; it may not have the key yet */
+    const struct pl_policy *grant; /* a data owner's, which must accept the vault; may be NULL */
 };
 
 /* Who a connection is made as. */

@@ -1,5 +1,8 @@
 /* Sending one request through the engine, and waiting for its result. */
+#include "client/hsm/channel.h"
 #include "client/hsm/round.h"
+#include "client/vault_list/team.h"
+#include "policy/data_owner.h"
 
 #include <string.h>
 
@@ -35,6 +38,21 @@ void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsign
     const int64_t now_ms = pl_now_ms();
     x->deadline_ms = now_ms + (chosen_ms ? chosen_ms : hsm->deadline_ms);
     x->redial_until_ms = !chosen_ms && hsm->default_deadline ? now_ms + RESTART_MS : 0;
+}
+
+pl_err pl_replica_accepts(const struct pl_replica *replica, const struct connection *c)
+{
+    const struct pl_channels *all = c->channel->all;
+    const struct pl_pub *signer = &c->self.use[PL_USE_ATTESTATION];
+    PL_REQUIRE(replica->signer.type == PL_PUB_NONE ||
+                   (replica->signer.type == signer->type &&
+                    memcmp(replica->signer.raw, signer->raw, sizeof(signer->raw)) == 0),
+               ANCHOR_STATEMENT);
+    if (!replica->grant)
+        return PL_OK;
+    return pl_data_owner_accepts_vault(all->app->crypto, replica->grant,
+                                       pl_anchor_roster(all->hsm->anchor),
+                                       pl_session_claims(&c->session), pl_app_now());
 }
 
 /* ---- Any request ----------------------------------------------------------------------------- */

@@ -1,6 +1,7 @@
 /* Opening and closing a pl_hsm: who the caller is, what it trusts, and where the vaults are. */
 #include "client/hsm/silence.h"
 #include "client/vault_list/team.h"
+#include "pleiad/data_owner.h"
 #include "pleiad/signer.h"
 #include "pleiad/vault_list.h"
 
@@ -115,12 +116,29 @@ static pl_err read_anchor_text(struct pl_hsm *hsm, const char *path, bool must_b
     return pl_wr_end(&hsm->anchor_text);
 }
 
+/* A data owner's grant says which key and vaults to trust. The folder only finds the vaults. */
+static pl_err use_grant_as_anchor(struct pl_hsm *hsm)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (!hsm->folder)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant names no vaults; give a folder too");
+    hsm->grant = hsm->anchor_text;
+    hsm->anchor_text = pl_wr_heap(ANCHOR_BYTES);
+    hsm->has_anchor_file = !pl_team_is_folder(hsm->folder);
+    if (!hsm->has_anchor_file)
+        return PL_OK;
+    PL_TRY(pl_hsm_join(path, hsm->folder, "/anchor.json"));
+    return pl_hsm_explain(pl_file_read(&hsm->anchor_text, path, ANCHOR_BYTES), "%s", path);
+}
+
 /* Without a folder, the newest vault list is saved beside the anchor. */
 static pl_err open_anchor_file(struct pl_hsm *hsm, const struct pl_hsm_config *config)
 {
     char path[PL_HSM_PATH_SIZE];
     hsm->has_anchor_file = true;
     PL_TRY(read_anchor_text(hsm, config->anchor, config->measured_anchor));
+    if (pl_is_data_owners((struct pl_bytes){hsm->anchor_text.p, hsm->anchor_text.n}))
+        PL_TRY(use_grant_as_anchor(hsm));
     if (!hsm->folder && pl_hsm_join(path, config->anchor, "") == PL_OK)
         hsm->app->list_folder = realpath(dirname(path), NULL);
     return pl_hsm_read_view(hsm);
@@ -207,6 +225,7 @@ void pl_hsm_close(struct pl_hsm *hsm)
     for (size_t i = 0; i < hsm->spare.n; i++)
         close_borrower(hsm->spare.app[i]);
     pl_wr_free(&hsm->anchor_text);
+    pl_wr_free(&hsm->grant);
     if (!hsm->borrowed)
         pl_app_close(hsm->app);
     if (hsm->losses)

@@ -32,6 +32,8 @@ struct pl_hsm {
     bool default_deadline;              /* the caller chose none */
     struct pl_silence *_Atomic silence; /* a list that only grows; see silence.h */
     bool anchor_measured;
+    struct pl_wr
+        grant;     /* a data owner's that was given as the anchor; only its key can be opened */
     bool borrowed; /* `app` and `anchor` are the caller's, and there is no `io_app` */
 
     /* The newest view of the vaults. A refresh may replace it at any time unless `lock` is held.
@@ -81,6 +83,7 @@ struct pl_hsm_key {
     uint8_t commitment[32];
     bool exportable, fault_check;
     struct pl_wr descriptor;
+    struct pl_policy *grant; /* of a data owner's key; otherwise NULL */
     struct pl_replica *replica;
     size_t replicas;
     unsigned threshold;             /* 0: it is whole; otherwise the replicas are its members */

@@ -1,5 +1,5 @@
 /* Key handles: a verified descriptor, and the public keys seen so far. */
-#include "client/hsm/hsm.h"
+#include "client/hsm/data_owner.h"
 #include "client/vault_list/team.h"
 
 #include <stdatomic.h>
@@ -14,6 +14,7 @@ static void key_free(struct pl_hsm_key *key)
 {
     pthread_mutex_destroy(&key->lock);
     pl_wr_free(&key->descriptor);
+    pl_policy_free(key->grant);
     free(key->path);
     free(key->replica);
     free(key->known);
@@ -147,8 +148,8 @@ static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)
 }
 
 /* The I/O thread has an app of its own, and never waits for the lock. */
-static pl_err key_new(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl_span descriptor,
-                      const char *name)
+pl_err pl_hsm_key_new(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl_span descriptor,
+                      const char *name, struct pl_span grant)
 {
     PL_REQUIRE(descriptor.n <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
     struct pl_hsm_key *key = calloc(1, sizeof(*key));
@@ -160,7 +161,8 @@ static pl_err key_new(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl_spa
     key->descriptor = pl_wr_heap(PL_DESCRIPTOR_MAX);
     pthread_mutex_init(&key->lock, NULL);
     pl_wr_bytes(&key->descriptor, descriptor);
-    const pl_err e = pl_engine_is_current(hsm->engine)
+    const pl_err e = grant.n ? pl_owned_key_load(key, grant, name)
+                     : pl_engine_is_current(hsm->engine)
                          ? load(key, hsm->io_app, name)
                          : pl_hsm_unlock(hsm, load(key, pl_hsm_lock(hsm), name));
     if (e == PL_OK)
@@ -175,13 +177,15 @@ pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hsm, const void *
 {
     *out = NULL;
     pl_hsm_enter();
-    return key_new(out, hsm, pl_span(descriptor, n), name);
+    return pl_hsm_key_new(out, hsm, pl_span(descriptor, n), name, pl_wr_span(&hsm->grant));
 }
 
 void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path)
 {
     char here[PL_HSM_PATH_SIZE] = "", named[PL_HSM_PATH_SIZE];
     bool found = false;
+    if (key->grant) /* its descriptor never changes, and has no record */
+        return;
     if (!path &&
         (pl_hsm_folder_find(named, &found, key->hsm->folder, key->name) != PL_OK || !found))
         return;
@@ -222,7 +226,8 @@ static bool file_has_changed(struct pl_hsm_key *key, bool now)
 static struct pl_hsm_key *reload(const struct pl_hsm_key *key, struct pl_span descriptor)
 {
     struct pl_hsm_key *k = NULL;
-    if (key_new(&k, key->hsm, descriptor, key->name) == PL_OK &&
+    const struct pl_span grant = key->grant ? pl_policy_text(key->grant) : PL_LIT("");
+    if (pl_hsm_key_new(&k, key->hsm, descriptor, key->name, grant) == PL_OK &&
         memcmp(k->handle, key->handle, sizeof(k->handle)) == 0)
         return k;
     pl_hsm_key_close(k);

@@ -410,18 +410,10 @@ static void put_base64(struct pl_jw *j, const char *name, struct pl_bytes value)
     pl_jw_b64u(j, pl_span_of(value));
 }
 
-pl_err pl_approval_add_passkey(struct pl_approval *a, const struct pl_passkey_assertion *assertion)
+pl_err pl_passkey_envelope(struct pl_wr *out, const struct pl_passkey_assertion *assertion,
+                           struct pl_span key, struct pl_span statement)
 {
-    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
-    struct pl_jw j = pl_jw(&envelope);
-    const struct pl_span id = pl_span_of(assertion->credential_id);
-    pl_wr_bytes(&found, find_passkey(&a->content->file, id));
-    find_team_passkey(&found, a->team, id);
-    find_team_passkey(&found, a->content->roster.next, id);
-    const struct pl_span key = pl_wr_span(&found);
-    if (!key.n)
-        return pl_hsm_explain(PL_FAIL(FIDO2_PERSON), "no principal has this credential id");
+    struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "proof");
     pl_jw_open(&j, '{');
@@ -434,8 +426,22 @@ pl_err pl_approval_add_passkey(struct pl_approval *a, const struct pl_passkey_as
     put_base64(&j, "signature", assertion->signature);
     pl_jw_close(&j, '}');
     pl_jw_close(&j, '}');
-    pl_put_json(&j, "statement", a->content->info.statement);
+    pl_put_json(&j, "statement", pl_bytes_of(statement));
     pl_jw_close(&j, '}');
-    PL_TRY(pl_wr_end(&envelope));
+    return pl_wr_end(out);
+}
+
+pl_err pl_approval_add_passkey(struct pl_approval *a, const struct pl_passkey_assertion *assertion)
+{
+    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    const struct pl_span id = pl_span_of(assertion->credential_id);
+    pl_wr_bytes(&found, find_passkey(&a->content->file, id));
+    find_team_passkey(&found, a->team, id);
+    find_team_passkey(&found, a->content->roster.next, id);
+    const struct pl_span key = pl_wr_span(&found);
+    if (!key.n)
+        return pl_hsm_explain(PL_FAIL(FIDO2_PERSON), "no principal has this credential id");
+    PL_TRY(pl_passkey_envelope(&envelope, assertion, key, pl_span_of(a->content->info.statement)));
     return pl_approval_add_envelope(a, pl_bytes_of(pl_wr_span(&envelope)));
 }

@@ -99,6 +99,10 @@ void pl_put_text(struct pl_jw *j, const char *name, const char *text);
 
 /* The JSON object that defines a principal in its policy. */
 struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_principal *who);
+/* Appends the signed envelope of an assertion. `key` is the COSE key as a JSON string. */
+PL_CHECKED pl_err pl_passkey_envelope(struct pl_wr *out,
+                                      const struct pl_passkey_assertion *assertion,
+                                      struct pl_span key, struct pl_span statement);
 
 /* A policy at one vault, and what replaces it; `next` NULL: nothing. */
 struct pl_transition {

@@ -291,7 +291,7 @@ pl_err pl_losses_explain_key(pl_err e, const struct pl_hsm_key *key)
 {
     const enum pl_code code = pl_err_code(e);
     char detail[PL_DETAIL_SIZE];
-    if (e == PL_OK || !roster_of(key->hsm))
+    if (e == PL_OK || key->grant || !roster_of(key->hsm))
         return e;
     (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     if (code == PL_E_KEY_VERSION || code == PL_E_BLOB_CONTEXT || code == PL_E_SIGNATURE) {

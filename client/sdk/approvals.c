@@ -6,7 +6,6 @@
 #include <string.h>
 
 static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
-static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
 
 static void put_approval(struct pl_manage_call *c, const struct pl_approval *a)
 {
@@ -63,12 +62,24 @@ pl_err pl_manage_approval_show(struct pl_manage_call *c)
     return pl_approval_describe(a, &c->result);
 }
 
+pl_err pl_manage_signer(const struct pl_signing_key **out, struct pl_manage_call *c)
+{
+    const struct pl_app *app = c->hsm->app; /* only its constant keys are read */
+    const struct pl_signing_key *own = app->opened_client ? app->opened_client : app->opened_owner;
+    *out = NULL;
+    if (c->in.identity)
+        PL_TRY(pl_signing_key_open(&c->named, c->in.identity));
+    else if (!own)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "this caller has no key to sign with; name one in `identity`");
+    *out = c->named ? c->named : own;
+    return PL_OK;
+}
+
 pl_err pl_manage_approval_sign(struct pl_manage_call *c)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    struct pl_signing_key *named PL_CLEANUP(close_key) = NULL;
-    const struct pl_app *app = c->hsm->app; /* only its constant keys are read */
-    const struct pl_signing_key *own = app->opened_client ? app->opened_client : app->opened_owner;
+    const struct pl_signing_key *key;
     char digest[2 * PL_SHA256_BYTES + 1];
     PL_TRY(open_request(&a, c));
     pl_hex(digest, PL_ARR(pl_approval_about(a)->challenge));
@@ -77,12 +88,8 @@ pl_err pl_manage_approval_sign(struct pl_manage_call *c)
             PL_FAIL(APPROVAL_FILE),
             "`seen` is not this request's statement_sha256; read it with approval.show");
     PL_TRY(check_pins(a, c->hsm));
-    if (c->in.identity)
-        PL_TRY(pl_signing_key_open(&named, c->in.identity));
-    else if (!own)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "this caller has no key to sign with; name one in `identity`");
-    PL_TRY(pl_approval_sign(a, named ? named : own));
+    PL_TRY(pl_manage_signer(&key, c));
+    PL_TRY(pl_approval_sign(a, key));
     put_approval(c, a);
     return PL_OK;
 }

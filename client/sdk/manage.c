@@ -37,6 +37,11 @@ static const struct action {
      pl_manage_approval_request, 0},
     {"approval.show", "approval", pl_manage_approval_show, 0},
     {"approval.sign", "approval seen identity?", pl_manage_approval_sign, 0},
+    {"grant.draft", "policy? previous? state? owner? identity? name? type? life_s?",
+     pl_manage_grant_draft, 0},
+    {"grant.show", "grant previous?", pl_manage_grant_show, 0},
+    {"grant.sign", "grant seen identity? assertion?", pl_manage_grant_sign, 0},
+    {"grant.apply", "grant descriptor", pl_manage_grant_apply, 0},
     {"audit.read", KEY "limit?", pl_manage_audit_read, 0},
 };
 
@@ -51,6 +56,7 @@ static const struct action *find_action(const char *name)
 static void end_call(struct pl_manage_call *c)
 {
     pl_admin_close(c->admin);
+    pl_signing_key_close(c->named);
     pl_hsm_result_free(c->result);
     pl_wr_free(&c->in.memory);
 }

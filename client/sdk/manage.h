@@ -15,8 +15,8 @@ struct pl_manage_list {
 /* The arguments of all actions. One that is absent is zero. */
 struct pl_manage_arguments {
     const char *app, *approval, *identity, *key, *label, *measurement, *method, *name, *note, *op,
-        *path, *reason, *requester, *seen, *tee, *url, *vault;
-    struct pl_bytes body, document, policy, profile;
+        *path, *reason, *requester, *seen, *state, *tee, *type, *url, *vault;
+    struct pl_bytes assertion, body, descriptor, document, grant, owner, policy, previous, profile;
     struct pl_manage_list approvals, claims;
     uint64_t deadline_ms, life_s, limit;
     struct pl_wr memory; /* of the strings */
@@ -31,6 +31,7 @@ struct pl_manage_call {
     struct pl_hsm *hsm;
     struct pl_manage_arguments in;
     struct pl_admin *admin;       /* of in.key, if the action has that argument */
+    struct pl_signing_key *named; /* in.identity, once it is open */
     enum pl_hsm_change change;    /* from the action's row */
     struct pl_jw json;            /* an open object, which becomes the result */
     struct pl_hsm_result *result; /* if an action sets this, it is the result instead */
@@ -53,5 +54,10 @@ PL_CHECKED pl_err pl_manage_plan(struct pl_manage_call *c, const char *op);
 pl_manage_action pl_manage_audit_read;
 /* approvals.c */
 pl_manage_action pl_manage_approval_request, pl_manage_approval_show, pl_manage_approval_sign;
+/* The key of in.identity, or else the caller's own; it is valid until the call ends. */
+PL_CHECKED pl_err pl_manage_signer(const struct pl_signing_key **out, struct pl_manage_call *c);
+/* grants.c */
+pl_manage_action pl_manage_grant_draft, pl_manage_grant_show, pl_manage_grant_sign,
+    pl_manage_grant_apply;
 
 #endif

@@ -5,6 +5,7 @@
 #include "pleiad/backup.h"
 #include "policy/change.h"
 #include "policy/config.h"
+#include "policy/data_owner.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -395,7 +396,10 @@ static pl_err digest_policy(uint8_t out[static 32], struct pl_team *team, struct
     if (e == PL_OK)
         e = pl_policy_check_new(p, NULL, UINT64_MAX, &why);
     PL_TRY(pl_hsm_explain(e, "policy at %s: %s", why.pointer, why.text));
-    if (pl_policy_team_owner(p, team->info.id) != pl_policy_group(p, PL_GROUP_OWNER))
+    const struct pl_data_owner *users = pl_policy_data_owner(p);
+    if (users && (users->serial || memcmp(users->team, team->info.id, PL_ID_BYTES) != 0))
+        return refuse("this is a data owner's grant, or another team's template", "");
+    if (!users && pl_policy_team_owner(p, team->info.id) != pl_policy_group(p, PL_GROUP_OWNER))
         return refuse("the team must be the policy's only owner", "");
     PL_TRY(add_document(d, pl_policy_text(p)));
     return pl_policy_common(team->app->crypto, out, pl_policy_text(p));

@@ -101,6 +101,10 @@ pl_err pl_team_fill(struct pl_wr *out, struct pl_span template, const uint8_t te
     put_replaced(&named, pl_wr_span(&canonical), "\"team\":\"" ZEROS, "\"team\":\"", team);
     PL_TRY(pl_wr_end(&named));
     const struct pl_span text = pl_wr_span(&named);
+    if (pl_json_member(text, "data_owner").n) { /* its owner stays blank */
+        pl_wr_bytes(out, text);
+        return pl_wr_end(out);
+    }
     const struct pl_span owners = pl_json_member(pl_json_member(text, "principals"), "owner");
     const size_t start = owners.n ? (size_t)(owners.p - text.p) : 0, end = start + owners.n;
     pl_wr_bytes(out, pl_span(text.p, start));

@@ -264,3 +264,41 @@ pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
     }
     return s.error;
 }
+
+/* ---- A data owner's key ---------------------------------------------------------------------- */
+
+/* A build of the application sees the data, so its profile matters as much as a vault's. */
+static void find_exposure(struct search *s, const struct profile *one)
+{
+    struct pl_profile f;
+    if (one->of_team) /* find_unlocks() has named the team */
+        return;
+    pl_profile_unpack(&f, s->p->packed + one->packed_at);
+    if (trusts_signer(&f)) {
+        pl_say(&s->who, "whoever has the signing key that profile %s names", one->name);
+        pl_wr_str(&s->how, "signing a build");
+        tell_way(s, "sign_build");
+    }
+    if (f.debug || f.host_readable) {
+        pl_say(&s->who, "the host of a machine that matches profile %s", one->name);
+        pl_wr_str(&s->how, f.debug ? "running it in debug mode" : "reading its memory");
+        tell_way(s, f.debug ? "debug_build" : "read_memory");
+    }
+    if (!f.roots && pl_tee_of_name(pl_span_str(f.tee)) == PL_TEE_NONE) {
+        say_administrators(s, NULL);
+        pl_say(&s->how, "adding a root of trust, since profile %s names none", one->name);
+        tell_way(s, "add_root");
+    }
+}
+
+pl_err pl_data_owner_exposures(const struct pl_policy *p, pl_extraction_fn *tell, void *arg)
+{
+    struct search s PL_CLEANUP(search_free) = {
+        p, NULL, tell, arg, pl_wr_heap(PL_POLICY_BYTES), pl_wr_heap(PL_POLICY_BYTES), PL_OK};
+    find_unlocks(&s);
+    for (unsigned i = 0; i < p->vault_profiles; i++)
+        find_exposure(&s, &p->vault_profile[i]);
+    for (unsigned i = 0; i < p->profiles; i++)
+        find_exposure(&s, &p->profile[i]);
+    return s.error;
+}

@@ -30,5 +30,9 @@ typedef void pl_extraction_fn(void *arg, const struct pl_extraction *way);
 PL_CHECKED pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
                                         const struct pl_roster *roster, pl_extraction_fn *tell,
                                         void *arg);
+/* For a data owner's policy: each way to get the key, or the data that it protects, without a
+ * further grant. It adds the acts "read_memory" and "add_root". NO_MEMORY. */
+PL_CHECKED pl_err pl_data_owner_exposures(const struct pl_policy *p, pl_extraction_fn *tell,
+                                          void *arg);
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef PL_POLICY_INTERNAL_H
 #define PL_POLICY_INTERNAL_H
 
-#include "policy/policy.h"
+#include "policy/data_owner.h"
 
 /* ---- Compiled ------------------------------------------------------------------------------- */
 
@@ -75,7 +75,7 @@ struct pl_policy {
     uint8_t sha256[32];
     struct pl_lifecycle life;
     unsigned owner_quorum;
-    bool has_mutability, names_team;
+    bool has_mutability, names_team, has_data_owner;
     struct guard guard[PL_GUARD_COUNT];
     uint64_t group[PL_GROUP_COUNT];
     uint64_t staging;  /* who may stage */
@@ -90,6 +90,7 @@ struct pl_policy {
     struct node *node;
     struct pl_quota *quota;
     struct word *word;
+    struct pl_data_owner *data_owner;
     /* packed: profiles, by pl_profile_pack; of passkeys SHA-256(rp_id), u16 length, credential id
      */
     uint8_t *text, *packed;
@@ -187,6 +188,8 @@ struct load {
     struct node node[PL_POLICY_NODES];
     struct pl_quota quota[PL_POLICY_QUOTAS];
     struct word word[PL_POLICY_WORDS];
+    struct pl_data_owner data_owner;
+    bool same_config; /* a vault profile has "config_root": "same" */
     /* Sets of principals: for each, himself and all of his OIDC issuer; those of kind ROLES. */
     uint64_t same_issuer[PL_POLICY_PRINCIPALS], by_role;
     bool present[FIELD_COUNT];
@@ -252,11 +255,17 @@ void pl_load_condition(struct load *l, struct pl_json *j, struct place at);
 void pl_load_quotas(struct load *l, struct pl_json *j);
 void pl_load_staging(struct load *l, struct pl_json *j);
 void pl_load_profile(struct pl_refusal *why, struct pl_json *j, struct pl_profile *out);
+/* Likewise, but `config_root` may also be "same". Returns whether it is. */
+bool pl_load_vault_profile(struct pl_refusal *why, struct pl_json *j, struct pl_profile *out);
 void pl_load_rules(struct load *l, struct pl_json *j);
 void pl_load_lifecycle(struct load *l, struct pl_json *j);
 void pl_load_mutability(struct load *l, struct pl_json *j);
 /* What only the whole can show: weak guards, keys nobody could use. */
 PL_CHECKED pl_err pl_load_whole(struct load *l);
+void pl_load_data_owner(struct load *l, struct pl_json *j);
+PL_CHECKED pl_err pl_check_data_owner(struct load *l); /* once all fields are loaded */
+/* The sentences about `data_owner`, each after a full stop; nothing without that field. */
+void pl_say_data_owner(struct pl_wr *w, const struct pl_policy *p);
 
 /* unlock.c: what `lifecycle.unlock` adds to the sentence about a key's life; "" without it. */
 struct pl_clause {

@@ -152,6 +152,8 @@ struct guard pl_guard_of(const struct pl_policy *p, enum pl_guard g)
         return p->guard[g];
     if (pl_guards[g].absent != NOBODY)
         return (struct guard){.by = owners, .strictest = pl_guards[g].absent == STRICTEST};
+    if (p->has_data_owner) /* a grant replaces everything but its signer */
+        return (struct guard){.by = g == PL_GUARD_NONE || g == PL_GUARD_OWNER ? 0 : owners};
     /* Without `mutability` the owner changes everything but who owns and this rule. */
     bool kept = g == PL_GUARD_NONE || g == PL_GUARD_OWNER || g == PL_GUARD_OWNER_QUORUM ||
                 g == PL_GUARD_MUTABILITY;

@@ -11,6 +11,7 @@ struct ctx {
     enum pl_claim claim; /* whose list is being read */
     unsigned tees;       /* those that it can still be for: a mask of PL_TEE_BIT */
     bool has_tcb;
+    bool takes_same, same; /* as its config_root */
 };
 
 enum {
@@ -267,7 +268,9 @@ static void read_config_root(struct ctx *x, unsigned i)
 
 static void load_config_root(struct ctx *x)
 {
-    x->p->config_roots = list(x, PL_PROFILE_CONFIG_ROOTS_MAX, read_config_root);
+    x->same = x->takes_same && word(x, "same");
+    if (!x->same)
+        x->p->config_roots = list(x, PL_PROFILE_CONFIG_ROOTS_MAX, read_config_root);
 }
 
 /* Written as `pleiad attest verify --json` prints it. */
@@ -381,9 +384,9 @@ static void check_program(struct ctx *x)
     x->p->tcb = PL_TCB_BIT(PL_TCB_NOT_RATED);
 }
 
-void pl_load_profile(struct pl_refusal *why, struct pl_json *j, struct pl_profile *out)
+static bool load(struct pl_refusal *why, struct pl_json *j, struct pl_profile *out, bool takes_same)
 {
-    struct ctx x = {.why = why, .j = j, .p = out, .tees = tees_ahead(j)};
+    struct ctx x = {.why = why, .j = j, .p = out, .tees = tees_ahead(j), .takes_same = takes_same};
     pl_profile_init(out);
     struct pl_span key;
     for (pl_json_object(j); pl_json_key(j, &key);) {
@@ -402,4 +405,15 @@ void pl_load_profile(struct pl_refusal *why, struct pl_json *j, struct pl_profil
     if (!out->any_platform && out->platforms == 0)
         pl_load_refuse(why, j, PL_FAIL(JSON_MISSING),
                        "a profile needs platforms: \"any\", or a list of platform ids");
+    return x.same;
+}
+
+void pl_load_profile(struct pl_refusal *why, struct pl_json *j, struct pl_profile *out)
+{
+    load(why, j, out, false);
+}
+
+bool pl_load_vault_profile(struct pl_refusal *why, struct pl_json *j, struct pl_profile *out)
+{
+    return load(why, j, out, true);
 }

@@ -695,6 +695,7 @@ pl_err pl_policy_render(struct pl_wr *out, const struct pl_policy *p)
         render_quota(&g, &p->quota[i]);
     begin(&g);
     say(&g, "Anything that this policy does not allow is denied");
+    pl_say_data_owner(out, p);
     end(&g);
     render_changes(&g);
     return pl_wr_end(out);
@@ -733,8 +734,7 @@ void pl_describe_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard
 
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i)
 {
-    struct page page = {.w = w, .p = p};
-    say_limit(&page, &p->quota[i]);
+    say_limit(&(struct page){.w = w, .p = p}, &p->quota[i]);
 }
 
 void pl_render_release(struct pl_wr *w, const struct pl_policy *p)

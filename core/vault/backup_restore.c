@@ -1,5 +1,6 @@
 /* Restoring a backup that arrives over the network, and its confirmation: see vault/backup.h. */
 #include "vault/backup_internal.h"
+#include "vault/data_owner.h"
 #include "vault/ops/ops.h"
 #include "vault/unlock.h"
 
@@ -312,6 +313,8 @@ static bool is_due(const struct pl_vault *v, const struct record *r)
 {
     const struct pl_policy *p = r->policy->policy;
     const uint64_t team = pl_policy_team_owner(p, pl_chain_head(&v->rosters)->team);
+    if (pl_record_grant(r)) /* it returns to the state of its grant */
+        return r->accepted == 0;
     return r->birth.awaits_confirmation && r->accepted == 0 && r->state == PL_STATE_FROZEN &&
            team == pl_policy_group(p, PL_GROUP_OWNER) && (r->birth.consents & team);
 }

@@ -1,5 +1,6 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
+#include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
@@ -44,6 +45,8 @@ static void note_sponsor(struct pl_turn *t, const uint8_t key[static 32])
  * Keys that `anyone` alone lets be made have a bound of their own. */
 static pl_err check_creator(const struct pl_vault *v, struct pl_turn *t)
 {
+    if (pl_policy_data_owner(t->policy->policy)) /* pl_owned_consent() has decided */
+        return PL_OK;
     note_sponsor(t, t->peer.spki_sha256);
     for (unsigned i = 0; i < t->requests; i++)
         if (t->proofs->request[i].form == PL_PROOF_JWS)
@@ -198,6 +201,8 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
     /* A missing key and a stranger take the same way to the same answer, which the rules of no
      * policy delay: without a principal or a consent they would allow nothing. */
     PL_REQUIRE(birth || t->principal || (t->facts.consent && !t->call.explain), DENIED);
+    if (t->next && pl_turn_relays_grant(t))
+        return pl_decide_relayed(t);
     bool update = t->next && t->asked == PL_OP_UPDATE_POLICY;
     if (update && t->answered)
         return pl_check_repeated(t);

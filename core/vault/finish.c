@@ -1,5 +1,6 @@
 /* The only use of key material, under a permit. */
 #include "crypto/montgomery.h"
+#include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
@@ -390,6 +391,7 @@ static pl_err finish_list(const struct pl_turn *t, const struct pl_env *env, con
 {
     (void)p;
     struct pl_api_key_item items[PL_LIST_PAGE];
+    struct pl_api_owned_item grants[PL_LIST_PAGE];
     for (size_t i = 0; i < t->listed; i++) {
         const struct record *r = t->list[i];
         items[i] = (struct pl_api_key_item){
@@ -400,6 +402,8 @@ static pl_err finish_list(const struct pl_turn *t, const struct pl_env *env, con
         };
         memcpy(items[i].handle, r->handle, sizeof(items[i].handle));
         PL_TRY(pl_list_details(&items[i], t, env, i));
+        if (t->call.grants && t->list_facts[i].may_describe)
+            PL_TRY(pl_owned_list(&items[i], &grants[i], env->crypto, r));
     }
     if (t->call.holdings)
         return pl_holdings_write(body, t, env, items);

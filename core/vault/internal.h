@@ -508,7 +508,7 @@ bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created)
 /* For a create, once the facts are known: adds the team's consent if the roster gives it. */
 PL_CHECKED pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env,
                                   const struct pl_api_create *m);
-/* Appends a voucher for the parcel if the team owns the key, and otherwise nothing. */
+/* Appends a voucher for the parcel if the team or a data owner owns the key. */
 PL_CHECKED pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t,
                                    const struct pl_env *env, struct pl_span parcel);
 
@@ -688,7 +688,7 @@ struct pl_turn {
     struct policy_ref *recent; /* create: of the newest key, which may be the same; counted */
     uint64_t replaces, agreed; /* update: which version; owners in `next` who signed or ask */
     struct pl_wr document;     /* stage: canonical */
-    bool staged;               /* stage: it waits already */
+    bool staged;               /* stage: it waits already; a relayed grant: it is in force */
     bool unnamed;              /* explain: of no certain profile */
     bool witnessed;            /* explain: the answer waits for the witnesses */
     bool numbered;             /* explain: an earlier refusal, which this names: */

@@ -1,6 +1,7 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
+#include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
@@ -621,9 +622,12 @@ static pl_err read_change(struct pl_turn *t, const struct pl_env *env,
 static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
                              const struct pl_api_create *m)
 {
+    if (pl_turn_relays_grant(t))
+        return pl_prepare_relayed(t, env, m->policy);
     if (t->call.op == PL_OP_CREATE) {
         PL_REQUIRE(t->received || !t->facts.maintainer, TEAM_ROLE);
-        PL_TRY(pl_team_consent(t, env, m));
+        PL_TRY(pl_policy_data_owner(t->policy->policy) ? pl_owned_consent(t, env, m)
+                                                       : pl_team_consent(t, env, m));
     }
     if (t->principal)
         PL_TRY(read_change(t, env, m));

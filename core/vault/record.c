@@ -1,4 +1,4 @@
-#include "vault/internal.h"
+#include "vault/data_owner.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -111,6 +111,7 @@ pl_err pl_record_fits(const struct record *r, enum pl_op op)
     PL_REQUIRE(op != PL_OP_CEREMONY || r->birth.typed.threshold, KEY_TYPE_OP);
     PL_REQUIRE(op != PL_OP_REPLICATE || !r->birth.typed.threshold, KEY_THRESHOLD);
     PL_REQUIRE(op != PL_OP_EXPORT || exportable, KEY_NOT_EXPORTABLE);
+    PL_REQUIRE(!pl_record_grant(r) || pl_owned_has_op(r, op), GRANT_REQUIRED);
     return PL_OK;
 }
 
@@ -126,11 +127,14 @@ bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32])
 }
 
 /* A team can consent only in a vault whose authority it is, and it stays that authority. So its
- * quorum has signed every later configuration, and need not accept it again for each key. */
+ * quorum has signed every later configuration, and need not accept it again for each key. A data
+ * owner who lets the team open the vaults relies on that quorum too. */
 static bool is_authoritys(const struct record *r)
 {
     const struct pl_policy *p = r->policy->policy;
     const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
+    if (pl_record_grant(r))
+        return !pl_record_grant(r)->sealed;
     return (owners & (owners - 1)) == 0 && (r->birth.consents & owners) &&
            pl_policy_principal(p, (size_t)__builtin_ctzll(owners))->kind == PL_KIND_TEAM;
 }
@@ -173,6 +177,8 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
     /* A frozen share still helps to rebuild another, which is then frozen too. */
     if (r->state == PL_STATE_FROZEN && op == PL_OP_CEREMONY && r->birth.type == PL_KEY_RAW_SHARE)
         return PL_OK;
+    if (pl_owned_keeps_state(r, op))
+        return PL_OK;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));
     return pl_state_next(out, r->state, event);
 }
@@ -185,6 +191,9 @@ void pl_record_date(struct record *r, const struct change *ch, uint64_t index)
     /* A new policy does not accept a restored key. The index is 0 until the entry is written. */
     if (ch->kind == PL_ENTRY_RETURNED ||
         (ch->op == PL_OP_UPDATE_POLICY && (r->accepted == 0 || index == 0)))
+        return;
+    /* A grant that freezes or deletes accepts no change of trust. */
+    if (event == PL_EVENT_CHANGE && pl_record_grant(r) && r->state != PL_STATE_ACTIVE)
         return;
     if (event == PL_EVENT_CREATE || event == PL_EVENT_UNFREEZE || event == PL_EVENT_CHANGE)
         r->accepted = index;

@@ -36,10 +36,11 @@ static bool take(struct pl_span *s, const char *prefix)
     return true;
 }
 
-/* "?page=N" or nothing; a list also takes "?details=1" and "?details=1&page=N". */
+/* "?page=N" or nothing; a list also takes "?details=D" and "?details=D&page=N", D being 1 or 2. */
 static pl_err read_query(struct pl_call *out, struct pl_span q)
 {
-    out->details = out->op == PL_OP_LIST && take(&q, "?details=1");
+    out->grants = out->op == PL_OP_LIST && take(&q, "?details=2");
+    out->details = out->grants || (out->op == PL_OP_LIST && take(&q, "?details=1"));
     if (q.n == 0)
         return PL_OK;
     PL_REQUIRE(take(&q, out->details ? "&page=" : "?page=") && q.n > 0 && q.n <= 15, PATH_QUERY);

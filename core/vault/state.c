@@ -1,4 +1,5 @@
 /* The state, and the only function that writes it. */
+#include "vault/data_owner.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -291,6 +292,13 @@ static bool is_owners_change(const struct record *r, const struct change *ch)
            ch->op != PL_OP_CEREMONY && !same;
 }
 
+static enum pl_state granted_state(const struct policy_ref *policy, enum pl_op op,
+                                   enum pl_state otherwise)
+{
+    const struct pl_data_owner *grant = pl_policy_data_owner(policy->policy);
+    return grant && (op == PL_OP_UPDATE_POLICY || op == PL_OP_UNFREEZE) ? grant->state : otherwise;
+}
+
 pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const struct change *ch,
                             uint64_t index, struct policy_ref *policy)
 {
@@ -302,6 +310,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_REQUIRE(r && ch->kind == pl_change_kind(ch->op), ENTRY_BODY);
     PL_REQUIRE(!policy == !ch->policy.n, BUG);
     PL_TRY(pl_record_next(&next, r, v->since, ch->op));
+    next = granted_state(policy ? policy : r->policy, ch->op, next);
     struct pl_wr staged PL_CLEANUP(pl_wr_free) = pl_wr_heap(STAGED_BYTES);
     PL_TRY(pl_staged_next(&staged, r, ch));
     struct holders holders;

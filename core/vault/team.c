@@ -4,6 +4,7 @@
 #include "policy/annex.h"
 #include "policy/change.h"
 #include "policy/unlock.h"
+#include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/lines.h"
 #include "vault/member/member.h"
@@ -125,6 +126,10 @@ static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const str
         return PL_OK;
     }
     out->type = PL_PUB_P256;
+    if (t->arrival.attested) {
+        memcpy(out->raw, t->arrival.source_key, sizeof(out->raw));
+        return PL_OK;
+    }
     if (t->rebuild && memcmp(voucher->vault_id, env->self->vault_id, HOLDER_BYTES) == 0) {
         memcpy(out->raw, vouching(t, env)->claim.key, sizeof(out->raw));
         return PL_OK;
@@ -142,7 +147,8 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     const struct record *r = t->record;
     uint8_t text[VOUCHED_BYTES];
     if (!t->roster ||
-        (r && !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team))))
+        (r && !pl_record_grant(r) &&
+         !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team))))
         return PL_OK;
     PL_TRY(pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
     struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};

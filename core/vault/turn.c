@@ -1,3 +1,4 @@
+#include "vault/data_owner.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -38,6 +39,8 @@ static bool is_owned_by(const struct record *r, const uint8_t owner[static PL_HA
 {
     const struct pl_policy *p = r->policy->policy;
     bool found = false;
+    if (pl_record_grant(r))
+        return pl_ct_eq(pl_record_grant(r)->key_id, owner, PL_HANDLE_BYTES);
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
         found |= (r->birth.consents >> i & 1) && pl_is_known_owner(who) &&
@@ -234,7 +237,9 @@ static void explain(struct pl_turn *t, struct pl_told *told)
         told->detail = "a maintainer may only inspect keys and restore their copies";
     else if (denied)
         explain_refusal(t, told);
-    if (told->code == PL_E_STATE)
+    if (told->code == PL_E_STATE && pl_record_grant(t->record))
+        told->detail = pl_owned_explain_state(t->record);
+    else if (told->code == PL_E_STATE)
         explain_state(t);
 }
 

@@ -1,7 +1,7 @@
 /* Another policy for a key. The old one decides, and its principals; what is asked for is compiled
  * for them alone. */
 #include "policy/change.h"
-#include "vault/internal.h"
+#include "vault/data_owner.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -71,6 +71,7 @@ pl_err pl_prepare_update(struct pl_turn *t, const struct pl_env *env, struct pl_
         return e;
     }
     const struct pl_policy *next = t->next->policy;
+    PL_REQUIRE(!pl_policy_data_owner(next) && !pl_record_grant(t->record), GRANT_REQUIRED);
     c = pl_policy_change(t->policy->policy, next, NULL, NULL);
     t->facts.changes = c.changes;
     t->facts.narrows = c.narrows;

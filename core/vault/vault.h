@@ -231,7 +231,8 @@ struct pl_call {
     /* The path had HANDLE.OWNER, where OWNER is the start of an SPKI hash in base64url. The handle
      * then counts as unknown unless that key agreed to own it, by a request and not by a grant.
      * Whoever may create keys can choose the handle of a handed-over key, so a client that has no
-     * statement from this vault relies on this check instead. */
+     * statement from this vault relies on this check instead. For a data owner's key, OWNER is the
+     * start of the grant's key id. */
     bool has_owner;
     uint8_t owner[PL_HANDLE_BYTES];
     struct pl_span body;            /* borrowed until pl_turn_end */
@@ -241,6 +242,7 @@ struct pl_call {
     struct pl_span on_behalf_of;    /* whom the caller says it acts for; only logged */
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool details;                   /* list: with the optional members of key_item */
+    bool grants;                    /* list: also with their member `data_owner` */
     bool holdings;                  /* list: a holdings_page instead; see vault/holdings.h */
     bool history;                   /* holdings: a key_log instead; see vault/auditable.h */
     bool profiles;                  /* read_policy: what is staged instead */

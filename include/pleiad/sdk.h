@@ -1,10 +1,10 @@
 /* libpleiad for applications. These functions are all that an application needs, and the Go, Rust
- * and Python bindings call no others. Five of them are declared here. The rest come from
+ * and Python bindings call no others. Six of them are declared here. The rest come from
  * pleiad/key.h and pleiad/pleiad.h, where their contracts are; libpleiad-sdk(3) describes them all.
  *
  *     Connecting    pl_hsm_open, pl_hsm_close
  *     Keys          pl_hsm_key_add, pl_hsm_key_keep, pl_hsm_key_get, pl_hsm_key_load,
- *                   pl_hsm_key_type, pl_hsm_key_close
+ *                   pl_hsm_owner_key, pl_hsm_key_descriptor, pl_hsm_key_type, pl_hsm_key_close
  *     Operations    pl_hsm_run, pl_hsm_start, pl_hsm_verify_any, pl_hsm_approval_request
  *     Formats       pl_hsm_public_key, pl_hsm_signature_encode
  *     Results       pl_hsm_result_bytes, pl_hsm_result_version, pl_hsm_result_free, and after
@@ -37,6 +37,19 @@ PL_API_CHECKED pl_err pl_hsm_key_add(struct pl_hsm_key **out, struct pl_hsm *hsm
  * name (or NAME_FORM), and never refers to a file in the working directory. */
 PL_API_CHECKED pl_err pl_hsm_key_get(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                      const char *name_or_path);
+
+/* Opens a data owner's key, or with an empty descriptor creates it with all its replicas. Store
+ * pl_hsm_key_descriptor() of a new key before using it: another call would create another key.
+ *
+ * `grant` is the owner's newest (pleiad/data_owner.h). It decides whose key this is, so receive it
+ * from that user over a connection that ends in the TEE. The descriptor need not be trusted. The
+ * key's requests go only to vaults that the grant accepts. Opening contacts no vault; the action
+ * "grant.apply" gives them a new grant.
+ *
+ * Errors: GRANT_OWNER, SIGNATURE, GRANT_OTHER; when creating also GRANT_TEMPLATE, GRANT_PROFILE,
+ * GRANT_VAULT, STATEMENT_EXPIRED, OWNER_KEYS, and a vault's error if too few can take the key. */
+PL_API_CHECKED pl_err pl_hsm_owner_key(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                       struct pl_bytes grant, struct pl_bytes descriptor);
 
 /* ---- Split secrets --------------------------------------------------------------------------- */
 

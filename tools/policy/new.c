@@ -1,5 +1,7 @@
 /* The policy is laid out for people, who are expected to edit it. Names are checked before they are
  * written, and the result is loaded as a vault would load it. */
+#include "tools/cli/data_grant.h"
+#include "tools/policy/data_owner.h"
 #include "tools/policy_new.h"
 
 #include "platform/input/input.h"
@@ -362,6 +364,47 @@ static int write_policy(struct draft *d)
     return -1;
 }
 
+/* Owners sign it without the team's folder, so it has the team's id in place of zeros. Every copy
+ * of every key has this text, so it is short. */
+static int write_data_owners_template(struct draft *d)
+{
+    char team[2 * PL_ID_BYTES + 1];
+    struct member app;
+    if (!d->team.team || !count(d, &apps) || !d->purpose->rotates ||
+        count(d, &clients) + count(d, &approvers) + count(d, &auditors) > 0)
+        return tool_usage(d->t, "--data-owner needs a team's folder, the kind encryption, signing "
+                                "or mac, and --app; it takes no other principals");
+    int code = parse_member(d, &app, &apps, 0);
+    if (code >= 0)
+        return code;
+    pl_hex(team, PL_ARR(pl_team_about(d->team.team)->id));
+    put(d, "{\n  \"pleiad_policy\": 1,\n  \"salt\": \"AAAAAAAAAAAAAAAAAAAAAA\",\n");
+    put(d, "  \"data_owner\": { \"app\": \"%s\", \"team\": \"%s\" },\n", app.name, team);
+    put(d,
+        "  \"principals\": {\n    \"owner\": {\n"
+        "      \"user\": { \"kind\": \"key\", \"spki_sha256\": \"%064d\" }\n    },\n",
+        0);
+    put(d,
+        "    \"auditors\": {\n"
+        "      \"admins\": { \"kind\": \"team\", \"group\": \"admins\", \"team\": \"%s\" }\n    }",
+        team);
+    code = put_group(d, &apps);
+    put(d, "\n  },\n");
+    if (code < 0)
+        code = put_profiles(d);
+    if (code < 0)
+        code = tool_put_owned_placement(d->t, &d->text, d->team.team);
+    put(d,
+        "  \"operations\": [\n"
+        "    { \"id\": \"use\", \"allow\": [%s%s, \"describe\"], \"to\": [\"apps/*\"] },\n",
+        d->purpose->uses, strcmp(d->purpose->word, "signing") == 0 ? ", \"verify\"" : "");
+    put(d, "    { \"id\": \"inspect\", \"allow\": [\"describe\", \"list\", \"read_policy\", "
+           "\"audit\"], "
+           "\"to\": [\"owner/*\", \"auditors/*\"] }\n  ],\n"
+           "  \"mutability\": { \"transfer\": { \"by\": [\"auditors/admins\", \"apps/*\"] } }\n}");
+    return code;
+}
+
 /* The option's file that a JSON pointer into the policy leads to; NULL if there is none. */
 static const char *source_of(struct draft *d, const char *pointer)
 {
@@ -463,7 +506,7 @@ int tool_policy_new_run(struct tool *t)
     if (code < 0 && pl_team_is_folder(tool_home_name(t)))
         code = tool_team_begin(t, &d.team);
     if (code < 0)
-        code = write_policy(&d);
+        code = tool_flag(t, "data-owner") ? write_data_owners_template(&d) : write_policy(&d);
     if (code < 0)
         code = check_policy(&d);
     if (code >= 0)
@@ -473,7 +516,10 @@ int tool_policy_new_run(struct tool *t)
                      "host together can bypass the approvers. To prevent that, remove "
                      "lifecycle.unlock and create the key in sealed vaults.");
     pl_wr_u8(&d.text, 0);
-    const pl_err e = pl_wr_end(&d.text);
+    pl_err e = pl_wr_end(&d.text);
+    if (e == PL_OK && tool_flag(t, "data-owner"))
+        e = tool_data_grant_print(stderr, (struct pl_bytes){d.text.p, d.text.n - 1},
+                                  (struct pl_bytes){0});
     return e == PL_OK ? tool_deliver(t, (const char *)d.text.p) : tool_fail(t, "the new policy", e);
 }
 
@@ -505,6 +551,9 @@ const struct tool_opt tool_policy_new_opts[] = {
      .meta = "[NAME=]KEY",
      .repeats = true,
      .help = "a person who may read the policy and the audit log"},
+    {.name = "data-owner",
+     .arg = TOOL_FLAG,
+     .help = "write a template under which each user of the first --app owns a key"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     TOOL_HOME_OPT,
     {0},

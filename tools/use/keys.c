@@ -4,7 +4,7 @@
 #include "tools/cli/keys.h"
 #include "tools/policy_set.h"
 #include "tools/custody/each_change.h"
-#include "tools/use/use.h"
+#include "tools/use/data_owner.h"
 
 #include <string.h>
 
@@ -98,6 +98,8 @@ int tool_key_create(struct tool *t)
         code = tool_key_spec(t, &spec, &text);
     if (code >= 0)
         return code;
+    if (pl_is_data_owners(spec.grant))
+        return tool_owned_key_create(t, &u, &spec);
     const pl_err e = u.key ? pl_hsm_key_keep(&key, u.key, &u.call, &spec)
                            : pl_hsm_key_create(&key, u.hsm, &spec);
     const bool about_policy = strncmp(pl_hsm_detail(), "policy", strlen("policy")) == 0;

@@ -103,7 +103,8 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
     struct parcel p = {.frozen = false};
     const uint64_t takes = PL_API_BIT(create, parcel) | PL_API_BIT(create, policy) |
                            PL_API_BIT(create, statements) | PL_API_BIT(create, type) |
-                           PL_API_BIT(create, voucher) | PL_API_BIT(create, ceremony);
+                           PL_API_BIT(create, voucher) | PL_API_BIT(create, ceremony) |
+                           PL_API_BIT(create, source);
     PL_REQUIRE(!(pl_api_members(PL_API_create, m) & ~takes), USE_MEMBER);
     PL_TRY(open_parcel(&plain, t, env, m->parcel));
     struct coder k = {.r = pl_rd(plain)};

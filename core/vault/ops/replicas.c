@@ -3,6 +3,7 @@
  * A vault cannot know that another one is lost, so an owner declares it. A hand-over is never
  * refused here, because its target takes the place of its source.
  */
+#include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/ops/ops.h"
 
@@ -88,6 +89,8 @@ pl_err pl_prepare_holders(struct pl_turn *t, const uint8_t self[static HOLDER_BY
     const bool replicates = t->call.op == PL_OP_REPLICATE;
     const bool repeated = pl_holders_have(known, t->change.to_vault);
     PL_REQUIRE(!replicates || limit > 1, TRANSFER_REPLICAS);
+    if (pl_record_grant(t->record)) /* any listed vault may hold it, since grants reach them all */
+        return PL_OK;
     find_gone(t, self);
     PL_REQUIRE(may_declare(t), REPLICA_DECLARATION);
     const size_t count =

@@ -5,6 +5,7 @@
  */
 #include "policy/transfer.h"
 #include "policy/unlock.h"
+#include "vault/data_owner.h"
 #include "vault/ops/parcel.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -32,7 +33,9 @@ pl_err pl_transfer_verify_target(struct pl_turn *t, const struct pl_env *env)
     struct pl_api_import_key key;
     struct pl_claims claims;
     PL_TRY(pl_import_offer_read(&key, &claims, env, t->act.params.to_vault, t->transfer.offer));
-    PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
+    PL_TRY(pl_record_grant(t->record)
+               ? pl_owned_check_peer(t, env, &claims)
+               : pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
     /* The target would refuse the key, but whoever opens its root could read the parcel. */
     PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, &claims));
     PL_TRY(pl_generation_check_target(env, t->roster, &claims, &key));

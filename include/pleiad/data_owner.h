@@ -1,0 +1,68 @@
+/* libpleiad: the grants of a data owner, who is a user of an application and owns one of its keys.
+ * The conventions of pleiad/key.h apply. The application uses pl_hsm_owner_key() of pleiad/sdk.h.
+ *
+ * A grant is the key's policy with its name, state, a serial number and the owner's signature. The
+ * first lets the application create the key, and each later one replaces the one before. A draft
+ * is a grant without the signature. All are public JSON documents. Only pl_data_grant_apply()
+ * contacts a vault. */
+#ifndef PLEIAD_DATA_OWNER_H
+#define PLEIAD_DATA_OWNER_H
+
+#include "approval.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Whether the document claims to be a template, draft or grant of a data owner. */
+PL_API bool pl_is_data_owners(struct pl_bytes document);
+
+struct pl_data_grant_spec {
+    size_t size;
+    /* The template from `pleiad policy new --data-owner`. With `previous` it may be empty, and the
+     * policy then stays. */
+    struct pl_bytes policy;
+    struct pl_bytes previous; /* the owner's newest grant; empty for the first */
+    /* With `previous`: "active", "frozen" or "deleted", or NULL to keep the state. "active" also
+     * accepts the vaults' present trust settings. */
+    const char *state;
+
+    /* Only for the first grant. The owner is either a key, or a principal as in a policy. */
+    const struct pl_signing_key *key;
+    struct pl_bytes owner;
+    const char *name, *type; /* of the key; the default type is aes256_gcm */
+    int64_t life_s;          /* for how long the key can be created; the default is a day */
+};
+#define PL_DATA_GRANT_SPEC(...)                                                                    \
+    ((struct pl_data_grant_spec){.size = sizeof(struct pl_data_grant_spec), __VA_ARGS__})
+
+/* Writes a draft. GRANT_OTHER if the template is for another application or kind of vault than
+ * `previous`. POLICY_*, NAME_FORM, KEY_TYPE. */
+PL_API_CHECKED pl_err pl_data_grant_draft(struct pl_hsm_result **out,
+                                          const struct pl_data_grant_spec *spec);
+
+/* Describes a template, draft or grant as JSON, and verifies a grant's signature; libpleiad-sdk(3)
+ * lists the members under grant.show. With `previous`, which may be empty, it also says what
+ * changes. Show the owner `readers` and `changes` before they sign. */
+PL_API_CHECKED pl_err pl_data_grant_describe(struct pl_hsm_result **out, struct pl_bytes document,
+                                             struct pl_bytes previous);
+
+/* These two turn a draft into a grant. GRANT_OWNER if the signer is not its owner. The assertion's
+ * challenge is the `challenge` of the description. */
+PL_API_CHECKED pl_err pl_data_grant_sign(struct pl_hsm_result **out, struct pl_bytes draft,
+                                         const struct pl_signing_key *key);
+PL_API_CHECKED pl_err pl_data_grant_add_passkey(struct pl_hsm_result **out, struct pl_bytes draft,
+                                                const struct pl_passkey_assertion *assertion);
+
+/* Sends a grant to every listed vault, for the key with this descriptor. Anybody may do that, and
+ * may repeat it. *out_copies is the number of copies that have the grant, also after an error.
+ * Errors: KEYS_SOME unless every vault has answered, GRANT_OUTDATED, GRANT_OTHER, KEY_ACCEPT, and
+ * DENIED if no vault has the key. */
+PL_API_CHECKED pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant,
+                                          struct pl_bytes descriptor, size_t *out_copies);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
