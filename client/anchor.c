@@ -3,6 +3,7 @@
 #include "client/vault_list/list.h"
 #include "client/internal.h"
 #include "platform/input/input.h"
+#include "pleiad/import.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,7 +67,8 @@ static pl_err read_pinned(struct pl_anchor *a, struct pl_app *app, struct pl_api
     return load_profiles(a, app, &m.vault_profiles);
 }
 
-static pl_err read_following(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in)
+static pl_err read_following(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in,
+                             struct pl_span list)
 {
     struct pl_api_list_anchor m;
     const pl_err e = pl_api_read_list_anchor(&m, in);
@@ -79,10 +81,12 @@ static pl_err read_following(struct pl_anchor *a, struct pl_app *app, struct pl_
     memcpy(common.instance_id, m.instance_id, sizeof(m.instance_id));
     memcpy(common.key_id, m.key_id, sizeof(m.key_id));
     PL_TRY(set_owner(a, app, &common));
-    return pl_vault_list_obtain(a, app, &(struct pl_list_terms){m.sources, m.min_serial, NULL});
+    return pl_vault_list_obtain(a, app,
+                                &(struct pl_list_terms){m.sources, m.min_serial, NULL, list});
 }
 
-static pl_err read_team(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in)
+static pl_err read_team(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in,
+                        struct pl_span list)
 {
     struct pl_api_team_anchor m;
     char id[65];
@@ -98,10 +102,11 @@ static pl_err read_team(struct pl_anchor *a, struct pl_app *app, struct pl_api_i
     pl_hex(id, PL_ARR(m.team));
     snprintf(a->certificate, sizeof(a->certificate), "{\"team\":\"%s\"}", id);
     return pl_vault_list_obtain(
-        a, app, &(struct pl_list_terms){m.sources, 0, m.has_roster ? m.roster : NULL});
+        a, app, &(struct pl_list_terms){m.sources, 0, m.has_roster ? m.roster : NULL, list});
 }
 
-static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_span json)
+static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_span json,
+                          struct pl_span list)
 {
     const struct pl_span typ = pl_json_member(json, "typ");
     const bool follows = pl_span_is(typ, "\"pleiad-anchor-2\"");
@@ -113,15 +118,17 @@ static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_spa
     PL_REQUIRE(mem, NO_MEMORY);
     struct pl_arena scratch = pl_arena(mem, n);
     struct pl_api_in in = {.body = json, .scratch = &scratch};
-    pl_err e = (team ? read_team : follows ? read_following : read_pinned)(a, app, &in);
+    pl_err e = team      ? read_team(a, app, &in, list)
+               : follows ? read_following(a, app, &in, list)
+                         : read_pinned(a, app, &in);
     free(mem);
     return e;
 }
 
 enum trust { STRICT, ANY_CONFIG, FOLDERS };
 
-static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_span json,
-                          enum trust trust)
+static pl_err make_with_list(struct pl_anchor **out, struct pl_app *app, struct pl_span json,
+                             enum trust trust, struct pl_span list)
 {
     *out = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
@@ -138,13 +145,29 @@ static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_
     PL_REQUIRE(a, NO_MEMORY);
     a->any_config = trust == ANY_CONFIG;
     a->is_folders = trust == FOLDERS;
-    pl_err e = read_anchor(a, app, pl_wr_span(&text));
+    pl_err e = read_anchor(a, app, pl_wr_span(&text), list);
     if (e != PL_OK) {
         pl_anchor_free(a);
         return e;
     }
     *out = a;
     return PL_OK;
+}
+
+static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_span json,
+                          enum trust trust)
+{
+    return make_with_list(out, app, json, trust, (struct pl_span){0});
+}
+
+pl_err pl_anchor_offline(struct pl_anchor **out, struct pl_app *app, struct pl_bytes anchor,
+                         struct pl_bytes rosters)
+{
+    *out = NULL;
+    pl_app_say(app, rosters.n ? "" : "the rosters are empty", "");
+    PL_REQUIRE(rosters.n, ROSTER_FORM);
+    return make_with_list(out, app, pl_span(anchor.p, anchor.n), STRICT,
+                          pl_span(rosters.p, rosters.n));
 }
 
 pl_err pl_anchor_read(struct pl_anchor **out, struct pl_app *app, const void *json, size_t n)

@@ -41,6 +41,8 @@ struct pl_list_terms {
     struct pl_spans sources;
     uint64_t min_serial;
     const uint8_t *roster; /* the digest of one that the chain must contain; may be NULL */
+    struct pl_span
+        given; /* a list that the caller trusts to be current, so that no vault is asked */
 };
 /* Obtains and confirms the current list of an anchor that has only its owner or team so far. */
 PL_CHECKED pl_err pl_vault_list_obtain(struct pl_anchor *a, struct pl_app *app,

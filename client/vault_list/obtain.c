@@ -289,6 +289,18 @@ static pl_err obtain(struct search *s)
     return a->unconfirmed ? PL_OK : s->why;
 }
 
+static pl_err take_given(struct search *s)
+{
+    struct pl_vault_list *list = NULL;
+    pl_app_say(s->app, "the rosters are damaged, or do not belong to this anchor", "");
+    PL_TRY(pl_anchor_read_list(&list, s->app->crypto, s->anchor, s->terms.given));
+    PL_REQUIRE(list, ROSTER_NONE);
+    PL_TRY(pl_anchor_follow(s->anchor, s->app, list));
+    const bool excluded = is_excluded(s);
+    pl_app_say(s->app, s->detail, "");
+    return excluded ? s->why : PL_OK;
+}
+
 pl_err pl_vault_list_obtain(struct pl_anchor *a, struct pl_app *app,
                             const struct pl_list_terms *terms)
 {
@@ -299,7 +311,7 @@ pl_err pl_vault_list_obtain(struct pl_anchor *a, struct pl_app *app,
     s->app = app;
     s->terms = *terms;
     pl_vault_list_path(s->path, a->owner_sha256);
-    const pl_err e = obtain(s);
+    const pl_err e = terms->given.n ? take_given(s) : obtain(s);
     free(s);
     return e;
 }

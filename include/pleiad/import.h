@@ -105,13 +105,19 @@ PL_API_CHECKED pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *
                                         const struct pl_import_key *key);
 
 /* Makes an offer: one vault's evidence and import key, and the new key's name, type, flags and
- * policy, all signed by the owner, who must be the caller. The result is the file's text, which
- * holds no secret and is valid for seven days. spec->descriptor does not apply. Errors: those of
- * pl_hsm_key_create(). */
+ * policy, all signed by the caller, who is the owner or a team's member who may create keys. The
+ * result is the file's text, which holds no secret and is valid for seven days. spec->descriptor
+ * does not apply. Errors: those of pl_hsm_key_create(). */
 PL_API_CHECKED pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
                                             const struct pl_hsm_key_spec *spec);
 
-/* Verifies an offer: the signature of the anchor's owner, the vault's evidence under the app's
+/* Reads a team's anchor as pl_anchor_read() does, but asks no vault. `rosters` is the text of
+ * rosters.ID.json in a member's folder, and the caller vouches that it is current. Errors: those
+ * of pl_anchor_read(), with pl_app_detail(). */
+PL_API_CHECKED pl_err pl_anchor_offline(struct pl_anchor **out, struct pl_app *app,
+                                        struct pl_bytes anchor, struct pl_bytes rosters);
+
+/* Verifies an offer: the owner's or creator's signature, the vault's evidence under the app's
  * roots and collateral, the anchor's vault profiles, and the vault's signature on the import key.
  * The result is a JSON object, described in libpleiad-import(3). Errors: IMPORT_FILE,
  * IMPORT_ALTERED, IMPORT_EXPIRED, ANCHOR_KEY, PROFILE_*, and those of evidence. */
@@ -125,7 +131,8 @@ PL_API_CHECKED pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *
                                      const struct pl_anchor *anchor, struct pl_bytes offer,
                                      const struct pl_import_key *key);
 
-/* Creates the key of a sealed import, as its owner. `descriptor` is the file to write, or NULL for
+/* Creates the key of a sealed import, as its owner, or as the member who prepared it. A team's key
+ * gets the team's number of replicas. `descriptor` is the file to write, or NULL for
  * keys/NAME.key in the folder. Errors: those of pl_hsm_key_create(), IMPORT_FILE, IMPORT_ALTERED,
  * IMPORT_EXPIRED, IMPORT_USED, HPKE_OPEN, KEY_VALUE. */
 PL_API_CHECKED pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm,

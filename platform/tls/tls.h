@@ -69,7 +69,7 @@ struct pl_tls_ctx; /* counted: connections hold it, so it can be replaced while 
 struct pl_tls_config {
     bool server;
     /* Own leaf (DER) and its private key; both empty on a client without a certificate.
-     * A leaf without its key or of another key: TLS_LEAF. */
+     * A leaf without its key or of another key: TLS_LEAF. A client's CAs may follow its leaf. */
     struct pl_span leaf;
     const struct pl_priv *key;
     struct pl_tls_signer *signer; /* instead of `key`; it must outlive the context */
