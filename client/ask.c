@@ -3,6 +3,7 @@
  * that owner key alone and the commitment that follows from key id, split id, generation and
  * `bound`. */
 #include "client/ask.h"
+#include "client/store/app_names.h"
 #include "client/approval.h"
 #include "client/hsm/round.h"
 #include "client/update.h"
@@ -62,7 +63,7 @@ static pl_err check_descriptor(uint8_t out_members[static 32], const struct pl_d
     const struct pl_api_descriptor *m = &d->m;
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
     PL_TRY(pl_anchor_key(c, o->anchor, m->name, m->key_id));
-    PL_REQUIRE(!o->name || strcmp(o->name, m->name) == 0, ANCHOR_KEY);
+    PL_REQUIRE(!o->name || pl_name_matches(o->name, m->name), ANCHOR_KEY);
     PL_REQUIRE((any_bound && !o->bound) || pl_ct_eq(m->bound, o->bound ? o->bound : zeros, 32),
                ANCHOR_BOUND);
     PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k, ANCHOR_FEW);

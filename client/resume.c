@@ -2,6 +2,7 @@
  * that lapsed meanwhile, and whoever asks for it (`anew`). */
 #include "client/ask.h"
 #include "client/hsm/round.h"
+#include "client/records/application.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
 
@@ -189,6 +190,14 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
     return PL_OK;
 }
 
+/* An application can write its record only while it has the template at hand. */
+static pl_err record_for_application(struct pl_app *app, struct pl_split_order order)
+{
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
+    PL_TRY(pl_acting_split(&as, &order, app));
+    return *as.name ? pl_descriptor_sync(app, order.anchor, order.descriptor) : PL_OK;
+}
+
 pl_err pl_split_resume(struct pl_app *app, const struct pl_split_order *order, enum pl_resumed *out,
                        struct pl_report *report)
 {
@@ -204,5 +213,5 @@ pl_err pl_split_resume(struct pl_app *app, const struct pl_split_order *order, e
         e = resume(app, order, out, &f, r);
     if (fd >= 0)
         close(fd);
-    return e;
+    return e == PL_OK && *out == PL_RESUMED_DONE ? record_for_application(app, *order) : e;
 }

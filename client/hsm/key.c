@@ -1,5 +1,6 @@
 /* Key handles: a verified descriptor, and the public keys seen so far. */
 #include "client/hsm/data_owner.h"
+#include "client/store/app_names.h"
 #include "client/vault_list/team.h"
 
 #include <stdatomic.h>
@@ -35,7 +36,11 @@ void pl_hsm_key_close(struct pl_hsm_key *key)
 
 void pl_hsm_key_cleanup(struct pl_hsm_key **key) { pl_hsm_key_close(*key); }
 
-const char *pl_hsm_key_name(const struct pl_hsm_key *key) { return key->name; }
+const char *pl_hsm_key_name(const struct pl_hsm_key *key)
+{
+    const char *own = pl_app_name_split(NULL, key->name);
+    return own && pl_hsm_attested(key->hsm) ? own : key->name;
+}
 
 const char *pl_hsm_key_type(const struct pl_hsm_key *key) { return pl_key_type_word(key->type); }
 

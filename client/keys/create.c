@@ -46,7 +46,8 @@ static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
     else
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "without a folder, name a descriptor file");
     if (pl_file_there(out->final))
-        return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "%s", out->final);
+        return pl_hsm_explain(pl_acting_now() ? PL_FAIL(NAME_TAKEN) : PL_FAIL(FILE_EXISTS), "%s",
+                              out->final);
     return pl_store_beside(out->pending, out->final, PL_STORE_PENDING);
 }
 
@@ -93,6 +94,8 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     if (e != PL_OK)
         return pl_hsm_explain(e, "%s", pending);
     e = activate_again(key);
+    if (e == PL_OK) /* the file may be from the record */
+        e = pl_application_check_key(hsm, key->name, pl_wr_span(&text));
     const enum pl_class refusal = pl_err_class(e);
     if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
         return e == PL_OK ? pl_custody_complete(hsm, path, 0, true, NULL) : e;
@@ -394,10 +397,11 @@ pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, b
 {
     pl_hsm_refresh(hsm);
     PL_TRY(pl_threshold_defaults(spec, hsm, imports));
-    spec->replicas = pl_hsm_replicas_for(hsm, spec);
+    spec->replicas =
+        pl_acting_now() ? pl_application_replicas(hsm, spec) : pl_hsm_replicas_for(hsm, spec);
     if (spec->replicas > PL_HSM_REPLICAS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
-    if (spec->replicas > 1 && !pl_hsm_manages(hsm))
+    if (spec->replicas > 1 && !pl_hsm_manages(hsm) && !pl_acting_now())
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
     if (spec->replicas > 1 && hsm->places < spec->replicas)
         return pl_hsm_explain(
@@ -443,7 +447,8 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
 {
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
+    PL_TRY(spec->descriptor ? pl_hsm_join(path, spec->descriptor, "")
+                            : pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
     const bool known = pl_file_there(path);
     PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
     pl_err e =
@@ -462,12 +467,22 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
 pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                          const struct pl_hsm_key_spec *spec)
 {
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
     struct pl_hsm_key_spec s;
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
+    PL_TRY(pl_hsm_check_name(s.name));
+    struct pl_hsm_key_spec recorded = s;
+    PL_TRY(pl_application_begin_key(&as, &recorded, hsm));
+    if (pl_acting_now()) {
+        PL_TRY(pl_hsm_choose_custody(&recorded, hsm, false));
+        const pl_err e = generate_or_share(out, hsm, &recorded);
+        if (e == PL_OK || !as.outdated)
+            return e;
+    }
     PL_TRY(pl_hsm_choose_custody(&s, hsm, false));
     PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)
            : s.replicas > 1                        ? generate_replicas(out, hsm, &s)

@@ -9,7 +9,7 @@
 #ifndef PL_CLIENT_KEYS_CREATE_H
 #define PL_CLIENT_KEYS_CREATE_H
 
-#include "client/hsm/hsm.h"
+#include "client/records/application.h"
 
 /* What is fixed about a key before it exists. It holds no secret, and may be stored in between. */
 struct pl_placement {
@@ -54,6 +54,15 @@ PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm 
 /* The vaults that spec->grant and spec->vault allow. */
 PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+
+/* ---- create_application.c -------------------------------------------------------------------- */
+
+/* If the caller is an application of a team, it acts as one until *as is ended, and *spec gets the
+ * key's stored name and its descriptor's path, which borrow from *as. */
+PL_CHECKED pl_err pl_application_begin_key(struct pl_acting *as, struct pl_hsm_key_spec *spec,
+                                           struct pl_hsm *hsm);
+/* pl_hsm_replicas_for() for such a caller: the team's number, as far as the template allows. */
+size_t pl_application_replicas(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 
 /* ---- create_race.c --------------------------------------------------------------------------- */
 

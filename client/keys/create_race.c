@@ -105,22 +105,31 @@ static bool may_use(struct pl_hsm_key *key, enum pl_op op)
            pl_span_is(pl_json_member(pl_span(answer->bytes, answer->n), "code"), "\"ok\"");
 }
 
-pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
-                         const struct pl_hsm_key_spec *spec)
+static pl_err check_members_key(struct pl_hsm_key *key, const struct pl_sync *r,
+                                const struct pl_hsm_key_spec *spec)
 {
-    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    const pl_err e = pl_hsm_key_open(&key, r->hsm, spec->name);
     bool usable = false;
-    PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? differs("as a split secret") : e);
-    if (key->type != pl_key_type_of(pl_span_str(spec->type)) ||
-        key->exportable != spec->exportable || key->threshold != spec->threshold ||
+    if (key->threshold != spec->threshold ||
         (!key->threshold && key->fault_check != spec->fault_check))
         return differs("with another type or other flags");
     PL_TRY(was_generated(key, r->reg.crypto) ? PL_OK : differs("from existing material"));
     PL_TRY(check_policy(key, r, spec));
     for (unsigned op = 1; !usable && op < PL_OP_COUNT; op++)
         usable = may_use(key, (enum pl_op)op);
-    PL_TRY(usable ? PL_OK : differs("and you may not use it"));
+    return usable ? PL_OK : differs("and you may not use it");
+}
+
+/* The pull has confirmed that an application's key is its own. The team may have changed that key's
+ * policy and vaults long before another machine starts. */
+pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
+                         const struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    const pl_err e = pl_hsm_key_open(&key, r->hsm, r->reg.as ? spec->descriptor : spec->name);
+    PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? differs("as a split secret") : e);
+    if (key->type != pl_key_type_of(pl_span_str(spec->type)) || key->exportable != spec->exportable)
+        return differs("with another type or other flags");
+    PL_TRY(r->reg.as ? PL_OK : check_members_key(key, r, spec));
     pl_hsm_enter();
     *out = key;
     key = NULL;

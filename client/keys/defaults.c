@@ -187,7 +187,7 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
                          struct pl_hsm_result **out)
 {
     struct pl_hsm_key_spec s = PL_HSM_KEY_SPEC(.name = key->name);
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(CAVEAT_BYTES);
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * CAVEAT_BYTES);
     char text[CAVEAT_BYTES] = "";
     *out = NULL;
     pl_hsm_enter();
@@ -204,5 +204,11 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
                  w.n ? "; " : "", key->replicas, key->replicas + key->vacancies);
         pl_wr_str(&w, text);
     }
-    return *text ? pl_result_of(out, &w, 0) : PL_OK;
+    if (s.grant.n && !key->grant && pl_is_application(key->hsm->app, key->hsm->anchor) &&
+        !pl_app_name_split(NULL, key->name)) {
+        pl_wr_str(&w, w.n ? "; " : "");
+        pl_wr_str(&w, "the team has no record of this key, because the vaults are too old or its "
+                      "name is too long; give its descriptor to `pleiad key track`");
+    }
+    return w.n ? pl_result_of(out, &w, 0) : PL_OK;
 }

@@ -22,11 +22,6 @@ PL_CHECKED pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_vers
 
 /* ---- provenance.c ---------------------------------------------------------------------------- */
 
-struct pl_chain;
-/* Whether a roster has approved the policy under this name, or under any if that is NULL. The
- * quorum may replace a name's policy, and the keys from before stay with that name. */
-bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[static 32],
-                           const char *name);
 enum { PL_KV_POLICY_ID = 31 };
 /* The start of the digest of the policy for which the vaults generated this KV key. ANCHOR_KEY if
  * it is no KV key. */

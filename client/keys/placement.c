@@ -97,7 +97,7 @@ static bool needs_additions(const struct pl_policy *policy, const struct pl_anch
 {
     const bool has_profiles =
         pl_json_member(pl_policy_text(policy), "vault_profiles").n > strlen("{}");
-    if (pl_kv_is_key_name(spec->name))
+    if (pl_kv_is_key_name(spec->name) || (has_profiles && pl_acting_now()))
         return false;
     return spec->replicas > 1 ||
            (spec->threshold > 1 && !(anchor->team && spec->policy.n && has_profiles));

@@ -1,6 +1,7 @@
 /* Whether one member can have planted a key for the users of an approved policy. */
 #include "client/custody/custody.h"
 #include "client/keys/keys.h"
+#include "client/records/application.h"
 #include "client/records/losses.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
@@ -19,19 +20,6 @@ struct inquiry {
 };
 
 static void inquiry_free(struct inquiry *q) { pl_crypto_free(q->crypto); }
-
-bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[static 32],
-                           const char *name)
-{
-    for (size_t at = 0; at < rosters->n; at++) {
-        const struct pl_api_roster *m = &rosters->roster[at]->m;
-        for (size_t i = 0; i < m->policies.n; i++)
-            if (memcmp(m->policies.v[i].sha256, policy, PL_SHA256_BYTES) == 0 &&
-                (!name || strcmp(m->policies.v[i].name, name) == 0))
-                return true;
-    }
-    return false;
-}
 
 static bool is_approved_as(const struct inquiry *q, const char *name)
 {

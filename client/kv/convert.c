@@ -4,6 +4,7 @@
 #include "client/keys/keys.h"
 #include "client/kv/wrapped.h"
 #include "client/records/sync.h"
+#include "client/records/application.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
 

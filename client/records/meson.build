@@ -3,3 +3,4 @@ client_sources += files('kv_entry.c', 'kv_needs.c', 'register.c', 'register_inhe
   'register_value.c', 'sync.c', 'sync_all.c', 'sync_files.c', 'sync_keys.c', 'sync_pull.c', 'sync_trust.c',
   'lineage.c', 'losses.c', 'pins.c', 'refuted.c', 'transit.c', 'wanted.c')
 client_sources += files('guarded.c', 'guarded_edit.c', 'guarded_poll.c', 'guarded_upkeep.c', 'guarded_value.c')
+client_sources += files('application.c', 'application_trust.c')

@@ -39,7 +39,9 @@ pl_err pl_pin_read(struct pl_shown_pin *out, const struct pl_register *reg, size
     pinned.serial = pin->serial;
     pinned.round = pin->round;
     pinned.value = pin->has_value ? pin->value : slot->value;
-    const pl_err e = out->live ? pl_value_decrypt(&out->value, reg, vault, &pinned) : PL_OK;
+    pl_err e = out->live ? pl_value_decrypt(&out->value, reg, vault, &pinned) : PL_OK;
+    if (e == PL_OK && out->live)
+        e = pl_register_check_maker(reg, out->value.name, pin->by);
     if (e != PL_OK)
         pl_value_free(&out->value);
     return pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e;
@@ -563,6 +565,8 @@ const char *pl_register_name(const struct pl_register *reg,
     const struct pl_roster_member *member = pl_register_member(reg, maker);
     if (pl_span_zero(pl_span(maker, PL_RECORD_MAKER)))
         return "a member";
+    if (pl_maker_is_application(maker))
+        return "an application";
     return member ? member->name : "a former member";
 }
 

@@ -1,5 +1,6 @@
 /* Reading and swapping the value of one name. */
 #include "base/message.h"
+#include "client/records/application.h"
 #include "client/records/pins.h"
 #include "client/vault_list/team.h"
 
@@ -128,6 +129,8 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
         .has_address = true, .has_roster = round > 0, .has_round = round > 0, .round = round};
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     m.has_pins = m.pins = pl_pins_apply(reg, cell->name);
+    if (round)
+        pl_register_present(&m, reg);
     v->x.op = round ? PL_REGISTER_PREPARE : PL_REGISTER_READ;
     for (size_t i = 0; i < reg->n; i++) {
         v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
@@ -176,6 +179,8 @@ static pl_err too_few(const struct pl_register *reg, const pl_err error[static P
         pl_hex(id, pl_span(reg->vault_id[i], 4));
         if (pl_err_code(error[i]) == PL_E_RECORD_ALTERED)
             return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
+        if (pl_err_code(error[i]) == PL_E_TEAM_CONSENT)
+            return pl_hsm_explain(error[i], PL_NOT_OF_TEMPLATE);
         if (pl_err_code(error[i]) == PL_E_DENIED && !reg->by.member)
             return pl_hsm_explain(error[i], "this key is not a member of the team; ask an "
                                             "administrator to run `pleiad team add`");
@@ -199,6 +204,15 @@ pl_err pl_register_no_majority(const struct pl_register *reg,
 
 static pl_err no_majority(const struct votes *v, const struct pl_register *reg)
 {
+    size_t older = 0; /* newer vaults refuse an application with other errors */
+    for (size_t i = 0; i < reg->n; i++)
+        older += pl_err_code(v->error[i]) == PL_E_DENIED ||
+                 pl_err_code(v->error[i]) == PL_E_JSON_UNKNOWN;
+    if (reg->as && 2 * older >= reg->n) {
+        reg->as->outdated = true;
+        return pl_hsm_explain(PL_FAIL(DENIED),
+                              "these vaults keep no records for applications; update them");
+    }
     return pl_register_no_majority(reg, v->error, v->answered);
 }
 

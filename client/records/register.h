@@ -32,6 +32,7 @@ struct pl_asked {
 };
 void pl_asked_free(struct pl_asked *x);
 
+struct pl_acting;
 struct pl_cell;
 
 /* The register under one roster, for one thread. */
@@ -41,6 +42,7 @@ struct pl_register {
     size_t n;
     uint8_t vault_id[PL_VAULTS_MAX][PL_ID_BYTES];
     struct pl_register_caller by;
+    struct pl_acting *as; /* NULL unless the caller acts as an application */
     /* Goes on without a set whose majority has left the roster, if every vault answers. The newest
      * value may then be lost. */
     bool accept_loss;
@@ -288,6 +290,12 @@ void pl_register_close(struct pl_register *reg);
 /* The address of a name at a vault; the empty name has that of the mark. */
 PL_CHECKED pl_err pl_register_address(uint8_t out[static 32], const struct pl_register *reg,
                                       size_t vault, const char *name);
+/* Adds to a prepare or an accept what entitles an application to it. */
+void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg);
+/* Vaults do not see names, so it is the readers who keep an application to its own. RECORD_ALTERED
+ * if this maker is an application, and the name is neither one of its keys nor a tracked one. */
+PL_CHECKED pl_err pl_register_check_maker(const struct pl_register *reg, const char *name,
+                                          const uint8_t maker[static PL_RECORD_MAKER]);
 /* Makes *out the value `v` with this name, these sets and this round. */
 PL_CHECKED pl_err pl_value_make(struct pl_value *out, const struct pl_value *v, const char *name,
                                 struct pl_span sets, struct pl_ballot ballot);

@@ -1,5 +1,6 @@
 /* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
 #include "client/hsm/round.h"
+#include "client/records/application.h"
 #include "client/records/refuted.h"
 #include "client/records/pins.h"
 #include "client/store/stored.h"
@@ -164,7 +165,9 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     memcpy(reg->instance, anchor->id, sizeof(reg->instance));
     for (; reg->n < roster->m.vaults.n; reg->n++)
         memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
-    return pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app));
+    PL_TRY(pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app)));
+    reg->as = pl_acting_now();
+    return reg->as ? pl_register_act_as(&reg->by, reg->crypto, reg->as->application) : PL_OK;
 }
 
 bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)

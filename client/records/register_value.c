@@ -7,6 +7,7 @@
  * so a vault can neither move a value nor make an old one look new. The zeros pad it to 1 KiB
  * without files, and otherwise to 8 KiB or a power of two above that. */
 #include "client/owner_grant.h"
+#include "client/records/application.h"
 #include "client/records/pins.h"
 #include "client/store/kv_names.h"
 
@@ -167,6 +168,13 @@ static struct binding binding_of(const uint8_t address[static 32], struct pl_bal
     return b;
 }
 
+void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg)
+{
+    m->has_policy = reg->as != NULL;
+    if (reg->as)
+        m->policy = pl_wr_span(&reg->as->policy);
+}
+
 static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, size_t vault,
                            const struct pl_value *v, const struct pl_pin_order *pins)
 {
@@ -183,6 +191,7 @@ static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, siz
                                       .round = v->ballot.round,
                                       .has_value = true,
                                       .value = pl_wr_span(&sealed)};
+    pl_register_present(&m, reg);
     m.has_lifts = pins != NULL;
     m.lifts = pins && pins->lifts;
     m.has_pin = pins && (pins->vaults >> vault & 1);
@@ -245,12 +254,25 @@ pl_err pl_value_decrypt(struct pl_value *out, const struct pl_register *reg, siz
     return PL_OK;
 }
 
+pl_err pl_register_check_maker(const struct pl_register *reg, const char *name,
+                               const uint8_t maker[static PL_RECORD_MAKER])
+{
+    struct pl_span application;
+    uint8_t own[PL_RECORD_MAKER];
+    if (!pl_maker_is_application(maker) || strncmp(name, "tracked-", strlen("tracked-")) == 0)
+        return PL_OK;
+    PL_REQUIRE(pl_app_name_split(&application, name), RECORD_ALTERED);
+    PL_TRY(pl_application_maker(own, reg->crypto, application));
+    PL_REQUIRE(memcmp(own, maker, sizeof(own)) == 0, RECORD_ALTERED);
+    return PL_OK;
+}
+
 pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t vault,
                      const struct pl_api_record_slot *slot)
 {
     PL_TRY(pl_value_decrypt(out, reg, vault, slot));
     PL_REQUIRE(has_true_claims(out, slot), RECORD_ALTERED);
-    return PL_OK;
+    return pl_register_check_maker(reg, out->name, out->maker);
 }
 
 /* The schema's bound on scratch is far above what a response can hold. */

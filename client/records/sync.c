@@ -147,12 +147,17 @@ pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const char *descri
     char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
     struct pl_cache cache;
     *out = NULL;
-    if (!pl_register_exists(hsm) || !descriptor || !pl_store_locate(folder, name, descriptor) ||
-        !is_cache(hsm, folder))
+    if (!pl_register_exists(hsm) || !descriptor)
+        return PL_OK;
+    const bool is_own = pl_application_record_of(name, hsm, descriptor);
+    if (!is_own && (!pl_store_locate(folder, name, descriptor) || !is_cache(hsm, folder) ||
+                    (pl_acting_now() && !pl_app_name_split(NULL, name))))
         return PL_OK;
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_crypto_new(&c));
+    PL_TRY(is_own ? pl_store_own_cache(folder, descriptor) : PL_OK);
     PL_TRY(pl_cache_open(&cache, c, folder));
+    PL_TRY(is_own ? pl_hsm_join(cache.descriptor, descriptor, "") : PL_OK);
     return pl_sync_open_in(out, hsm, &cache, name, patience_ms);
 }
 
@@ -166,6 +171,12 @@ void pl_sync_note(struct pl_sync *r, const char *path)
 {
     const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
     const size_t n = r ? strlen(r->cell.name) : 0;
+    char suffix[PL_SUFFIX_SIZE];
+    if (r && *r->cache.descriptor && pl_store_former_kind(path) != PL_STORE_OTHER) {
+        snprintf(suffix, sizeof(suffix), "key%s", strrchr(path, '.'));
+        if (pl_store_row(pl_store_kind_of(suffix))->recorded)
+            (void)!pl_bundle_put(&r->noted, r->reg.crypto, suffix, PL_LIT(""));
+    }
     if (r && strncmp(file, r->cell.name, n) == 0 && file[n] == '.' &&
         pl_store_row(pl_store_kind_of(file + n + 1))->recorded)
         (void)!pl_bundle_put(&r->noted, r->reg.crypto, file + n + 1, PL_LIT(""));
@@ -402,7 +413,7 @@ static pl_err keep(struct pl_sync *r)
     const struct pl_bundled *key = pl_bundle_file(&local, PL_STORE_KEY);
     if (key && !r->held && !pl_bundle_has(&r->cached.bundle, key)) {
         char path[PL_HSM_PATH_SIZE];
-        PL_TRY(pl_store_path(path, r->cache.folder, r->cell.name, PL_STORE_KEY));
+        PL_TRY(pl_sync_path(path, r, pl_store_row(PL_STORE_KEY)->suffix));
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, pl_wr_span(&key->bytes)), "%s", path));
     }
     const int64_t age_s = time(NULL) - r->renewed_s;

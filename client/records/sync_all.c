@@ -305,6 +305,8 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     const struct pl_value *value;
+    char stored[PL_HSM_NAME_MAX + 1];
+    name = pl_app_name_stored(stored, name);
     PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);
     snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
@@ -312,6 +314,7 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
     PL_TRY(pl_pins_choose(&value, &reg, &cell));
     const struct pl_span descriptor = pl_payload_file(value->payload, PL_STORE_KEY);
     PL_REQUIRE(descriptor.n, NAME_UNKNOWN);
+    PL_TRY(pl_application_check_key(hsm, name, descriptor));
     pl_wr_bytes(out, descriptor);
     return pl_wr_end(out);
 }

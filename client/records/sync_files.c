@@ -176,6 +176,7 @@ pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *fold
     char path[PL_HSM_PATH_SIZE];
     uint8_t digest[32];
     struct stat file;
+    out->descriptor[0] = '\0';
     PL_TRY(pl_hsm_join(out->folder, folder, ""));
     PL_TRY(pl_store_cache_path(path, folder, PL_CACHE_FOLDER_ID, ""));
     PL_TRY(pl_file_there(path) ? PL_OK : make_desk(out, path));
@@ -230,11 +231,19 @@ pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
     return PL_OK;
 }
 
+pl_err pl_sync_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r, const char *suffix)
+{
+    const char *key = pl_store_row(PL_STORE_KEY)->suffix;
+    if (*r->cache.descriptor && strncmp(suffix, key, strlen(key)) == 0)
+        return pl_hsm_join(out, r->cache.descriptor, suffix + strlen(key));
+    return pl_hsm_folder_file(out, r->cache.folder, r->cell.name, suffix);
+}
+
 static pl_err read_file(struct pl_bundle *out, struct pl_sync *r, const char *suffix)
 {
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_folder_file(path, r->cache.folder, r->cell.name, suffix));
+    PL_TRY(pl_sync_path(path, r, suffix));
     pl_err e = pl_file_read(&bytes, path, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = pl_bundle_put(out, r->reg.crypto, suffix, pl_wr_span(&bytes));
@@ -256,8 +265,13 @@ pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r)
 
 static pl_err write_file(const struct pl_sync *r, const struct pl_bundled *file, bool aside)
 {
-    return pl_store_write(r->cache.folder, r->cell.name, file->suffix, aside ? file->sha256 : NULL,
-                          pl_wr_span(&file->bytes));
+    const struct pl_span bytes = pl_wr_span(&file->bytes);
+    const unsigned mode = pl_store_row(pl_store_kind_of(file->suffix))->mode;
+    char path[PL_HSM_PATH_SIZE];
+    if (aside)
+        return pl_store_write(r->cache.folder, r->cell.name, file->suffix, file->sha256, bytes);
+    PL_TRY(pl_sync_path(path, r, file->suffix));
+    return pl_hsm_explain(pl_file_write(path, bytes, mode, PL_FILE_REPLACE), "%s", path);
 }
 
 static pl_err set_aside(struct pl_sync *r, const struct pl_bundle *local,
@@ -288,7 +302,7 @@ pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
         PL_TRY(f == key || pl_bundle_has(local, f) ? PL_OK : write_file(r, f, false));
     PL_TRY(!key || pl_bundle_has(local, key) ? PL_OK : write_file(r, key, false));
     for (const struct pl_bundled *f = local->file; f < local->file + local->n; f++) {
-        PL_TRY(pl_hsm_folder_file(path, r->cache.folder, r->cell.name, f->suffix));
+        PL_TRY(pl_sync_path(path, r, f->suffix));
         if (!pl_bundle_find(next, f->suffix))
             PL_TRY(pl_hsm_explain(pl_remove_file(path), "%s", path));
     }

@@ -2,6 +2,7 @@
 #ifndef PL_CLIENT_RECORDS_SYNC_INTERNAL_H
 #define PL_CLIENT_RECORDS_SYNC_INTERNAL_H
 
+#include "client/records/application.h"
 #include "client/records/bundle.h"
 #include "client/records/lineage.h"
 #include "client/records/pins.h"
@@ -19,6 +20,7 @@ struct pl_cached {
 /* A member's folder, and the id under which it takes leases. */
 struct pl_cache {
     char folder[PL_HSM_PATH_SIZE];
+    char descriptor[PL_HSM_PATH_SIZE]; /* an application's, outside `folder`; otherwise empty */
     uint8_t desk[PL_DESK_BYTES];
 };
 /* Creates what is missing. */
@@ -50,6 +52,9 @@ struct pl_sync {
     char detail[PL_DETAIL_SIZE];
 };
 
+/* Where the record's file with this suffix is kept. */
+PL_CHECKED pl_err pl_sync_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r,
+                               const char *suffix);
 /* Leaves r->cached empty if the file is missing or damaged. */
 void pl_cached_read(struct pl_sync *r);
 /* Makes r->cached this bundle and the cell's value. Without a descriptor, the file is removed. */

@@ -28,12 +28,14 @@ pl_err pl_hsm_key_find(char out[PL_HSM_PATH_SIZE], bool *out_named, struct pl_hs
                        const char *name_or_path)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    char stored[PL_HSM_NAME_MAX + 1];
     const pl_err e = pl_hsm_folder_find(out, out_named, hsm->folder, name_or_path);
     if (pl_err_code(e) != PL_E_NAME_UNKNOWN || !pl_register_exists(hsm))
         return e;
-    PL_TRY(pl_hsm_check_name(name_or_path) == PL_OK
-               ? open_named(&r, hsm, name_or_path)
-               : pl_sync_open(&r, hsm, name_or_path, PATIENCE_MS));
+    if (pl_hsm_check_name(name_or_path) != PL_OK)
+        PL_TRY(pl_sync_open(&r, hsm, name_or_path, PATIENCE_MS));
+    if (!r && pl_hsm_check_name(pl_app_name_stored(stored, name_or_path)) == PL_OK)
+        PL_TRY(open_named(&r, hsm, name_or_path));
     PL_TRY(pl_sync_pull(r));
     return pl_hsm_folder_find(out, out_named, hsm->folder, name_or_path);
 }
@@ -153,7 +155,14 @@ pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
 pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app)
 {
     const pl_err e = pl_sync_keep(a->record);
-    if (e != PL_OK && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+    char aside[PL_HSM_PATH_SIZE];
+    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
+        return tell(app, e);
+    /* No repair runs in an application's folder, so it must not go on to use this secret. */
+    const char *own = a->record->cache.descriptor;
+    if (*own && pl_store_beside(aside, own, PL_STORE_LAPSED) == PL_OK && rename(own, aside) == 0)
+        pl_hsm_explain(e, "the new secret could not be recorded; create it again");
+    else
         pl_hsm_explain(e, "only this folder has the new descriptor, until `pleiad repair --all` "
                           "gives it to the vaults");
     return tell(app, e);
@@ -164,7 +173,8 @@ pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app)
 bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key)
 {
     const struct pl_hsm_key *opened = key->opened;
-    return pl_register_exists(key->hsm) && (opened->path || opened->fetched) &&
+    return pl_register_exists(key->hsm) &&
+           (opened->path || opened->fetched || pl_app_name_split(NULL, key->name)) &&
            pl_now_ms() >= opened->refetch_ms;
 }
 
@@ -173,10 +183,12 @@ void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_hsm_key *key = any->opened;
-    if (key->fetched && pl_sync_fetch(&text, through, key->name) == PL_OK)
-        pl_hsm_key_offer(key, pl_wr_span(&text));
     if (!key->fetched && pl_sync_open(&r, through, key->path, patience_ms) == PL_OK)
         (void)!pl_sync_pull(r);
+    /* An application may keep its descriptor in a database, or in a read-only file. */
+    if ((key->fetched || (!r && pl_app_name_split(NULL, key->name))) &&
+        pl_sync_fetch(&text, through, key->name) == PL_OK)
+        pl_hsm_key_offer(key, pl_wr_span(&text));
     key->refetch_ms = pl_now_ms() + REFETCH_MS;
     pl_hsm_key_follow(key, true);
 }

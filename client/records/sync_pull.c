@@ -62,6 +62,8 @@ static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
     if (key && key_in(&s->local).n && !pl_bundle_has(&s->local, key))
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, key_in(&s->next)),
                               "the team's record of %s was not taken", r->cell.name));
+    if (key && (!key_in(&s->local).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next))))
+        PL_TRY(pl_application_check_key(r->hsm, r->cell.name, key_in(&s->next)));
     const bool merges = key && !other_key && key_in(&s->local).n &&
                         agree(&r->cached.bundle, &s->local, PL_STORE_KEY);
     PL_TRY(merges ? merge(&merged, r, s) : PL_OK);
@@ -98,7 +100,7 @@ static pl_err rolled_back(const struct pl_sync *r, const struct sides *s)
 static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
 {
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_store_path(path, r->cache.folder, r->cell.name, PL_STORE_KEY));
+    PL_TRY(pl_sync_path(path, r, pl_store_row(PL_STORE_KEY)->suffix));
     return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
                           "%sto take the team's key, move %s out of the folder",
                           gone == PL_FALSE ? "" : "its vaults do not answer; ", path);

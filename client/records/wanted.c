@@ -1,6 +1,7 @@
 #include "client/lifecycle/signing_key.h"
 #include "client/records/sync.h"
 #include "client/records/wanted.h"
+#include "client/records/application.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
@@ -146,7 +147,8 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
                               .descriptor = descriptor,
                               .text = pl_wr_heap(FILE_BYTES),
                               .written = pl_wr_heap(FILE_BYTES)};
-    out->manages = anchor->team ? pl_manages(anchor, app) : out->owner != NULL;
+    const bool creates = pl_acting_now() && *pl_acting_now()->name;
+    out->manages = anchor->team ? creates || pl_manages(anchor, app) : out->owner != NULL;
     out->restorable = anchor->team && pl_anchor_roster(anchor)->m.custodians.n > 0;
     if (!descriptor)
         return PL_OK;

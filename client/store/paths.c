@@ -1,5 +1,5 @@
 /* The paths of a folder's files, by the name of their key. */
-#include "client/store/store.h"
+#include "client/store/app_names.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -10,6 +10,8 @@
 pl_err pl_hsm_folder_file(char out[PL_HSM_PATH_SIZE], const char *folder, const char *name,
                           const char *suffix)
 {
+    char stored[PL_HSM_NAME_MAX + 1];
+    name = pl_app_name_stored(stored, name);
     PL_REQUIRE(folder, CALL_ARGUMENT);
     if (!name && !suffix)
         return pl_hsm_join(out, folder, PL_STORE_DIRECTORY);
@@ -52,7 +54,9 @@ pl_err pl_hsm_folder_find(char out[PL_HSM_PATH_SIZE], bool *out_named, const cha
                           const char *name_or_path)
 {
     pl_hsm_enter();
-    *out_named = folder && pl_store_path(out, folder, name_or_path, PL_STORE_KEY) == PL_OK &&
+    const bool is_path = name_or_path && strchr(name_or_path, '/') && pl_file_there(name_or_path);
+    *out_named = folder && !is_path &&
+                 pl_store_path(out, folder, name_or_path, PL_STORE_KEY) == PL_OK &&
                  pl_file_there(out);
     if (*out_named)
         return PL_OK;
@@ -120,9 +124,18 @@ pl_err pl_store_create(const char *folder, bool cache)
     return make_dir(path);
 }
 
+pl_err pl_store_own_cache(char out[static PATH_MAX], const char *descriptor)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, descriptor, ".record"));
+    PL_TRY(make_dir(path));
+    return realpath(path, out) ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);
+}
+
 pl_err pl_hsm_folder_new_key(char out[PL_HSM_PATH_SIZE], const char *folder, const char *name)
 {
     pl_hsm_enter();
+    PL_TRY(pl_hsm_check_name(name));
     PL_TRY(pl_store_path(out, folder, name, PL_STORE_KEY));
     if (pl_file_there(out))
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", out);

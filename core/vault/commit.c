@@ -214,6 +214,11 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->decision = pl_turn_decide(t, &t->facts, t->asked, &t->trace);
+    if (t->decision.basis == PL_BASIS_NOTHING && t->transfer.by_application)
+        t->decision = (struct pl_decision){.verdict = PL_ALLOW,
+                                           .value = PL_TRUE,
+                                           .basis = PL_BASIS_RULE,
+                                           .rule = "first-replicas"};
     t->decided = true;
     pl_err e = check_all(v, t);
     return t->call.explain ? only_explain(t, e) : e;

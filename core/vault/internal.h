@@ -609,6 +609,7 @@ struct use_request {
 /* hand_over and replicate. The target is in act.params, and the policy for it in `document`. */
 struct transfer_request {
     struct pl_span offer; /* borrows the body */
+    bool by_application;  /* pl_application_replicates(), to a vault of the roster */
     char owner_name[PL_POLICY_NAME + 1];
     struct pl_spans replaces, holders;           /* of the request; valid during prepare */
     uint8_t gone[HOLDERS_MAX + 1][HOLDER_BYTES]; /* storage of change.gone */

@@ -184,17 +184,25 @@ bool pl_cell_is_writable(const struct cell *c, const struct pl_register_call *ca
     if (!call->by.creator || call->op == PL_REGISTER_DROP || call->m.round > PL_ROUND_CREATOR ||
         pl_span_zero(PL_ARR(call->m.address)))
         return false;
+    /* Members can thus outbid any promise that an application gets for an unused name. */
+    if (call->by.application && call->m.round > PL_ROUND_CREATOR / 4 * 3)
+        return false;
     return !c || !c->value.n || pl_register_is_maker(&call->by, c->maker) ||
            (c->claim && c->open_s <= call->now.earliest_s);
 }
 
-/* Creators leave a quarter of the room to administrators. A value can always be replaced by one
- * that is no larger. */
+/* Creators leave a quarter of the room to administrators, and applications another to creators. */
+static uint64_t quarters_for(const struct pl_register_caller *by)
+{
+    return by->admin ? 4 : by->application ? 2 : 3;
+}
+
+/* A value can always be replaced by one that is no larger. */
 static pl_err check_room(const struct pl_vault *v, const struct cell *old,
                          const struct pl_register_call *call)
 {
     const struct registers *r = v->registers;
-    const uint64_t quarters = call->by.admin ? 4 : 3, had = old ? old->value.n : 0;
+    const uint64_t quarters = quarters_for(&call->by), had = old ? old->value.n : 0;
     if (!r)
         return PL_OK;
     PL_REQUIRE(old || r->plain.at.n < PL_LIMIT_RECORDS / 4 * quarters, RECORDS_FULL);
@@ -260,7 +268,7 @@ static pl_err accept_value(struct pl_vault *v, const struct pl_log *log, const s
 {
     uint8_t lifted[PL_LIFTS_BYTES];
     struct cell c = accepted_cell(call);
-    const uint64_t had = old ? old->pin.value.n : 0, quarters = call->by.admin ? 4 : 3;
+    const uint64_t had = old ? old->pin.value.n : 0, quarters = quarters_for(&call->by);
     pl_pin_follow(&c, lifted, v, call);
     PL_REQUIRE(!v->registers || c.pin.value.n <= had ||
                    v->registers->pinned_bytes + c.pin.value.n - had <=
@@ -333,7 +341,8 @@ static bool must_await_restore(const struct pl_vault *v, const struct pl_registe
 static pl_err admit(const struct pl_vault *v, const struct pl_register_call *call, bool fenced)
 {
     const struct pl_register_caller *by = &call->by;
-    PL_REQUIRE(by->serial && (by->member || (by->attested && call->op == PL_REGISTER_READ)),
+    PL_REQUIRE(by->serial && (by->member || (by->attested && call->op == PL_REGISTER_READ) ||
+                              (by->application && call->op != PL_REGISTER_LIST)),
                DENIED);
     PL_REQUIRE(call->m.has_address == (call->op != PL_REGISTER_LIST), RECORD_FORM);
     PL_REQUIRE(!call->m.has_id || !pl_span_zero(PL_ARR(call->m.id)), RECORD_FORM);

@@ -56,6 +56,7 @@ struct pl_register_caller {
     bool awaiting;                         /* pl_roster_awaits_restore() */
     bool pins;                             /* the roster has an annex */
     bool attested, member, creator, admin; /* each of the last three implies the one before it */
+    bool application;                      /* it has `creator`, even without `member` */
     bool maintainer; /* it has `admin` too, but changes no guarded record and accepts no loss */
     uint8_t maker[PL_RECORD_MAKER];
     /* Differs from `maker` for agents that share their records. It marks what such an agent made
@@ -72,6 +73,24 @@ PL_CHECKED pl_err pl_register_caller(struct pl_register_caller *out, struct pl_c
                                      const struct pl_roster *roster,
                                      const struct pl_roster_member *who);
 
+/* The name under which the roster approves a policy, by pl_policy_common(); NULL if it does not. */
+const char *pl_roster_template(const struct pl_roster *roster, const uint8_t digest[static 32]);
+/* The maker of an application's records. No member has it, even with the same name. */
+PL_CHECKED pl_err pl_application_maker(uint8_t out[static PL_RECORD_MAKER], struct pl_crypto *c,
+                                       struct pl_span application);
+bool pl_maker_is_application(const uint8_t maker[static PL_RECORD_MAKER]);
+/* Makes the caller a creator in the name of an application; see application.h. */
+PL_CHECKED pl_err pl_register_act_as(struct pl_register_caller *by, struct pl_crypto *c,
+                                     const char *application);
+
+/* Two causes of TEAM_CONSENT, which both the vault and the client report. */
+#define PL_UNAPPROVED                                                                              \
+    "the team has not approved this policy; an administrator runs `pleiad team add --policy FILE " \
+    "NAME`"
+#define PL_NOT_OF_TEMPLATE                                                                         \
+    "the team has approved this policy, but the caller is none of its builds or clients; approve " \
+    "one that names it with `pleiad team add --policy`"
+
 struct pl_register_call {
     enum pl_register_op op;
     struct pl_api_record_request m;
@@ -81,6 +100,7 @@ struct pl_register_call {
     /* For the policy of a pinned share. Without a peer, no pin is lifted. */
     const struct pl_peer *peer;
     struct pl_span vendor;
+    const char *application; /* whose template the caller has presented; NULL: none */
     /* For guarded records. */
     struct pl_voters voters;
     struct pl_guarded_rights rights;

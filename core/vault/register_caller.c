@@ -43,3 +43,39 @@ bool pl_register_is_maker(const struct pl_register_caller *by,
     return memcmp(maker, by->maker, PL_RECORD_MAKER) == 0 ||
            (!pl_span_zero(PL_ARR(by->person)) && memcmp(maker, by->person, PL_RECORD_MAKER) == 0);
 }
+
+/* ---- Applications ---------------------------------------------------------------------------- */
+
+static const uint8_t application_tag[] = {0, 'a', 'p', 'p', 0};
+
+const char *pl_roster_template(const struct pl_roster *roster, const uint8_t digest[static 32])
+{
+    for (size_t i = roster->m.policies.n; i-- > 0;)
+        if (memcmp(roster->m.policies.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
+            return roster->m.policies.v[i].name;
+    return NULL;
+}
+
+pl_err pl_application_maker(uint8_t out[static PL_RECORD_MAKER], struct pl_crypto *c,
+                            struct pl_span application)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_sha256_one(c, digest, application));
+    memcpy(out, application_tag, sizeof(application_tag));
+    memcpy(out + sizeof(application_tag), digest, PL_RECORD_MAKER - sizeof(application_tag));
+    return PL_OK;
+}
+
+bool pl_maker_is_application(const uint8_t maker[static PL_RECORD_MAKER])
+{
+    return memcmp(maker, application_tag, sizeof(application_tag)) == 0;
+}
+
+pl_err pl_register_act_as(struct pl_register_caller *by, struct pl_crypto *c,
+                          const char *application)
+{
+    by->application = by->creator = true;
+    by->admin = by->maintainer = false;
+    memset(by->person, 0, sizeof(by->person));
+    return pl_application_maker(by->maker, c, pl_span_str(application));
+}

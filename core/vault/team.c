@@ -2,8 +2,8 @@
  * accepts a parcel on one member's word only with a voucher from a listed vault. */
 #include "vault/team.h"
 #include "policy/annex.h"
-#include "policy/change.h"
 #include "policy/unlock.h"
+#include "vault/application.h"
 #include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/lines.h"
@@ -225,20 +225,6 @@ bool pl_team_could_create(const struct pl_turn *t)
            (t->roster && t->roster->m.policies.n > annexes && (member || t->peer.claims));
 }
 
-/* An administrator is not enough here: they would know a secret that the policy's application
- * takes for its own. */
-static pl_err find_approved(const char **out_name, uint8_t digest[static 32],
-                            const struct pl_turn *t, struct pl_crypto *c)
-{
-    const struct pl_policy *p = t->policy->policy;
-    const uint64_t users = pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS);
-    PL_TRY(pl_policy_common(c, digest, pl_policy_text(p)));
-    for (size_t i = 0; (t->facts.is & users) && i < t->roster->m.policies.n; i++)
-        if (memcmp(t->roster->m.policies.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
-            *out_name = t->roster->m.policies.v[i].name;
-    return PL_OK;
-}
-
 /* A parcel brings the key's provenance, and so does the voucher of a ceremony. The quorum needs no
  * voucher, but its consent to a new member does not say that it accepts the key. */
 static void note_provenance(struct pl_turn *t, const struct pl_env *env,
@@ -257,13 +243,22 @@ static void note_provenance(struct pl_turn *t, const struct pl_env *env,
         memcpy(p->policy, approved, strlen(approved));
 }
 
+static pl_err refuse_consent(struct pl_turn *t, const char *cause)
+{
+    struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
+    pl_wr_str(&w, cause ? cause : "");
+    t->why.text[w.n] = 0;
+    return PL_FAIL(TEAM_CONSENT);
+}
+
 /* Anybody can seal a parcel with a handle and material of their choice, so only a vault of the team
  * can say that one holds the team's key. */
 pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct pl_api_create *m)
 {
     const struct pl_policy *p = t->policy->policy;
     const uint64_t owner = t->roster ? pl_policy_team_owner(p, t->roster->team) : 0;
-    const bool creates = pl_team_manages(t);
+    const bool creates =
+        pl_team_manages(t) || (t->received && pl_application_replicates(t, env->crypto));
     bool consents = (t->facts.is & owner) != 0;
     if (!owner)
         return m->kv ? PL_FAIL(TEAM_CONSENT) : PL_OK;
@@ -272,16 +267,16 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
         PL_TRY(check_voucher(t, env, m));
     }
     consents |= creates && (t->received || pl_policy_is_teams_alone(p, t->roster->team));
-    /* The digest of an approved policy does not cover the keys of other owners. */
-    const char *approved = NULL;
+    const char *approved = NULL, *cause = NULL;
     uint8_t digest[PL_SHA256_BYTES];
-    if (!t->received && owner == pl_policy_group(p, PL_GROUP_OWNER))
-        PL_TRY(find_approved(&approved, digest, t, env->crypto));
+    if (!t->received)
+        PL_TRY(pl_application_of_new_key(&approved, &cause, digest, t, env->crypto));
     consents |= approved != NULL;
     note_provenance(t, env, m, (t->facts.is & owner) != 0, approved);
     t->facts.consent |= consents ? owner : 0;
     t->team_consents = consents;
     /* The configuration may let another owner create a key that names the team too. */
-    PL_REQUIRE(consents || owner != pl_policy_group(p, PL_GROUP_OWNER), TEAM_CONSENT);
+    if (!consents && owner == pl_policy_group(p, PL_GROUP_OWNER))
+        return refuse_consent(t, cause);
     return m->kv ? pl_kv_key_mark(t, approved ? digest : NULL) : PL_OK;
 }

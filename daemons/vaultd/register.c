@@ -1,5 +1,6 @@
 /* The routes below /v1/team/records/. */
 #include "vault/register.h"
+#include "vault/application.h"
 #include "vault/lines.h"
 #include "vault/team.h"
 #include "vaultd.h"
@@ -13,8 +14,8 @@ struct request {
     struct pl_register_call call;
     struct pl_register_answer answer;
     struct worker *w;
+    struct pl_roster *roster; /* by which a policy or promises were checked */
     /* The rest serves a change of a guarded record. */
-    struct pl_roster *roster;
     uint8_t vault_id[PL_VOTERS_MAX][32];
     struct pl_api_record_promise promise;
     struct pl_wr key_list, shown;
@@ -62,7 +63,9 @@ static pl_err identify(struct request *q)
     PL_TRY(pl_register_caller(&q->call.by, q->w->env.crypto, roster, who));
     q->call.by.vault_listed = pl_roster_vault(roster, q->w->vd->self.vault_id) != NULL;
     q->call.by.attested = peer->claims != NULL;
-    return PL_OK;
+    return q->call.application
+               ? pl_register_act_as(&q->call.by, q->w->env.crypto, q->call.application)
+               : PL_OK;
 }
 
 /* ---- Guarded records ------------------------------------------------------------------------- */
@@ -125,8 +128,10 @@ static pl_err check_rights(struct request *q)
     const pl_err e = identify(q);
     pthread_mutex_unlock(&w->vd->mutex);
     PL_TRY(e);
-    PL_REQUIRE(call->by.member, DENIED);
+    PL_REQUIRE(call->m.has_id ? call->by.member : q->roster && call->by.attested, DENIED);
     PL_REQUIRE(memcmp(call->m.roster, q->roster->sha256, 32) == 0, RECORD_ROSTER);
+    if (!call->m.has_id)
+        return pl_application_check_writer(call, w->env.crypto, q->roster);
     for (size_t i = 0; i < q->roster->m.vaults.n; i++)
         memcpy(q->vault_id[i], q->roster->m.vaults.v[i].vault_id, sizeof(*q->vault_id));
     call->voters = (struct pl_voters){q->roster->m.vaults.n, (const uint8_t(*)[32])q->vault_id};
@@ -157,7 +162,8 @@ static pl_err perform(struct request *q, bool away)
 {
     const struct pl_register_call *call = &q->call;
     struct vaultd *vd = q->w->vd;
-    PL_TRY(call->m.has_id && call->op >= PL_REGISTER_PREPARE ? check_rights(q) : PL_OK);
+    const bool brings_proof = call->m.has_id || call->m.has_policy;
+    PL_TRY(brings_proof && call->op >= PL_REGISTER_PREPARE ? check_rights(q) : PL_OK);
     const struct pl_known k = vaultd_known(vd);
     pthread_mutex_lock(&vd->mutex);
     const pl_err e = decide(q, away, pl_known_settled(&k));
@@ -194,7 +200,7 @@ pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct pa
     q->answer.m.pending = unsettled && away;
     p->on = (struct pl_wait){
         .size = q->answer.wait, .witnessed = unsettled && !away, .now = {0, INT64_MAX}};
-    if (q->call.by.member)
+    if (q->call.by.member || q->call.by.application)
         pl_conn_allowed(c);
     return pl_api_write_record_page(&p->body, &q->answer.m);
 }

@@ -26,6 +26,9 @@ extern "C" {
 /* ---- Folders --------------------------------------------------------------------------------- */
 
 PL_API bool pl_team_is_folder(const char *folder);
+/* Returns NAME/KEY if a descriptor's name is that of an application's key, and otherwise `stored`.
+ * Functions that open a key by name accept both forms. */
+PL_API const char *pl_team_key_name(char buffer[PL_HSM_NAME_MAX + 1], const char *stored);
 /* The name of the key with which the folder's user acts: the member's, or else owner.pem. It is a
  * name for pl_signing_key_open(). */
 PL_API_CHECKED pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder);

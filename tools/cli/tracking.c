@@ -17,9 +17,17 @@ static bool is_named(const struct tool *t, const char *path)
            given.st_ino == named.st_ino;
 }
 
+/* An application's recorded descriptor has its cache beside it. */
+static bool is_recorded(const char *path)
+{
+    char cache[PL_HSM_PATH_SIZE];
+    (void)snprintf(cache, sizeof(cache), "%s.record", path);
+    return tool_exists(cache);
+}
+
 void tool_advise_tracking(const struct tool *t, const char *path)
 {
-    if (path && !t->json && !is_named(t, path))
+    if (path && !t->json && !is_named(t, path) && !is_recorded(path))
         tool_note(t,
                   "to have its copies monitored, give %s to `pleiad key track` in the folder of an "
                   "administrator or the owner",

@@ -62,7 +62,7 @@ static int resolve_key(struct tool *t)
     pl_err e = pl_hsm_folder_find(path, &named, tool_home_name(t), tool_text(t, "key"));
     /* A team's key is fetched to its place once the command has connected. */
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN && pl_team_is_folder(tool_home_name(t)) &&
-        pl_hsm_folder_new_key(path, tool_home_name(t), tool_text(t, "key")) == PL_OK)
+        pl_hsm_folder_file(path, tool_home_name(t), tool_text(t, "key"), "key") == PL_OK)
         e = PL_OK;
     return e == PL_OK ? tool_default(t, "descriptor", path)
                       : fail_to_find(t, tool_text(t, "key"), e);

@@ -316,7 +316,7 @@ static void put_mutability(struct draft *d)
     if (is_for_agents(d))
         put_users(d);
     put(d, "]%s%s },\n", d->approvals[0] ? ", " : "", d->approvals);
-    if (d->team.team && !d->approvals[0])
+    if (d->team.team)
         put(d, "    \"transfer\": { \"by\": [\"auditors/admins\"%s] },\n",
             is_for_agents(d) && !is_kv(d) ? ", \"clients/*\"" : ""); /* for the first replicas */
     put(d, "    \"narrow\": { \"by\": [\"owner/*\"%s", admins(d));
@@ -324,8 +324,7 @@ static void put_mutability(struct draft *d)
     put(d, "] }\n  }\n");
 }
 
-/* With approvers, a copy needs their approval, so such a key cannot get replicas as it is created.
- * It still accepts updates in place, without which the team's vaults would refuse it. */
+/* A key with approvers must accept updates in place explicitly, or the team's vaults refuse it. */
 static void put_placement(struct draft *d)
 {
     const struct pl_span replicas = tool_roster_field(&d->team, "replicas");
@@ -333,7 +332,7 @@ static void put_placement(struct draft *d)
     put(d, "  \"lifecycle\": { \"recoverable\": true");
     if (d->approvals[0])
         put(d, ", \"unlock\": { \"team\": \"%064d\" }", 0);
-    else if (d->purpose->rotates)
+    if (d->purpose->rotates)
         put(d, ", \"replicas\": %.*s", (int)replicas.n, (const char *)replicas.p);
     put(d, " },\n");
 }

@@ -14,8 +14,8 @@ static int check_create(const struct tool *t, bool is_blob)
 {
     if (is_blob != (tool_text(t, "kek") != NULL))
         return tool_usage(t, "--kek goes with --type wrapped_blob, and that type needs it");
-    if (tool_number(t, "replicas", 1) > 1 && (is_blob || tool_text(t, "grant")))
-        return tool_usage(t, "--replicas goes with neither --grant nor --type wrapped_blob");
+    if (tool_number(t, "replicas", 1) > 1 && is_blob)
+        return tool_usage(t, "--replicas does not go with --type wrapped_blob");
     if (!is_blob && (t->n_args || tool_text(t, "context")))
         return tool_usage(t, "only --type wrapped_blob takes a FILE and --context");
     return -1;

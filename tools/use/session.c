@@ -159,10 +159,10 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
     const void *text = pl_hsm_key_descriptor(key, &n);
     PL_TRY(pl_descriptor_info(&info, NULL, text, n));
     PL_TRY(pl_hsm_folder_find(path, &named, descriptor ? NULL : tool_home_name(t),
-                              descriptor ? descriptor : info.name));
+                              descriptor ? descriptor : pl_hsm_key_name(key)));
     pl_hex(vault, PL_ARR(info.vault[0].place.vault_id));
     if (!t->json) {
-        printf("created the %s key %s ", pl_hsm_key_type(key), info.name);
+        printf("created the %s key %s ", pl_hsm_key_type(key), pl_hsm_key_name(key));
         if (pl_hsm_key_threshold(key))
             printf("as a %u-of-%u threshold key ", info.k, info.n);
         fputs("in ", stdout);
@@ -178,7 +178,7 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
     pl_jw_key(&j, "handle");
     pl_jw_b64u(&j, PL_ARR(info.vault[0].handle));
     pl_jw_key(&j, "name");
-    pl_jw_text(&j, info.name);
+    pl_jw_text(&j, pl_hsm_key_name(key));
     if (pl_hsm_key_threshold(key)) {
         pl_jw_key(&j, "threshold");
         pl_jw_u64(&j, info.k);

@@ -5,6 +5,7 @@
  */
 #include "policy/transfer.h"
 #include "policy/unlock.h"
+#include "vault/application.h"
 #include "vault/data_owner.h"
 #include "vault/ops/parcel.h"
 #include "vault/rebuild/rebuild.h"
@@ -79,6 +80,9 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     const char *owner = NULL;
     memcpy(t->change.to_vault, t->act.params.to_vault, sizeof(t->change.to_vault));
     t->facts.beyond_transfer = pl_policy_names_team(p) && is_beyond_one_member(t, env);
+    t->transfer.by_application = t->call.op == PL_OP_REPLICATE &&
+                                 pl_roster_vault(t->roster, t->change.to_vault) &&
+                                 pl_application_replicates(t, env->crypto);
     PL_TRY(pl_prepare_holders(t, env->self->vault_id));
     PL_TRY(choose_owner(&owner, t));
     PL_TRY(pl_transfer_verify_target(t, env));

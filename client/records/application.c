@@ -1,0 +1,142 @@
+#include "client/records/application.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static _Thread_local struct pl_acting *innermost;
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+
+/* ---- Templates ------------------------------------------------------------------------------- */
+
+bool pl_is_application(const struct pl_app *app, const struct pl_anchor *anchor)
+{
+    return anchor && anchor->team && anchor->has_instance && pl_app_attested(app) &&
+           !pl_manages(anchor, app);
+}
+
+/* A policy that cannot be read is no template. Placing the key reports where its mistake is. */
+static pl_err find_template(const char **out_name, struct pl_wr *out_text,
+                            const struct pl_anchor *anchor, struct pl_bytes policy)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    uint8_t digest[PL_SHA256_BYTES];
+    *out_name = NULL;
+    *out_text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    if (!roster || !policy.n)
+        return PL_OK;
+    PL_TRY(pl_crypto_new(&c));
+    pl_err e = pl_team_fill(out_text, pl_without_bom(pl_span_of(policy)), anchor->owner_sha256);
+    if (e == PL_OK)
+        e = pl_policy_common(c, digest, pl_wr_span(out_text));
+    if (e == PL_OK)
+        *out_name = pl_roster_template(roster, digest);
+    return pl_err_code(e) == PL_E_NO_MEMORY ? e : PL_OK;
+}
+
+bool pl_is_template(const struct pl_anchor *anchor, struct pl_bytes policy)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const char *name;
+    return find_template(&name, &text, anchor, policy) == PL_OK && name;
+}
+
+bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[static 32],
+                           const char *name)
+{
+    for (size_t at = 0; at < rosters->n; at++) {
+        const struct pl_api_roster *m = &rosters->roster[at]->m;
+        for (size_t i = 0; i < m->policies.n; i++)
+            if (memcmp(m->policies.v[i].sha256, policy, PL_SHA256_BYTES) == 0 &&
+                (!name || strcmp(m->policies.v[i].name, name) == 0))
+                return true;
+    }
+    return false;
+}
+
+/* ---- Acting as an application ---------------------------------------------------------------- */
+
+pl_err pl_acting_begin(struct pl_acting *out, const struct pl_app *app,
+                       const struct pl_anchor *anchor, struct pl_bytes policy)
+{
+    const char *name = NULL;
+    out->outer = innermost;
+    innermost = out;
+    if (pl_is_application(app, anchor))
+        PL_TRY(find_template(&name, &out->policy, anchor, policy));
+    snprintf(out->application, sizeof(out->application), "%s", name ? name : "");
+    return PL_OK;
+}
+
+void pl_acting_end(struct pl_acting *as)
+{
+    if (innermost == as)
+        innermost = as->outer;
+    pl_wr_free(&as->policy);
+}
+
+struct pl_acting *pl_acting_now(void)
+{
+    return innermost && *innermost->application && !innermost->outdated ? innermost : NULL;
+}
+
+/* ---- Descriptors ----------------------------------------------------------------------------- */
+
+/* False if there is no such file. A damaged one has the empty name. */
+static bool read_name(char out[static PL_HSM_NAME_MAX + 1], const char *descriptor,
+                      enum pl_store_kind kind)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    if (pl_store_beside(path, descriptor, kind) != PL_OK || !pl_file_there(path))
+        return false;
+    const bool valid = pl_file_read(&text, path, PL_DESCRIPTOR_MAX) == PL_OK &&
+                       pl_descriptor_read(&d, NULL, pl_wr_span(&text)) == PL_OK;
+    snprintf(out, PL_HSM_NAME_MAX + 1, "%s", valid ? d.m.name : "");
+    return true;
+}
+
+bool pl_acting_create(struct pl_acting *as, const char *key, const char *descriptor)
+{
+    char name[PL_HSM_NAME_MAX + 1], known[PL_HSM_NAME_MAX + 1];
+    if (!key || !descriptor || !pl_app_name_join(name, pl_span_str(as->application), key))
+        return false;
+    const bool in_use = read_name(known, descriptor, PL_STORE_KEY) ||
+                        read_name(known, descriptor, PL_STORE_PENDING);
+    if ((in_use && strcmp(known, name) != 0) ||
+        pl_hsm_join(as->descriptor, descriptor, "") != PL_OK)
+        return false;
+    memcpy(as->name, name, sizeof(name));
+    return true;
+}
+
+pl_err pl_acting_split(struct pl_acting *out, struct pl_split_order *order,
+                       const struct pl_app *app)
+{
+    char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
+    PL_TRY(pl_acting_begin(out, app, order->anchor,
+                           order->grant ? (struct pl_bytes){order->grant, order->grant_bytes}
+                                        : (struct pl_bytes){order->policy, order->policy_bytes}));
+    if (order->descriptor && pl_store_locate(folder, name, order->descriptor) &&
+        pl_acting_create(out, order->name, order->descriptor))
+        order->name = out->name;
+    return PL_OK;
+}
+
+bool pl_application_record_of(char out_name[static PL_HSM_NAME_MAX + 1], const struct pl_hsm *hsm,
+                              const char *descriptor)
+{
+    const struct pl_acting *as = pl_acting_now();
+    if (as && *as->name && strcmp(as->descriptor, descriptor) == 0) {
+        memcpy(out_name, as->name, sizeof(as->name));
+        return true;
+    }
+    const bool keeps = pl_is_application(hsm->app, hsm->anchor) &&
+                       pl_store_former_kind(descriptor) == PL_STORE_OTHER;
+    return keeps && read_name(out_name, descriptor, PL_STORE_KEY) &&
+           pl_app_name_split(NULL, out_name) && !pl_store_is_named(descriptor, out_name);
+}

@@ -1,0 +1,123 @@
+/* Any creator can write an unused record, and any administrator a used one. So an application
+ * trusts only the vaults on where a key comes from. */
+#include "client/hsm/round.h"
+#include "client/records/application.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct inquiry {
+    struct pl_hsm *hsm;
+    struct pl_crypto *crypto;
+    struct pl_replica *holder;
+    char application[PL_HSM_NAME_MAX + 1];
+    uint64_t confirmed, foreign; /* sets of holders */
+    pl_err failure;              /* of a holder; NULL: none */
+};
+
+static void inquiry_free(struct inquiry *q)
+{
+    pl_crypto_free(q->crypto);
+    free(q->holder);
+}
+
+/* Reads one holder's answer, which the attested connection authenticates. */
+typedef pl_err judge_fn(enum pl_tri *out, const struct inquiry *q, struct pl_span answer);
+
+static pl_err judge_provenance(enum pl_tri *out, const struct inquiry *q, struct pl_span answer)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_statement m;
+    struct pl_span text;
+    struct pl_pub signer;
+    PL_TRY(pl_signed_read(q->crypto, &text, &signer, "pleiad-key-1",
+                          pl_json_member(answer, "statement")));
+    PL_TRY(pl_parse(&memory, PL_API_key_statement, &m, text));
+    const bool own = m.has_approved_policy && strcmp(m.approved_policy, q->application) == 0;
+    *out = own ? PL_TRUE : m.provenance == PL_API_PROVENANCE_EARLIER ? PL_UNKNOWN : PL_FALSE;
+    return PL_OK;
+}
+
+/* Before a team's upgrade, copies get no provenance. Their policy must then be a template. */
+static pl_err judge_policy(enum pl_tri *out, const struct inquiry *q, struct pl_span answer)
+{
+    const struct pl_anchor *anchor = q->hsm->anchor;
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_policy_common(q->crypto, digest, pl_json_member(answer, "policy")));
+    *out = pl_chain_has_approved(&anchor->list->chain, digest, q->application) ? PL_TRUE : PL_FALSE;
+    return PL_OK;
+}
+
+/* Leaves in *holders those whose answers do not decide the question. */
+static pl_err ask(struct inquiry *q, uint64_t *holders, const char *path, judge_fn *judge)
+{
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = q->holder,
+                                                       .vaults = *holders,
+                                                       .method = "GET",
+                                                       .path = path,
+                                                       .deadline_ms = pl_round_ms(q->hsm, 0)};
+    PL_TRY(pl_round_run(&round, q->hsm));
+    *holders = 0;
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+        const struct pl_hsm_result *answer = round.answer[i];
+        enum pl_tri own = PL_UNKNOWN;
+        if (!answer)
+            continue;
+        const pl_err e = answer->error == PL_OK ? judge(&own, q, pl_span(answer->bytes, answer->n))
+                                                : answer->error;
+        uint64_t *set = own == PL_TRUE ? &q->confirmed : own == PL_FALSE ? &q->foreign : holders;
+        if (e == PL_OK)
+            *set |= UINT64_C(1) << i;
+        else if (!q->failure || pl_is_refusal(e))
+            q->failure = e;
+    }
+    return PL_OK;
+}
+
+static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const char *key)
+{
+    const size_t n = d->m.vaults.n;
+    PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
+    uint64_t holders = pl_first_vaults(n);
+    q->holder = calloc(n, sizeof(*q->holder));
+    PL_REQUIRE(q->holder, NO_MEMORY);
+    PL_TRY(pl_crypto_new(&q->crypto));
+    for (size_t i = 0; i < n; i++)
+        pl_hsm_locate(&q->holder[i], q->hsm, d, i);
+    PL_TRY(ask(q, &holders, "?provenance", judge_provenance));
+    PL_TRY(holders ? ask(q, &holders, "/policy", judge_policy) : PL_OK);
+    if (q->foreign)
+        return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
+                              "the recorded key %s/%s was not created under the policy %s; the "
+                              "quorum frees the name with `pleiad key destroy`",
+                              q->application, key, q->application);
+    /* A typed key has one handle. Shares have their own, so the rest must not make up a secret. */
+    const size_t rest = n - (size_t)__builtin_popcountll(q->confirmed);
+    if (q->confirmed && (d->type != PL_KEY_RAW_SHARE || rest < d->m.k))
+        return PL_OK;
+    return pl_hsm_explain(q->failure,
+                          "%s/%s exists, but too few of its vaults describe it to this build",
+                          q->application, key);
+}
+
+pl_err pl_application_check_key(struct pl_hsm *hsm, const char *name, struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct inquiry q PL_CLEANUP(inquiry_free) = {.hsm = hsm};
+    struct pl_span application;
+    const char *key = pl_app_name_split(&application, name);
+    const bool inquires = key && pl_is_application(hsm->app, hsm->anchor);
+    const pl_err e = pl_descriptor_read(&d, NULL, descriptor);
+    if (e != PL_OK) /* any other caller finds that out when it opens the key */
+        return inquires ? e : PL_OK;
+    if ((key || pl_app_name_split(NULL, d.m.name)) && strcmp(d.m.name, name) != 0)
+        return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY), "the record of %s describes %s", name,
+                              d.m.name);
+    if (!inquires)
+        return PL_OK;
+    memcpy(q.application, application.p, application.n);
+    return inquire(&q, &d, key);
+}

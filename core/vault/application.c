@@ -1,0 +1,91 @@
+#include "vault/application.h"
+#include "policy/change.h"
+#include "vault/internal.h"
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+static bool is_user(const struct pl_policy *p, const struct pl_facts *facts)
+{
+    return facts->is & (pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS));
+}
+
+/* The digest does not cover the keys of other owners, so the team must be the only one. */
+static pl_err find_template(const char **out_name, uint8_t out_digest[static 32],
+                            struct pl_crypto *c, const struct pl_roster *roster,
+                            const struct pl_policy *p)
+{
+    PL_TRY(pl_policy_common(c, out_digest, pl_policy_text(p)));
+    *out_name = pl_policy_team_owner(p, roster->team) == pl_policy_group(p, PL_GROUP_OWNER)
+                    ? pl_roster_template(roster, out_digest)
+                    : NULL;
+    return PL_OK;
+}
+
+pl_err pl_application_check_writer(struct pl_register_call *call, struct pl_crypto *c,
+                                   const struct pl_roster *roster)
+{
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    const struct pl_peer *peer = call->peer;
+    struct pl_facts facts;
+    uint8_t digest[PL_SHA256_BYTES];
+    const char *name;
+    PL_REQUIRE(pl_policy_load(&p, c, call->m.policy, NULL) == PL_OK, TEAM_CONSENT);
+    PL_TRY(find_template(&name, digest, c, roster, p));
+    pl_policy_facts(&facts, p,
+                    &(struct pl_caller){.client_spki_sha256 = peer->spki_sha256,
+                                        .certified = peer->certified,
+                                        .claims = peer->claims,
+                                        .roster = roster,
+                                        .now = call->now});
+    PL_REQUIRE(name && is_user(p, &facts), TEAM_CONSENT);
+    call->application = name;
+    return PL_OK;
+}
+
+/* Whoever brings a share, an import or a ticket may know the key. */
+static bool stays_in_vaults(const struct birth *b)
+{
+    return b->type != PL_KEY_RAW_SHARE && b->typed.origin == PL_API_ORIGIN_GENERATED &&
+           !b->typed.exportable;
+}
+
+/* The roster is public and the caller sent the policy, so these causes disclose nothing. */
+static const char *why_refused(const struct pl_turn *t, bool approved)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
+    if (!approved)
+        return PL_UNAPPROVED;
+    if (is_user(p, &t->facts))
+        return NULL;
+    if (!member || !member->admin_bit || !pl_policy_group(p, PL_GROUP_APPS))
+        return PL_NOT_OF_TEMPLATE;
+    if (stays_in_vaults(&t->change.birth))
+        return NULL;
+    return "under an application's policy, an administrator creates only unexportable keys that "
+           "the vaults generate; let the application create this one";
+}
+
+pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
+                                 uint8_t out_digest[static 32], const struct pl_turn *t,
+                                 struct pl_crypto *c)
+{
+    const char *name;
+    PL_TRY(find_template(&name, out_digest, c, t->roster, t->policy->policy));
+    *out_cause = why_refused(t, name != NULL);
+    *out_name = *out_cause ? NULL : name;
+    return PL_OK;
+}
+
+bool pl_application_replicates(const struct pl_turn *t, struct pl_crypto *c)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const struct birth *b = t->received ? &t->change.birth : &t->record->birth;
+    const struct pl_interval created = t->received ? t->change.created : t->record->created;
+    uint8_t digest[PL_SHA256_BYTES];
+    const char *name;
+    return t->roster && t->peer.claims && is_user(p, &t->facts) && b->type != PL_KEY_RAW_SHARE &&
+           !b->typed.threshold &&
+           t->change.now.earliest_s <= pl_ends_after(created, PL_PREPARED_S) &&
+           find_template(&name, digest, c, t->roster, p) == PL_OK && name;
+}

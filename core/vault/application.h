@@ -1,0 +1,24 @@
+/* An application is a policy that the roster approves, its template. An attested caller that is
+ * among the template's apps or clients acts as a creator with the template's name: it writes
+ * records, and gives a new key its first replicas. */
+#ifndef PL_VAULT_APPLICATION_H
+#define PL_VAULT_APPLICATION_H
+
+#include "vault/register.h"
+
+struct pl_turn;
+
+/* For a plain record request with a policy: sets call->application, which borrows from the roster.
+ * It needs no mutex. TEAM_CONSENT. */
+PL_CHECKED pl_err pl_application_check_writer(struct pl_register_call *call, struct pl_crypto *c,
+                                              const struct pl_roster *roster);
+/* For a new key: the name of the template under which the caller may create it, and that
+ * template's digest. Otherwise *out_name is NULL, and *out_cause says why. */
+PL_CHECKED pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
+                                            uint8_t out_digest[static 32], const struct pl_turn *t,
+                                            struct pl_crypto *c);
+/* Whether an application is copying its whole key within PL_PREPARED_S of that key's creation.
+ * The source and the target both ask. */
+bool pl_application_replicates(const struct pl_turn *t, struct pl_crypto *c);
+
+#endif
