@@ -10,7 +10,7 @@ tool_sources += files('key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_ov
 tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
 tool_sources += files('cli/data_grant.c', 'policy/data_owner.c', 'use/data_owner.c')
 tool_sources += files('policy/new.c')
-tool_sources += files('sim/trial.c')
+tool_sources += files('cli/container.c', 'sim/trial.c', 'tee/launch.c')
 subdir('collateral')
 subdir('replicas')
 subdir('status')

@@ -4,6 +4,7 @@
 #include "crypto/crypto.h"
 #include "platform/platform.h"
 #include "platform/sim/sim.h"
+#include "tools/cli/container.h"
 #include "tools/proc.h"
 #include "tools/sim/trial.h"
 
@@ -69,8 +70,13 @@ static pl_err add_file(struct input *in, const char *path)
 /* The image from the options; 0, or the exit code of what was reported. */
 static int gather(struct tool *t, struct input *in)
 {
-    const char *path, *tee = tool_text(t, "tee");
-    in->image.tee = tee ? pl_sim_tee_parse(pl_span_str(tee)) : PL_SIM_SGX;
+    const char *path, *tee = tool_text(t, "tee"), *container = tool_text(t, "image");
+    const enum pl_sim_tee usual = container ? PL_SIM_TDX : PL_SIM_SGX;
+    in->image.tee = tee ? pl_sim_tee_parse(pl_span_str(tee)) : usual;
+    if (container && in->image.tee != PL_SIM_TDX && in->image.tee != PL_SIM_SNP)
+        return tool_usage(t, "a container runs in a virtual machine; use --tee tdx or --tee snp");
+    if (container && !tool_image_read(t, in->image.container, container))
+        return TOOL_USAGE;
     in->image.generated_code = tool_flag(t, "generated-code");
     in->image.prod_id = (uint16_t)tool_number(t, "prod-id", 0);
     in->image.svn = (uint16_t)tool_number(t, "svn", 1);
@@ -325,6 +331,8 @@ static pl_err profile(struct pl_wr *w, const struct input *in, const uint8_t *me
     pl_jw_hex(&j, pl_span(measurement, tee->measurement_bytes));
     pl_jw_close(&j, ']');
     pl_jw_close(&j, '}');
+    if (!pl_span_zero(PL_ARR(in->image.container)))
+        tool_image_put(&j, in->image.container);
     if (tee->has_svn) {
         pl_jw_key(&j, "min_svn");
         pl_jw_u64(&j, in->image.svn);
@@ -384,7 +392,11 @@ static int measure(struct tool *t)
          .arg = TOOL_CHOICE,                                                                       \
          .meta = "TEE",                                                                            \
          .choices = "sgx,tdx,snp,nitro",                                                           \
-         .help = "which TEE to simulate; default: sgx"},                                           \
+         .help = "which TEE to simulate; default: sgx, or tdx with --image"},                      \
+        {.name = "image",                                                                          \
+         .arg = TOOL_TEXT,                                                                         \
+         .meta = "IMAGE",                                                                          \
+         .help = "the container that the evidence names, as [NAME@]sha256:HEX"},                   \
         {.name = "measured",                                                                       \
          .arg = TOOL_FILE,                                                                         \
          .meta = "FILE",                                                                           \

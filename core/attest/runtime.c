@@ -9,6 +9,19 @@ static const enum pl_claim runtime_register[PL_TEE_COUNT] = {
     [PL_TEE_NITRO_TPM] = PL_CLAIM_PCR15,
 };
 
+enum pl_claim pl_runtime_register(enum pl_tee tee) { return runtime_register[tee]; }
+
+void pl_runtime_image_log(uint8_t out[static PL_RUNTIME_IMAGE_LOG_BYTES],
+                          const uint8_t image[static PL_SHA256_BYTES])
+{
+    char hex[2 * PL_SHA256_BYTES + 1];
+    struct pl_wr w = pl_wr_fixed(out, PL_RUNTIME_IMAGE_LOG_BYTES);
+    pl_hex(hex, pl_span(image, PL_SHA256_BYTES));
+    pl_wr_str(&w, "image sha256:");
+    pl_wr_str(&w, hex);
+    pl_wr_u8(&w, '\n');
+}
+
 void pl_runtime_attach(struct pl_wr *w, struct pl_span log)
 {
     PL_ASSERT(log.n > 0 && log.n <= PL_RUNTIME_LOG_MAX);
@@ -69,23 +82,33 @@ static pl_err put_image(struct pl_claims *claims, struct pl_span line)
     return pl_claim_put(claims, PL_CLAIM_IMAGE, PL_ARR(digest));
 }
 
+pl_err pl_runtime_value(struct pl_crypto *c, uint8_t *out, size_t n, enum pl_tee tee,
+                        struct pl_span log)
+{
+    struct pl_span line;
+    PL_REQUIRE(log.n > 0 && log.n <= PL_RUNTIME_LOG_MAX, RUNTIME_LOG_FORMAT);
+    memset(out, 0, n);
+    for (struct pl_rd r = pl_rd(log); pl_rd_left(&r) > 0;) {
+        PL_TRY(next_line(&r, &line));
+        PL_TRY(extend(c, out, n, line));
+    }
+    return tee == PL_TEE_SNP ? hash(c, out, n, &log, 1) : PL_OK;
+}
+
 pl_err pl_runtime_replay(struct pl_crypto *c, struct pl_claims *claims, struct pl_span log)
 {
     const struct pl_span want = pl_claim_get(claims, runtime_register[claims->tee]);
     uint8_t value[PL_SHA512_BYTES] = {0};
     struct pl_span line, image = {0};
     unsigned images = 0;
-    PL_REQUIRE(log.n > 0 && log.n <= PL_RUNTIME_LOG_MAX, RUNTIME_LOG_FORMAT);
+    PL_TRY(pl_runtime_value(c, value, want.n, claims->tee, log));
     for (struct pl_rd r = pl_rd(log); pl_rd_left(&r) > 0;) {
         PL_TRY(next_line(&r, &line));
-        PL_TRY(extend(c, value, want.n, line));
         if (line.n >= 6 && memcmp(line.p, "image ", 6) == 0) {
             image = line;
             images++;
         }
     }
-    if (claims->tee == PL_TEE_SNP)
-        PL_TRY(pl_sha256_one(c, value, log));
     PL_REQUIRE(pl_span_eq(want, pl_span(value, want.n)), RUNTIME_LOG_REPLAY);
     return images == 1 ? put_image(claims, image) : PL_OK;
 }

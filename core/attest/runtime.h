@@ -13,7 +13,16 @@
 
 #include "attest/attest.h"
 
-enum { PL_RUNTIME_LOG_MAX = 4096 };
+enum { PL_RUNTIME_LOG_MAX = 4096, PL_RUNTIME_IMAGE_LOG_BYTES = 78 };
+
+/* The claim that holds this TEE's runtime register; zero if it has none. */
+enum pl_claim pl_runtime_register(enum pl_tee tee);
+/* The log of a launcher that starts this image and nothing else. */
+void pl_runtime_image_log(uint8_t out[static PL_RUNTIME_IMAGE_LOG_BYTES],
+                          const uint8_t image[static PL_SHA256_BYTES]);
+/* What a register of n bytes holds after this log. The errors are those of pl_runtime_replay. */
+PL_CHECKED pl_err pl_runtime_value(struct pl_crypto *c, uint8_t *out, size_t n, enum pl_tee tee,
+                                   struct pl_span log);
 
 /* Writes the header that attaches a log of 1 to PL_RUNTIME_LOG_MAX bytes; the evidence follows it.
  * The header is "PLRL", the length as 16 bits big endian, and the log. pl_evidence_verify replays

@@ -172,6 +172,7 @@ static pl_err measure(struct client *k, struct pl_machine *m)
     k->verdict.prod_id = k->image.prod_id;
     k->verdict.svn = k->image.svn;
     k->verdict.tee = k->image.tee;
+    memcpy(k->verdict.container, k->image.container, sizeof(k->verdict.container));
     return pl_sim_mrenclave(m->c, k->verdict.mrenclave, files.digest, files.n, &k->image);
 }
 

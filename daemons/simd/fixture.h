@@ -93,7 +93,7 @@ enum { PL_FX_ATTR_DEBUG = 0x02 }; /* attributes[0] */
 
 /* What varies in the body of a TD quote; its other registers are zero. */
 struct pl_fx_td {
-    uint8_t mrtd[48], report_data[64];
+    uint8_t mrtd[48], rtmr3[48], report_data[64];
     bool debug;
 };
 

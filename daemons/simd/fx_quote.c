@@ -32,7 +32,8 @@ static void td_body(struct pl_wr *w, const struct pl_fx_td *td)
     pl_wr_le32(w, 0x602e7); /* XFAM */
     pl_wr_le32(w, 0);
     pl_wr_bytes(w, PL_ARR(td->mrtd));
-    pl_wr_zeros(w, (size_t)7 * 48); /* MRCONFIGID, MROWNER, MROWNERCONFIG, RTMR0 to RTMR3 */
+    pl_wr_zeros(w, (size_t)6 * 48); /* MRCONFIGID, MROWNER, MROWNERCONFIG, RTMR0 to RTMR2 */
+    pl_wr_bytes(w, PL_ARR(td->rtmr3));
     pl_wr_bytes(w, PL_ARR(td->report_data));
 }
 

@@ -105,9 +105,13 @@ pl_err pl_machine_refresh(struct pl_machine *m, int64_t now_s)
 pl_err pl_machine_seal_key(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v,
                            struct pl_span label)
 {
-    uint8_t info[32 + 1 + PL_TEE_LABEL_MAX];
+    uint8_t info[32 + 1 + 32 + 1 + PL_TEE_LABEL_MAX];
     struct pl_wr w = pl_wr_fixed(info, sizeof(info));
     pl_wr_bytes(&w, PL_ARR(v->mrenclave));
+    if (!pl_span_zero(PL_ARR(v->container))) {
+        pl_wr_u8(&w, PL_SIM_CONTAINER);
+        pl_wr_bytes(&w, PL_ARR(v->container));
+    }
     pl_wr_u8(&w, m->config.debug); /* as hardware: a debug program gets no production key */
     pl_wr_bytes(&w, label);
     PL_TRY(pl_wr_end(&w));

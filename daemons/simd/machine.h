@@ -23,6 +23,7 @@ struct pl_verdict {
     uint8_t mrenclave[32];
     uint16_t prod_id, svn;
     enum pl_sim_tee tee;
+    uint8_t container[32]; /* zeros: none */
 };
 
 struct pl_machine {
@@ -51,7 +52,7 @@ PL_CHECKED pl_err pl_machine_quote(struct pl_machine *m, struct pl_wr *out,
 PL_CHECKED pl_err pl_machine_document(struct pl_machine *m, struct pl_wr *out,
                                       const struct pl_verdict *v,
                                       const struct pl_tee_fields *fields);
-/* HKDF of the device's secret over measurement, mode and label. */
+/* HKDF of the device's secret over measurement, mode, container and label. */
 PL_CHECKED pl_err pl_machine_seal_key(struct pl_machine *m, struct pl_wr *out,
                                       const struct pl_verdict *v, struct pl_span label);
 

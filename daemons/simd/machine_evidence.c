@@ -1,13 +1,33 @@
 /* What a simulated machine says of a measured process, in the form of the TEE that it chose. */
 #include "daemons/simd/machine.h"
+#include "attest/runtime.h"
 #include "platform/platform.h"
 
 #include <string.h>
 
+/* The runtime log of the process's container; empty if it has none. */
+static struct pl_span log_of(uint8_t room[static PL_RUNTIME_IMAGE_LOG_BYTES],
+                             const struct pl_verdict *v)
+{
+    pl_runtime_image_log(room, v->container);
+    return pl_span(room, pl_span_zero(PL_ARR(v->container)) ? 0 : PL_RUNTIME_IMAGE_LOG_BYTES);
+}
+
+static pl_err runtime_register(struct pl_machine *m, uint8_t *out, size_t n, enum pl_tee tee,
+                               const struct pl_verdict *v)
+{
+    uint8_t room[PL_RUNTIME_IMAGE_LOG_BYTES];
+    const struct pl_span log = log_of(room, v);
+    memset(out, 0, n);
+    return log.n ? pl_runtime_value(m->c, out, n, tee, log) : PL_OK;
+}
+
 pl_err pl_machine_hello(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v)
 {
     uint8_t measurements[64] = {0};
-    PL_TRY(pl_sim_main_measurement(m->c, measurements, v->tee, v->mrenclave));
+    uint8_t rtmr3[PL_SHA384_BYTES];
+    PL_TRY(runtime_register(m, rtmr3, sizeof(rtmr3), PL_TEE_TDX, v));
+    PL_TRY(pl_sim_main_measurement(m->c, measurements, v->tee, v->mrenclave, rtmr3));
     if (v->tee == PL_SIM_SGX)
         memcpy(measurements + 32, m->world.report.mrsigner, 32);
     pl_wr_u8(out, (uint8_t)((m->config.debug ? PL_SIM_FLAG_DEBUG : 0) |
@@ -36,6 +56,7 @@ static pl_err td_quote(struct pl_machine *m, struct pl_wr *out, const struct pl_
 {
     struct pl_fx_td *td = &m->world.td;
     PL_TRY(pl_sim_measurement(m->c, td->mrtd, v->tee, v->mrenclave));
+    PL_TRY(runtime_register(m, td->rtmr3, sizeof(td->rtmr3), PL_TEE_TDX, v));
     memcpy(td->report_data, report_data, sizeof(td->report_data));
     td->debug = m->config.debug;
     m->world.tdx = true;
@@ -51,6 +72,7 @@ static pl_err snp_report(struct pl_machine *m, struct pl_wr *out, const struct p
         PL_TRY(pl_fx_snp_certify(&m->world, snp));
     }
     PL_TRY(pl_sim_measurement(m->c, snp->measurement, v->tee, v->mrenclave));
+    PL_TRY(runtime_register(m, snp->host_data, sizeof(snp->host_data), PL_TEE_SNP, v));
     memcpy(snp->report_data, report_data, sizeof(snp->report_data));
     snp->guest_svn = v->svn;
     snp->policy |= m->config.debug ? PL_FX_SNP_DEBUG : 0;
@@ -96,5 +118,9 @@ pl_err pl_machine_quote(struct pl_machine *m, struct pl_wr *out, const struct pl
         [PL_SIM_SNP] = snp_report,
         [PL_SIM_NITRO] = nitro_document,
     };
+    uint8_t room[PL_RUNTIME_IMAGE_LOG_BYTES];
+    const struct pl_span log = log_of(room, v);
+    if (log.n)
+        pl_runtime_attach(out, log);
     return make[v->tee](m, out, v, report_data);
 }

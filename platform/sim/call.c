@@ -65,6 +65,10 @@ void pl_sim_image_write(struct pl_wr *w, const struct pl_sim_image *image)
     }
     if (image->tee != PL_SIM_SGX)
         pl_wr_u8(w, (uint8_t)image->tee);
+    if (!pl_span_zero(PL_ARR(image->container))) {
+        pl_wr_u8(w, PL_SIM_CONTAINER);
+        pl_wr_bytes(w, PL_ARR(image->container));
+    }
     if (image->generated_code)
         pl_wr_u8(w, PL_SIM_GENERATED_CODE);
 }
@@ -80,6 +84,16 @@ static bool name(struct pl_rd *r, char *out, size_t max)
         memcpy(out, s.p, s.n);
     out[ok ? s.n : 0] = '\0';
     return ok;
+}
+
+static bool container(struct pl_rd *r, struct pl_sim_image *out)
+{
+    if (r->bad || pl_rd_left(r) == 0 || r->p[0] != PL_SIM_CONTAINER)
+        return true;
+    pl_rd_u8(r);
+    pl_rd_copy(r, out->container, sizeof(out->container));
+    return (out->tee == PL_SIM_TDX || out->tee == PL_SIM_SNP) &&
+           !pl_span_zero(PL_ARR(out->container));
 }
 
 pl_err pl_sim_image_read(struct pl_sim_image *out, struct pl_span in)
@@ -99,6 +113,7 @@ pl_err pl_sim_image_read(struct pl_sim_image *out, struct pl_span in)
     }
     if (!r.bad && pl_rd_left(&r) >= 1 && r.p[0] > PL_SIM_SGX && r.p[0] < PL_SIM_TEES)
         out->tee = (enum pl_sim_tee)pl_rd_u8(&r);
+    PL_REQUIRE(container(&r, out), TEE_REFUSED);
     if (!r.bad && pl_rd_left(&r) == 1 && r.p[0] == PL_SIM_GENERATED_CODE)
         out->generated_code = pl_rd_u8(&r);
     return pl_rd_end(&r);

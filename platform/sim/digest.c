@@ -44,12 +44,15 @@ pl_err pl_sim_measurement(struct pl_crypto *c, uint8_t out[static PL_SIM_MEASURE
 }
 
 pl_err pl_sim_main_measurement(struct pl_crypto *c, uint8_t out[static PL_SIM_MEASUREMENT_MAX],
-                               enum pl_sim_tee tee, const uint8_t mrenclave[static 32])
+                               enum pl_sim_tee tee, const uint8_t mrenclave[static 32],
+                               const uint8_t *rtmr3)
 {
     uint8_t registers[6][PL_SHA384_BYTES] = {0}; /* MRTD, RTMR0 to RTMR3, MRCONFIGID */
     if (tee != PL_SIM_TDX)
         return pl_sim_measurement(c, out, tee, mrenclave);
     PL_TRY(pl_sim_measurement(c, registers[0], tee, mrenclave));
+    if (rtmr3)
+        memcpy(registers[4], rtmr3, PL_SHA384_BYTES);
     return pl_sha256_one(c, out, PL_ARR(registers));
 }
 

@@ -7,6 +7,7 @@
  *
  *     REGISTER   u16 prod_id, u16 svn, vec name, u8 n, n times {vec name, vec bytes},
  *                then u8 enum pl_sim_tee unless that is SGX,
+ *                then u8 0x40 and the 32 bytes of a container's digest, if it has one,
  *                then u8 0x80 if the program may generate code                        -> nothing
  *     HELLO      nothing              -> u8 flags, mrenclave 32, mrsigner 32, u16 prod_id, u16 svn
  *                                        (other TEEs: their main measurement, padded to 64)
@@ -41,6 +42,7 @@ enum {
     PL_SIM_FILE_MAX = 64 * 1024,              /* one measured file */
     PL_SIM_REQUEST_MAX = 9 * PL_SIM_FILE_MAX, /* PL_TEE_MEASURED_MAX files and the rest */
     PL_SIM_ANSWER_MAX = 2 * 1024 * 1024,
+    PL_SIM_CONTAINER = 0x40,
     PL_SIM_GENERATED_CODE = 0x80,
     PL_SIM_HELLO_BYTES = 1 + 32 + 32 + 2 + 2,
     PL_SIM_ANSWER_MS = 10000, /* how long any answer but evidence may take */
@@ -84,7 +86,8 @@ struct pl_sim_image {
     char name[PL_SIM_NAME_MAX + 1]; /* printable ASCII, 1 to 64 */
     uint16_t prod_id, svn;
     enum pl_sim_tee tee;
-    bool generated_code; /* it is allowed, and not measured */
+    bool generated_code;   /* it is allowed, and not measured */
+    uint8_t container[32]; /* its digest, for the runtime log of TDX or SEV-SNP; zeros: none */
     size_t files;
     struct {
         char name[PL_TEE_FILE_NAME_MAX + 1]; /* base name, printable ASCII; each once */
@@ -96,7 +99,8 @@ void pl_sim_image_write(struct pl_wr *w, const struct pl_sim_image *image);
 /* TRUNCATED, TRAILING, or TEE_REFUSED for a name that is not allowed. */
 PL_CHECKED pl_err pl_sim_image_read(struct pl_sim_image *out, struct pl_span in);
 /* The measurement: SHA-256 over the digests (sorted in place) of the n files whose code runs, and
- * all that is registered. Pure; the one definition, for simd and for `pleiad sim measure`. */
+ * all that is registered but the container. Pure; the one definition, for simd and for `pleiad sim
+ * measure`. */
 struct pl_crypto;
 PL_CHECKED pl_err pl_sim_mrenclave(struct pl_crypto *c, uint8_t out[static 32],
                                    uint8_t (*digest)[32], size_t n,
@@ -106,10 +110,11 @@ PL_CHECKED pl_err pl_sim_measurement(struct pl_crypto *c,
                                      uint8_t out[static PL_SIM_MEASUREMENT_MAX],
                                      enum pl_sim_tee tee, const uint8_t mrenclave[static 32]);
 /* The measurement that registry entries state: the same, except for 32 bytes of td_digest on TDX.
- * Bytes after it are left as they are. */
+ * Bytes after it are left as they are. `rtmr3` is NULL for zeros. */
 PL_CHECKED pl_err pl_sim_main_measurement(struct pl_crypto *c,
                                           uint8_t out[static PL_SIM_MEASUREMENT_MAX],
-                                          enum pl_sim_tee tee, const uint8_t mrenclave[static 32]);
+                                          enum pl_sim_tee tee, const uint8_t mrenclave[static 32],
+                                          const uint8_t *rtmr3);
 /* MRSIGNER of every simulated program: there is one development signer. */
 PL_CHECKED pl_err pl_sim_mrsigner(struct pl_crypto *c, uint8_t out[static 32]);
 

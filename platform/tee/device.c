@@ -4,6 +4,7 @@
 #include "attest/runtime.h"
 #include "crypto/crypto.h"
 #include "platform/platform.h"
+#include "platform/tee/container.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -94,9 +95,14 @@ void pl_tee_add_measurement(struct pl_tee_self *self, const char *name, struct p
     memcpy(m->bytes, value.p, value.n);
 }
 
+const char *pl_tee_runtime_log(void)
+{
+    return pl_tee_setting("PLEIAD_RUNTIME_LOG", "/run/pleiad/runtime.log");
+}
+
 pl_err pl_tee_attach_runtime_log(struct pl_wr *out)
 {
-    const char *path = pl_tee_setting("PLEIAD_RUNTIME_LOG", "/run/pleiad/runtime.log");
+    const char *path = pl_tee_runtime_log();
     struct pl_wr log PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RUNTIME_LOG_MAX);
     pl_err e = pl_file_read(&log, path, PL_RUNTIME_LOG_MAX);
     if (e != PL_OK && pl_err_code(e) != PL_E_FILE_MISSING)

@@ -27,6 +27,9 @@ void pl_tee_add_measurement(struct pl_tee_self *self, const char *name, struct p
 
 /* Appends the VM launcher's runtime log (attest/runtime.h), if there is one. Evidence follows. */
 PL_CHECKED pl_err pl_tee_attach_runtime_log(struct pl_wr *out);
+/* pl_tee_tpm_measure for the runtime register. */
+PL_CHECKED pl_err pl_tee_tpm_measure_runtime(const uint8_t digest[static PL_TEE_DIGEST_BYTES]);
+#define PL_TEE_ONE_IMAGE "each boot runs one image, so reboot, and let nothing else extend it"
 
 /* Derives the PL_TEE_SEAL_KEY_BYTES of a label's sealing key from a device's secret. */
 PL_CHECKED pl_err pl_tee_derive(uint8_t *out, struct pl_span secret, struct pl_span label);

@@ -651,22 +651,35 @@ pl_err pl_tee_tpm_activate(struct pl_wr *out, struct pl_span credential)
     return e == PL_OK ? pl_wr_end(out) : e;
 }
 
-pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_BYTES])
+static pl_err measure_once(struct tpm *t, const uint8_t *digest, const char *remedy)
 {
-    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
     TPML_DIGEST_VALUES values = {.count = 1, .digests = {{.hashAlg = TPM2_ALG_SHA256}}};
     bool held = false;
-    PL_TRY(connect_tpm(&t));
     PL_TRY(holds_input(t, &held, digest));
     if (held)
         return PL_OK;
     if (!pl_span_zero(input_value(t)))
-        return pl_tee_explain(PL_FAIL(TEE_SETUP),
-                              "PCR %u already holds something else: reboot, or set "
-                              "PLEIAD_TPM_INPUT_PCR to an unused PCR",
-                              t->input_pcr);
+        return pl_tee_explain(PL_FAIL(TEE_SETUP), "PCR %u already holds something else: %s",
+                              t->input_pcr, remedy);
     memcpy(values.digests[0].digest.sha256, digest, PL_TEE_DIGEST_BYTES);
     return PL_TSS(&t->tss, PCR_Extend, ESYS_TR_PCR0 + t->input_pcr, EMPTY_PASSWORD, &values);
+}
+
+pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_BYTES])
+{
+    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
+    PL_TRY(connect_tpm(&t));
+    return measure_once(t, digest, "reboot, or set PLEIAD_TPM_INPUT_PCR to an unused PCR");
+}
+
+pl_err pl_tee_tpm_measure_runtime(const uint8_t digest[static PL_TEE_DIGEST_BYTES])
+{
+    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
+    PL_TRY(connect_tpm(&t));
+    t->input_pcr = RUNTIME_PCR;
+    t->mask = 1U << RUNTIME_PCR;
+    PL_TRY(read_pcrs(t, &t->opened));
+    return measure_once(t, digest, PL_TEE_ONE_IMAGE);
 }
 
 pl_err pl_tee_tpm_invalidate(void)

@@ -80,6 +80,7 @@ static void read_words(struct pl_span in)
 {
     (void)in;
     fuzz_read_cpu(value);
+    fuzz_read_image(value);
     fuzz_read_set(value);
     fuzz_read_vault_id(value);
     fuzz_read_principals(value);

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define REPORTS "/sys/kernel/config/tsm/report"
+#define RTMR3   "/sys/class/misc/tdx_guest/measurements/rtmr3:sha384"
 
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
 #define WRAPPED(result, name, ...)                                                                 \
@@ -54,7 +55,7 @@ static enum device_kind owner_of(const char *path)
         return tsm ? device.kind : DEVICE_TDX;
     if (starts(path, "/dev/attestation/"))
         return DEVICE_GRAMINE;
-    if (starts(path, "/dev/tdx_guest"))
+    if (starts(path, "/dev/tdx_guest") || strcmp(path, RTMR3) == 0)
         return DEVICE_TDX;
     if (starts(path, "/dev/sev-guest"))
         return DEVICE_SNP;
@@ -179,6 +180,8 @@ static int open_device(const char *path)
         error = tsm_file(&w, name_of(path));
     else if (!error && device.kind == DEVICE_GRAMINE)
         error = gramine_file(&w, name_of(path));
+    else if (strcmp(path, RTMR3) == 0)
+        pl_wr_bytes(&w, PL_ARR(device.rtmr3));
     if (error)
         return result(error);
     const int fd = memfd_create("device", MFD_CLOEXEC);
@@ -199,6 +202,10 @@ static ssize_t write_device(const char *name, const uint8_t *in, size_t n)
         memcpy(device.report_data, in, n);
         has_inblob = !device.loses_inblob;
         generation += has_inblob;
+    } else if (strcmp(name, name_of(RTMR3)) == 0) {
+        if (n != sizeof(device.extended))
+            return result(EINVAL);
+        memcpy(device.extended, in, n);
     }
     return (ssize_t)n;
 }

@@ -13,6 +13,7 @@ struct device {
     enum device_kind kind;
     uint8_t chip, measurement; /* each byte of the secret, and of the main measurement */
     uint8_t launch_data[48];   /* MRCONFIGID or HOST_DATA */
+    uint8_t rtmr3[48];         /* in sysfs */
     bool debug;
     unsigned vmpl;
     uint8_t tcb[8];     /* SEV-SNP's committed TCB version, which is also that of the launch */
@@ -36,6 +37,7 @@ struct device {
     /* What it saw. */
     int entries; /* report directories that exist */
     uint8_t report_data[64];
+    uint8_t extended[48];  /* into RTMR3 */
     uint8_t request[4096]; /* the NSM's last */
     size_t request_n;
 };

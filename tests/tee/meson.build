@@ -21,6 +21,10 @@ test('tee_vault_start', find_program('vault_start.py'),
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
 test('tee_tpm', find_program('tpm.py'), env: tee_env, depends: [pleiad, vaultd],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('tee_container', find_program('container.py'), env: tee_env, depends: pleiad,
+  suite: ['long', 'plain'], protocol: 'tap', timeout: 240)
+test('tee_simulated_container', find_program('simulated_container.py'), env: reference_env,
+  depends: reference_programs, suite: ['long', 'plain'], protocol: 'tap', timeout: 120)
 test('tee_predict', find_program('predict.py'), env: tee_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
 test('tee_manifest', find_program('manifest.py'), env: tee_env, suite: ['e2e', 'plain'], protocol: 'tap')
 

@@ -4,6 +4,7 @@
 #include "attest/snp/snp.h"
 #include "attest/path.h"
 #include "platform/platform.h"
+#include "platform/tee/container.h"
 #include "platform/tee/tee.h"
 #include "tee/devices.h"
 
@@ -413,6 +414,46 @@ TEST(a_runtime_log_precedes_the_evidence)
     CHECK_OK(evidence(100));
     CHECK_BYTES(pl_runtime_split(pl_wr_span(&out), &log), PL_ARR(report_data));
     CHECK(pl_span_is(log, "started\n") && unlink("runtime.log") == 0);
+}
+
+static pl_err record_image(uint8_t first_byte)
+{
+    const uint8_t image[PL_TEE_DIGEST_BYTES] = {first_byte};
+    return pl_tee_record_image(pl_tee_self(tee), image);
+}
+
+/* The digests in these two tests are from Python's hashlib. */
+TEST(tdx_records_one_image_once)
+{
+    NEED(CHECK_OK(start(DEVICE_TDX)));
+    CHECK_OK(record_image(1));
+    CHECK_BYTES(PL_ARR(device.extended),
+                test_hex("144acc1bec5b251131fe946e7710babb20d81e293abbcd1f80f0ac6c45bb50bbc32479711"
+                         "542695ab76781d1c92e1af8"));
+    device = (struct device){.kind = DEVICE_TDX};
+    memcpy(device.rtmr3,
+           test_hex("7593f633eddfa095a0d128ab4d81444b3560cb825850568958194df31cc23e330538e6cd7508af"
+                    "05fcddf117fec9f959")
+               .p,
+           sizeof(device.rtmr3));
+    CHECK_OK(record_image(1));
+    CHECK(unlink("runtime.log") == 0);
+    CHECK_ERR(record_image(2), TEE_SETUP);
+    CHECK(pl_span_zero(PL_ARR(device.extended)) && access("runtime.log", F_OK) != 0);
+}
+
+TEST(snp_accepts_only_the_image_of_its_launch)
+{
+    NEED(CHECK_OK(start(DEVICE_SNP)));
+    memcpy(device.launch_data,
+           test_hex("9f39fef7b6650482367e2d6c4d6878266f027e6d1ce2b5545776eee0e6eb9680").p,
+           PL_TEE_DIGEST_BYTES);
+    NEED(CHECK_OK(reopen(NULL)));
+    CHECK_ERR(record_image(2), TEE_SETUP);
+    CHECK_OK(record_image(1));
+    CHECK(unlink("runtime.log") == 0);
+    NEED(CHECK_OK(start(DEVICE_NITRO)));
+    CHECK_ERR(record_image(1), TEE_NONE);
 }
 
 static pl_err measured(void)

@@ -224,4 +224,5 @@ def test():
     unsafe_boots()
 
 
-play(test, stop_all)
+if __name__ == "__main__":
+    play(test, stop_all)

@@ -78,7 +78,7 @@ bool tool_dev_is_build(const struct dev *d, unsigned i, const char *listed)
     uint8_t mrenclave[HEX_DIGITS / 2], expected[PL_SIM_MEASUREMENT_MAX];
     char hex[LINE_BYTES];
     if (pl_unhex(mrenclave, sizeof(mrenclave), pl_span_str(d->build[i].measurement)) != PL_OK ||
-        pl_sim_main_measurement(d->c, expected, d->tee[i], mrenclave) != PL_OK)
+        pl_sim_main_measurement(d->c, expected, d->tee[i], mrenclave, NULL) != PL_OK)
         return false;
     pl_hex(hex, pl_span(expected, HEX_DIGITS / 2)); /* every TEE's has at least so many digits */
     return strncmp(listed, hex, HEX_DIGITS) == 0;

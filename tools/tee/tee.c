@@ -2,16 +2,20 @@
 #include "tools/tee/tee.h"
 
 #include "attest/attest.h"
+#include "attest/runtime.h"
 #include "attest/snp/snp.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
+#include "platform/tee/container.h"
 #include "policy/config.h"
+#include "tools/cli/container.h"
 #include "tools/client.h"
 #include "tools/tee/tpm_ca.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 enum { EVIDENCE_TIMEOUT_MS = 30000, TEXT_BYTES = 8192, IMAGE_BYTES = 1 << 30 };
 
@@ -166,7 +170,8 @@ static int evidence(struct tool *t) { return with_machine(t, write_evidence); }
 
 struct pins {
     bool has_root, has_config;
-    uint8_t root[PL_SHA256_BYTES], config[PL_SHA256_BYTES];
+    uint8_t root[PL_SHA256_BYTES], config[PL_SHA256_BYTES], image[TOOL_IMAGE_BYTES];
+    enum pl_claim runtime; /* the register that the image replaces */
 };
 
 static pl_err read_config_root(struct pins *pins, const char *path)
@@ -222,10 +227,12 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
         const struct pl_tee_measurement *value = &self->measurement[i];
         const enum pl_claim claim = pl_claim_parse(pl_span_str(value->name));
         if (pl_claim_is_measurement(claim) && claim != PL_CLAIM_PCR_DIGEST &&
-            claim != PL_CLAIM_TD_DIGEST)
+            claim != PL_CLAIM_TD_DIGEST && claim != pins->runtime)
             put_list(j, value->name, pl_span(value->bytes, value->n));
     }
     pl_jw_close(j, '}');
+    if (pins->runtime)
+        tool_image_put(j, pins->image);
     if (self->host_readable) {
         pl_jw_key(j, "memory");
         pl_jw_text(j, memory_of(self));
@@ -237,12 +244,29 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
     pl_jw_close(j, '}');
 }
 
+static bool pin_image(struct tool *t, struct pins *pins, const struct pl_tee_self *self)
+{
+    const char *image = tool_text(t, "image");
+    if (!image) {
+        if (access(pl_tee_runtime_log(), F_OK) == 0)
+            tool_note(t,
+                      "this machine runs a container, which the profile names only with --image");
+        return true;
+    }
+    pins->runtime = pl_runtime_register(pl_tee_parse(pl_span_str(self->format)));
+    if (!pins->runtime)
+        tool_usage(t, "the evidence of %s covers no container; omit --image", self->tee);
+    return pins->runtime && tool_image_read(t, pins->image, image);
+}
+
 static int write_profile(struct tool *t, const struct machine *m)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct pl_jw j = pl_jw(&w);
     struct pins pins = {0};
     const char *config = tool_text(t, "config");
+    if (!pin_image(t, &pins, m->self))
+        return TOOL_USAGE;
     pl_err e = config ? read_config_root(&pins, config) : PL_OK;
     if (e != PL_OK)
         return tool_fail(t, config, e);
@@ -264,6 +288,15 @@ static int write_profile(struct tool *t, const struct machine *m)
 }
 
 static int profile(struct tool *t) { return with_machine(t, write_profile); }
+
+/* ---- launch ---- */
+
+static int launch_on(struct tool *t, const struct machine *m)
+{
+    return tool_tee_launch(t, m->self, &m->files);
+}
+
+static int launch(struct tool *t) { return with_machine(t, launch_on); }
 
 /* ---- predict ---- */
 
@@ -382,6 +415,27 @@ static const struct tool_opt profile_opts[] = {
      .meta = "FILE",
      .help = "for a vault's profile: also pin this signed configuration"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
+    {.name = "image",
+     .arg = TOOL_TEXT,
+     .meta = "IMAGE",
+     .help = "accept it only with the container of this digest, [NAME@]sha256:HEX"},
+    TEE_OPT,
+    {0}};
+static const struct tool_opt launch_opts[] = {
+    {.name = "env",
+     .arg = TOOL_TEXT,
+     .meta = "NAME[=VALUE]",
+     .repeats = true,
+     .help = "a variable for the container"},
+    {.name = "volume",
+     .arg = TOOL_TEXT,
+     .meta = "FROM:TO",
+     .repeats = true,
+     .help = "a file or folder for the container"},
+    {.name = "store",
+     .arg = TOOL_DIR,
+     .meta = "DIR",
+     .help = "a folder in memory for the image (default: /run/pleiad-container)"},
     TEE_OPT,
     {0}};
 
@@ -423,6 +477,9 @@ const struct tool_cmd tool_tee[] = {
      "pleiad tee profile --out app.profile", profile},
     {"evidence", "write fresh evidence from this machine", "", 0, 0, evidence_opts,
      "pleiad tee evidence --out evidence.bin", evidence},
+    {"launch", "put a container's digest into the evidence, and run that container",
+     "NAME@sha256:HEX", 1, 1, launch_opts, "pleiad tee launch registry.example.com/billing@$DIGEST",
+     launch},
     {"predict", "print the launch measurement of an SEV-SNP guest", "", 0, 0, predict_opts,
      "pleiad tee predict --firmware OVMF.fd --kernel vmlinuz --vcpus 2 --cpu EPYC-Genoa", predict},
     {"digest", "print the digest under which files become measured input", "FILE...", 1,

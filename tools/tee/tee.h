@@ -14,5 +14,8 @@ PL_CHECKED pl_err tool_tee_digest(const struct tool *t, uint8_t out[static PL_TE
  * last two arguments may be NULL. Returns -1, or an exit code after it printed the error. */
 int tool_snp_predict(const struct tool *t, uint8_t out[static PL_SHA384_BYTES], const char *kernel,
                      const char *initrd, const char *cmdline);
+/* `pleiad tee launch` on this machine. It returns, with an exit code, only if it failed. */
+int tool_tee_launch(struct tool *t, const struct pl_tee_self *self,
+                    const struct pl_tee_files *input);
 
 #endif

@@ -3,9 +3,10 @@
 #define main agent_main /* the fuzzer has its own */
 int main(int argc, char **argv);
 
-#include "tools/agent/main.c" // NOLINT(bugprone-suspicious-include)
-#include "tools/policy/new.c" // NOLINT(bugprone-suspicious-include)
-#include "tools/tee/tee.c"    // NOLINT(bugprone-suspicious-include)
+#include "tools/agent/main.c"    // NOLINT(bugprone-suspicious-include)
+#include "tools/cli/container.c" // NOLINT(bugprone-suspicious-include)
+#include "tools/policy/new.c"    // NOLINT(bugprone-suspicious-include)
+#include "tools/tee/tee.c"       // NOLINT(bugprone-suspicious-include)
 
 /* ---- pleiad agent ---------------------------------------------------------------------------- */
 
@@ -61,4 +62,14 @@ void fuzz_read_cpu(const char *text)
     FUZZ_CHECK(!number || (strtoull(text, &end, 0) == number && !*end));
     const uint32_t signature = cpu_signature(text);
     FUZZ_CHECK(!signature || signature == number || strncasecmp(text, "EPYC", strlen("EPYC")) == 0);
+}
+
+void fuzz_read_image(const char *text)
+{
+    uint8_t digest[TOOL_IMAGE_BYTES];
+    char hex[2 * sizeof(digest) + 1];
+    if (!tool_image_read(NULL, digest, text))
+        return;
+    pl_hex(hex, PL_ARR(digest));
+    FUZZ_CHECK(strcmp(text + strlen(text) - strlen(hex), hex) == 0);
 }

@@ -34,6 +34,7 @@ void fuzz_read_vault_id(const char *text);
 void fuzz_read_principals(char *list);
 void fuzz_read_set(const char *text);
 void fuzz_read_cpu(const char *text);
+void fuzz_read_image(const char *text);
 void fuzz_read_agent_address(const char *text);
 void fuzz_read_console_address(const char *text);
 void fuzz_read_advertise(const char *text);
