@@ -141,9 +141,10 @@ PL_CHECKED pl_err pl_restore_status(struct pl_wr *out, uint64_t *out_wait,
                                     const struct pl_restoring *r, const struct pl_vault *v);
 
 /* Under the mutex: if the roster confirms the restored backup, unfreezes a few more of the keys
- * that the team alone owns, that were active in the backup and that nobody has changed since. */
-PL_CHECKED pl_err pl_restore_confirm(bool *out_more, struct pl_vault *v, const struct pl_log *log,
-                                     struct pl_interval now);
+ * that the team alone owns, that were active in the backup and that nobody has changed since.
+ * After the last of them it sets *wait to the size of the log that witnesses must cosign. */
+PL_CHECKED pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
+                                     const struct pl_log *log, struct pl_interval now);
 
 /* ---- Rehearsing ------------------------------------------------------------------------------ */
 

@@ -344,8 +344,8 @@ static pl_err unfreeze(struct pl_vault *v, const struct pl_log *log, struct pl_i
     return PL_OK;
 }
 
-pl_err pl_restore_confirm(bool *out_more, struct pl_vault *v, const struct pl_log *log,
-                          struct pl_interval now)
+pl_err pl_restore_confirm(bool *out_more, uint64_t *wait, struct pl_vault *v,
+                          const struct pl_log *log, struct pl_interval now)
 {
     struct record *r[SWEEP_STEP];
     struct pl_backup b = v->backup;
@@ -359,6 +359,10 @@ pl_err pl_restore_confirm(bool *out_more, struct pl_vault *v, const struct pl_lo
         v->confirm_order = born + 1;
     }
     *out_more = n > 0;
+    if (*out_more)
+        return PL_OK;
     b.confirmed = true;
-    return n > 0 ? PL_OK : write_progress(v, log, now, &b);
+    PL_TRY(write_progress(v, log, now, &b));
+    *wait = v->applied;
+    return PL_OK;
 }

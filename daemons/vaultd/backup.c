@@ -15,7 +15,7 @@ static pl_err parse(void *out, enum pl_api_msg kind, struct worker *w, struct pl
 
 /* ---- Taking ---------------------------------------------------------------------------------- */
 
-static pl_err take(struct pl_conn *c, struct pl_span body, struct parked *p)
+static pl_err take(struct pl_conn *c, const struct pl_request *r, struct parked *p)
 {
     struct worker *w PL_CLEANUP(wipe_entropy) = pl_worker_arg(pl_conn_worker(c));
     struct vaultd *vd = w->vd;
@@ -27,7 +27,7 @@ static pl_err take(struct pl_conn *c, struct pl_span body, struct parked *p)
                                   .log_secret = vd->root->log[0].secret,
                                   .holds = &vd->backup_holds,
                                   .key_list = pl_wr_span(&vd->key_list)};
-    PL_TRY(parse(&m, PL_API_backup_request, w, body));
+    PL_TRY(parse(&m, PL_API_backup_request, w, r->body));
     PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
     PL_TRY(vaultd_about(vd, &call.now_s));
     PL_TRY(pl_entropy(w->env.entropy, sizeof(w->env.entropy)));
@@ -52,14 +52,14 @@ static pl_err take(struct pl_conn *c, struct pl_span body, struct parked *p)
 }
 
 /* The answer does not wait for witnesses: a receipt that is undone only causes a warning. */
-static pl_err take_receipt(struct pl_conn *c, struct pl_span body, struct parked *p)
+static pl_err take_receipt(struct pl_conn *c, const struct pl_request *r, struct parked *p)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct vaultd *vd = w->vd;
     const struct client *cl = pl_conn_user(c);
     struct pl_api_backup_receipt m;
     struct pl_stored_backup stored;
-    PL_TRY(parse(&m, PL_API_backup_receipt, w, body));
+    PL_TRY(parse(&m, PL_API_backup_receipt, w, r->body));
     pl_conn_budget(c, SIGNED_WORK);
     PL_TRY(pl_backup_receipt_read(&stored, &w->env, &cl->peer, &m));
     pthread_mutex_lock(&vd->mutex);
@@ -76,9 +76,8 @@ static pl_err tell_changes(struct pl_conn *c, const struct pl_request *r, struct
     const struct worker *w = pl_worker_arg(pl_conn_worker(c));
     const struct client *cl = pl_conn_user(c);
     struct pl_api_changes m;
-    PL_REQUIRE(pl_span_is(r->method, "GET"), METHOD);
+    (void)r;
     PL_REQUIRE(!witnesses_away(w->vd), WITNESSES_AWAY);
-    p->on = (struct pl_wait){.now = {0, INT64_MAX}};
     pthread_mutex_lock(&w->vd->mutex);
     const pl_err e = pl_vault_changes(&m, w->vd->vault, &cl->peer);
     pthread_mutex_unlock(&w->vd->mutex);
@@ -167,8 +166,9 @@ static pl_err restore(struct pl_conn *c, const struct pl_request *r, struct park
     if (r->body.n && !advanced)
         pl_conn_budget(c, SIGNED_WORK);
     PL_TRY(e);
-    p->on.witnessed = advanced && state->chain.complete;
     pthread_mutex_lock(&vd->mutex);
+    p->on.witnessed =
+        (advanced && state->chain.complete) || witnesses_cosigned(vd) < vd->unfrozen_size;
     e = pl_restore_status(&p->body, &p->on.size, state, vd->vault);
     pthread_mutex_unlock(&vd->mutex);
     return e;
@@ -176,36 +176,54 @@ static pl_err restore(struct pl_conn *c, const struct pl_request *r, struct park
 
 /* ---- The rest -------------------------------------------------------------------------------- */
 
-bool backup_has_route(struct pl_span path)
+static pl_err restore_in_turn(struct pl_conn *c, const struct pl_request *r, struct parked *p)
 {
-    return pl_span_is(path, "/v1/backup") || pl_span_is(path, "/v1/backup/receipt") ||
-           pl_span_is(path, "/v1/backup/rehearse") || pl_span_is(path, "/v1/restore") ||
-           pl_span_is(path, "/v1/restore/part") || pl_span_is(path, "/v1/restore/page") ||
-           pl_span_is(path, "/v1/team/changes");
+    struct vaultd *vd = ((struct worker *)pl_worker_arg(pl_conn_worker(c)))->vd;
+    pthread_mutex_lock(&vd->restore.mutex);
+    const pl_err e = restore(c, r, p);
+    pthread_mutex_unlock(&vd->restore.mutex);
+    return e;
 }
+
+static pl_err rehearse_or_charge(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+{
+    const pl_err e = rehearse(c, r->body, p);
+    pl_conn_budget(c, e == PL_OK ? 0 : SIGNED_WORK);
+    return e;
+}
+
+static const struct route {
+    const char *method, *path;
+    pl_err (*serve)(struct pl_conn *c, const struct pl_request *r, struct parked *p);
+} routes[] = {
+    {"POST", "/v1/backup", take},
+    {"POST", "/v1/backup/receipt", take_receipt},
+    {"POST", "/v1/backup/rehearse", rehearse_or_charge},
+    {"GET", "/v1/restore", restore_in_turn},
+    {"POST", "/v1/restore/part", restore_in_turn},
+    {"POST", "/v1/restore/page", restore_in_turn},
+    {"GET", "/v1/team/changes", tell_changes},
+};
+
+static const struct route *find_route(struct pl_span path)
+{
+    for (size_t i = 0; i < sizeof(routes) / sizeof(*routes); i++)
+        if (pl_span_is(path, routes[i].path))
+            return &routes[i];
+    return NULL;
+}
+
+bool backup_has_route(struct pl_span path) { return find_route(path) != NULL; }
 
 pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct route *route = find_route(r->path);
     const size_t mark = pl_arena_mark(&w->secrets);
-    pl_err e;
-    if (pl_span_is(r->path, "/v1/team/changes"))
-        return tell_changes(c, r, p);
-    PL_REQUIRE(pl_span_is(r->method, pl_span_is(r->path, "/v1/restore") ? "GET" : "POST"), METHOD);
+    PL_REQUIRE(route && pl_span_is(r->method, route->method), METHOD);
     w->env.now = vaultd_now(w->vd);
     p->on = (struct pl_wait){.now = {0, INT64_MAX}};
-    if (pl_span_is(r->path, "/v1/backup")) {
-        e = take(c, r->body, p);
-    } else if (pl_span_is(r->path, "/v1/backup/receipt")) {
-        e = take_receipt(c, r->body, p);
-    } else if (pl_span_is(r->path, "/v1/backup/rehearse")) {
-        e = rehearse(c, r->body, p);
-        pl_conn_budget(c, e == PL_OK ? 0 : SIGNED_WORK);
-    } else {
-        pthread_mutex_lock(&w->vd->restore.mutex);
-        e = restore(c, r, p);
-        pthread_mutex_unlock(&w->vd->restore.mutex);
-    }
+    const pl_err e = route->serve(c, r, p);
     pl_arena_release(&w->secrets, mark);
     return e;
 }
@@ -222,7 +240,7 @@ void backup_upkeep(struct vaultd *vd)
     pthread_mutex_unlock(&vd->mutex);
     for (int i = 0; more && e == PL_OK && i < CONFIRM_STEPS; i++) {
         pthread_mutex_lock(&vd->mutex);
-        e = pl_restore_confirm(&more, vd->vault, &vd->log, vaultd_now(vd));
+        e = pl_restore_confirm(&more, &vd->unfrozen_size, vd->vault, &vd->log, vaultd_now(vd));
         pthread_mutex_unlock(&vd->mutex);
     }
     if (e != PL_OK && pl_err_code(e) != PL_E_LOG_FULL && pl_err_code(e) != PL_E_LOG_LOCKED)

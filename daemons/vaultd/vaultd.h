@@ -252,6 +252,7 @@ struct vaultd {
         struct pl_locked locked;
         struct pl_restoring state;
     } restore;
+    uint64_t unfrozen_size; /* under the mutex: of the log, once a restore's keys were unfrozen */
     struct pl_open_batches rehearsals;   /* under the state's mutex */
     struct pl_backup_holds backup_holds; /* likewise */
 
