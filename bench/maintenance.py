@@ -12,12 +12,13 @@ import kv
 from report import Row
 
 KEYS = int(os.environ.get('BENCH_KEYS', 10000))
-SECRETS_PER_KEY, IDLE_S, HOUR_S, DAY_S = 10, 60, 3600, 86400
+SECRETS_PER_KEY, CONNECTIONS, IDLE_S, HOUR_S, DAY_S = 10, 64, 60, 3600, 86400
 TYPES = 'aes256-gcm96', 'ed25519', *['ecdsa-p256'] * 18
 
 
 def fill(w: Any, home: str, keys: range) -> None:
-    with kv.agent(w, home) as server:
+    with kv.agent(w, home, CONNECTIONS) as server:
+        server.repeats = kv.PATIENT_REPEATS
         for first in keys[::500]:
             print(f'  {first:,} keys are stored', file=sys.stderr)
             last = min(first + 500, keys.stop)
@@ -58,7 +59,9 @@ def idle_share(w: Any, home: str, seconds: int) -> float:
 def measure(b: Any, row: Row, home: str, column: str, victim: int) -> None:
     w, backups = b.w, home + '/backups'
     shutil.rmtree(backups, ignore_errors=True)
+    began = time.monotonic()
     w.run(['pleiad', 'dev', 'up', '--replace', str(victim), '--dir', home], timeout=4 * HOUR_S)
+    row.put('replacement, which copies the records', column, 's', [time.monotonic() - began])
     costs = {'repair after a replacement': cost(w, home, 'repair', '--all'),
              'backup': cost(w, home, 'constellation', 'backup', backups),
              'rehearsal': cost(w, home, 'constellation', 'backup', '--rehearse', backups)}

@@ -1,73 +1,28 @@
 /* Work on all guarded records: filling vaults, freeing room, and measuring it. */
 #include "client/hsm/round.h"
 #include "client/records/guarded_internal.h"
+#include "client/records/parallel.h"
 #include "client/vault_list/team.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* After so many failures in a row, the cause is the vaults and not a record. */
-enum { THREADS_MAX = 31, ITEMS_PER_THREAD = 4, FAILURES_IN_A_ROW = 64 };
-
-/* Records are handled in several threads, so that they share the vaults' rounds of cosignatures. */
 struct pass {
-    const struct pl_register *reg;
     struct pl_listing *l;
     const struct pl_writer *writer; /* of a sweep */
     bool drops, accept_loss;
-    pl_err (*visit)(struct pass *s, const struct pl_register *reg, size_t item);
-    size_t items;
-    atomic_size_t next, copied, dropped, failing;
+    struct pl_parallel work; /* it counts the copied records */
+    atomic_size_t dropped;
     _Atomic uint64_t complete; /* the vaults that have every record */
-    _Atomic pl_err failure;    /* the first; NULL: none */
-    char detail[PL_DETAIL_SIZE];
 };
 
-static void note(struct pass *s, pl_err e)
+static pl_err run_pass(struct pass *s, const struct pl_register *reg)
 {
-    pl_err none = NULL;
-    s->failing = e == PL_OK ? 0 : s->failing + 1;
-    if (e != PL_OK && atomic_compare_exchange_strong(&s->failure, &none, e))
-        snprintf(s->detail, sizeof(s->detail), "%s", pl_hsm_detail());
-}
-
-static void work(struct pass *s, struct pl_crypto *crypto, struct pl_steps *steps)
-{
-    struct pl_register reg = *s->reg;
-    reg.crypto = crypto;
-    reg.accept_loss = s->accept_loss;
-    for (size_t item, shown = 0; s->failing < FAILURES_IN_A_ROW && (item = s->next++) < s->items;) {
-        note(s, s->visit(s, &reg, item));
-        for (; steps && shown < s->copied; shown++)
-            pl_steps_count(steps, "copying secrets");
-    }
-    pl_wipe(&reg, sizeof(reg));
-}
-
-static void *help(void *arg)
-{
-    struct pl_crypto *crypto = NULL;
-    if (pl_crypto_new(&crypto) == PL_OK)
-        work(arg, crypto, NULL);
-    pl_crypto_free(crypto);
-    return NULL;
-}
-
-static pl_err run_pass(struct pass *s)
-{
-    pthread_t thread[THREADS_MAX];
-    size_t started = 0;
-    while (started < THREADS_MAX && started < s->reg->threads &&
-           started < s->items / ITEMS_PER_THREAD &&
-           pthread_create(&thread[started], NULL, help, s) == 0)
-        started++;
-    work(s, s->reg->crypto, s->l->steps);
-    while (started)
-        pthread_join(thread[--started], NULL);
-    return s->failure ? pl_hsm_explain(s->failure, "a KV secret: %s", s->detail) : PL_OK;
+    s->work.arg = s;
+    s->work.steps = s->l->steps;
+    s->work.doing = "copying secrets";
+    const pl_err e = pl_parallel_run(&s->work, reg);
+    return pl_hsm_explain(e, "a KV secret: %s", pl_hsm_detail());
 }
 
 static bool is_spread(const struct pass *s, const struct pl_listed *listed)
@@ -77,8 +32,10 @@ static bool is_spread(const struct pass *s, const struct pl_listed *listed)
 
 /* ---- Filling --------------------------------------------------------------------------------- */
 
-static pl_err spread_one(struct pass *s, const struct pl_register *reg, size_t item)
+static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
 {
+    struct pass *s = arg;
+    reg->accept_loss = s->accept_loss;
     struct pl_listed *listed = s->l->name[item];
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     if (is_spread(s, listed))
@@ -90,7 +47,7 @@ static pl_err spread_one(struct pass *s, const struct pl_register *reg, size_t i
     memcpy(listed->policy, cell.value.policy, sizeof(listed->policy));
     if (*cell.value.policy) {
         s->complete &= cell.holders;
-        s->copied++;
+        s->work.done++;
     }
     return PL_OK;
 }
@@ -104,15 +61,13 @@ pl_err pl_guarded_spread(struct pl_filled *out, uint64_t *complete, const struct
     /* A copy gets a new ballot, with which a stale survivor would outrank the backup. */
     if (reg->by.awaiting && !reg->confirms_restore)
         return PL_OK;
-    struct pass s = {.reg = reg,
-                     .l = l,
+    struct pass s = {.l = l,
                      .accept_loss = reg->accept_loss || (roster && roster->m.lost.n > 0),
-                     .visit = spread_one,
-                     .items = l->names,
+                     .work = {.visit = spread_one, .items = l->names},
                      .complete = l->vaults};
-    const pl_err e = run_pass(&s);
+    const pl_err e = run_pass(&s, reg);
     *complete &= s.complete;
-    out->copied += s.copied;
+    out->copied += s.work.done;
     return e;
 }
 
@@ -164,7 +119,7 @@ static pl_err catch_up(struct pass *s, const struct pl_register *reg, struct pl_
     if (*v->policy &&
         ((s->l->vaults & ~cell.holders) || cell.altered || !pl_sets_are_current(reg, v->sets))) {
         PL_TRY(pl_guarded_copy(reg, &cell));
-        s->copied++;
+        s->work.done++;
     }
     s->complete &= *v->policy ? cell.holders : UINT64_MAX;
     listed->removed = v->removed && strcmp(v->policy, s->writer->name) == 0;
@@ -173,8 +128,9 @@ static pl_err catch_up(struct pass *s, const struct pl_register *reg, struct pl_
     return PL_OK;
 }
 
-static pl_err sweep_one(struct pass *s, const struct pl_register *reg, size_t item)
+static pl_err sweep_one(void *arg, struct pl_register *reg, size_t item)
 {
+    struct pass *s = arg;
     uint8_t id[32];
     if (item >= s->l->names) {
         const struct pl_stray *bare = &s->l->stray[item - s->l->names];
@@ -203,16 +159,14 @@ pl_err pl_guarded_sweep(struct pl_sweep *sweep, const struct pl_register *reg,
         memcpy(l.cursor, sweep->cursor, sizeof(l.cursor));
     sweep->copied = sweep->dropped = 0;
     PL_TRY(pl_register_list(reg, &l));
-    struct pass s = {.reg = reg,
-                     .l = &l,
+    struct pass s = {.l = &l,
                      .writer = writer,
                      .drops = l.vaults == all && l.marked == all &&
                               pl_sets_are_current(reg, l.mark.sets),
-                     .visit = sweep_one,
-                     .items = l.names + l.strays,
+                     .work = {.visit = sweep_one, .items = l.names + l.strays},
                      .complete = all};
-    const pl_err e = run_pass(&s);
-    sweep->copied = s.copied;
+    const pl_err e = run_pass(&s, reg);
+    sweep->copied = s.work.done;
     sweep->dropped = s.dropped;
     if (e == PL_OK && s.drops && s.complete == all) {
         sweep->serial = reg->by.serial;

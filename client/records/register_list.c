@@ -3,6 +3,7 @@
 #include "client/records/bundle.h"
 #include "client/records/given_up.h"
 #include "client/records/guarded_internal.h"
+#include "client/records/parallel.h"
 #include "client/records/pins.h"
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
@@ -345,8 +346,9 @@ struct fill {
     const struct pl_register *reg;
     const struct pl_listing *l, *guarded;
     struct pl_filled *out;
-    uint64_t complete; /* the vaults that have every record */
-    bool garbage;      /* something can be dropped */
+    struct pl_parallel work;   /* it counts the copied records */
+    _Atomic uint64_t complete; /* the vaults that have every record */
+    bool garbage;              /* something can be dropped */
     struct {
         pl_err error;
         char detail[PL_DETAIL_SIZE];
@@ -368,37 +370,42 @@ static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
            listed->holders == pl_first_vaults(f->reg->n) && listed->promised <= PL_ROUND_DROPPED;
 }
 
-static pl_err spread(struct fill *f, const struct pl_listed *listed)
+static pl_err spread(struct fill *f, const struct pl_register *reg, const struct pl_listed *listed)
 {
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     memcpy(cell.name, listed->name, sizeof(cell.name));
-    for (size_t i = 0; i < f->reg->n; i++)
+    for (size_t i = 0; i < reg->n; i++)
         cell.promised[i] = listed->promised;
-    PL_TRY(pl_register_swap(f->reg, &cell, NULL));
-    if (!pl_sets_are_current(f->reg, cell.value.sets))
+    PL_TRY(pl_register_swap(reg, &cell, NULL));
+    if (!pl_sets_are_current(reg, cell.value.sets))
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a vault has stopped answering");
     f->complete &= cell.holders;
-    f->out->copied++;
-    pl_steps_count(f->l->steps, "copying records");
     return PL_OK;
 }
 
-/* One record that fails keeps no other from being copied, unless the vaults are the cause. */
+static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
+{
+    struct fill *f = arg;
+    const struct pl_listed *listed = f->l->name[item];
+    if (is_spread(f, listed))
+        return PL_OK;
+    const pl_err e = spread(f, reg, listed);
+    f->work.done += e == PL_OK;
+    return pl_hsm_explain(e, "key %.128s: %.100s", listed->name, pl_hsm_detail());
+}
+
 static pl_err spread_all(struct fill *f)
 {
-    for (size_t i = 0; i < f->l->names; i++) {
-        const struct pl_listed *listed = f->l->name[i];
-        const pl_err e = is_spread(f, listed) ? PL_OK : spread(f, listed);
-        f->garbage |= is_garbage(f, listed);
-        if (e != PL_OK && !f->first.error) {
-            f->first.error = e;
-            snprintf(f->first.detail, PL_DETAIL_SIZE, "key %.128s: %.100s", listed->name,
-                     pl_hsm_detail());
-        }
-        if (pl_err_code(e) == PL_E_RECORD_ROSTER)
-            break;
-    }
-    return f->first.error ? pl_hsm_explain(f->first.error, "%s", f->first.detail) : PL_OK;
+    f->work = (struct pl_parallel){.visit = spread_one,
+                                   .arg = f,
+                                   .items = f->l->names,
+                                   .steps = f->l->steps,
+                                   .doing = "copying records"};
+    const pl_err e = pl_parallel_run(&f->work, f->reg);
+    f->out->copied += f->work.done;
+    for (size_t i = 0; i < f->l->names; i++)
+        f->garbage |= is_garbage(f, f->l->name[i]);
+    return f->first.error ? pl_hsm_explain(f->first.error, "%s", f->first.detail) : e;
 }
 
 static uint64_t granted_by(const struct pl_asked *x)
@@ -459,8 +466,11 @@ static pl_err drop_removed(struct fill *f, const struct pl_listed *listed)
     const uint64_t promised =
         listed->ballot.serial == f->reg->by.serial ? listed->ballot.round + 1 : 0;
     uint8_t address[32];
-    if (listed->promised > promised)
-        return spread(f, listed);
+    if (listed->promised > promised) {
+        PL_TRY(spread(f, f->reg, listed));
+        f->out->copied++;
+        return PL_OK;
+    }
     for (size_t i = 0; i < f->reg->n; i++) {
         PL_TRY(pl_register_address(address, f->reg, i, listed->name));
         PL_TRY(write_drop(&x, f->reg, i, address, promised));
@@ -523,7 +533,9 @@ static pl_err check_founding(const struct pl_register *reg, const struct pl_list
 static pl_err spread_both(struct pl_wr *out_sets, struct fill *f, struct pl_listing *guarded)
 {
     const struct pl_register *reg = f->reg;
-    const pl_err e = f->l->guarding ? pl_guarded_spread(f->out, &f->complete, reg, guarded) : PL_OK;
+    uint64_t complete = f->complete;
+    const pl_err e = f->l->guarding ? pl_guarded_spread(f->out, &complete, reg, guarded) : PL_OK;
+    f->complete = complete;
     if (e != PL_OK) {
         f->first.error = e;
         snprintf(f->first.detail, sizeof(f->first.detail), "%s", pl_hsm_detail());

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PAUSE_MS = 10, THREADS = 31 };
+enum { PAUSE_MS = 10, THREADS = 63 };
 
 /* A wrong hint only costs a round trip, so all teams of a process share them. */
 static _Atomic uint64_t round_hints[PL_ROUND_HINTS];

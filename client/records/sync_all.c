@@ -1,5 +1,6 @@
 /* All names at once. keys/.records/.cursors has, for each vault, its id and a u64 from which its
  * list goes on. */
+#include "client/records/parallel.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
@@ -18,8 +19,9 @@ struct pass {
     struct pl_listing listing;
     struct pl_store_list names; /* of the keys that the folder had at the start */
     struct pl_store_index formers;
-    bool skipped;   /* a record is left for the next time */
-    pl_err failure; /* the first; NULL: none */
+    struct pl_parallel work; /* it counts the pinned names */
+    atomic_bool skipped;     /* a record is left for the next time */
+    pl_err failure;          /* the first; NULL: none */
     char detail[PL_DETAIL_SIZE];
 };
 
@@ -100,12 +102,13 @@ struct glance {
     bool cached, unsent, has_id;
 };
 
-static struct glance glance_at(struct pass *s, const char *name, const uint8_t *id)
+static struct glance glance_at(struct pass *s, const struct pl_register *reg, const char *name,
+                               const uint8_t *id)
 {
     struct pl_sync *r = calloc(1, sizeof(*r));
     if (!r)
         return (struct glance){.unsent = true};
-    r->reg = s->reg;
+    r->reg = *reg;
     r->cache = s->cache;
     snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
     pl_cached_read(r);
@@ -134,7 +137,7 @@ static void take_agreed(void *arg, struct pl_cell *cell)
         s->order->entry(s->order->arg, cell);
     if (!gets_files(s, cell->name))
         return;
-    const struct glance g = glance_at(s, cell->name, cell->value.id);
+    const struct glance g = glance_at(s, &s->reg, cell->name, cell->value.id);
     if (g.has_id || g.unsent || cell->value.removed || open_name(&r, s, cell->name) != PL_OK ||
         r->depth > 1)
         return;
@@ -159,19 +162,17 @@ static pl_err upload(struct pass *s, struct pl_sync *r)
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
     PL_TRY(pl_sync_keep(r));
-    s->order->pinned += pins;
-    if (pins)
-        pl_steps_count(s->order->steps, "pinning names");
+    s->work.done += pins;
     return PL_OK;
 }
 
-static pl_err sync_name(struct pass *s, const char *name)
+static pl_err sync_name(struct pass *s, const struct pl_register *reg, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
     if (!gets_files(s, name))
         return PL_OK;
     const struct pl_listed *listed = pl_listing_find(&s->listing, name);
-    const struct glance g = glance_at(s, name, listed ? listed->id : NULL);
+    const struct glance g = glance_at(s, reg, name, listed ? listed->id : NULL);
     const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
                                 : g.cached && s->listing.restarted == s->listing.vaults;
     if (!differs && !g.unsent && !has_doubtful_pins(s, listed))
@@ -183,22 +184,39 @@ static pl_err sync_name(struct pass *s, const char *name)
 
 /* ---- All names ------------------------------------------------------------------------------- */
 
+static pl_err sync_listed(void *arg, struct pl_register *reg, size_t item)
+{
+    struct pass *s = arg;
+    const pl_err e = sync_name(s, reg, s->listing.name[item]->name);
+    if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+        return e;
+    s->skipped = true;
+    return PL_OK;
+}
+
 static void sync_names(struct pass *s)
 {
     struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    s->work = (struct pl_parallel){.visit = sync_listed,
+                                   .arg = s,
+                                   .items = s->listing.names,
+                                   .steps = s->order->steps,
+                                   .doing = "pinning names"};
+    if (!s->order->fills) /* little is written then */
+        s->reg.threads = 0;
     if (!s->order->only_listed || s->listing.restarted == s->listing.vaults)
         note(s, pl_store_cached_names(&cached, s->cache.folder));
     for (size_t i = 0; i < cached.n; i++)
         if (!pl_listing_find(&s->listing, cached.text[i]))
-            note(s, sync_name(s, cached.text[i]));
-    for (size_t i = 0; i < s->listing.names; i++)
-        note(s, sync_name(s, s->listing.name[i]->name));
+            note(s, sync_name(s, &s->reg, cached.text[i]));
+    note(s, pl_parallel_run(&s->work, &s->reg));
     for (size_t i = 0; i < s->names.n; i++) {
         const char *name = s->names.text[i];
         if (!pl_store_cache_has(s->cache.folder, PL_CACHE_RECORD, name) &&
             !pl_listing_find(&s->listing, name))
-            note(s, sync_name(s, name));
+            note(s, sync_name(s, &s->reg, name));
     }
+    s->order->pinned += s->work.done;
 }
 
 /* A replaced vault that no roster has listed was a sole owner's, and had no records. */

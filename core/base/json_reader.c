@@ -158,6 +158,8 @@ static size_t ordinary(const uint8_t *p, size_t n)
         memcpy(&word, p + at, sizeof(word));
         word = special_bytes(word);
         pl_ct_declassify(&word, sizeof(word));
+        if (word && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__)
+            return at + (size_t)__builtin_ctzll(word) / 8;
         if (word)
             break;
     }

@@ -21,7 +21,8 @@ enum {
     RETRY_AFTER_MAX_S = 600,
     BUSY_ROUNDS = 3, /* in a row, at whose end requests were already waiting for the next */
     GATHER_MS = 5,   /* from the start of one round to the next, at least, after so many */
-    SOON_MS = 100,   /* the same before the vault serves: they may have started at the same time */
+    BUSY_MAX = 18,   /* each further such round adds a millisecond, up to this count */
+    SOON_MS = 100,   /* LOOK_MS before the vault serves: they may have started at the same time */
 };
 
 struct round;
@@ -247,8 +248,8 @@ static pl_err next_head(struct round *r, bool *out_made)
  * spaced. Callers who wait for their responses fall into step, which ends the spacing. */
 static int gathering_ms(const struct round *r, int64_t now_ms)
 {
-    const int64_t left_ms = r->of.began_ms + GATHER_MS - now_ms;
-    return r->busy == BUSY_ROUNDS && !r->of.under_way && left_ms > 0 ? (int)left_ms : 0;
+    const int64_t left_ms = r->of.began_ms + GATHER_MS + r->busy - BUSY_ROUNDS - now_ms;
+    return r->busy >= BUSY_ROUNDS && !r->of.under_way && left_ms > 0 ? (int)left_ms : 0;
 }
 
 /* Once the last one has its quorum or had its time. One for everybody is asked for until it has. */
@@ -295,7 +296,8 @@ static void settle(struct round *r)
     show(r);
     if (atomic_load(&ws->size) == r->of.cosigned)
         return;
-    r->busy = atomic_load(&ws->wanted) > r->of.cosigned ? r->busy + (r->busy < BUSY_ROUNDS) : 0;
+    r->busy =
+        atomic_load(&ws->wanted) > r->of.cosigned ? r->busy + (r->busy < BUSY_MAX) : r->busy / 2;
     /* In this order: who reads the earliest has a latest, and who reads the size has both. */
     atomic_store(&ws->latest_s, r->of.time.latest_s);
     atomic_store(&ws->earliest_s, r->of.time.earliest_s);
