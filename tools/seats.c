@@ -136,7 +136,7 @@ int tool_seats_finish(struct tool *t, struct tool_seats *s, pl_err e)
 int tool_seats_done(struct tool *t, const struct tool_job *as, pl_err e)
 {
     for (size_t i = 0; e == PL_OK && i < as->report.vaults; i++)
-        if (as->report.vault[i].why)
+        if (as->report.vault[i].why && strcmp(as->report.vault[i].state, PL_ADMIN_VACANT) != 0)
             e = PL_FAIL(KEYS_SOME);
     return tool_job_done(t, as, tool_text(t, "descriptor"), e);
 }

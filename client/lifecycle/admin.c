@@ -235,7 +235,9 @@ struct pl_recover_order pl_admin_order(struct pl_admin *a, const struct pl_admin
 pl_err pl_admin_read(struct pl_admin *a)
 {
     const struct pl_recover_order order = pl_admin_order(a, NULL);
-    return pl_update_read(&a->update, a->app, &order, &a->report);
+    PL_TRY(pl_update_read(&a->update, a->app, &order, &a->report));
+    pl_admin_mark_vacant(a);
+    return PL_OK;
 }
 
 pl_err pl_admin_ask(struct pl_admin *a, const struct pl_ask *ask, const struct pl_admin_options *o)

@@ -69,6 +69,11 @@ PL_CHECKED pl_err pl_admin_ask(struct pl_admin *a, const struct pl_ask *ask,
 void pl_admin_merge(struct pl_admin *a);
 /* KEYS_SOME if any vault has failed. */
 PL_CHECKED pl_err pl_admin_all_done(const struct pl_admin *a);
+/* vacant.c: the result of a change whose requests have returned `applied`. A successor that has no
+ * copy of the key yet does not count as failed. */
+PL_CHECKED pl_err pl_admin_conclude(struct pl_admin *a, pl_err applied);
+/* Gives such successors the state PL_ADMIN_VACANT in the report of a read. */
+void pl_admin_mark_vacant(struct pl_admin *a);
 /* Computes the policy that `op` with a->document gives each vault. */
 PL_CHECKED pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op);
 /* The `seen` of a policy. */

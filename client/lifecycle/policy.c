@@ -238,8 +238,7 @@ static pl_err apply_recorded(struct pl_admin *a, struct pl_sync *team,
     const bool known = due && a->lock >= 0 && read_wanted(&earlier, a) == PL_OK;
     const pl_err before = due ? record(a, team, BEFORE) : PL_OK;
     PL_TRY(required ? before : PL_OK);
-    pl_err e = a->apply(a, o);
-    e = e == PL_OK ? pl_admin_all_done(a) : e;
+    const pl_err e = pl_admin_conclude(a, a->apply(a, o));
     if (e != PL_OK && known && leaves_no_record(a))
         (void)!restore(a, team, &earlier);
     else if (e == PL_OK || due || has_begun(&a->update))
@@ -255,8 +254,7 @@ static pl_err apply_leased(struct pl_admin *a, const struct pl_admin_options *o)
     const pl_err leased = take_lease(&team, a, required);
     if (leased == PL_OK)
         return apply_recorded(a, team.record, o);
-    PL_TRY(required ? leased : a->apply(a, o));
-    return pl_admin_all_done(a);
+    return required ? leased : pl_admin_conclude(a, a->apply(a, o));
 }
 
 /* ---- Applying a new policy ------------------------------------------------------------------- */

@@ -178,8 +178,7 @@ static pl_err stage(struct pl_admin *a, const struct pl_stage_spec *spec, char *
     PL_TRY(pl_sha256_one(a->app->crypto, a->id, pl_wr_span(&a->document)));
     if (out_id)
         pl_hex(out_id, PL_ARR(a->id));
-    PL_TRY(send_stage(a, NULL));
-    return pl_admin_all_done(a);
+    return pl_admin_conclude(a, send_stage(a, NULL));
 }
 
 pl_err pl_admin_stage(struct pl_admin *admin, const struct pl_stage_spec *spec, char out_id[65])

@@ -48,6 +48,10 @@ PL_API const struct pl_descriptor_info *pl_admin_key(const struct pl_admin *admi
 
 /* One row for each vault, in the order of the descriptor. It changes with the next call. */
 PL_API const struct pl_report *pl_admin_report(const struct pl_admin *admin);
+/* The `state` of a row whose read was denied only because that vault has replaced a holder and has
+ * no copy yet. A change by a team's administrator succeeds without it, and a repair adds the copy.
+ */
+#define PL_ADMIN_VACANT "vacant"
 
 enum pl_admin_outcome {
     PL_ADMIN_UNCHANGED = 0,
@@ -57,7 +61,7 @@ enum pl_admin_outcome {
     PL_ADMIN_DROPPED,
     PL_ADMIN_RETIRED,
     PL_ADMIN_ALREADY, /* it had the change before */
-    PL_ADMIN_ABSENT,  /* it does not have the profile that was to be removed */
+    PL_ADMIN_ABSENT,  /* it does not have the profile that was to be removed, or is vacant */
 };
 
 /* The key at one vault. Later versions may add members. Bytes that were not read are empty. */
