@@ -57,6 +57,7 @@ static const char *state_of(const struct pl_admin_vault *v, const struct pl_repo
 {
     return seen->why                        ? pl_error_text(seen->why)
            : v->outcome == PL_ADMIN_CHANGED ? "changed"
+           : v->outcome == PL_ADMIN_ABSENT  ? "no copy yet"
            : v->next.n                      ? "up to date"
                                             : "current";
 }
