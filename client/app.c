@@ -1,6 +1,7 @@
 /* This process: the TEE it runs in, what it believes, its key and certificate on the channel. */
 #include "client/approval.h"
 #include "client/base/common.h"
+#include "client/identity/chain.h"
 #include "platform/input/input.h"
 #include "client/internal.h"
 #include "client/lifecycle/signing_key.h"
@@ -199,28 +200,6 @@ static pl_err open_tee(struct pl_app *app, const struct pl_app_config *cfg)
     return e;
 }
 
-/* The last of the file: an older one may stand before it. */
-static pl_err read_certificate(struct pl_app *app, struct pl_span pem)
-{
-    static const char begin[] = "-----BEGIN CERTIFICATE-----";
-    uint8_t der[PEM_BYTES];
-    struct pl_ratls cert;
-    size_t n = 0;
-    struct pl_span last = {0}, left = pem;
-    for (const uint8_t *p; left.n && (p = memmem(left.p, left.n, begin, sizeof(begin) - 1));
-         left = pl_span_sub(last, 1, last.n - 1))
-        last = pl_span(p, left.n - (size_t)(p - left.p));
-    if (!last.n)
-        return PL_OK;
-    PL_TRY(pl_unpem(der, sizeof(der), &n, &last, "CERTIFICATE"));
-    PL_TRY(pl_ratls_parse(app->crypto, &cert, pl_span(der, n), PL_RATLS_CHANNEL));
-    PL_REQUIRE(memcmp(cert.spki_sha256, app->spki_sha256, 32) == 0, KEY_FORMAT);
-    app->leaf_to_s = cert.valid.to_s;
-    app->leaf = pl_wr_heap(PL_RATLS_MAX);
-    pl_wr_bytes(&app->leaf, pl_span(der, n));
-    return pl_wr_end(&app->leaf);
-}
-
 static pl_err open_key(struct pl_app *app, const char *path)
 {
     if (!path)
@@ -229,10 +208,12 @@ static pl_err open_key(struct pl_app *app, const char *path)
     *app->key = *pl_signing_priv(app->opened_client);
     app->own_key = true;
     memcpy(app->spki_sha256, app->opened_client->sha256, sizeof(app->spki_sha256));
-    pl_app_say(app, path, "the certificate in the key file is for another key");
-    PL_TRY(read_certificate(app, pl_wr_span(&app->opened_client->certificates)));
-    pl_app_say(app, "", "");
-    return PL_OK;
+    app->leaf = pl_wr_heap(PL_TLS_CHAIN_MAX * PEM_BYTES);
+    const pl_err e = pl_identity_chain(&app->leaf, &app->leaf_to_s, app->crypto, app->opened_client,
+                                       pl_app_now());
+    if (e != PL_OK)
+        pl_app_say(app, path, pl_hsm_detail());
+    return e;
 }
 
 /* The channel speaks with the owner's key of each vault, which is of the root's type. */

@@ -29,6 +29,12 @@ static pl_err parse(struct pl_cert *out, struct pl_span der, bool leaf)
     PL_TRY(pl_cert_parse(out, der, PL_CERT_MAX, known, sizeof(known) / sizeof(*known)));
     PL_REQUIRE(!pl_cert_extension(out, oid_name_constraints, &value), X509_CRITICAL);
     PL_REQUIRE(for_clients(out, !leaf), X509_KEY_USAGE);
+    /* Unlike a vendor's, these certificates may omit the key usage, which then restricts nothing
+     * (RFC 5280 6.1.4), and their CAs need not sign revocation lists. */
+    if (!out->has_usage)
+        out->usage = leaf ? PL_KU_DIGITAL_SIGNATURE : PL_KU_KEY_CERT_SIGN;
+    out->usage |= PL_KU_CRL_SIGN;
+    out->has_usage = true;
     return leaf ? pl_cert_is_leaf(out) : PL_OK;
 }
 

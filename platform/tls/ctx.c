@@ -40,26 +40,46 @@ static pl_err load_key(EVP_PKEY **out, const struct pl_priv *priv, const struct 
     return PL_OK;
 }
 
+static pl_err load_certificates(struct pl_tls_ctx *ctx)
+{
+    const uint8_t *p = ctx->cfg.leaf.p, *end = p ? p + ctx->cfg.leaf.n : NULL;
+    ctx->leaf = p ? d2i_X509(NULL, &p, end - p) : NULL;
+    if (!ctx->leaf || p == end || ctx->cfg.server)
+        return PL_OK; /* read_self_signed() names any defect */
+    ctx->issuers = sk_X509_new_reserve(NULL, PL_TLS_CHAIN_MAX);
+    PL_REQUIRE(ctx->issuers, NO_MEMORY);
+    for (int n = 1; p < end; n++) {
+        X509 *x = n < PL_TLS_CHAIN_MAX ? d2i_X509(NULL, &p, end - p) : NULL;
+        PL_REQUIRE(x && sk_X509_push(ctx->issuers, x), TLS_LEAF);
+    }
+    return PL_OK;
+}
+
+static pl_err read_self_signed(struct pl_tls_ctx *ctx, struct pl_crypto *c, struct pl_span spki)
+{
+    struct pl_ratls cert;
+    PL_TRY(pl_ratls_parse(c, &cert, ctx->cfg.leaf, PL_RATLS_CHANNEL));
+    PL_REQUIRE(ctx->leaf && pl_span_eq(cert.spki, spki), TLS_LEAF);
+    memcpy(ctx->spki_sha256, cert.spki_sha256, sizeof(ctx->spki_sha256));
+    memcpy(ctx->claims_sha256, cert.claims_sha256, sizeof(ctx->claims_sha256));
+    return PL_OK;
+}
+
 static pl_err load_leaf(struct pl_tls_ctx *ctx, struct pl_crypto *c)
 {
     const struct pl_tls_config *cfg = &ctx->cfg;
-    struct pl_ratls cert;
     struct pl_pub pub;
     uint8_t spki[PL_SPKI_MAX];
     PL_REQUIRE(cfg->signer || (cfg->key && (cfg->key->type == PL_PUB_P256 || !cfg->server)),
                TLS_LEAF);
-    PL_TRY(pl_ratls_parse(c, &cert, cfg->leaf, PL_RATLS_CHANNEL));
     if (cfg->signer)
         pub = cfg->signer->pub;
     else
         PL_TRY(pl_priv_public(c, &pub, cfg->key));
     size_t n = pl_pub_to_spki(spki, &pub);
-    PL_REQUIRE(pl_span_eq(cert.spki, pl_span(spki, n)), TLS_LEAF);
-    memcpy(ctx->spki_sha256, cert.spki_sha256, sizeof(ctx->spki_sha256));
-    memcpy(ctx->claims_sha256, cert.claims_sha256, sizeof(ctx->claims_sha256));
-    const uint8_t *p = cfg->leaf.p;
-    ctx->leaf = d2i_X509(NULL, &p, (long)cfg->leaf.n);
-    PL_REQUIRE(ctx->leaf, TLS_LEAF);
+    PL_TRY(load_certificates(ctx));
+    PL_TRY(ctx->issuers ? pl_sha256_one(c, ctx->spki_sha256, pl_span(spki, n))
+                        : read_self_signed(ctx, c, pl_span(spki, n)));
     PL_TRY(cfg->signer ? pl_tls_signer_key(&ctx->key, cfg->signer)
                        : load_key(&ctx->key, cfg->key, &pub));
     PL_REQUIRE(!cfg->server || (SSL_CTX_use_certificate(ctx->ssl, ctx->leaf) == 1 &&
@@ -200,6 +220,7 @@ void pl_tls_ctx_free(struct pl_tls_ctx *ctx)
         return;
     SSL_CTX_free(ctx->ssl);
     X509_free(ctx->leaf);
+    sk_X509_pop_free(ctx->issuers, X509_free);
     EVP_PKEY_free(ctx->key);
     BIO_meth_free(ctx->bio);
     pl_tls_cache_free(&ctx->cache);

@@ -55,6 +55,7 @@ pl_err pl_tls_signer_failure(void);
 struct pl_tls_ctx {
     SSL_CTX *ssl;
     X509 *leaf; /* a client sets it and its key on each connection: `ssl` may be shared */
+    STACK_OF(X509) * issuers; /* of a client's leaf; NULL if that is self-signed */
     EVP_PKEY *key;
     BIO_METHOD *bio;
     struct pl_tls_config cfg; /* leaf and key are not kept */

@@ -91,6 +91,7 @@ static pl_err setup(struct pl_tls *t, const struct pl_tls_session *session)
     PL_REQUIRE(SSL_set_app_data(t->ssl, t) == 1, NO_MEMORY);
     if (!t->ctx->cfg.server && t->ctx->leaf)
         PL_REQUIRE(SSL_use_certificate(t->ssl, t->ctx->leaf) == 1 &&
+                       SSL_set1_chain(t->ssl, t->ctx->issuers) == 1 &&
                        SSL_use_PrivateKey(t->ssl, t->ctx->key) == 1,
                    TLS_LEAF);
     if (t->ctx->cfg.server)
