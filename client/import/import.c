@@ -181,17 +181,14 @@ static pl_err deliver_file(struct pl_hsm_result **out, const struct pl_api_impor
     return pl_result_of(out, &text, 0);
 }
 
-static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app, const struct target *t)
+static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app,
+                          const struct pl_priv *signer, const struct target *t)
 {
     struct pl_wr offer PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
     struct pl_wr terms PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
     struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
     struct pl_api_import_consent consent;
-    if (!app->owner)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "an offline import needs a sole owner's key; a "
-                              "team imports with `pleiad key import`");
     PL_TRY(pl_jcs(&offer, pl_span(t->offer->bytes, t->offer->n)));
     const struct pl_api_import_terms m = {.exportable = t->spec.exportable,
                                           .fault_check = t->spec.fault_check,
@@ -203,10 +200,26 @@ static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app, const 
     memcpy(consent.key_id, t->placement.key_id, sizeof(consent.key_id));
     PL_TRY(pl_sha256_one(app->crypto, consent.terms_sha256, pl_wr_span(&terms)));
     PL_TRY(pl_api_write_import_consent(&statement, &consent));
-    PL_TRY(
-        pl_any_signed_make(app->crypto, &carrier, app->owner, consent_typ, pl_wr_span(&statement)));
+    PL_TRY(pl_any_signed_make(app->crypto, &carrier, signer, consent_typ, pl_wr_span(&statement)));
     return deliver_file(out, &(struct pl_api_import_file){.consent = pl_wr_span(&carrier),
                                                           .terms = pl_wr_span(&terms)});
+}
+
+/* A sealed import opens in one vault, so a team's key is whole, and is replicated from there. */
+static pl_err choose_offline_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+{
+    if (!hsm->anchor->team)
+        return PL_OK;
+    spec->threshold = 1;
+    return pl_hsm_choose_custody(spec, hsm, true);
+}
+
+/* NULL unless the caller may sign an offer. */
+static const struct pl_priv *offer_signer(const struct pl_anchor *anchor, const struct pl_app *app)
+{
+    if (!anchor->team)
+        return app->owner;
+    return pl_member_creates(pl_anchor_member(anchor, app)) ? app->key : NULL;
 }
 
 pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
@@ -220,15 +233,19 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
                               "a threshold key cannot be imported offline; use `pleiad key import` "
                               "on a machine that reaches the vaults");
-    if (t.spec.grant.n)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner prepares an offline import");
+    const struct pl_priv *signer = offer_signer(hsm->anchor, hsm->app);
+    if (t.spec.grant.n || !signer)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only %s prepares an offline import",
+                              hsm->anchor->team ? "an administrator or a creator" : "the owner");
+    PL_TRY(choose_offline_custody(&t.spec, hsm));
     PL_TRY(find_target(&t, hsm));
     struct pl_app *app = pl_hsm_lock(hsm);
-    return pl_hsm_unlock(hsm, write_offer(out, app, &t));
+    return pl_hsm_unlock(hsm, write_offer(out, app, signer, &t));
 }
 
-/* An import file that the anchor's owner signed. */
+/* An import file that the anchor's owner signed, or a creator of its team. */
 struct import {
+    const struct pl_roster_member *preparer; /* NULL: the owner */
     struct pl_document document;
     struct pl_parsed terms_memory, offer_memory;
     struct pl_api_import_file file;
@@ -247,6 +264,22 @@ static void free_import(struct import *m)
     pl_document_free(&m->document);
 }
 
+static pl_err check_signer(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor,
+                           const struct pl_pub *signer)
+{
+    uint8_t digest[32];
+    if (pl_same_key(signer, &anchor->owner))
+        return PL_OK;
+    if (!anchor->team)
+        return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED), "another key signed it");
+    PL_TRY(pl_pub_sha256(c, digest, signer));
+    m->preparer = pl_roster_by_key(pl_anchor_roster(anchor), digest);
+    if (!pl_member_creates(m->preparer))
+        return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED),
+                              "the team's roster does not let its signer create keys");
+    return PL_OK;
+}
+
 static pl_err verify_consent(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
@@ -255,8 +288,7 @@ static pl_err verify_consent(struct import *m, struct pl_crypto *c, const struct
     uint8_t digest[32];
     if (pl_signed_read(c, &text, &signer, consent_typ, m->file.consent) != PL_OK)
         return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED), "its signature does not verify");
-    if (!pl_same_key(&signer, &anchor->owner))
-        return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED), "another key signed it");
+    PL_TRY(check_signer(m, c, anchor, &signer));
     PL_TRY(pl_parse(&parsed, PL_API_import_consent, &m->consent, text));
     PL_TRY(pl_sha256_one(c, digest, m->file.terms));
     if (memcmp(digest, m->consent.terms_sha256, sizeof(digest)) != 0)
@@ -323,6 +355,10 @@ pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
     pl_jw_bool(&j, m.terms.exportable);
     pl_jw_key(&j, "owner_sha256");
     pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
+    if (m.preparer) {
+        pl_jw_key(&j, "prepared_by");
+        pl_jw_text(&j, m.preparer->name);
+    }
     pl_jw_key(&j, "not_after");
     pl_jw_time(&j, m.to.key.not_after);
     pl_jw_key(&j, "sealed");
@@ -365,10 +401,13 @@ pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
 /* ---- Loading --------------------------------------------------------------------------------- */
 
 /* The owner's signature covers the import key, and the channel attests the vault again. */
-static pl_err read_sealed(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor,
+static pl_err read_sealed(struct import *m, struct pl_app *app, const struct pl_anchor *anchor,
                           struct pl_bytes file)
 {
-    PL_TRY(read_import(m, c, anchor, file));
+    PL_TRY(read_import(m, app->crypto, anchor, file));
+    if (m->preparer && m->preparer != pl_anchor_member(anchor, app))
+        return pl_hsm_explain(PL_FAIL(IMPORT_FILE), "%s prepared this import, and must load it",
+                              m->preparer->name);
     if (!m->file.has_sealed)
         return pl_hsm_explain(PL_FAIL(IMPORT_FILE), "it is an offer, which holds no key yet");
     return pl_parse(&m->to.memory, PL_API_import_key, &m->to.key,
@@ -387,12 +426,14 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
     pl_hsm_enter();
     PL_REQUIRE(place, NO_MEMORY);
     struct pl_app *app = pl_hsm_lock(hsm);
-    PL_TRY(pl_hsm_unlock(hsm, read_sealed(&m, app->crypto, hsm->anchor, sealed)));
+    PL_TRY(pl_hsm_unlock(hsm, read_sealed(&m, app, hsm->anchor, sealed)));
     pl_hex(vault, PL_ARR(m.to.key.vault_id));
-    const struct pl_hsm_key_spec spec =
+    struct pl_hsm_key_spec spec =
         PL_HSM_KEY_SPEC(.name = m.terms.name, .type = m.terms.type, .descriptor = descriptor,
-                        .vault = vault, .exportable = m.terms.exportable,
-                        .fault_check = m.terms.fault_check);
+                        .policy = {m.terms.policy.p, m.terms.policy.n},
+                        .exportable = m.terms.exportable, .fault_check = m.terms.fault_check);
+    PL_TRY(choose_offline_custody(&spec, hsm));
+    spec.vault = vault;
     PL_TRY(pl_hsm_candidates(place, &n, hsm, &spec));
     PL_TRY(pl_hsm_place_exactly(&placement, hsm, spec.name, place, m.terms.policy));
     struct pl_api_create request = pl_placement_request(&placement, &spec);

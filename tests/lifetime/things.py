@@ -165,12 +165,24 @@ class Signer(Key):
 
 
 class Imported(Signer):
+    """Ben imports offline, and the others in one step."""
+
     def create(self):
         file = self.name + '.pem'
         if not self.results:
             must('openssl', 'genpkey', '-algorithm', 'ed25519', '-out', file)
             self.results.append((1, must('openssl', 'pkey', '-in', file, '-pubout')))
-        self.team.main(self.user, 'key', 'import', '--name', self.name, *self.options, file)
+        if self.user == 'ben':
+            self.import_offline(file)
+        else:
+            self.team.main(self.user, 'key', 'import', '--name', self.name, *self.options, file)
+
+    def import_offline(self, file):
+        offer = self.team.does(self.user, 'import', 'prepare', '--name', self.name, '--type', 'ed25519')
+        rosters, = glob.glob(self.team.folder(self.user) + '/rosters.*.json')
+        sealed = self.team.does(self.user, 'import', 'seal', '--offer', write(self.name + '.offer', offer),
+                                '--anchor', ANCHOR, '--rosters', rosters, file)
+        self.team.main(self.user, 'import', 'load', input=sealed)
 
 
 class SmuggledSigner(Smuggled, Signer):

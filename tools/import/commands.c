@@ -45,7 +45,7 @@ static int prepare(struct tool *t)
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm_key_spec spec;
-    int code = tool_use_connect(t, &u, true, NULL);
+    int code = tool_use_connect(t, &u, true, tool_text(t, "identity"));
     if (code < 0)
         code = tool_key_spec(t, &spec, &text);
     if (code >= 0)
@@ -117,7 +117,7 @@ static int seal(struct tool *t)
 static int load(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    int code = tool_use_connect(t, &u, true, NULL);
+    int code = tool_use_connect(t, &u, true, tool_text(t, "identity"));
     if (code < 0)
         code = tool_input_read(t, &u.input, PL_IMPORT_DOCUMENT_MAX);
     if (code >= 0)
@@ -135,12 +135,13 @@ static int load(struct tool *t)
 #define OFFER_OPT \
     {.name = "offer", .arg = TOOL_FILE, .meta = "FILE", .required = true, \
      .help = "the file from `pleiad import prepare`"}
-#define OWNER_OPTS TOOL_OWN_ANCHOR_OPT, TOOL_TOKEN_OPT, TOOL_CALL_DEADLINE_OPT, TOOL_HOME_OPT
+#define OWNER_OPTS \
+    TOOL_IDENTITY_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_TOKEN_OPT, TOOL_CALL_DEADLINE_OPT, TOOL_HOME_OPT
 
 const struct tool_opt tool_key_import_opts[] = {
     TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_KEY_SOURCE_OPTS, TOOL_GRANT_OPT(false),
     TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 1)"),
-    TOOL_THRESHOLD_OPTS, TOOL_NEW_DESCRIPTOR_OPT, TOOL_IDENTITY_OPT, OWNER_OPTS, {0}};
+    TOOL_THRESHOLD_OPTS, TOOL_NEW_DESCRIPTOR_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt prepare_opts[] = {
     TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_NEW_FILE_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt show_opts[] = {OFFER_OPT, TOOL_OFFLINE_OPTS, {0}};

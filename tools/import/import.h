@@ -60,6 +60,8 @@ extern const struct tool_opt tool_key_import_opts[], tool_key_attest_opts[],
      .help = "the token's user PIN (default: ask); an empty file for a PIN pad"}
 #define TOOL_OFFLINE_OPTS \
     TOOL_OWN_ANCHOR_OPT, \
+    {.name = "rosters", .arg = TOOL_FILE, .meta = "FILE", \
+     .help = "with a team's --anchor: its current rosters, so that no vault is asked"}, \
     {.name = "collateral", .arg = TOOL_DIR, .meta = "DIR", \
      .help = "the vendor's collateral (default: the folder's)"}, \
     {.name = "dev-root", .arg = TOOL_FILE, .meta = "FILE", \

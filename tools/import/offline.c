@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { ROSTERS_MAX = 32 << 20 };
+
 /* The folder's roots apply unless the options name what is trusted. */
 static pl_err open_app(struct pl_app **out, const struct tool *t)
 {
@@ -23,11 +25,28 @@ static pl_err open_app(struct pl_app **out, const struct tool *t)
     return pl_process_harden();
 }
 
+static int open_with_rosters(const struct tool *t, struct tool_offline *o, const char *path)
+{
+    struct pl_wr anchor PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr rosters PL_CLEANUP(pl_wr_free) = {0};
+    if (!path)
+        return tool_usage(t, "--rosters needs the team's --anchor");
+    pl_err e = tool_read(&rosters, tool_text(t, "rosters"), ROSTERS_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, tool_text(t, "rosters"), e);
+    e = tool_read(&anchor, path, TOOL_FILE_MAX);
+    if (e == PL_OK)
+        e = pl_anchor_offline(&o->anchor, o->app, tool_bytes(&anchor), tool_bytes(&rosters));
+    return e == PL_OK ? -1 : tool_app_fail(t, o->app, path, e);
+}
+
 static int open_anchor(const struct tool *t, struct tool_offline *o)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = tool_text(t, "anchor");
     struct tool_home home;
+    if (tool_text(t, "rosters"))
+        return open_with_rosters(t, o, path);
     if (!path && !tool_exists(tool_home_name(t)))
         return tool_usage(t, "there is no folder here: name the genuine vaults with --anchor%s",
                           tool_takes(t, "profile") ? " or --profile" : "");
@@ -35,6 +54,9 @@ static int open_anchor(const struct tool *t, struct tool_offline *o)
     if (e == PL_OK)
         e = path ? pl_anchor_read(&o->anchor, o->app, text.p, text.n)
                  : pl_hsm_folder_anchor(&o->anchor, o->app, home.dir);
+    if (pl_err_code(e) == PL_E_ROSTER_NONE || pl_err_code(e) == PL_E_ROSTER_UNCONFIRMED)
+        tool_note(t, "without a network, add --rosters with a copy of rosters.*.json from a "
+                     "member's folder");
     return e == PL_OK ? -1 : tool_app_fail(t, o->app, path ? path : tool_home_name(t), e);
 }
 
@@ -246,6 +268,7 @@ void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline
     static const struct row rows[] = {
         {"Name", "name"},
         {"Owner", "owner_sha256"},
+        {"Prepared by", "prepared_by"},
         {"Type", "type"},
         {"Version", "version"},
         {"Origin", "origin"},
