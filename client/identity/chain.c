@@ -35,7 +35,7 @@ static pl_err decode(certificates *out, struct pl_span pem)
     return PL_OK;
 }
 
-static bool is_root(X509 *x) { return X509_self_signed(x, 0) == 1; }
+static bool is_root(X509 *x) { return X509_self_signed(x, 1) == 1; }
 
 /* A file may still hold what a renewal replaced, or a CA's cross-signed certificate. */
 static int rank(X509 *x, bool as_issuer)
