@@ -2,6 +2,8 @@
  * brings approvals and proofs of his own. */
 #include "fuzz.h"
 #include "policy/change.h"
+#include "policy/data_owner.h"
+#include "policy/extraction.h"
 #include "policy/policy.h"
 
 static struct pl_facts stranger(enum pl_op op)
@@ -20,6 +22,23 @@ static struct pl_facts stranger(enum pl_op op)
     return f;
 }
 
+static void check_exposure(void *arg, const struct pl_extraction *way)
+{
+    (void)arg;
+    FUZZ_CHECK(way->who.n > 0 && way->how.n > 0);
+}
+
+/* A template is canonical, since vaults compare its digest with the roster's. */
+static void check_data_owners(struct pl_crypto *c, const struct pl_policy *p)
+{
+    struct pl_wr template PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_wr scratch PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    FUZZ_CHECK(pl_data_owner_verify(c, p) != PL_OK || pl_policy_data_owner(p)->serial > 0);
+    FUZZ_CHECK(pl_data_owner_exposures(p, check_exposure, NULL) == PL_OK);
+    FUZZ_CHECK(pl_data_owner_template(&template, p) == PL_OK);
+    FUZZ_CHECK(pl_jcs_check(&scratch, pl_wr_span(&template)) == PL_OK);
+}
+
 static void check_loaded(struct pl_crypto *c, struct pl_policy *p)
 {
     struct pl_policy *again;
@@ -35,6 +54,8 @@ static void check_loaded(struct pl_crypto *c, struct pl_policy *p)
         struct pl_trace trace;
         FUZZ_CHECK(pl_policy_evaluate(p, &nobody, &trace).verdict == PL_DENY);
     }
+    if (pl_policy_data_owner(p))
+        check_data_owners(c, p);
     pl_policy_free(again);
 }
 
