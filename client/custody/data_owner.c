@@ -131,6 +131,56 @@ pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults *v,
     return pl_owned_first_error(&copies->round, ~*holders);
 }
 
+/* ---- Finding a key by its id ----------------------------------------------------------------- */
+
+static struct pl_owned_key without_handle(const uint8_t id[static 32])
+{
+    struct pl_owned_key key;
+    memcpy(key.id, id, sizeof(key.id));
+    memcpy(key.handle, id + sizeof(key.handle), sizeof(key.handle));
+    return key;
+}
+
+/* Reads the handle that the first of *vaults has answered with. Takes all that gave the same one
+ * out of that set, and returns them, or 0 if it is malformed. */
+static uint64_t take_handle(struct pl_owned_key *key, const struct pl_round *r, uint64_t *vaults)
+{
+    const size_t first = (size_t)__builtin_ctzll(*vaults);
+    const struct pl_span handle = pl_json_member(answer_of(r, first), "handle");
+    struct pl_json j;
+    uint64_t same = 0;
+    for (size_t i = first; i < PL_VAULTS_MAX; i++)
+        if (*vaults >> i & 1 && pl_span_eq(pl_json_member(answer_of(r, i), "handle"), handle))
+            same |= UINT64_C(1) << i;
+    *vaults &= ~same;
+    pl_json_init(&j, handle);
+    return pl_json_b64u_exact(&j, key->handle, sizeof(key->handle)) ? same : 0;
+}
+
+/* A key that was abandoned during its creation has fewer copies than the real one. */
+pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
+                     struct pl_owned_key *key)
+{
+    struct requests *q PL_CLEANUP(requests_free) = requests_new("GET", "");
+    struct pl_owned_key found = without_handle(key->id);
+    *out_holders = 0;
+    PL_REQUIRE(q, NO_MEMORY);
+    for (size_t i = 0; i < v->places; i++) {
+        q->replica[i] = pl_owned_replica(&found, &v->place[i]);
+        q->replica[i].grant = v->grant;
+    }
+    q->round.vaults = v->ready;
+    PL_TRY(pl_round_run(&q->round, v->hsm));
+    for (uint64_t left = ended_with(&q->round, PL_E_OK); left;) {
+        const uint64_t holders = take_handle(&found, &q->round, &left);
+        if (__builtin_popcountll(holders) > __builtin_popcountll(*out_holders)) {
+            *out_holders = holders;
+            *key = found;
+        }
+    }
+    return PL_OK;
+}
+
 /* ---- Relaying -------------------------------------------------------------------------------- */
 
 pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
@@ -159,23 +209,49 @@ static pl_err judge_relay(size_t *out_copies, const struct pl_round *r)
     return *out_copies ? PL_OK : pl_hsm_explain(PL_FAIL(DENIED), "no listed vault has this key");
 }
 
-/* A grant is public, and must also reach the vaults that it no longer accepts. Those that lacked
- * the key are asked again, since a repair may have copied it there before its source changed. */
+/* A grant is public, and must also reach the vaults that it no longer accepts. */
+static pl_err send_grant(struct requests **out, struct pl_hsm *hsm, const struct pl_owned_key *key,
+                         struct pl_span grant)
+{
+    struct requests *q = *out = requests_new("PUT", "/policy");
+    PL_REQUIRE(q, NO_MEMORY);
+    q->body[0] = pl_wr_heap(PL_NET_REQUEST_MAX);
+    PL_TRY(pl_api_write_update(&q->body[0], &(struct pl_api_update){.policy = grant}));
+    q->round.body = pl_wr_span(&q->body[0]);
+    for (size_t i = 0; i < hsm->places; i++)
+        add_request(q, i, pl_owned_replica(key, &hsm->place[i]));
+    return pl_round_run(&q->round, hsm);
+}
+
+/* A vault that lacked the key is asked again, since a repair may have copied it there before its
+ * source got the grant. */
 pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm, const struct pl_owned_key *key,
                       struct pl_span grant)
 {
-    struct requests *q PL_CLEANUP(requests_free) = requests_new("PUT", "/policy");
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    struct requests *q PL_CLEANUP(requests_free) = NULL;
     *out_copies = 0;
-    PL_REQUIRE(q, NO_MEMORY);
-    PL_TRY(pl_api_write_update(&body, &(struct pl_api_update){.policy = grant}));
-    q->round.body = pl_wr_span(&body);
-    for (size_t i = 0; i < hsm->places; i++)
-        add_request(q, i, pl_owned_replica(key, &hsm->place[i]));
-    PL_TRY(pl_round_run(&q->round, hsm));
+    PL_TRY(send_grant(&q, hsm, key, grant));
     q->round.vaults = ended_with(&q->round, PL_E_DENIED);
     PL_TRY(pl_round_run(&q->round, hsm));
     return judge_relay(out_copies, &q->round);
+}
+
+/* Each vault resolves the id to one handle, and the grant then goes to every copy of each. */
+static pl_err relay_by_id(size_t *out_copies, struct pl_hsm *hsm, const struct pl_data_grant *g)
+{
+    struct requests *q PL_CLEANUP(requests_free) = NULL;
+    struct pl_owned_key key = without_handle(g->terms->key_id);
+    PL_TRY(send_grant(&q, hsm, &key, pl_policy_text(g->policy)));
+    PL_TRY(judge_relay(out_copies, &q->round));
+    *out_copies = 0;
+    for (uint64_t left = ended_with(&q->round, PL_E_OK); left;) {
+        size_t copies;
+        PL_REQUIRE(take_handle(&key, &q->round, &left), VAULT_ANSWER);
+        const pl_err e = pl_owned_relay(&copies, hsm, &key, pl_policy_text(g->policy));
+        *out_copies += copies;
+        PL_TRY(e);
+    }
+    return PL_OK;
 }
 
 pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_bytes descriptor,
@@ -188,8 +264,10 @@ pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_data_grant_read(&g, pl_span_of(grant)));
     PL_TRY(pl_data_grant_check_team(&g, hsm));
-    PL_TRY(pl_owned_descriptor_read(&key, NULL, &g, pl_span_of(descriptor), NULL, 0));
     pl_hsm_refresh_urgently(hsm);
     pl_hsm_enter();
+    if (!descriptor.n)
+        return relay_by_id(out_copies, hsm, &g);
+    PL_TRY(pl_owned_descriptor_read(&key, NULL, &g, pl_span_of(descriptor), NULL, 0));
     return pl_owned_relay(out_copies, hsm, &key, pl_policy_text(g.policy));
 }

@@ -28,10 +28,15 @@ PL_CHECKED pl_err pl_owned_first_error(const struct pl_round *r, uint64_t vaults
 PL_CHECKED pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults *v,
                                 const struct pl_owned_key *key, size_t source, uint64_t targets);
 
+/* Sets the handle of the key with key->id, and *out_holders, which is 0 if no ready vault shows it
+ * to the caller. */
+PL_CHECKED pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
+                                struct pl_owned_key *key);
+
 /* Reads the grant that one copy has. */
 PL_CHECKED pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
                                       const struct pl_owned_key *key, const struct pl_place *place);
-/* pl_data_grant_apply() for a key without its descriptor. */
+/* pl_data_grant_apply() for the key with this handle. */
 PL_CHECKED pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm,
                                  const struct pl_owned_key *key, struct pl_span grant);
 

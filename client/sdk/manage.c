@@ -41,7 +41,7 @@ static const struct action {
      pl_manage_grant_draft, 0},
     {"grant.show", "grant previous?", pl_manage_grant_show, 0},
     {"grant.sign", "grant seen identity? assertion?", pl_manage_grant_sign, 0},
-    {"grant.apply", "grant descriptor", pl_manage_grant_apply, 0},
+    {"grant.apply", "grant descriptor?", pl_manage_grant_apply, 0},
     {"audit.read", KEY "limit?", pl_manage_audit_read, 0},
 };
 

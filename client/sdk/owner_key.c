@@ -1,10 +1,11 @@
 /* pl_hsm_owner_key(). One vault generates the key and seals it to the others. The caller gets the
  * descriptor only once all replicas exist, so no data depends on a creation that was interrupted.
- */
+ * Every caller tries the vaults in the same order, and each vault takes one key from a grant. */
 #include "client/custody/data_owner.h"
 #include "client/custody/first_replicas.h"
 #include "pleiad/sdk.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct creation {
@@ -76,30 +77,53 @@ static pl_err generate(struct creation *c)
                               (struct pl_meanwhile){0});
 }
 
-static pl_err make_copies(struct creation *c)
+static bool exists_already(pl_err e) { return pl_err_code(e) == PL_E_GRANT_USED; }
+
+static pl_err add_replicas(struct creation *c)
+{
+    pl_err e = PL_OK;
+    while (count(c->holders) < c->wanted && c->untried && !exists_already(e))
+        e = pl_owned_copy(&c->holders, &c->vaults, &c->key, c->source,
+                          take_vaults(c, c->wanted - count(c->holders)));
+    if (count(c->holders) >= c->wanted)
+        return PL_OK;
+    return pl_hsm_explain(e == PL_OK ? PL_FAIL(REPLICA_FEW) : e,
+                          "the key has only %zu of %zu replicas; %s", count(c->holders), c->wanted,
+                          pl_hsm_detail());
+}
+
+static pl_err make_key(struct creation *c)
 {
     pl_err e;
     do {
         c->holders = take_vaults(c, 1);
         c->source = (size_t)__builtin_ctzll(c->holders);
         e = generate(c);
-    } while (e != PL_OK && count(c->untried) >= c->wanted);
-    PL_TRY(e);
-    while (count(c->holders) < c->wanted && c->untried)
-        e = pl_owned_copy(&c->holders, &c->vaults, &c->key, c->source,
-                          take_vaults(c, c->wanted - count(c->holders)));
-    if (count(c->holders) == c->wanted)
-        return PL_OK;
-    return pl_hsm_explain(e == PL_OK ? PL_FAIL(REPLICA_FEW) : e,
-                          "the key got %zu of %zu replicas and is abandoned; %s", count(c->holders),
-                          c->wanted, pl_hsm_detail());
+    } while (e != PL_OK && !exists_already(e) && count(c->untried) >= c->wanted);
+    return e == PL_OK ? add_replicas(c) : e;
+}
+
+/* Vaults log a search that finds nothing as a refusal, so the search comes second. */
+static pl_err make_or_find(struct creation *c)
+{
+    char detail[PL_DETAIL_SIZE];
+    const pl_err e = make_key(c);
+    if (e == PL_OK)
+        return e;
+    (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    PL_TRY(pl_owned_find(&c->holders, &c->vaults, &c->key));
+    if (!c->holders)
+        return pl_hsm_explain(e, "%s", detail);
+    c->source = (size_t)__builtin_ctzll(c->holders);
+    c->untried = c->vaults.ready & ~c->holders;
+    return add_replicas(c);
 }
 
 static pl_err write_descriptor(struct pl_wr *out, const struct creation *c)
 {
     struct pl_span holder[PL_REPLICAS_MAX];
     struct pl_api_owned_descriptor m = {.vaults.v = holder};
-    for (size_t i = 0; i < c->vaults.places; i++)
+    for (size_t i = 0; i < c->vaults.places && m.vaults.n < PL_REPLICAS_MAX; i++)
         if (c->holders >> i & 1)
             holder[m.vaults.n++] = PL_ARR(c->vaults.place[i].vault_id);
     memcpy(m.handle, c->key.handle, sizeof(m.handle));
@@ -119,7 +143,7 @@ static pl_err create(struct pl_wr *out_descriptor, struct pl_hsm *hsm, struct pl
         pl_hsm_refresh_urgently(hsm);
         PL_TRY(ask_vaults(&c, hsm));
     }
-    PL_TRY(make_copies(&c));
+    PL_TRY(make_or_find(&c));
     pl_hsm_enter();
     return write_descriptor(out_descriptor, &c);
 }

@@ -131,6 +131,46 @@ pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env, const struc
     return pl_sha256(env->crypto, t->change.birth.sponsor, application, 2);
 }
 
+/* ---- One key for each grant ------------------------------------------------------------------ */
+
+void pl_owned_remember(struct pl_vault *v, const struct record *r)
+{
+    const struct pl_data_owner *grant = pl_record_grant(r);
+    if (grant && r->state != PL_STATE_PREPARED && !pl_map_get(&v->owned, grant->key_id))
+        memcpy(pl_map_put(&v->owned, grant->key_id), r->handle, sizeof(r->handle));
+}
+
+void pl_owned_forget(struct pl_vault *v, const struct record *r)
+{
+    const struct pl_data_owner *grant = pl_record_grant(r);
+    const uint8_t *handle = grant ? pl_map_get(&v->owned, grant->key_id) : NULL;
+    if (handle && memcmp(handle, r->handle, sizeof(r->handle)) == 0)
+        pl_map_remove(&v->owned, grant->key_id);
+}
+
+void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call)
+{
+    uint8_t key_id[2 * PL_HANDLE_BYTES];
+    if (!call->has_owner)
+        return;
+    memcpy(key_id, call->owner, PL_HANDLE_BYTES);
+    memcpy(key_id + PL_HANDLE_BYTES, call->handle, PL_HANDLE_BYTES);
+    const uint8_t *handle = pl_map_get(&v->owned, key_id);
+    if (handle)
+        memcpy(call->handle, handle, PL_HANDLE_BYTES);
+}
+
+/* A vault that was cut off during a creation may have a key that nobody uses. That one must not
+ * keep a repair from bringing the real one. */
+pl_err pl_owned_check_unique(const struct pl_vault *v, const struct pl_turn *t)
+{
+    const struct pl_data_owner *grant = pl_policy_data_owner(t->policy->policy);
+    const bool creates = t->asked == PL_OP_CREATE || t->asked == PL_OP_ACTIVATE;
+    const bool repairs = t->received && !t->facts.profile_is;
+    PL_REQUIRE(!grant || !creates || repairs || !pl_map_get(&v->owned, grant->key_id), GRANT_USED);
+    return PL_OK;
+}
+
 /* ---- Later grants ---------------------------------------------------------------------------- */
 
 /* Only somebody who knows the key's id can make the vault compile a policy. */

@@ -30,6 +30,14 @@ PL_CHECKED pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env,
 PL_CHECKED pl_err pl_owned_check_peer(struct pl_turn *t, const struct pl_env *env,
                                       const struct pl_claims *peer);
 
+/* These four keep and use v->owned, under the mutex. Room was reserved for the first. */
+void pl_owned_remember(struct pl_vault *v, const struct record *r);
+void pl_owned_forget(struct pl_vault *v, const struct record *r);
+/* A caller without a descriptor names the key id's second half as the handle. This replaces it. */
+void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call);
+/* GRANT_USED if an application would get a second key from one grant. */
+PL_CHECKED pl_err pl_owned_check_unique(const struct pl_vault *v, const struct pl_turn *t);
+
 /* Whether the request is an update_policy that brings a grant, which anybody may do. */
 bool pl_turn_relays_grant(const struct pl_turn *t);
 PL_CHECKED pl_err pl_prepare_relayed(struct pl_turn *t, const struct pl_env *env,

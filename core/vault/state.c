@@ -32,6 +32,7 @@ pl_err pl_vault_new(struct pl_vault **out, const struct pl_vault_self *self,
     pl_map_init(&v->policies, sizeof(struct policy_ref *), s);
     pl_map_init(&v->pages, sizeof(struct page), s);
     pl_map_init(&v->shares, PL_HANDLE_BYTES, s);
+    pl_map_init(&v->owned, PL_HANDLE_BYTES, s);
     pl_map_init(&v->rounds, sizeof(struct ring *), s);
     v->floor_s = v->believed_s = INT64_MIN;
     v->loading = pl_wr_heap(2 * SNAPSHOT_ITEM_MAX);
@@ -57,6 +58,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_registers_free(v);
     pl_map_free(&v->policies);
     pl_map_free(&v->shares);
+    pl_map_free(&v->owned);
     pl_map_free(&v->pages);
     pl_wr_free(&v->loading);
     pl_wr_free(&v->material);
@@ -105,6 +107,8 @@ static pl_err reserve_record(struct pl_vault *v, const struct record *r)
     PL_TRY(pl_map_reserve(&v->owners, r->birth.sponsor, PL_POLICY_PRINCIPALS));
     if (pl_is_team_share(r))
         PL_TRY(pl_map_reserve(&v->shares, r->birth.commitment, 0));
+    if (pl_record_grant(r))
+        PL_TRY(pl_map_reserve(&v->owned, pl_record_grant(r)->key_id, 0));
     return pl_order_reserve(&v->order);
 }
 
@@ -192,6 +196,7 @@ void pl_vault_put_record(struct pl_vault *v, struct record *r)
     }
     if (pl_is_team_share(r) && !pl_map_get(&v->shares, r->birth.commitment))
         memcpy(pl_map_put(&v->shares, r->birth.commitment), r->handle, sizeof(r->handle));
+    pl_owned_remember(v, r);
     count_state(v, r->state, 1);
     *at = r;
 }
@@ -205,6 +210,7 @@ static void remove_record(struct pl_vault *v, struct record *r)
     pl_order_replace(&v->order, r, NULL);
     if (pl_oldest_share(v, r->birth.commitment) == r)
         pl_map_remove(&v->shares, r->birth.commitment);
+    pl_owned_forget(v, r);
     pl_uses_remove(v, r->handle);
     pl_map_remove(&v->records, key);
     pl_record_put(r);

@@ -80,7 +80,8 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     }
     if (!call->has_handle)
         return;
-    t->record = pl_vault_find_called(v, call);
+    pl_owned_resolve(v, &t->call);
+    t->record = pl_vault_find_called(v, &t->call);
     if (t->record)
         pl_record_get(t->record);
     pl_note_search(v, t);

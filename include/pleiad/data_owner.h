@@ -54,10 +54,10 @@ PL_API_CHECKED pl_err pl_data_grant_sign(struct pl_hsm_result **out, struct pl_b
 PL_API_CHECKED pl_err pl_data_grant_add_passkey(struct pl_hsm_result **out, struct pl_bytes draft,
                                                 const struct pl_passkey_assertion *assertion);
 
-/* Sends a grant to every listed vault, for the key with this descriptor. Anybody may do that, and
- * may repeat it. *out_copies is the number of copies that have the grant, also after an error.
- * Errors: KEYS_SOME unless every vault has answered, GRANT_OUTDATED, GRANT_OTHER, KEY_ACCEPT, and
- * DENIED if no vault has the key. */
+/* Sends a grant to every listed vault, for the key with this descriptor, which may be empty.
+ * Anybody may do that, and may repeat it. *out_copies is the number of copies that have the grant,
+ * also after an error. Errors: KEYS_SOME unless every vault has answered, GRANT_OUTDATED,
+ * GRANT_OTHER, KEY_ACCEPT, and DENIED if no vault has the key. */
 PL_API_CHECKED pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant,
                                           struct pl_bytes descriptor, size_t *out_copies);
 

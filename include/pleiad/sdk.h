@@ -38,8 +38,8 @@ PL_API_CHECKED pl_err pl_hsm_key_add(struct pl_hsm_key **out, struct pl_hsm *hsm
 PL_API_CHECKED pl_err pl_hsm_key_get(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                      const char *name_or_path);
 
-/* Opens a data owner's key, or with an empty descriptor creates it with all its replicas. Store
- * pl_hsm_key_descriptor() of a new key before using it: another call would create another key.
+/* Opens a data owner's key, or with an empty descriptor creates it with all its replicas, unless
+ * the vaults that it asks have it already. Store pl_hsm_key_descriptor(), and give it from then on.
  *
  * `grant` is the owner's newest (pleiad/data_owner.h). It decides whose key this is, so receive it
  * from that user over a connection that ends in the TEE. The descriptor need not be trusted. The

@@ -5,6 +5,7 @@ import os
 import shutil
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from reference import CUSTODIANS, HOME, Failed, constellation, end, ok, play, read, said, write
 from parcel import copies
@@ -136,6 +137,32 @@ def creations(team, bob):
     fails('a descriptor is not overwritten', bob.create(), 'FILE_EXISTS')
 
 
+def created_handle(user):
+    descriptor = user.team.new_name('descriptor')
+    done = user.create(descriptor=descriptor)
+    assert done.returncode == 0, said(done)
+    return json.loads(read(descriptor))['handle']
+
+
+def one_key(team):
+    hal = User(team, 'hal')
+    with ThreadPoolExecutor() as pool:
+        handles = set(pool.map(created_handle, [hal] * 3))
+    ok('three machines that enrol one owner get one key', handles == {hal.enrol().handle}, handles)
+    ida = PasskeyUser(team, 'ida').enrol()
+    ida.amend(create_until='2020-01-02T00:00:00Z')
+    ok('a lost descriptor is found again after the time for creation', created_handle(ida) == ida.handle)
+    jo, vaults = User(team, 'jo'), json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['vaults']
+    constellation.stop(vaults[bytes.fromhex(shown(team, jo.grant)['key_id'])[0] % len(vaults)]['vault_id'])
+    jo.enrol()
+    team.does('ann', 'dev', 'up')
+    ok("the vault that was down at a key's creation does not replace that key", created_handle(jo) == jo.handle)
+    ann = team.courier()
+    ok('its abandoned key does not block a repair', jo.copy(ann, jo.holders[0], jo.spare(ann)) == 'active')
+    ok('or hide that copy from a freeze', 'all 5 copies' in jo.amend('--state', 'frozen').relay().stdout and
+       ann.state(jo.spare(ann), jo.handle) == 'frozen')
+
+
 def forgeries(team, alice, bob):
     ann, vault = team.courier(), bob.holders[0]
     altered, unsigned = bob.signed(serial=2), bob.signed(serial=2)
@@ -177,7 +204,6 @@ def states(team, alice):
     ok('relaying a grant again succeeds', 'all 4 copies' in alice.relay().stdout)
     constellation.stop(spare)
     fails('a deletion that misses a vault fails', alice.amend('--state', 'deleted').relay(), 'KEYS_SOME', '3 copies')
-    ok('a further owner enrols meanwhile', User(team, 'gus').enrol().readable())
     team.does('ann', 'dev', 'down')
     team.does('ann', 'dev', 'up')
     ok('it is completed by relaying it again', alice.relay().returncode == 0 and
@@ -196,6 +222,7 @@ def guards():
     weak_templates(team)
     creations(team, bob)
     forgeries(team, alice, bob)
+    one_key(team)
     states(team, alice)
     other = add_vault(team)
     refused('an unlockable vault with the accepted build gets no parcel', 'does not accept the target',

@@ -54,9 +54,9 @@ class User:
         team.does(name, 'identity', 'new')
         self.grant = team.file(team.does(name, 'grant', 'issue', '--policy', template or team.first, '--name', 'note'))
 
-    def create(self, build=V1):
+    def create(self, build=V1, descriptor=None):
         return self.team.at(build, 'key', 'create', '--type', 'aes256_gcm', '--name', 'note', '--grant', self.grant,
-                            '--descriptor', self.descriptor)
+                            '--descriptor', descriptor or self.descriptor)
 
     def enrol(self):
         done = self.create()
@@ -81,8 +81,7 @@ class User:
 
     def relay(self, grant=None):
         """As somebody who is no member and no build."""
-        return self.team.at(self.team.folder(V1), 'grant', 'apply', grant or self.grant, '--descriptor', self.descriptor,
-                            '--anchor', ANCHOR)
+        return self.team.at(self.team.folder(V1), 'grant', 'apply', grant or self.grant, '--anchor', ANCHOR)
 
     def decides(self, *options):
         done = self.amend(*options).relay()

@@ -4,10 +4,6 @@
 #include "pleiad/team.h"
 #include "tools/policy_set.h"
 
-#include <libgen.h>
-#include <string.h>
-#include <unistd.h>
-
 enum { DAY_S = 86400 };
 
 static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
@@ -117,7 +113,7 @@ int tool_grant_apply(struct tool *t)
     int code = tool_use_connect(t, &u, false, tool_text(t, "identity"));
     if (code < 0)
         code = read_document(t, &grant, t->args[0]);
-    if (code < 0)
+    if (code < 0 && tool_text(t, "descriptor"))
         code = read_document(t, &descriptor, tool_text(t, "descriptor"));
     if (code >= 0)
         return code;
@@ -137,13 +133,11 @@ static bool says(struct pl_span terms, const char *member, const char *value)
     return quoted.n >= 2 && pl_span_is(pl_span_sub(quoted, 1, quoted.n - 2), value);
 }
 
-/* Only its owner can delete a key, so none is created whose descriptor has no place. */
 static int check_creation(const struct tool *t, const struct pl_hsm_key_spec *spec)
 {
     static const char *const unused[] = {"exportable", "fault-check", "vault", "threshold", "n",
                                          "replicas",   "owner",       "kek",   NULL};
     struct pl_hsm_result *description PL_CLEANUP(free_result) = NULL;
-    char folder[PL_HSM_PATH_SIZE];
     const pl_err e = pl_data_grant_describe(&description, spec->grant, (struct pl_bytes){0});
     if (e != PL_OK)
         return tool_use_fail(t, tool_text(t, "grant"), e);
@@ -158,9 +152,6 @@ static int check_creation(const struct tool *t, const struct pl_hsm_key_spec *sp
                           "the team has no record of a data owner's key; give --descriptor FILE");
     if (tool_exists(spec->descriptor))
         return tool_fail(t, spec->descriptor, PL_FAIL(FILE_EXISTS));
-    (void)snprintf(folder, sizeof(folder), "%s", spec->descriptor);
-    if (access(dirname(folder), W_OK) != 0)
-        return tool_usage(t, "--descriptor must be in a folder that exists and is writable");
     return refuse_options(t, unused);
 }
 
@@ -180,7 +171,7 @@ int tool_owned_key_create(struct tool *t, struct tool_use *u, const struct pl_hs
     if (e != PL_OK)
         return tool_fail(t, spec->descriptor, e);
     if (!t->json) {
-        printf("created the %s key %s for its owner; its descriptor is ", spec->type, spec->name);
+        printf("the owner's %s key %s is ready; its descriptor is ", spec->type, spec->name);
         tool_put(stdout, spec->descriptor);
         putchar('\n');
     }
@@ -208,8 +199,7 @@ const struct tool_opt tool_grant_apply_opts[] = {
     {.name = "descriptor",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .required = true,
-     .help = "the descriptor of the key"},
+     .help = "the descriptor of the key (default: the vaults look the key up)"},
     TOOL_OWN_ANCHOR_OPT,
     TOOL_IDENTITY_OPT,
     TOOL_CALL_DEADLINE_OPT,
