@@ -79,6 +79,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/ledger/rounds.h', 'core/ledger/tree.h', 'core/ledger/witness.h',
               'core/policy/backup.h', 'core/vault/auditable.h', 'core/vault/map.h', 'core/vault/backup.h',
               'integrations/locksmith/custodian.h',
+              'core/policy/data_owner.h',
               'core/policy/denial.h', 'core/policy/extraction.h', 'core/policy/rights.h', 'core/policy/roster.h', 'core/vault/register.h', 'core/vault/team.h',
               'core/policy/annex.h', 'core/policy/generation.h', 'core/vault/generation.h', 'core/vault/guarded.h', 'core/vault/lines.h',
               'core/vault/collateral.h', 'core/vault/confirm.h', 'core/vault/holdings.h', 'core/vault/survivor.h', 'core/vault/version_limits.h',

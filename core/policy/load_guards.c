@@ -141,6 +141,16 @@ const struct guard_row pl_guards[PL_GUARD_COUNT] = {
 #undef PL_GUARD
 };
 
+/* Without `mutability` the owner changes everything but who owns and this rule. A data owner's
+ * grant replaces everything but its signer. */
+static bool owners_change(const struct pl_policy *p, enum pl_guard field)
+{
+    if (field == PL_GUARD_NONE || field == PL_GUARD_OWNER)
+        return false;
+    return p->has_data_owner || (!p->has_mutability && !p->life.sealed &&
+                                 field != PL_GUARD_OWNER_QUORUM && field != PL_GUARD_MUTABILITY);
+}
+
 struct guard pl_guard_of(const struct pl_policy *p, enum pl_guard g)
 {
     uint64_t owners = p->group[PL_GROUP_OWNER];
@@ -152,12 +162,7 @@ struct guard pl_guard_of(const struct pl_policy *p, enum pl_guard g)
         return p->guard[g];
     if (pl_guards[g].absent != NOBODY)
         return (struct guard){.by = owners, .strictest = pl_guards[g].absent == STRICTEST};
-    if (p->has_data_owner) /* a grant replaces everything but its signer */
-        return (struct guard){.by = g == PL_GUARD_NONE || g == PL_GUARD_OWNER ? 0 : owners};
-    /* Without `mutability` the owner changes everything but who owns and this rule. */
-    bool kept = g == PL_GUARD_NONE || g == PL_GUARD_OWNER || g == PL_GUARD_OWNER_QUORUM ||
-                g == PL_GUARD_MUTABILITY;
-    return (struct guard){.by = p->has_mutability || p->life.sealed || kept ? 0 : owners};
+    return (struct guard){.by = owners_change(p, g) ? owners : 0};
 }
 
 bool pl_policy_guard_is_open(const struct pl_policy *p, enum pl_guard g)
