@@ -292,9 +292,9 @@ static pl_err obtain(struct search *s)
 static pl_err take_given(struct search *s)
 {
     struct pl_vault_list *list = NULL;
-    pl_app_say(s->app, "the rosters are damaged, or do not belong to this anchor", "");
-    PL_TRY(pl_anchor_read_list(&list, s->app->crypto, s->anchor, s->terms.given));
-    PL_REQUIRE(list, ROSTER_NONE);
+    pl_app_say(s->app, "the rosters are damaged, or are another team's, so copy them again", "");
+    const pl_err e = pl_anchor_read_list(&list, s->app->crypto, s->anchor, s->terms.given);
+    PL_REQUIRE(e == PL_OK && list, ROSTER_FORM);
     PL_TRY(pl_anchor_follow(s->anchor, s->app, list));
     const bool excluded = is_excluded(s);
     pl_app_say(s->app, s->detail, "");
