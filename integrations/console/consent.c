@@ -12,8 +12,7 @@
 
 static pthread_mutex_t pending_lock = PTHREAD_MUTEX_INITIALIZER;
 
-/* Takes over `decision`, and forgets those that have expired. */
-static void keep_pending(const struct call *call, json_t *decision)
+void keep_pending(const struct call *call, json_t *decision)
 {
     struct console *c = call->console;
     const char *person;
@@ -31,7 +30,7 @@ static void keep_pending(const struct call *call, json_t *decision)
     pthread_mutex_unlock(&pending_lock);
 }
 
-static json_t *take_pending(const struct call *call)
+json_t *take_pending(const struct call *call)
 {
     pthread_mutex_lock(&pending_lock);
     json_t *decision = json_incref(json_object_get(call->console->decisions, call->person));

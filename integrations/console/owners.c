@@ -1,6 +1,8 @@
 /* The directory of data owners, and what each of them can read:
  *
  *   console.json        the principal under which the console presents their decisions
+ *   KEY.template        offers everybody a key of their own, or a new build for it
+ *   NAME/KEY.grant      their newest grant for such a key
  *   NAME/passkey.json   the principal of their passkey, written once when they register
  *   NAME/KEY.key        the descriptors of their keys
  *   NAME/anchor.json    the anchor of those keys, if it is not the console's
@@ -18,10 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char key_suffix[] = ".key";
-
-static void person_path(char out[static PATH_MAX], const struct call *call, const char *file,
-                        const char *suffix)
+void person_path(char out[static PATH_MAX], const struct call *call, const char *file,
+                 const char *suffix)
 {
     snprintf(out, PATH_MAX, "%s/%s/%s%s", call->console->config->data_owners, call->person, file,
              suffix);
@@ -81,7 +81,7 @@ pl_err own_key_open(struct own_key *out, const struct call *call)
 {
     char descriptor[PATH_MAX], anchor[PATH_MAX], client_key[PATH_MAX];
     struct pl_hsm_config config = hsm_config(call->console);
-    person_path(descriptor, call, call->subject, key_suffix);
+    person_path(descriptor, call, call->subject, KEY_SUFFIX);
     person_path(anchor, call, "anchor.json", "");
     client_key_path(client_key, call->console);
     PL_REQUIRE(access(descriptor, F_OK) == 0, NAME_UNKNOWN);
@@ -96,11 +96,13 @@ pl_err own_key_open(struct own_key *out, const struct call *call)
     return pl_admin_open(&out->admin, out->hsm, descriptor);
 }
 
-/* The details of a local error name the operator's files, so they go only to the log. */
 struct reply own_key_error(const struct own_key *key, const struct call *call, pl_err e)
 {
-    if (key->admin)
-        return key_error(key->admin, e);
+    return key->admin ? key_error(key->admin, e) : own_error(call, e);
+}
+
+struct reply own_error(const struct call *call, pl_err e)
+{
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
         return reply_refuse(404, "NOT_FOUND", "You have no key of that name.");
     pl_event(PL_LOG_WARN, "data-owner-key", "name", call->person, "key", call->subject, "error",
@@ -118,15 +120,14 @@ struct reply own_key_show(const struct call *call)
     return e == PL_OK ? reply_ok(key_describe(key.admin)) : own_key_error(&key, call, e);
 }
 
-static json_t *key_names(const struct call *call)
+static json_t *key_names(const char *path, const char *suffix)
 {
-    char path[PATH_MAX], name[NAME_MAX + 1];
+    char name[NAME_MAX + 1];
     json_t *names = json_array();
-    person_path(path, call, "", "");
     DIR *dir = opendir(path);
     for (const struct dirent *entry; dir && (entry = readdir(dir));) {
         const char *dot = strrchr(entry->d_name, '.');
-        if (!dot || strcmp(dot, key_suffix) != 0)
+        if (!dot || strcmp(dot, suffix) != 0)
             continue;
         snprintf(name, sizeof(name), "%.*s", (int)(dot - entry->d_name), entry->d_name);
         if (console_is_name(name, PL_HSM_NAME_MAX))
@@ -141,10 +142,13 @@ static json_t *key_names(const struct call *call)
 
 struct reply own_show(const struct call *call)
 {
-    char path[PATH_MAX];
+    char own[PATH_MAX], path[PATH_MAX];
+    person_path(own, call, "", "");
     person_path(path, call, "passkey.json", "");
-    return reply_ok(
-        json_pack("{so,so?}", "keys", key_names(call), "passkey", json_load_file(path, 0, NULL)));
+    return reply_ok(json_pack("{so,so,so,so?}", "keys", key_names(own, KEY_SUFFIX), "grants",
+                              key_names(own, GRANT_SUFFIX), "templates",
+                              key_names(call->console->config->data_owners, TEMPLATE_SUFFIX),
+                              "passkey", json_load_file(path, 0, NULL)));
 }
 
 /* A session cannot replace the passkey, which the service may put into the policy of a new key. */

@@ -1,4 +1,5 @@
-/* Data owners: people who decide on the staged builds of their own keys, and see nothing else. */
+/* Data owners: people who decide on the builds that may use their own keys, and see nothing else.
+ */
 #ifndef PL_INTEGRATIONS_CONSOLE_OWNERS_H
 #define PL_INTEGRATIONS_CONSOLE_OWNERS_H
 
@@ -8,6 +9,14 @@
 
 /* Prepares the directory of --data-owners, if there is one, and the client key for their keys. */
 PL_CHECKED pl_err owners_start(const struct console *c);
+
+#define KEY_SUFFIX      ".key"
+#define GRANT_SUFFIX    ".grant"
+#define TEMPLATE_SUFFIX ".template"
+void person_path(char out[static PATH_MAX], const struct call *call, const char *file,
+                 const char *suffix);
+/* The details of a local error name the operator's files, so they go only to the log. */
+struct reply own_error(const struct call *call, pl_err e);
 
 struct own_key {
     struct pl_hsm *hsm;
@@ -21,6 +30,13 @@ handler own_show, own_passkey_add, own_key_show;
 
 /* ---- consent.c ------------------------------------------------------------------------------- */
 
+/* A person's one begun decision. Keeping takes it over, and forgets those that have expired. */
+void keep_pending(const struct call *call, json_t *decision);
+json_t *take_pending(const struct call *call);
 handler consent_begin, consent_finish;
+
+/* ---- grants.c -------------------------------------------------------------------------------- */
+
+handler grant_deliver, grant_begin, grant_finish;
 
 #endif

@@ -139,6 +139,27 @@ struct reply roster_show(const struct call *call)
     return reply_ok(describe(call->console->roster));
 }
 
+static bool lists_policy(struct roster *r, const char *digest)
+{
+    json_auto_t *team = describe(r);
+    const json_t *policies = json_object_get(json_object_get(team, "roster"), "policies");
+    for (size_t i = 0; i < json_array_size(policies); i++)
+        if (strcmp(text_of(json_array_get(policies, i), "sha256"), digest) == 0)
+            return true;
+    return false;
+}
+
+bool roster_approves(struct console *c, const char *policy)
+{
+    if (!c->roster)
+        return false;
+    roster_watch(c);
+    if (lists_policy(c->roster, policy))
+        return true;
+    renew(c);
+    return lists_policy(c->roster, policy);
+}
+
 /* ---- Start and end --------------------------------------------------------------------------- */
 
 /* Whoever takes over the process can read the folder's key, whether or not the console uses it. */

@@ -15,6 +15,8 @@ handler roster_show;
 
 /* Whether the roster in force has this digest in hex, which is also the id of its request. */
 bool roster_is(const struct console *c, const char *id);
+/* Whether it approves the policy with this digest in hex. If not, the vaults are asked first. */
+bool roster_approves(struct console *c, const char *policy);
 /* The name of the member with this key, as a JSON string; NULL if there is none. */
 json_t *roster_member(const struct console *c, const uint8_t spki_sha256[static 32]);
 

@@ -2,6 +2,7 @@
 import { api } from './api.js';
 import { comparison, provenance } from './change.js';
 import { badge, button, el, empty, fill, heading, icon, loading, notice, problem, relative } from './dom.js';
+import { drawOwnedKey } from './grants.js';
 import { currentProfiles, policyOf } from './upgrades.js';
 import { approve, hex, register, usable } from './webauthn.js';
 import { count } from './words.js';
@@ -82,11 +83,13 @@ function registration(view, name) {
 
 /** @param {View} view @param {string} name */
 export async function consentPage(view, name) {
-  /** @type {{keys: string[], passkey: {credential_id: string} | null}} */
-  const { keys, passkey } = await api('own');
+  /** @type {{keys: string[], grants: string[], templates: string[], passkey: {credential_id: string} | null}} */
+  const { keys: created, grants, templates, passkey } = await api('own');
+  const owned = [...grants, ...templates.filter((key) => passkey && !created.includes(key))];
+  const keys = [...new Set([...created, ...owned])];
   const cards = keys.sort().map((key) => el('section', 'card stack', el('h2', 'title', key), loading('Asking the vaults\u2026')));
   fill(view.root, heading('Your keys', 'Decide which builds of the application may use them'),
     !passkey && registration(view, name), cards,
     passkey && keys.length === 0 && empty('check', 'Your passkey is registered', 'Your keys appear here once the service has created them.'));
-  await Promise.all(keys.map((key, i) => drawKey(cards[i], key, passkey ? passkey.credential_id : '')));
+  await Promise.all(keys.map((key, i) => (owned.includes(key) ? drawOwnedKey : drawKey)(cards[i], key, passkey ? passkey.credential_id : '')));
 }

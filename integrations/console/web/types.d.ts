@@ -91,3 +91,13 @@ interface Unfinished { id: string; key: string; action: string; state: string; a
 interface Trouble { down: string[]; unfinished: Unfinished[] }
 
 interface Passkey { registered: number; by?: string; invited_by?: string; principal: { credential_id: string; origins: string[] } }
+
+interface Challenge { challenge: string; passkeys: { credential_id: string; rp_id: string; origins: string[] }[] }
+
+/** A template, and a draft or grant, as libpleiad-sdk(3) describes them under grant.show. */
+interface Terms {
+  app: string; sealed: boolean; template_sha256: string; readers: string[]; changes?: string;
+  profiles: Record<string, Profile>; vault_profiles: Record<string, Profile>;
+}
+interface Grant extends Terms { state: string; create_until: string; challenge: string; owner: Challenge['passkeys'][0] }
+interface OwnedKey { grant: Grant | null; offer: Terms | null; created: boolean; error: string }

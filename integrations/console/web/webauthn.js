@@ -73,11 +73,11 @@ export async function register(name) {
 
 /**
  * The passkeys of a request's policy that work at this address.
- * @param {Summary} summary
+ * @param {Challenge} summary
  */
 export const usable = (summary) => summary.passkeys.filter((passkey) => passkey.origins.includes(location.origin));
 
-/** @param {Summary} summary */
+/** @param {Challenge} summary */
 export async function approve(summary) {
   const passkeys = usable(summary);
   const credential = await run(() => navigator.credentials.get({

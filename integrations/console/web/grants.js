@@ -1,0 +1,109 @@
+// The card of a key that its user owns: who can read the data, and the user's decisions about it.
+import { api, now } from './api.js';
+import { comparison } from './change.js';
+import { badge, button, dialog, el, fill, icon, notice, problem, seconds } from './dom.js';
+import { approve, usable } from './webauthn.js';
+
+/** @typedef {(decision: {template: string} | {state: string}, outcome: string) => Promise<void>} Decide */
+
+/** @param {Terms} terms */
+function readers({ sealed, readers: sentences }) {
+  if (sealed && sentences.length === 0) {
+    return notice('good', 'These vaults are sealed. The service\u2019s administrators cannot give your key to a build that you have not signed for.');
+  }
+  return notice('warn', el('strong', '', sealed ? 'Others could read your data.' : 'These vaults are not sealed, so others could read your data.'),
+    sentences.map((sentence) => el('p', '', sentence)));
+}
+
+/** @param {string} app @param {Record<string, Profile>} offered @param {Record<string, Profile>} [current] */
+function newBuilds(app, offered, current = {}) {
+  const known = Object.values(current).map((profile) => JSON.stringify(profile));
+  return Object.entries(offered).filter(([, profile]) => !known.includes(JSON.stringify(profile)))
+    .map(([name, profile]) => comparison({ app, name, profile }, current));
+}
+
+/** @param {Terms} offer @param {Grant | null} grant @param {Decide} decide */
+function offerView(offer, grant, decide) {
+  const errors = el('div', '');
+  const consent = () => decide({ template: offer.template_sha256 }, grant ? 'You consented.' : 'You are enrolled.');
+  return el('div', 'stack proposal',
+    el('h3', '', `\u201c${offer.app}\u201d ${grant ? 'asks you to accept a change' : 'offers you a key of your own'}`),
+    newBuilds(offer.app, offer.profiles, grant?.profiles),
+    grant ? newBuilds('@vault', offer.vault_profiles, grant.vault_profiles)
+      : el('details', 'faint', el('summary', '', 'The vaults that may hold it'), newBuilds('', offer.vault_profiles)),
+    offer.changes && el('p', '', offer.changes),
+    grant?.readers.join() !== offer.readers.join() && [el('h3', '', 'If you agree'), readers(offer)],
+    el('p', 'faint', 'A passkey does not show what it signs, so you trust whoever runs this page to describe it truthfully. ',
+      grant ? 'If you do nothing, your key stays as it is.' : 'If you lose your passkey, no new build can use this key.'),
+    errors, el('div', 'actions', button([icon('passkeys'), grant ? 'Consent' : 'Enrol'], 'primary', consent, errors)));
+}
+
+/** @param {Decide} decide */
+function confirmDeletion(decide) {
+  const { body, close } = dialog('Delete your key?'), errors = el('div', '');
+  fill(body, el('p', '', 'You can restore it for seven days. After that, your data can no longer be decrypted with it.'), errors,
+    el('div', 'actions', button('Cancel', '', close),
+      button('Delete', 'danger', () => decide({ state: 'deleted' }, 'Your key is deleted.').then(close), errors)));
+}
+
+/** @param {Grant} grant @param {Decide} decide */
+function stateView({ state, sealed }, decide) {
+  const errors = el('div', '');
+  /** @param {string} label */
+  const activate = (label) => button(label, '', () => decide({ state: 'active' }, 'Your key is active.'), errors);
+  return [
+    sealed && el('details', 'faint', el('summary', '', 'If the vaults\u2019 trust settings change'),
+      el('p', '', 'The vaults then stop serving your key until you accept the new settings. Ask the service what changed. ',
+        'Unfreezing or restoring your key also accepts them.'),
+      state === 'active' && activate('Accept the present settings')),
+    errors, el('div', 'actions',
+      state === 'active' ? button('Freeze', '', () => decide({ state: 'frozen' }, 'Your key is frozen.'), errors)
+        : activate(state === 'frozen' ? 'Unfreeze' : 'Restore'),
+      state !== 'deleted' && button('Delete\u2026', '', () => confirmDeletion(decide)))];
+}
+
+/** @param {Grant} grant @param {OwnedKey} key */
+function progress(grant, { created, error }) {
+  if (created ? error === 'DENIED' : grant.state !== 'active') return notice('warn', 'No vault has this key.');
+  if (!created) {
+    return seconds(grant.create_until) > now() ? notice('info', 'The service has not created your key yet.')
+      : notice('warn', 'No vault has your key, and the time for creating it has passed. Tell the service\u2019s operator.');
+  }
+  if (!error) return null;
+  /** @type {Record<string, string>} */
+  const advice = {
+    KEYS_SOME: 'Open this page again later, and it is sent to the others.',
+    KEY_ACCEPT: 'Their trust settings have changed, which you must accept first.',
+    GRANT_OUTDATED: 'They have a newer one, which this page does not show. Tell the service\u2019s operator.',
+  };
+  return notice('warn', 'Not every vault has confirmed your latest decision. ', advice[error] || `Tell the service\u2019s operator (${error}).`);
+}
+
+/** @param {HTMLElement} root @param {string} name @param {string} credential @param {OwnedKey} key @param {string} [outcome] */
+function draw(root, name, credential, key, outcome) {
+  const { grant, offer, created, error } = key;
+  /** @type {Decide} */
+  const decide = async (decision, done) => {
+    /** @type {Grant} */
+    const { challenge, owner } = await api(`own/grants/${name}/begin`, decision);
+    const request = { challenge, passkeys: [owner] };
+    if (usable(request).length === 0) throw new Error(`Your passkey was not made for ${location.origin}.`);
+    draw(root, name, credential, await api(`own/grants/${name}/finish`, await approve(request)), done);
+  };
+  const mine = !grant || grant.owner.credential_id === credential;
+  fill(root, el('div', 'heading', el('h2', 'title', name), grant && created && !error && badge(grant.state === 'active' ? 'good' : 'warn', grant.state)),
+    !mine && notice('warn', 'Your passkey does not own this key.'), outcome && !error && notice('good', outcome),
+    grant && [progress(grant, key), readers(grant),
+      el('p', 'faint', `Accepted builds: ${Object.keys(grant.profiles).join(', ')}.`, !offer && ' No new build is waiting.')],
+    mine && [offer && grant?.state !== 'deleted' && offerView(offer, grant, decide),
+      grant && (created || grant.state !== 'active') && stateView(grant, decide)]);
+}
+
+/** @param {HTMLElement} root @param {string} name @param {string} credential */
+export async function drawOwnedKey(root, name, credential) {
+  try {
+    draw(root, name, credential, await api(`own/grants/${name}/deliver`, {}));
+  } catch (error) {
+    fill(root, el('h2', 'title', name), problem(error));
+  }
+}

@@ -1,0 +1,123 @@
+// docs/guides/consent-with-a-passkey.md in Chromium, on the reference deployment. With the argument `sealed`, its vaults
+// are sealed. TAP.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { click, launch, look, person, pleiad, see, signIn, startConsole, story } from './harness.mjs';
+
+const sealed = process.argv[2] === 'sealed';
+const text = (path) => readFileSync(path, 'utf8');
+const guide = text(new URL('consent-with-a-passkey.md', import.meta.url));
+const [offer, , create, upgrade, readWithV2] = [...guide.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]);
+const run = (block, user = 'alice') => execFileSync('bash', ['-ec', block.replaceAll('alice', user).replace('note.blob', `${user}.blob`)],
+  { encoding: 'utf8', stdio: 'pipe', env: { ...process.env, PATH: `${dirname(process.env.PLEIAD)}:${process.env.PATH}` } });
+const note = (build, user) => run(readWithV2.replace('v2', build), user).trim();
+const measurement = (build) => JSON.parse(text(`${build}.profile`)).measurements.mrenclave[0];
+
+run(sealed ? offer.replace('--team', '--team --sealed') : offer);
+const server = await startConsole(0, '--data-owners', 'data');
+const browser = await launch();
+const users = { alice: await person(browser), bob: await person(browser) };
+const { alice, bob } = users;
+const { step, finish } = story(browser, [alice, bob], server.url);
+
+async function reload(page, expected) {
+  await page.reload();
+  await see(page, expected);
+}
+
+async function choose(page, name, expected) {
+  await click(page, name);
+  await see(page, expected);
+}
+
+await step(`before they enrol, users are told ${sealed ? 'that the vaults are sealed' : 'who could read their key'}`, async () => {
+  for (const [user, page] of Object.entries(users)) {
+    await signIn(page, pleiad('console', '--invite', 'data-owner', '--name', user).trim(), 'Your keys');
+    await choose(page, 'Create passkey', measurement('v1'));
+  }
+  const shown = await alice.locator('body').innerText();
+  for (const warning of [/not sealed/, /administrators.*could read/, /custodians.*could read/]) assert.equal(warning.test(shown), !sealed, warning);
+  assert.equal(/vaults are sealed/.test(shown), sealed);
+  await look(alice, 'grant-offer');
+});
+
+await step('they enrol, and version 1 creates their keys, with no change of the roster', async () => {
+  const roster = pleiad('team', 'show');
+  for (const [user, page] of Object.entries(users)) {
+    await choose(page, 'Enrol', 'has not created your key yet');
+    run(create, user);
+    assert.equal(note('v1', user), 'dear diary');
+  }
+  assert.equal(pleiad('team', 'show'), roster);
+});
+
+await step('a template is offered only once the team has approved it, which admits no build', async () => {
+  run(upgrade.replace(/pleiad team add.*/, ''));
+  await reload(alice, 'No new build is waiting');
+  run(upgrade);
+  await reload(alice, measurement('v2'));
+  await see(alice, measurement('v1'));
+  assert.throws(() => note('v2', 'alice'), /DENIED/);
+  await look(alice, 'grant-upgrade');
+});
+
+await step('version 2 reads only the note of the user who consents', async () => {
+  renameSync('data/alice/note.key', 'elsewhere.key'); // the console needs no descriptor
+  await choose(alice, 'Consent', 'You consented');
+  renameSync('elsewhere.key', 'data/alice/note.key');
+  assert.equal(note('v2', 'alice'), 'dear diary');
+  assert.throws(() => note('v2', 'bob'), /DENIED/);
+  assert.equal(note('v1', 'bob'), 'dear diary');
+});
+
+await step('nobody consents to a template that their page has not shown', async () => {
+  await reload(bob, measurement('v2'));
+  run(upgrade.replaceAll('v2', 'v3'));
+  await choose(bob, 'Consent', 'Reload the page');
+});
+
+await step('the signature for one decision does not make another', async () => {
+  const before = text('data/bob/note.grant');
+  await bob.route('**/finish', async (route) => {
+    await route.fetch({ url: route.request().url().replace('finish', 'begin'), postData: { state: 'deleted' } });
+    await route.continue();
+  }, { times: 1 });
+  await choose(bob, 'Freeze', /challenge/i);
+  assert.equal(text('data/bob/note.grant'), before);
+});
+
+await step('a user freezes, unfreezes, deletes and restores their key, even while the template is damaged', async () => {
+  writeFileSync('data/note.template', '{');
+  await choose(alice, 'Freeze', 'Your key is frozen');
+  assert.throws(() => note('v2', 'alice'), /frozen by its owner/);
+  await choose(alice, 'Unfreeze', 'Your key is active');
+  await click(alice, 'Delete\u2026');
+  await choose(alice, 'Delete', 'Your key is deleted');
+  assert.throws(() => note('v2', 'alice'), /deleted/);
+  await choose(alice, 'Restore', 'Your key is active');
+  assert.equal(note('v2', 'alice'), 'dear diary');
+});
+
+await step('a decision that a vault missed is reported, and a later visit completes it', async () => {
+  const [first] = JSON.parse(text('data/alice/note.key')).vaults;
+  process.kill(JSON.parse(pleiad('dev', 'status', '--json')).vaults.find((vault) => vault.vault_id === first).vault_pid, 'SIGKILL');
+  await choose(alice, 'Freeze', 'Not every vault has confirmed');
+  assert.doesNotMatch(await alice.locator('body').innerText(), /is frozen/);
+  pleiad('dev', 'up', '--team');
+  // The console asks the vault again once its own probe has reached it.
+  for (let tries = 0; await alice.getByText('Not every vault').count(); tries++) {
+    assert.ok(tries < 600, 'the decision is not delivered');
+    await reload(alice, 'Accepted builds');
+  }
+  assert.throws(() => note('v2', 'alice'), /frozen by its owner/);
+});
+
+await step('the page points out a grant that is somebody else\'s', async () => {
+  for (const file of ['note.grant', 'note.key']) copyFileSync(`data/bob/${file}`, `data/alice/${file}`);
+  await reload(alice, 'Your passkey does not own this key');
+});
+
+await finish();
+await server.stop();
