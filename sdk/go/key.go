@@ -84,6 +84,15 @@ func (k *Key) Type() string {
 	return k.keyType
 }
 
+// Descriptor returns a copy of the key's descriptor, which holds no secret.
+func (k *Key) Descriptor() ([]byte, error) {
+	return block(context.Background(), k.begin(), func() ([]byte, error) {
+		var n C.size_t
+		p := C.pl_hsm_key_descriptor(k.key, &n)
+		return C.GoBytes(p, C.int(n)), nil
+	})
+}
+
 // Close waits for the calls in progress, and releases the handle. Later calls return ErrClosed.
 // Close may be repeated, and always returns nil.
 func (k *Key) Close() error {

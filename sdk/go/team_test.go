@@ -62,8 +62,31 @@ func signedByBen(t *testing.T, request string) string {
 	return must(ben.SignApproval(ctx, request, must(ben.ShowApproval(ctx, request)).Seen))
 }
 
+func TestDataOwner(t *testing.T) {
+	ann, alice := open(t, ".pleiad"), open(t, "alice")
+	first, descriptor := string(must(os.ReadFile("alice.grant"))), must(os.ReadFile("alice.key"))
+	template := string(must(os.ReadFile("notes-v2.json")))
+	draft := must(ann.AmendGrant(ctx, first, template, ""))
+	shown := must(alice.ShowGrant(ctx, draft, first))
+	equal(t, true, shown.Serial == 2 && shown.Changes != "" && len(shown.Readers) > 0)
+	expect(t, pleiad.Code("GRANT_OWNER"), errorOf(ann.SignGrant(ctx, draft, shown.Seen, nil)))
+	grant := must(alice.SignGrant(ctx, draft, shown.Seen, nil))
+	equal(t, 3, must(ann.ApplyGrant(ctx, grant, descriptor)))
+	expect(t, pleiad.Code("GRANT_OUTDATED"), errorOf(ann.ApplyGrant(ctx, first, descriptor)))
+	expect(t, pleiad.Code("CALL_ARGUMENT"), errorOf(ann.OpenOwnerKey(ctx, grant, nil)))
+	expect(t, nil, os.WriteFile("alice.grant", []byte(grant), 0o600))
+
+	draft = must(ann.DraftGrant(ctx, template, "note", "aes256_gcm", nil))
+	other := must(ann.SignGrant(ctx, draft, must(ann.ShowGrant(ctx, draft, "")).Seen, nil))
+	expect(t, pleiad.Code("GRANT_OTHER"), errorOf(ann.OpenOwnerKey(ctx, other, descriptor)))
+	key := must(ann.OpenOwnerKey(ctx, grant, descriptor))
+	expect(t, pleiad.ErrDenied, errorOf(key.Wrap(ctx, message, nil)))
+	key.Close()
+	expect(t, pleiad.ErrClosed, errorOf(key.Descriptor()))
+}
+
 func TestPromotion(t *testing.T) {
-	ann, key := open(t, ".pleiad"), ".pleiad/app/keys/orders.key"
+	ann, key := open(t, ".pleiad"), "billing/orders"
 	expect(t, nil, ann.Stage(ctx, key, "billing", "billing-v2", must(os.ReadFile("v2.profile"))))
 	review := must(ann.Review(ctx, key, "billing-v2"))
 	expect(t, pleiad.ErrDenied, ann.Promote(ctx, review))

@@ -44,6 +44,30 @@ class Case(unittest.TestCase):
 
 
 class Story(Case):
+    def test_data_owner(self):
+        first, template = Path('alice.grant').read_text(), Path('notes-v2.json').read_text()
+        descriptor = Path('alice.key').read_bytes()
+        draft = ann.amend_grant(first, template=template)
+        with connect('alice') as alice:
+            shown = alice.show_grant(draft, first)
+            grant = alice.sign_grant(draft, shown['statement_sha256'])
+        self.assertTrue(shown['serial'] == 2 and shown['changes'] and shown['readers'], shown)
+        self.refused('GRANT_OWNER', ann.sign_grant, draft, shown['statement_sha256'])
+        self.assertEqual(ann.apply_grant(grant, descriptor), 3)
+        self.refused('GRANT_OUTDATED', ann.apply_grant, first, descriptor)
+        self.assertRaises(ValueError, ann.open_owner_key, grant, b'')
+        self.assertRaises(TypeError, ann.open_owner_key, grant, None)
+        self.assertRaises(pleiad.Error, ann.create_owner_key, None)
+        Path('alice.grant').write_text(grant)
+
+        draft = ann.draft_grant(template, 'note')
+        other = ann.sign_grant(draft, ann.show_grant(draft)['statement_sha256'])
+        self.refused('GRANT_OTHER', ann.open_owner_key, other, descriptor)
+        with ann.open_owner_key(grant, descriptor) as key:
+            for call in lambda: key.wrap(b'note'), key.rotate, lambda: key.store_blob('blob', b'x' * 64):
+                self.assertRaises(pleiad.Error, call)
+        self.assertRaises(pleiad.ClosedError, lambda: key.descriptor)
+
     def test_promotion(self):
         profile = json.loads(Path('v2.profile').read_text())
         ann.stage(ORDERS, 'billing', 'billing-v2', profile)
@@ -368,7 +392,7 @@ class VaultOutage(Case):
         command('dev', 'up')
         with connect() as again:
             again.promote(review, approvals=signed(again.request_promotion(review)))
-            self.assertEqual([v['seen'] for v in again.manage('policy.show', key=ORDERS)['vaults']], [review.seen] * 3)
+            self.assertEqual([v['seen'] for v in again.manage('policy.show', key=ORDERS)['vaults']], [review.seen] * 4)
             again.promote(review)
             self.assertEqual({v['state'] for v in again.manage('key.freeze', key='www')['vaults']}, {'frozen'})
             again.manage('profile.retire', key=ORDERS, name='missed')

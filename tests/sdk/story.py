@@ -2,10 +2,12 @@
 """story.py BUILD LANGUAGE [TEST...]: a binding on the reference deployment.
 
 The example of its README creates a key in a simulated enclave, and its next build is refused. The binding's own tests
-then act as the administrators, and one of them promotes that build. TEST selects among those of Python.
+then act as the administrators, and one of them promotes that build. Another agrees, as a data owner, to the next build
+of the example `notes`. TEST selects among those of Python.
 """
 import json
 import os
+import shutil
 import subprocess
 import sys
 
@@ -45,15 +47,25 @@ def https(team):
     ok('its handshakes fail once the key is frozen', run(*curl).returncode == 35 and server.poll() is None)
 
 
+def builds(name):
+    """The arguments of `sim run` for two builds of an example."""
+    program = TOOLS.example(LANGUAGE, name)
+    if LANGUAGE != 'python':
+        return [['--as', build, '--measured', ANCHOR, '--', *program] for build in (name, name + '-v2')]
+    os.makedirs('next', exist_ok=True)
+    scripts = program[1], write(f'next/{name}.py', read(program[1]) + 'print("version 2")\n')
+    return [['--as', name, '--measured', ANCHOR, '--measured', s, '--', program[0], s] for s in scripts]
+
+
+def approve_notes(team, build, template):
+    write('notes.profile', team.does('ann', 'sim', 'measure', '--run', *build))
+    team.does('ann', 'policy', 'new', 'encryption', '--data-owner', '--app=notes.profile', '--out', template)
+    team.does('ann', 'team', 'add', '--policy', template, 'notes', *team.quorum())
+
+
 def test():
-    program, tests = TOOLS.example(LANGUAGE, 'billing'), own_tests()
+    (v1, v2), (notes1, notes2), tests = builds('billing'), builds('notes'), own_tests()
     os.environ.update(TOOLS.run_env)
-    if LANGUAGE == 'python':  # the builds differ in their scripts
-        os.mkdir('next')
-        scripts = program[1], write('next/billing.py', read(program[1]) + 'print("version 2")\n')
-        v1, v2 = (['--as=billing', '--measured', ANCHOR, '--measured', s, '--', program[0], s] for s in scripts)
-    else:
-        v1, v2 = (['--as', name, '--measured', ANCHOR, '--', *program] for name in ('billing', 'billing-v2'))
     team = Reference()
     write('billing.profile', team.does('ann', 'sim', 'measure', '--run', *v1))
     write('v2.profile', team.does('ann', 'sim', 'measure', '--run', *v2))
@@ -65,16 +77,22 @@ def test():
     enclave('the application creates no key before its policy is approved', [*v1, 'create'], 'TEAM_CONSENT', False)
     team.does('ann', 'team', 'add', '--policy=billing.json', 'billing', *team.quorum())
     enclave('then it creates its key and uses it', [*v1, 'create'], 'two coffees', True)
-    team.does('ann', 'key', 'track', ORDERS)
-    os.rename(ORDERS, 'orders.saved')
-    enclave('without its descriptor it fails', v1, 'NAME_UNKNOWN', False)
-    enclave('and cannot create a second key with that name', [*v1, 'create'], 'its descriptor is missing', False)
-    os.rename('orders.saved', ORDERS)
+    first = json.loads(read(ORDERS))
+    shutil.rmtree(os.path.dirname(ORDERS))
+    enclave('a machine without the descriptor creates the same name', [*v1, 'create'], 'two coffees', True)
+    ok("and gets the key in the team's record", json.loads(read(ORDERS)) == first)
     enclave('its next build is refused', v2, 'DENIED', False)
+    approve_notes(team, notes1, 'notes-v1.json')
+    team.join('alice')
+    team.does('alice', 'grant', 'issue', '--policy=notes-v1.json', '--name=note', '--out=alice.grant')
+    enclave('an application keeps a note under a key that Alice owns', [*notes1, 'enrol'], 'dear diary', True)
+    approve_notes(team, notes2, 'notes-v2.json')
+    enclave("the quorum's approval does not let its next build read that", notes2, 'DENIED', False)
     prepare(team)
     done = subprocess.run(tests, capture_output=True, text=True, timeout=HANG_S)
     ok("the binding's tests pass", done.returncode == 0, said(done))
     enclave('the next build works after the quorum has promoted it', v2, 'two coffees', True)
+    enclave('the note opens for the build that Alice has agreed to', notes2, 'dear diary', True)
     if LANGUAGE == 'go':
         https(team)
 

@@ -86,6 +86,21 @@ class Client(Management):
         descriptor = native.immutable(descriptor)
         return self._key(self._library.pl_hsm_key_load, descriptor, len(descriptor), text(name))
 
+    def create_owner_key(self, grant: str | Data) -> Key:
+        """Has the vaults generate the key that a data owner's grant describes, unless they have it already.
+
+        Store its `descriptor`, and use open_owner_key from then on. The grant decides whose key this is, so
+        receive it from that user over a connection that ends in the TEE.
+        """
+        return self._key(self._library.pl_hsm_owner_key, document(grant), document(None))
+
+    def open_owner_key(self, grant: str | Data, descriptor: Data) -> Key:
+        """Opens a data owner's key with their newest grant. It contacts no vault, and never creates a key.
+
+        The error is GRANT_OTHER if the descriptor is another key's.
+        """
+        return self._key(self._library.pl_hsm_owner_key, document(grant), document(native.immutable(descriptor)))
+
     def create_secret(self, name: str, secret: Data, *, policy: str | Data | None = None,
                       grant: str | Data | None = None, descriptor: Path | None = None, threshold: int = 0,
                       shares: int = 0, vendors: int = 0) -> None:

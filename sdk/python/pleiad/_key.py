@@ -93,6 +93,14 @@ class Key:
         with handles.use(token) as key:
             self.type: str = self._library.pl_hsm_key_type(key).decode()
 
+    @property
+    def descriptor(self) -> bytes:
+        """What Client.load_key or Client.open_owner_key needs to find this key again. It holds no secret."""
+        size = ctypes.c_size_t()
+        with self._handles.use(self._token) as key:
+            address = self._library.pl_hsm_key_descriptor(key, size)
+            return ctypes.string_at(address, size.value)
+
     def close(self) -> None:
         """Releases the handle, not the key. Calls in other threads finish, and later ones raise ClosedError."""
         self._close()

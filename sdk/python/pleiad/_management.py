@@ -73,6 +73,27 @@ class Management(abc.ABC):
         """Adds this client's signature. `seen` is the 'statement_sha256' that show_approval returned."""
         return str(self.manage('approval.sign', approval=request, seen=seen)['approval'])
 
+    def draft_grant(self, template: str, name: str, type: str = 'aes256_gcm', *,
+                    owner: dict[str, Any] | None = None) -> str:
+        """Drafts a data owner's first grant. `owner` is a principal; by default it is this client's key."""
+        return str(self.manage('grant.draft', policy=template, name=name, type=type, owner=owner)['grant'])
+
+    def amend_grant(self, previous: str, *, template: str | None = None, state: str | None = None) -> str:
+        """Drafts the next grant, with another template or the state 'active', 'frozen' or 'deleted'."""
+        return str(self.manage('grant.draft', previous=previous, policy=template, state=state)['grant'])
+
+    def show_grant(self, grant: str, previous: str | None = None) -> dict[str, Any]:
+        """Describes a template, draft or grant. Show the owner 'readers' and 'changes' before they sign."""
+        return self.manage('grant.show', grant=grant, previous=previous)
+
+    def sign_grant(self, draft: str, seen: str, *, assertion: dict[str, str] | None = None) -> str:
+        """Signs with this client's key, or adds a passkey's assertion. `seen` is show_grant's 'statement_sha256'."""
+        return str(self.manage('grant.sign', grant=draft, seen=seen, assertion=assertion)['grant'])
+
+    def apply_grant(self, grant: str, descriptor: bytes) -> int:
+        """Gives the vaults a later grant, and returns how many copies have it. Repeat it after KEYS_SOME."""
+        return int(self.manage('grant.apply', grant=grant, descriptor=descriptor)['copies'])
+
     def audit(self, key: str, limit: int = 0) -> list[dict[str, Any]]:
         """Returns each vault's newest 'entries' for the key, by default 1000. Check each vault's 'error' too."""
         return list(self.manage('audit.read', key=key, limit=limit)['vaults'])

@@ -78,6 +78,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {  # the type of the result, then those 
     'pl_hsm_key_keep': (ERROR, OUT, HANDLE, POINTER(HsmCall), POINTER(HsmKeySpec)),
     'pl_hsm_key_get': (ERROR, OUT, HANDLE, c_char_p),
     'pl_hsm_key_load': (ERROR, OUT, HANDLE, c_char_p, c_size_t, c_char_p),
+    'pl_hsm_owner_key': (ERROR, OUT, HANDLE, Bytes, Bytes),
     'pl_hsm_key_type': (c_char_p, HANDLE),
     'pl_hsm_key_close': (None, HANDLE),
     'pl_hsm_run': (ERROR, HANDLE, POINTER(HsmCall), OUT),
@@ -91,6 +92,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {  # the type of the result, then those 
 }
 # These never wait, so they keep the interpreter's lock: handing it over would cost more than they do.
 INSTANT_FUNCTIONS: dict[str, tuple[Any, ...]] = {
+    'pl_hsm_key_descriptor': (c_void_p, HANDLE, POINTER(c_size_t)),
     'pl_hsm_result_bytes': (c_void_p, HANDLE, POINTER(c_size_t)),
     'pl_hsm_result_version': (c_uint32, HANDLE),
     'pl_hsm_result_free': (None, HANDLE),

@@ -91,6 +91,25 @@ impl Client {
         unsafe { Key::new(self, |out| ffi::pl_hsm_key_load(out, hsm, file.p, file.n, name)) }
     }
 
+    /// Has the vaults generate the key that a data owner's grant describes, unless they have it already.
+    ///
+    /// Store [`Key::descriptor`], and use [`Self::open_owner_key`] from then on. The grant decides
+    /// whose key this is, so receive it from that user over a connection that ends in the TEE.
+    pub fn create_owner_key(&self, grant: &str) -> Result<Key> {
+        self.owner_key(grant, None)
+    }
+
+    /// Opens a data owner's key with their newest grant. It contacts no vault, and never creates a key. The error is
+    /// `GRANT_OTHER` if the descriptor is another key's.
+    pub fn open_owner_key(&self, grant: &str, descriptor: &[u8]) -> Result<Key> {
+        self.owner_key(grant, Some(descriptor))
+    }
+
+    fn owner_key(&self, grant: &str, descriptor: Option<&[u8]>) -> Result<Key> {
+        let (hsm, grant, descriptor) = (self.0.get()?, document(Some(grant.as_bytes()))?, document(descriptor)?);
+        unsafe { Key::new(self, |out| ffi::pl_hsm_owner_key(out, hsm, grant, descriptor)) }
+    }
+
     /// Splits a secret of up to 64 KiB over the vaults.
     pub fn create_secret(&self, spec: SecretSpec, secret: &[u8]) -> Result<()> {
         let (hsm, mut strings) = (self.0.get()?, Strings::default());

@@ -119,6 +119,8 @@ extern "C" {
     pub fn pl_hsm_key_keep(out: &mut Handle, parent: Handle, call: &HsmCall, spec: &HsmKeySpec) -> Status;
     pub fn pl_hsm_key_get(out: &mut Handle, hsm: Handle, name: Text) -> Status;
     pub fn pl_hsm_key_load(out: &mut Handle, hsm: Handle, descriptor: *const u8, n: usize, name: Text) -> Status;
+    pub fn pl_hsm_owner_key(out: &mut Handle, hsm: Handle, grant: Bytes, descriptor: Bytes) -> Status;
+    pub fn pl_hsm_key_descriptor(key: Handle, n: &mut usize) -> *const u8;
     pub fn pl_hsm_key_type(key: Handle) -> Text;
     pub fn pl_hsm_key_close(key: Handle);
     pub fn pl_hsm_run(key: Handle, call: &HsmCall, out: &mut Handle) -> Status;

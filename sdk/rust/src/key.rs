@@ -3,7 +3,7 @@ use crate::ffi::{self, Handle, Status};
 use crate::native::{self, bytes, milliseconds, Owned, Strings};
 use crate::{Call, Client, Error, KeySpec, Result, Secret};
 use std::time::Duration;
-use std::{fmt, mem, ptr};
+use std::{fmt, mem, ptr, slice};
 
 /// An operation on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +94,14 @@ impl Key {
         let owned = unsafe { Owned::new(ffi::pl_hsm_key_close, open) }?;
         let key_type = unsafe { native::string(ffi::pl_hsm_key_type(owned.get()?)) };
         Ok(Self { owned, client: client.clone(), key_type })
+    }
+
+    /// What [`Client::load_key`] or [`Client::open_owner_key`] needs to find this key again. It holds no secret.
+    pub fn descriptor(&self) -> Result<&[u8]> {
+        let mut n = 0;
+        let p = unsafe { ffi::pl_hsm_key_descriptor(self.owned.get()?, &mut n) };
+        // SAFETY: every key has a descriptor, which is valid until the key is closed.
+        Ok(unsafe { slice::from_raw_parts(p, n) })
     }
 
     /// # Safety

@@ -100,6 +100,34 @@ impl Client {
         text(&self.manage("approval.sign", json!({"approval": request, "seen": seen}))?, "approval")
     }
 
+    /// Drafts a data owner's first grant. `owner` is a principal; by default it is this client's key.
+    pub fn draft_grant(&self, template: &str, name: &str, key_type: &str, owner: Option<Value>) -> Result<String> {
+        let arguments = json!({"policy": template, "name": name, "type": key_type, "owner": owner});
+        text(&self.manage("grant.draft", arguments)?, "grant")
+    }
+
+    /// Drafts the next grant, with another template or the state `active`, `frozen` or `deleted`.
+    pub fn amend_grant(&self, previous: &str, template: Option<&str>, state: Option<&str>) -> Result<String> {
+        text(&self.manage("grant.draft", json!({"previous": previous, "policy": template, "state": state}))?, "grant")
+    }
+
+    /// Describes a template, draft or grant. Show the owner `readers` and `changes` before they sign.
+    pub fn show_grant(&self, grant: &str, previous: Option<&str>) -> Result<Value> {
+        self.manage("grant.show", json!({"grant": grant, "previous": previous}))
+    }
+
+    /// Signs with this client's key, or adds a passkey's assertion. `seen` is the `statement_sha256` that
+    /// [`Self::show_grant`] returned.
+    pub fn sign_grant(&self, draft: &str, seen: &str, assertion: Option<Value>) -> Result<String> {
+        text(&self.manage("grant.sign", json!({"grant": draft, "seen": seen, "assertion": assertion}))?, "grant")
+    }
+
+    /// Gives the vaults a later grant, and returns how many copies have it. Repeat it after `KEYS_SOME`.
+    pub fn apply_grant(&self, grant: &str, descriptor: &[u8]) -> Result<u64> {
+        let arguments = json!({"grant": grant, "descriptor": String::from_utf8_lossy(descriptor)});
+        self.manage("grant.apply", arguments)?["copies"].as_u64().ok_or_else(|| Error::malformed("copies"))
+    }
+
     /// Returns each vault's newest `entries` for the key, by default 1000. Check each vault's `error` too.
     pub fn audit(&self, key: &str, limit: Option<u32>) -> Result<Vec<Value>> {
         each_vault(self.manage("audit.read", json!({"key": key, "limit": limit}))?)

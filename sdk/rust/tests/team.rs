@@ -22,13 +22,34 @@ fn signed_by_ben(request: String) -> Result<[String; 1]> {
 
 #[test]
 fn promotion() -> Result<()> {
-    let (ann, key) = (open(".pleiad")?, ".pleiad/app/keys/orders.key");
+    let (ann, key) = (open(".pleiad")?, "billing/orders");
     ann.stage(key, "billing", "billing-v2", &read("v2.profile"))?;
     let review = ann.review(key, "billing-v2")?;
     assert!(ann.promote(&review, &[]).unwrap_err().is_denied());
     ann.promote(&review, &signed_by_ben(ann.request_promotion(&review)?)?)?;
     let logs = ann.audit(key, None)?;
     assert!(logs[0]["entries"].as_array().unwrap().iter().any(|e| e["op"] == "promote" && e["error"].is_null()));
+    Ok(())
+}
+
+#[test]
+fn data_owner() -> Result<()> {
+    let (ann, alice) = (open(".pleiad")?, open("alice")?);
+    let (first, template, descriptor) = (read("alice.grant"), read("notes-v2.json"), read("alice.key").into_bytes());
+    let sign = |who: &Client, draft: &str| {
+        who.sign_grant(draft, who.show_grant(draft, None)?["statement_sha256"].as_str().unwrap(), None)
+    };
+    let draft = ann.amend_grant(&first, Some(&template), None)?;
+    let shown = alice.show_grant(&draft, Some(&first))?;
+    assert!(shown["serial"] == 2 && shown["changes"].is_string() && shown["readers"][0].is_string());
+    assert_eq!(code(sign(&ann, &draft)), "GRANT_OWNER");
+    let grant = sign(&alice, &draft)?;
+    assert_eq!(ann.apply_grant(&grant, &descriptor)?, 3);
+    assert_eq!(code(ann.apply_grant(&first, &descriptor)), "GRANT_OUTDATED");
+    assert_eq!(code(ann.open_owner_key(&grant, b"")), "CALL_ARGUMENT");
+    fs::write("alice.grant", grant).unwrap();
+    let other = sign(&ann, &ann.draft_grant(&template, "note", "aes256_gcm", None)?)?;
+    assert_eq!(code(ann.open_owner_key(&other, &descriptor)), "GRANT_OTHER");
     Ok(())
 }
 
