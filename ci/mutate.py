@@ -28,7 +28,7 @@ SAMPLE, SITUATIONS, CHANGED, PATIENCE = 120, 4000, 60, 120
 DRIVER = 'tests/policy/policy_driver'
 # A mutant's run ends with the first test that notices it, so the quickest come first.
 TESTS = ('tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/test_tee_profiles',
-         'tests/unit/test_team_policy',
+         'tests/unit/test_team_policy', 'tests/unit/test_data_owner',
          'tests/unit/test_transfer_policy', 'tests/unit/test_change', 'tests/kat/kat_claims', 'tests/unit/test_release',
          'tests/unit/test_staged', DRIVER, 'tests/unit/test_vault_change', 'tests/unit/test_vault_config', 'tests/unit/test_counter')
 LIMIT = {}  # seconds of a processor for each test: five times what it takes here without a mutant

@@ -117,15 +117,18 @@ static pl_err draft_next(struct pl_data_grant *out, const struct pl_data_grant_s
                    pl_data_owner_principal(previous.policy), PL_LIT("{}"));
 }
 
-/* Whether a rule allows some use that the key's type has. */
-static bool is_usable(const struct pl_data_grant *g)
+static pl_err check_usable(const struct pl_policy *p)
 {
+    const struct pl_type_row *type = pl_type_row(pl_policy_data_owner(p)->type);
     uint64_t allowed = 0;
-    for (size_t i = 0; i < pl_policy_rules(g->policy); i++) {
-        const struct pl_rule_info rule = pl_policy_rule(g->policy, i);
+    for (size_t i = 0; i < pl_policy_rules(p); i++) {
+        const struct pl_rule_info rule = pl_policy_rule(p, i);
         allowed |= rule.deny ? 0 : rule.ops;
     }
-    return allowed & pl_type_row(g->terms->type)->uses;
+    if (allowed & type->uses)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
+                          "the template allows no use of a key of the type %s", type->word);
 }
 
 pl_err pl_data_grant_draft(struct pl_hsm_result **out, const struct pl_data_grant_spec *spec)
@@ -136,10 +139,7 @@ pl_err pl_data_grant_draft(struct pl_hsm_result **out, const struct pl_data_gran
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(s.previous.n ? draft_next(&draft, &s) : draft_first(&draft, &s));
-    if (s.policy.n && !is_usable(&draft))
-        return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
-                              "the template allows no use of a key of the type %s",
-                              pl_key_type_word(draft.terms->type));
+    PL_TRY(s.policy.n ? check_usable(draft.policy) : PL_OK);
     return deliver(out, &draft);
 }
 

@@ -1,6 +1,7 @@
 #include "vault/data_owner.h"
 #include "policy/rights.h"
 #include "vault/ops/ops.h"
+#include "vault/register.h"
 
 #include <string.h>
 
@@ -46,10 +47,8 @@ static pl_err check_template(const struct pl_turn *t, struct pl_crypto *c)
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_TRY(pl_data_owner_template_sha256(c, digest, t->policy->policy));
-    for (size_t i = 0; i < t->roster->m.policies.n; i++)
-        if (memcmp(t->roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0)
-            return PL_OK;
-    return PL_FAIL(GRANT_TEMPLATE);
+    PL_REQUIRE(pl_roster_template(t->roster, digest), GRANT_TEMPLATE);
+    return PL_OK;
 }
 
 static pl_err check_generated(struct pl_turn *t, const struct pl_env *env,
@@ -186,7 +185,8 @@ pl_err pl_prepare_relayed(struct pl_turn *t, const struct pl_env *env, struct pl
     PL_TRY(pl_policy_ref_load(&t->next, env->crypto, grant, &t->why));
     const struct pl_policy *next = t->next->policy;
     const struct pl_data_owner *terms = pl_policy_data_owner(next);
-    PL_REQUIRE(terms && memcmp(terms->key_id, pl_record_grant(t->record)->key_id, 32) == 0,
+    PL_REQUIRE(terms &&
+                   memcmp(terms->key_id, pl_policy_data_owner(t->policy->policy)->key_id, 32) == 0,
                GRANT_OTHER);
     PL_TRY(pl_data_owner_verify(env->crypto, next));
     PL_TRY(pl_data_owner_statement(&present, env->crypto, t->policy->policy));

@@ -66,7 +66,8 @@ def quorums_build(team, alice):
             alice.parcel, ann, source, other)
     alice.decides('--policy', team.template(V1))
     alice.copy(ann, source, other)
-    ok('once the owner agrees, it gets a copy and requests', alice.readable(first=other) and unwraps(ann, other, alice) == 1)
+    ok('once the owner agrees, it gets a copy and requests',
+       alice.readable(first=other) and unwraps(ann, other, alice) == 1)
     alice.decides('--policy', team.first)
     ok('without her consent, the application sends it nothing',
        alice.readable(first=other) and unwraps(ann, other, alice) == 1)
@@ -89,7 +90,7 @@ def sealed():
     quorums_build(team, alice)
 
 
-def weak_templates(team):
+def weak_templates(team, alice):
     def edited(path, value):
         part = template = json.loads(read(team.first))
         for name in path[:-1]:
@@ -97,26 +98,17 @@ def weak_templates(team):
         part[path[-1]] = value
         return team.file(template)
 
-    of_team = {'team': shown(team, team.first)['team']}
-    for path, value, word in [
-            (('vault_profiles', 'vault-1'), of_team, 'let the team read'),
-            (('vault_profiles',), {}, 'which vaults'),
-            (('lifecycle', 'recoverable'), True, 'let the team read'),
-            (('lifecycle', 'unlock'), of_team, 'only a data owner'),
-            (('lifecycle', 'sealed'), True, 'decides on each build'),
-            (('mutability', 'narrow'), {'by': ['auditors/admins']}, 'only the owner changes'),
-            (('staging',), {'by': ['auditors/admins']}, 'leave staging out'),
-            (('operations', 0, 'to'), ['apps/*', 'auditors/admins'], 'attested builds'),
-            (('principals', 'owner', 'team'), {'kind': 'team', **of_team}, 'one key'),
-            (('principals', 'owner', 'user', 'spki_sha256'), '11' * 32, 'all zeros'),
-            (('profiles', 'notes-v1', 'config_root'), 'same', 'config_root'),
-            (('data_owner', 'serial'), 1, 'incomplete')]:
-        fails(f'an owner does not sign a template with another {"/".join(map(str, path))}',
-              team.at('alice', 'grant', 'issue', '--name', 'note', '--policy', edited(path, value)), word)
+    of_team = edited(('vault_profiles', 'vault-1'), {'team': shown(team, team.first)['team']})
+    fails("an owner does not sign a sealed template with the roster's builds",
+          team.at('alice', 'grant', 'issue', '--name', 'note', '--policy', of_team), 'let the team read')
+    unlockable = {**json.loads(read(of_team)), 'lifecycle': {'unlock': {'team': shown(team, team.first)['team']}}}
+    fails('or open their key to the team later',
+          team.at('alice', 'grant', 'amend', alice.grant, '--policy', team.file(unlockable)), 'GRANT_OTHER')
     for path, value, word in [
             (('profiles', 'notes-v1', 'debug'), True, 'debug mode'),
             (('profiles', 'notes-v1', 'tee'), 'custom-ours', 'adding a root'),
-            (('profiles', 'notes-v1', 'measurements'), {'signer': [{'mrsigner': '11' * 32, 'isv_prod_id': 1}]}, 'signing'),
+            (('profiles', 'notes-v1', 'measurements'), {'signer': [{'mrsigner': '11' * 32, 'isv_prod_id': 1}]},
+             'signing'),
             (('vault_profiles', 'vault-1', 'memory'), 'host_readable', 'reading its memory')]:
         readers = shown(team, edited(path, value))['readers']
         ok(f'the owner is told of a reader by {word}', len(readers) == 1 and word in readers[0], readers)
@@ -132,7 +124,8 @@ def creations(team, bob):
             {**request, 'policy': json.loads(read(team.first))})
     fails('nor does another build', User(team, 'carol').create(V2), 'GRANT_PROFILE')
     fails('nor an unapproved template', User(team, 'dave', team.template(V2)).create(V2), 'GRANT_TEMPLATE')
-    fails('nor a late grant', PasskeyUser(team, 'eve', create_until='2020-01-02T00:00:00Z').create(), 'STATEMENT_EXPIRED')
+    fails('nor a late grant', PasskeyUser(team, 'eve', create_until='2020-01-02T00:00:00Z').create(),
+          'STATEMENT_EXPIRED')
     fails('nor one that deletes', PasskeyUser(team, 'fay', state='deleted').create(), 'freezes or deletes')
     fails('a descriptor is not overwritten', bob.create(), 'FILE_EXISTS')
 
@@ -174,22 +167,27 @@ def forgeries(team, alice, bob):
             ('for another key of the owner', bob.signed(serial=2, nonce='A' * 22), 'grant-other'),
             ('of another owner', PasskeyUser(team, 'eve', nonce=bob.terms['nonce']).signed(serial=2), 'grant-other'),
             ('with the same serial', bob.signed(state='frozen'), 'grant-outdated')]:
-        refused('a vault refuses a grant ' + name, word, ann.call, vault, bob.route + '/policy', {'policy': grant}, 'PUT')
+        refused('a vault refuses a grant ' + name, word, ann.call, vault, bob.route + '/policy', {'policy': grant},
+                'PUT')
     team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'known', '--threshold', '1', '--exportable')
     holder, handle = copies(HOME + '/keys/known.key').popitem()
     refused("a key of the team cannot become an owner's", 'grant-required', ann.call, holder, f'keys/{handle}/policy',
             {'policy': bob.signed()}, 'PUT', version=1)
     for route, method in ('/freeze', 'POST'), ('/rotate', 'POST'), ('', 'DELETE'):
-        refused(f'an administrator cannot {route[1:] or "delete"} it', '"denied"', ann.call, vault, bob.route + route, {}, method)
+        refused(f'an administrator cannot {route[1:] or "delete"} it', '"denied"', ann.call, vault, bob.route + route,
+                {}, method)
     refused('or hand it over', 'grant-required', ann.seal, bob.handle, vault, bob.spare(ann), 'hand_over')
     shutil.copy('alice/owner.pem', 'alice/identity.pem')
     refused('even the owner changes one copy only by a grant', 'grant-required', team.courier('alice').call,
             alice.holders[0], alice.route + '/freeze', {})
-    fails("only the owner amends a grant", team.at('carol', 'grant', 'amend', alice.grant, '--state', 'frozen'), 'GRANT_OWNER')
+    fails("only the owner amends a grant", team.at('carol', 'grant', 'amend', alice.grant, '--state', 'frozen'),
+          'GRANT_OWNER')
     wrap = 'wrap', '--anchor', alice.grant, '--key'
     fails("another owner's descriptor is refused", team.at(V1, *wrap, bob.descriptor), 'GRANT_OTHER')
-    fails("and so is another owner's handle", team.at(V1, *wrap, team.file({**alice.about, 'handle': bob.handle})), 'DENIED')
-    fails("an owner's key does not pass for one of the team", team.at(V1, 'wrap', '--key', bob.descriptor), 'GRANT_REQUIRED')
+    fails("and so is another owner's handle", team.at(V1, *wrap, team.file({**alice.about, 'handle': bob.handle})),
+          'DENIED')
+    fails("an owner's key does not pass for one of the team", team.at(V1, 'wrap', '--key', bob.descriptor),
+          'GRANT_REQUIRED')
 
 
 def states(team, alice):
@@ -213,13 +211,14 @@ def states(team, alice):
     ok('the owner takes the deletion back, for the new build only', alice.readable(V2) and not alice.readable(V1))
     items = [[key for key in maintainer.call(source, f'keys?details={n}')['keys'] if key['handle'] == alice.handle][0]
              for n in (1, 2)]
-    ok('a list has the serial on request', 'data_owner' not in items[0] and items[1]['data_owner'][0]['serial'] == 4, items)
+    ok('a list has the serial on request', 'data_owner' not in items[0] and items[1]['data_owner'][0]['serial'] == 4,
+       items)
 
 
 def guards():
     team = Provider('--sealed')
     alice, bob = User(team, 'alice').enrol(), PasskeyUser(team, 'bob').enrol()
-    weak_templates(team)
+    weak_templates(team, alice)
     creations(team, bob)
     forgeries(team, alice, bob)
     one_key(team)
@@ -238,7 +237,8 @@ def trust():
     bob = PasskeyUser(team, 'bob').enrol()
     new = add_vault(team, '--sealed')
     ann, source = team.courier(), bob.holders[0]
-    ok('a new host with the same build needs no owner', bob.copy(ann, source, new) == 'active' and bob.readable(first=new))
+    ok('a new host with the same build needs no owner',
+       bob.copy(ann, source, new) == 'active' and bob.readable(first=new))
     earlier = {'offer': ann.call(bob.spare(ann), 'import-key'), 'vault_id': bob.spare(ann)}
     create = json.loads(read(HOME + '/config.json'))['config']['create']
     reconfigure(team, '--with', team.file({'create': {**create, 'keys_per_owner': 1}}))
@@ -262,7 +262,8 @@ def unlockable():
                     ('alice', 'grant', 'issue', '--policy', team.first, '--name', 'other')):
         done = team.at(*command)
         ok(f'{command[1]} {command[2]} says who could read the data',
-           all(f"team's {who} could read the data" in done.stderr for who in ('administrators', 'custodians')), said(done))
+           all(f"team's {who} could read the data" in done.stderr for who in ('administrators', 'custodians')),
+           said(done))
     consent(team, alice, bob)
     bob.amend(state='frozen').relay()
     team.does('ann', 'constellation', 'backup', 'backups')

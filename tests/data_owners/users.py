@@ -28,7 +28,8 @@ class Provider(Reference):
     def set_up(self, *options):
         super().set_up(*options)
         for build in V1, V2:
-            write(build + '.profile', self.does('ann', 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD))
+            write(build + '.profile',
+                  self.does('ann', 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD))
         self.first = self.template(V1)
         self.approve(self.first)
 
@@ -113,7 +114,8 @@ class PasskeyUser(User):
 
     def signed(self, template=None, origin=ORIGIN, **terms):
         grant = json.loads(read(template or self.team.first))
-        grant['principals']['owner']['user'] = {'kind': 'passkey', 'rp_id': RP_ID, 'origins': [ORIGIN], **self.credential}
+        grant['principals']['owner']['user'] = {'kind': 'passkey', 'rp_id': RP_ID, 'origins': [ORIGIN],
+                                                **self.credential}
         grant['data_owner'].update(self.terms, **terms, proof='')
         statement = {'policy_sha256': hashlib.sha256(canonical({**grant, 'salt': ''})).hexdigest(),
                      'typ': 'pleiad-data-grant-1'}
@@ -122,7 +124,8 @@ class PasskeyUser(User):
         data = hashlib.sha256(RP_ID.encode()).digest() + b'\x05' + bytes(4)
         signature = self.key.sign(data + hashlib.sha256(client).digest(), ec.ECDSA(hashes.SHA256()))
         grant['data_owner']['proof'] = {'passkey': {
-            **self.credential, 'authenticator_data': b64u(data), 'client_data': b64u(client), 'signature': b64u(signature)}}
+            **self.credential, 'authenticator_data': b64u(data), 'client_data': b64u(client),
+            'signature': b64u(signature)}}
         return grant
 
     def amend(self, template=None, **terms):

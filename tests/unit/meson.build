@@ -15,6 +15,7 @@ unit_tests = {
   'tee_profiles': [],
   'team_policy': [],
   'transfer_policy': [],
+  'data_owner': [],
   'jwt': [],
   'statement': [],
   'tee': [tee_dep],
