@@ -36,6 +36,7 @@ pl_err pl_data_grant_parse(struct pl_data_grant *out, struct pl_span text, const
 pl_err pl_data_grant_read(struct pl_data_grant *out, struct pl_span text)
 {
     PL_TRY(pl_data_grant_parse(out, text, "the grant"));
+    PL_ASSERT(out->terms);
     return pl_hsm_explain(pl_data_owner_verify(out->crypto, out->policy),
                           "the grant lacks its owner's signature, or was changed afterwards");
 }
@@ -82,7 +83,7 @@ pl_err pl_owned_key_load(struct pl_hsm_key *key, struct pl_span grant, const cha
     struct pl_data_grant g PL_CLEANUP(pl_data_grant_free) = {0};
     const size_t places = key->hsm->places;
     const struct pl_place *place = key->hsm->place;
-    struct pl_owned_key owned;
+    struct pl_owned_key owned = {0};
     uint64_t first = 0;
     PL_TRY(pl_data_grant_read(&g, grant));
     PL_TRY(pl_data_grant_check_team(&g, key->hsm));

@@ -202,8 +202,6 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
     /* A missing key and a stranger take the same way to the same answer, which the rules of no
      * policy delay: without a principal or a consent they would allow nothing. */
     PL_REQUIRE(birth || t->principal || (t->facts.consent && !t->call.explain), DENIED);
-    if (t->next && pl_turn_relays_grant(t))
-        return pl_decide_relayed(t);
     bool update = t->next && t->asked == PL_OP_UPDATE_POLICY;
     if (update && t->answered)
         return pl_check_repeated(t);
@@ -293,7 +291,7 @@ static pl_err judge(struct pl_vault *v, struct pl_turn *t, uint64_t *index, uint
         *index = done_by(t);
         *last = t->record->last; /* what it is now, nobody may undo */
     }
-    return decide(v, t);
+    return t->next && pl_turn_relays_grant(t) ? pl_decide_relayed(t) : decide(v, t);
 }
 
 /* ---- writing it down ---- */
