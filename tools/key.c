@@ -349,7 +349,8 @@ static pl_err name_key(struct tool *t, const struct job *j, const struct pl_reco
     PL_REQUIRE(info, NO_MEMORY);
     pl_err e = pl_descriptor_verify(info, j->j.app, o);
     if (e == PL_OK)
-        tool_note(t, "the key is called %s", info->name);
+        tool_note(t, "the key is called %s",
+                  pl_team_key_name((char[PL_HSM_NAME_MAX + 1]){0}, info->name));
     if (e == PL_OK && info->k > 1 &&
         strcmp(pl_hsm_descriptor_type(o->descriptor, o->descriptor_bytes), "raw_share") != 0)
         tool_note(t, "it is a %u-of-%zu threshold key; `pleiad drill` checks its members' shares",

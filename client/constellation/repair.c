@@ -8,6 +8,7 @@
 #include "client/split.h"
 #include "client/vault_list/team.h"
 #include "pleiad/repair.h"
+#include "pleiad/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -124,6 +125,8 @@ static void report_error(struct job *j, const char *what, const struct pl_left *
     if (denied && j->item->key.threshold && *j->repair->inventory->summary.member &&
         !is_administrator(j->repair->inventory))
         snprintf(text, sizeof(text), "%sask an administrator to run `pleiad repair --all`", what);
+    else if (denied && maker && !j->item->key.threshold && strcmp(maker, PL_MAKER_APPLICATION) == 0)
+        snprintf(text, sizeof(text), "%sits application must run `pleiad key reshare`", what);
     else if (denied && maker && !j->item->key.threshold)
         snprintf(text, sizeof(text),
                  "%sthat needs the right to read it; run `pleiad repair --all` as %s", what,
@@ -257,6 +260,22 @@ static void exchange_cards(struct job *j, const struct pl_descriptor *d)
     pl_hsm_enter();
 }
 
+/* An application of an earlier release makes one copy, whatever its template says. A repair adds
+ * none, because the application would not find them without the new descriptor. */
+static void report_single_copy(struct job *j, const struct pl_custody *c)
+{
+    const struct pl_plan *p = &c->plan;
+    char text[PL_DETAIL_SIZE];
+    if (!p->of_team || c->order.name || j->repair->order.changes_only || pl_is_removal(p->state) ||
+        p->kind != PL_KIND_REPLICAS || p->copies != 1 || p->limit <= 1 || j->event.left)
+        return;
+    snprintf(text, sizeof(text),
+             "it has 1 of the %u replicas in its policy; run `pleiad key replicate`, and give its "
+             "user the new descriptor",
+             p->limit);
+    report(j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(REPLICA_LAGS));
+}
+
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
@@ -304,6 +323,7 @@ static pl_err repair_key(struct job *j, const char *key)
         report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key", NULL);
     else
         report_left(j, c);
+    report_single_copy(j, c);
     return removed ? PL_OK : pl_store_leftovers(&c->run->files, c->path, report_claimed, j);
 }
 
@@ -336,7 +356,9 @@ static pl_err repair_value(struct job *j, const char *name)
 
 static pl_err run_job(struct pl_each_key *each, const char *key)
 {
-    struct job j = {.repair = each->arg, .event = {.key = key, .keys = each->total}};
+    char shown[PL_HSM_NAME_MAX + 1];
+    struct job j = {.repair = each->arg,
+                    .event = {.key = pl_team_key_name(shown, key), .keys = each->total}};
     const bool is_value = pl_kv_name_kind(pl_span_str(key)) == PL_KV_PART;
     j.item = find_item(j.repair->inventory, key, is_value);
     if (is_out_of_reach(j.repair->inventory, j.item))

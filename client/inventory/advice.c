@@ -112,6 +112,8 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
         say(p, "", "%s; it is unavailable, and cannot be repaired until more vaults serve", what);
     else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)
         say_outside(p, e, what);
+    else if (reader && strcmp(reader, PL_MAKER_APPLICATION) == 0)
+        say(p, "", "%s; its application must reshare it with `pleiad key reshare`", what);
     else if (reader && !*reader)
         say(p, "",
             "%s; its writer has left the team, so only a new member with the same name and groups, "

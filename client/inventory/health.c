@@ -2,6 +2,7 @@
 #include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
 #include "client/vault_list/list.h"
+#include "pleiad/team.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -112,6 +113,8 @@ void pl_health_cleanup(struct pl_health **h) { pl_health_free(*h); }
 
 pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const char *name)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
+    name = pl_team_key_name(shown, name);
     *out = pl_health_alloc(h, sizeof(**out));
     PL_REQUIRE(*out, NO_MEMORY);
     (*out)->key = (struct pl_key_health){.name = pl_health_text(h, "%s", name),

@@ -12,6 +12,9 @@
 #include "client/records/wanted.h"
 #include "pleiad/inventory.h"
 
+/* The `maker` of what an application has recorded. No member's name has a space. */
+#define PL_MAKER_APPLICATION "its application"
+
 enum { PL_HEALTH_VAULTS_MAX = 1024 };
 
 /* How a vault is asked for its copies. */

@@ -212,6 +212,8 @@ static void set_maker(struct pl_health_entry *e, struct pl_sources *s, const str
 {
     const struct pl_roster_member *maker = pl_register_member(&s->reader->reg, v->maker);
     e->key.maker = maker ? pl_health_text(s->report, "%s", maker->name) : "";
+    if (pl_maker_is_application(v->maker))
+        e->key.maker = PL_MAKER_APPLICATION;
     e->by_admin = maker && maker->role == PL_API_ROLE_ADMIN;
 }
 

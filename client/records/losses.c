@@ -3,6 +3,7 @@
 #include "client/records/bundle.h"
 #include "client/records/kv_entry.h"
 #include "client/vault_list/team.h"
+#include "pleiad/team.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -167,6 +168,8 @@ struct pl_loss_versions pl_loss_versions(const struct pl_api_loss_item *item)
 static const struct pl_api_loss_item *find(const struct pl_losses *l, const char *name, bool path,
                                            uint32_t version)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
+    name = path ? name : pl_team_key_name(shown, name);
     for (size_t i = 0; l && name && i < l->m.items.n; i++) {
         const struct pl_api_loss_item *item = &l->m.items.v[i];
         const bool gone =
@@ -276,6 +279,13 @@ static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const cha
     const struct pl_api_loss_item *item = find(l, key->name, false, 0);
     if (item && !item->first)
         return say_lost(key->hsm->waits_for_restore ? PL_FAIL(RESTORE_LOST) : e, l, item);
+    if (!l && pl_err_code(e) == PL_E_DENIED)
+        return pl_hsm_explain(
+            e,
+            "%s no longer in the team, and either no copy remains or this "
+            "caller is refused; `pleiad status` shows a loss, which only a "
+            "backup can undo (%.600s)",
+            key->replicas == 1 ? "the key's only vault is" : "the key's vaults are", detail);
     if (!l || !l->m.has_backup || pl_err_code(e) == PL_E_STATE)
         return pl_hsm_explain(e, "%s", detail);
     pl_time_format(date, l->m.backup);

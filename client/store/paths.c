@@ -54,7 +54,9 @@ pl_err pl_hsm_folder_find(char out[PL_HSM_PATH_SIZE], bool *out_named, const cha
                           const char *name_or_path)
 {
     pl_hsm_enter();
-    const bool is_path = name_or_path && strchr(name_or_path, '/') && pl_file_there(name_or_path);
+    struct stat file;
+    const bool is_path = name_or_path && strchr(name_or_path, '/') &&
+                         stat(name_or_path, &file) == 0 && !S_ISDIR(file.st_mode);
     *out_named = folder && !is_path &&
                  pl_store_path(out, folder, name_or_path, PL_STORE_KEY) == PL_OK &&
                  pl_file_there(out);

@@ -3,6 +3,7 @@
 #include "client/unlock/restore_report.h"
 #include "client/lifecycle/roster_display.h"
 #include "client/vault_list/team.h"
+#include "pleiad/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +26,8 @@ pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item)
         PL_REQUIRE(more, NO_MEMORY);
         list->item = more;
     }
-    char *name = strdup(item.name);
+    char shown[PL_HSM_NAME_MAX + 1];
+    char *name = strdup(item.path ? item.name : pl_team_key_name(shown, item.name));
     PL_REQUIRE(name, NO_MEMORY);
     item.name = pl_health_make_text(name);
     list->item[list->n++] = item;
@@ -81,7 +83,9 @@ static void condense(struct pl_loss_list *list)
 const struct pl_health_entry *pl_inventory_find(const struct pl_health *h, const char *name,
                                                 bool is_path)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     size_t at = 0;
+    name = is_path ? name : pl_team_key_name(shown, name);
     for (size_t end = h->entries; at < end;) {
         const size_t middle = at + (end - at) / 2;
         if (strcmp(h->entry[middle]->key.name, name) < 0)

@@ -625,6 +625,8 @@ struct transfer_request {
     struct pl_wr uses;
 };
 void pl_release_uses(struct pl_turn *t);
+/* Returns `e`. A caller who may be told the reason gets `cause` as its detail. */
+PL_CHECKED pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause);
 
 /* update.c: reads what the new policy changes, for a principal; act.params was filled before. Then
  * under the mutex: is it the version that stands, and who will the key's owners be? */
@@ -653,6 +655,8 @@ struct number {
     int64_t at_s; /* 0: not known */
     enum pl_code code;
     enum pl_op op;
+    uint64_t denial;       /* with DENIED: its first causes (policy/denial.h), or zero */
+    enum pl_code mismatch; /* or else why the caller's evidence matched no profile */
     unsigned who;
     uint8_t caller[3];
 };

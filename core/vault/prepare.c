@@ -1,6 +1,7 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
+#include "vault/application.h"
 #include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
@@ -236,7 +237,7 @@ static pl_err could_cover(const struct pl_turn *t, const struct pl_statement *s)
 }
 
 /* A first look, so that nobody from outside makes the vault compile policies: commit decides. */
-static pl_err could_create(const struct pl_turn *t)
+static pl_err could_create(struct pl_turn *t)
 {
     if (t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256) ||
         pl_team_could_create(t))
@@ -246,7 +247,12 @@ static pl_err could_create(const struct pl_turn *t)
         if (s->typ != PL_TYP_APPROVAL && pl_config_lists(t->config, s->signer.authenticator))
             return could_cover(t, s);
     }
-    return PL_FAIL(CREATE_DENIED);
+    PL_REQUIRE(t->roster, CREATE_DENIED);
+    return pl_turn_refuse(t, PL_FAIL(CREATE_DENIED),
+                          t->peer.claims ? PL_UNAPPROVED
+                                         : "the caller is no creator of the team, and presents no "
+                                           "evidence; run the application in its TEE, or ask an "
+                                           "administrator for `pleiad team add --role creator`");
 }
 
 /* Keys are often created in series, with one policy. */

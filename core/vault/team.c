@@ -243,14 +243,6 @@ static void note_provenance(struct pl_turn *t, const struct pl_env *env,
         memcpy(p->policy, approved, strlen(approved));
 }
 
-static pl_err refuse_consent(struct pl_turn *t, const char *cause)
-{
-    struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
-    pl_wr_str(&w, cause ? cause : "");
-    t->why.text[w.n] = 0;
-    return PL_FAIL(TEAM_CONSENT);
-}
-
 /* Anybody can seal a parcel with a handle and material of their choice, so only a vault of the team
  * can say that one holds the team's key. */
 pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct pl_api_create *m)
@@ -277,6 +269,6 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     t->team_consents = consents;
     /* The configuration may let another owner create a key that names the team too. */
     if (!consents && owner == pl_policy_group(p, PL_GROUP_OWNER))
-        return refuse_consent(t, cause);
+        return pl_turn_refuse(t, PL_FAIL(TEAM_CONSENT), cause ? cause : "");
     return m->kv ? pl_kv_key_mark(t, approved ? digest : NULL) : PL_OK;
 }

@@ -244,6 +244,14 @@ static void explain(struct pl_turn *t, struct pl_told *told)
         explain_state(t);
 }
 
+pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
+{
+    struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
+    pl_wr_str(&w, cause);
+    t->why.text[w.n] = 0;
+    return e;
+}
+
 struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
 {
     enum pl_code code = pl_err_code(e);

@@ -1,6 +1,6 @@
-/* overwrite_record FOLDER NAME [--pin]: makes standard input the payload of a team's record, as a
- * member's faulty program could. */
-#include "client/records/register.h"
+/* overwrite_record FOLDER NAME [--pin | ANCHOR POLICY]: makes standard input the payload of a
+ * team's record, as a member's faulty program could, or with a policy an application's. */
+#include "client/records/application.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,11 +24,18 @@ int main(int argc, char **argv)
     static uint8_t input[PL_LIMIT_RECORD_BYTES];
     struct pl_hsm *hsm;
     const bool pin = argc == 4 && strcmp(argv[3], "--pin") == 0;
-    if (argc != 3 + pin ||
-        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true)) != PL_OK)
+    const char *anchor = argc == 5 ? argv[3] : NULL, *policy = anchor ? argv[4] : "";
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
+    if ((!anchor && argc != 3 + pin) ||
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .anchor = anchor,
+                                         .as_owner = !anchor)) != PL_OK ||
+        pl_acting_begin(&as, hsm->app, hsm->anchor, (struct pl_bytes){policy, strlen(policy)}) !=
+            PL_OK)
         return 2;
     const pl_err e =
         overwrite(hsm, argv[2], pl_span(input, fread(input, 1, sizeof(input), stdin)), pin);
+    if (anchor)
+        puts(pl_error_name(e));
     pl_hsm_close(hsm);
     return e != PL_OK;
 }

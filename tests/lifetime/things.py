@@ -325,20 +325,25 @@ class Disk(Attested):
         self.follow_up(admin)
 
 
-class ApplicationKey(Attested, ThresholdCipher):
-    suffix, omissions = '.key', ('create',)
+class ApplicationKey(Attested, Cipher):
+    """The application keeps its descriptor to itself, and everybody else uses the recorded name."""
+    suffix = '.key'
+    follow_up = Thing.follow_up
+
+    def __init__(self, *args, **more):
+        super().__init__(*args, **more)
+        self.key = self.label = 'encryption/' + self.name
+        self.derives = '--replicas' not in self.options
+
+    def descriptor(self):
+        return self.name + self.suffix
 
     def create(self):
-        self.team.main(self.user, 'key', 'create', '--name', self.name, '--descriptor', self.key, *self.options)
+        self.team.main(self.user, 'key', 'create', '--name', self.name, '--descriptor', self.descriptor(),
+                       *self.options)
 
-    def follow_up(self, admin):
-        if 'threshold' not in json.loads(read(self.key)):  # The team of release 0.2.0 has no default threshold.
-            self.team.does(admin, 'key', 'replicate', '--key', self.key)
-        super().follow_up(admin)
-
-    def repair(self, admin):
-        self.team.does(admin, 'repair', '--key', self.key)
-        super().follow_up(admin)
+    def verify(self, result):
+        self.expect(self.team.does(self.user, 'unwrap', '--key', self.descriptor(), input=result[1]), result[0])
 
 
 class DataOwnersKey(ApplicationKey):
@@ -469,5 +474,6 @@ THINGS = {  # the class, and the options of its creation
     'kv-secret': (KvSecret, ''),
     'login-role': (LoginRole, ''),
     'application-key': (ApplicationKey, '--type aes256_gcm --grant ' + policy('encryption')),
+    'application-replicas': (ApplicationKey, '--type aes256_gcm --replicas 3 --grant ' + policy('encryption')),
     'data-owners-key': (DataOwnersKey, '--type aes256_gcm'),
 }

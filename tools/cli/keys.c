@@ -6,10 +6,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* A name has none of these characters, but the path of a descriptor may. */
+/* A name has none of these characters, but the path of a descriptor may. A slash alone does not
+ * make a path, since the name of an application's key has one. */
 static bool has_syntax(const char *value, const char *characters)
 {
-    return strpbrk(value, characters) && !strchr(value, '/') && !tool_exists(value);
+    return strpbrk(value, characters) && *value != '/' && *value != '.' && !tool_exists(value);
 }
 
 bool tool_key_is_pattern(const char *item) { return has_syntax(item, "*?["); }
