@@ -1,5 +1,6 @@
 /* Reports as JSON; pleiad-drill(1) and pleiad-status(1) list the members. */
 #include "client/inventory/health.h"
+#include "client/store/app_names.h"
 
 enum { JSON_BYTES = 1 << 30 };
 
@@ -60,6 +61,9 @@ pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *ke
     put_text(&j, "custody", key->custody);
     put_number(&j, "margin", key->margin);
     put_text(&j, "name", key->name);
+    char stored[PL_HSM_NAME_MAX + 1];
+    if (!key->is_path && !key->outside && pl_app_name_stored(stored, key->name) == stored)
+        put_text(&j, "stored_name", stored);
     put_number(&j, "needed", key->needed);
     put_text(&j, "operation", key->operation);
     put_number(&j, "ready", key->ready);

@@ -57,6 +57,10 @@ static void add_item(json_t *keys, const struct pl_key_health *item)
 {
     struct pl_hsm_result *result = NULL;
     json_t *row = pl_health_json(&result, item) == PL_OK ? json_of(result) : NULL;
+    if (json_object_get(row, "stored_name")) { /* a route cannot have the slash of NAME/KEY */
+        json_object_set(row, "label", json_object_get(row, "name"));
+        json_object_set(row, "name", json_object_get(row, "stored_name"));
+    }
     json_object_set_new(row, "named", json_boolean(!item->is_path && !item->outside));
     json_object_set_new(row, "not_backed_up", json_boolean(item->not_backed_up));
     json_array_append_new(keys, row);

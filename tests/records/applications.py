@@ -147,11 +147,12 @@ def maintained(team):
         return all(now[name]['margin'] >= 1 for name in ('encryption/orders', 'signing/invoices', 'secret/token'))
     team.does(APP, 'key', 'split', '--dir=one', '--name=token', '--grant', policy('secret'), input='a token')
     blob = team.does(APP, 'wrap', '--dir=one', '--key=orders', input='order 1')
-    create(team, 'one', 'single', 'p256', 'signing', '--replicas=1', '--descriptor=single.key').check_returncode()
+    holders = [vault['vault_id'] for vault in json.loads(read('two/keys/invoices.key'))['vaults']]
+    create(team, 'one', 'single', 'p256', 'signing', '--vault', holders[0], '--descriptor=single.key')
     refused('a repair reports a single copy', team.at('ann', 'repair', '--key', 'single.key'), '1 of the 3 replicas')
     team.start_maintainer()
     ok('the maintainer backs them up', eventually(lambda: 'AT RISK' not in team.at('ann', 'status').stdout))
-    for number in [vault['number'] for vault in vaults().values()]:
+    for number in [vault['number'] for vault_id, vault in vaults().items() if vault_id in holders]:
         team.does('ann', 'dev', 'up', '--replace', str(number))
         ok(f'it repairs them after the loss of vault {number}', eventually(is_whole), team.at('ann', 'status').stdout)
     ok('machines that were off throughout still use them',

@@ -125,7 +125,7 @@ const hiddenKeys = ({ keys, summary }) => keys.some(isHidden) && notice('plain',
     : ['The owner lets it see them with ', el('code', '', 'pleiad console --add-auditor')], '.');
 
 /** @param {KeyHealth} key */
-const itemName = ({ name, named }) => (named ? el('a', { href: `#/key/${name}` }, name) : name);
+const itemName = ({ name, named, label }) => (named ? el('a', { href: `#/key/${name}` }, label || name) : name);
 
 /** @param {Snapshot} snapshot */
 const keyTable = ({ keys, vaults }) => el('section', 'card flush', table(['Name', 'Custody', 'Held by vaults', 'Can still lose', 'Status'],

@@ -59,7 +59,7 @@ type Verdict = 'ok' | 'suspended' | 'degraded' | 'unavailable' | 'lost' | 'unkno
 interface Holder { vault_id: string; endpoint: string; ready: boolean; state: string; error: string; detail: string }
 interface KeyHealth {
   name: string; type: string; custody: string; status: string; warning: string;
-  class: string; verdict: Verdict; named: boolean; not_backed_up: boolean;
+  class: string; verdict: Verdict; named: boolean; label?: string; not_backed_up: boolean;
   needed: number; threshold: number; ready: number; margin: number; at_risk: boolean; repairable: boolean; vaults: Holder[];
   whole: boolean; vendors: string;
 }
