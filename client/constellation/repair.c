@@ -266,8 +266,9 @@ static void report_single_copy(struct job *j, const struct pl_custody *c)
 {
     const struct pl_plan *p = &c->plan;
     char text[PL_DETAIL_SIZE];
-    if (!p->of_team || c->order.name || j->repair->order.changes_only || pl_is_removal(p->state) ||
-        p->kind != PL_KIND_REPLICAS || p->copies != 1 || p->limit <= 1 || j->event.left)
+    if (!p->of_team || pl_store_is_named(c->path, c->name) || j->repair->order.changes_only ||
+        pl_is_removal(p->state) || p->kind != PL_KIND_REPLICAS || p->copies != 1 || p->limit <= 1 ||
+        j->event.left)
         return;
     snprintf(text, sizeof(text),
              "it has 1 of the %u replicas in its policy; run `pleiad key replicate`, and give its "

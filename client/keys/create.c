@@ -29,7 +29,7 @@ static pl_err open_record(struct pl_sync **out, struct pl_hsm *hsm,
     if (*out && pl_sync_is_current(*out))
         return PL_OK;
     const pl_err e = pl_sync_await(*out, hsm->deadline_ms);
-    if (pl_err_code(e) != PL_E_DENIED)
+    if (pl_err_code(e) != PL_E_DENIED || pl_acting_now())
         return e;
     pl_sync_close(out); /* the caller is no member, and the key's vault will judge the request */
     return PL_OK;

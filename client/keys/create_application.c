@@ -23,7 +23,7 @@ pl_err pl_application_begin_key(struct pl_acting *as, struct pl_hsm_key_spec *sp
     } else {
         as->application[0] = '\0';
     }
-    return PL_OK;
+    return pl_acting_find_existing(hsm);
 }
 
 size_t pl_application_replicas(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)

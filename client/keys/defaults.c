@@ -207,8 +207,8 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     if (s.grant.n && !key->grant && pl_is_application(key->hsm->app, key->hsm->anchor) &&
         !pl_app_name_split(NULL, key->name)) {
         pl_wr_str(&w, w.n ? "; " : "");
-        pl_wr_str(&w, "the team has no record of this key, because the vaults are too old or its "
-                      "name is too long; give its descriptor to `pleiad key track`");
+        pl_wr_str(&w, "the team has no record of this key, so nobody repairs it; give its "
+                      "descriptor to `pleiad key track`");
     }
     return w.n ? pl_result_of(out, &w, 0) : PL_OK;
 }

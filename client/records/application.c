@@ -1,4 +1,5 @@
 #include "client/records/application.h"
+#include "client/records/sync.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
 
@@ -114,6 +115,43 @@ bool pl_acting_create(struct pl_acting *as, const char *key, const char *descrip
     return true;
 }
 
+/* Whether this entry of roster `at` is the first to give the digest its name. */
+static bool is_new_name(const struct pl_chain *chain, size_t at, const struct pl_api_team_policy *p)
+{
+    struct pl_chain earlier = *chain;
+    earlier.n = at;
+    return !pl_chain_has_approved(&earlier, p->sha256, p->name);
+}
+
+pl_err pl_acting_find_existing(struct pl_hsm *hsm)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_acting *as = pl_acting_now();
+    const struct pl_anchor *anchor = hsm->anchor;
+    char name[PL_HSM_NAME_MAX + 1];
+    uint8_t digest[PL_SHA256_BYTES];
+    if (!as || !*as->name || pl_file_there(as->descriptor))
+        return PL_OK;
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_policy_common(c, digest, pl_wr_span(&as->policy)));
+    const struct pl_chain *chain = &anchor->list->chain;
+    for (size_t at = 0; at < chain->n; at++)
+        for (size_t i = 0; i < chain->roster[at]->m.policies.n; i++) {
+            const struct pl_api_team_policy *p = &chain->roster[at]->m.policies.v[i];
+            if (memcmp(p->sha256, digest, sizeof(digest)) != 0 ||
+                strcmp(p->name, as->application) == 0 || !is_new_name(chain, at, p) ||
+                !pl_app_name_join(name, pl_span_str(p->name), pl_app_name_split(NULL, as->name)))
+                continue;
+            const pl_err e = pl_sync_fetch(&found, hsm, name);
+            if (e == PL_OK)
+                memcpy(as->name, name, sizeof(name));
+            if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+                return e;
+        }
+    return PL_OK;
+}
+
 pl_err pl_acting_split(struct pl_acting *out, struct pl_split_order *order,
                        const struct pl_app *app)
 {
@@ -137,6 +175,8 @@ bool pl_application_record_of(char out_name[static PL_HSM_NAME_MAX + 1], const s
     }
     const bool keeps = pl_is_application(hsm->app, hsm->anchor) &&
                        pl_store_former_kind(descriptor) == PL_STORE_OTHER;
-    return keeps && read_name(out_name, descriptor, PL_STORE_KEY) &&
-           pl_app_name_split(NULL, out_name) && !pl_store_is_named(descriptor, out_name);
+    struct stat file; /* reading would drain a pipe, and writing would replace a link */
+    return keeps && lstat(descriptor, &file) == 0 && S_ISREG(file.st_mode) &&
+           read_name(out_name, descriptor, PL_STORE_KEY) && pl_app_name_split(NULL, out_name) &&
+           !pl_store_is_named(descriptor, out_name);
 }

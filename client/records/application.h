@@ -32,6 +32,9 @@ bool pl_acting_create(struct pl_acting *as, const char *key, const char *descrip
 /* Both steps for a split. Only a secret in a folder's keys/ gets a stored name. */
 PL_CHECKED pl_err pl_acting_split(struct pl_acting *out, struct pl_split_order *order,
                                   const struct pl_app *app);
+/* A team may approve one policy under several names, or rename it. If the key that this thread is
+ * creating exists under another of those names, that becomes its stored name. */
+PL_CHECKED pl_err pl_acting_find_existing(struct pl_hsm *hsm);
 
 /* Whether the caller is attested, and has no role in the team that lets it write records. */
 bool pl_is_application(const struct pl_app *app, const struct pl_anchor *anchor);

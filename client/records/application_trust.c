@@ -99,7 +99,8 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
     if (q->confirmed && (d->type != PL_KEY_RAW_SHARE || rest < d->m.k))
         return PL_OK;
     return pl_hsm_explain(q->failure,
-                          "%s/%s exists, but too few of its vaults describe it to this build",
+                          "%s/%s exists, but too few of its vaults describe it to this build; "
+                          "`pleiad key access` shows an administrator who may use it",
                           q->application, key);
 }
 

@@ -44,6 +44,14 @@ static bool is_cache(const struct pl_hsm *hsm, const char *folder)
             pl_store_cache_has(folder, PL_CACHE_DIRECTORY, ""));
 }
 
+/* An application fetches NAME/KEY into any folder, and never writes the record of a plain name. */
+static bool caches(const struct pl_hsm *hsm, const char *folder, const char *name)
+{
+    if (pl_app_name_split(NULL, name) && pl_is_application(hsm->app, hsm->anchor))
+        return true;
+    return !pl_acting_now() && is_cache(hsm, folder);
+}
+
 bool pl_sync_has_cache(const struct pl_hsm *hsm)
 {
     return hsm->folder && is_cache(hsm, hsm->folder);
@@ -150,8 +158,7 @@ pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const char *descri
     if (!pl_register_exists(hsm) || !descriptor)
         return PL_OK;
     const bool is_own = pl_application_record_of(name, hsm, descriptor);
-    if (!is_own && (!pl_store_locate(folder, name, descriptor) || !is_cache(hsm, folder) ||
-                    (pl_acting_now() && !pl_app_name_split(NULL, name))))
+    if (!is_own && !(pl_store_locate(folder, name, descriptor) && caches(hsm, folder, name)))
         return PL_OK;
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_crypto_new(&c));

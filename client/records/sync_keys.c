@@ -112,8 +112,9 @@ pl_err pl_app_sync_open(struct pl_app_sync *out, struct pl_app *app, const struc
         return PL_OK;
     pl_hsm_enter();
     PL_TRY(app->locked_in ? PL_OK : pl_hsm_borrow(&out->borrowed, app, anchor, NULL, 0));
-    return pl_sync_open(&out->record, out->borrowed ? out->borrowed : app->locked_in, descriptor,
-                        PATIENCE_MS);
+    struct pl_hsm *hsm = out->borrowed ? out->borrowed : app->locked_in;
+    PL_TRY(pl_acting_find_existing(hsm));
+    return pl_sync_open(&out->record, hsm, descriptor, PATIENCE_MS);
 }
 
 static pl_err tell(struct pl_app *app, pl_err e)
@@ -146,7 +147,7 @@ pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
 {
     PL_TRY(tell(app, pl_app_sync_open(out, app, anchor, descriptor)));
     const pl_err claimed = out->record ? claim(out->record, descriptor) : PL_OK;
-    if (pl_err_code(claimed) != PL_E_DENIED)
+    if (pl_err_code(claimed) != PL_E_DENIED || pl_acting_now())
         return tell(app, claimed);
     pl_sync_close(&out->record); /* the caller is no member */
     return PL_OK;

@@ -80,10 +80,11 @@ def administrators(team):
     must('openssl', 'genpkey', '-algorithm', 'ed25519', '-out', 'known.pem')
     team.does('ann', 'key', 'create', '--name', 'kek', '--type', 'aes256_gcm', '--replicas', '1')
     blob = team.does('ann', 'wrap', '--key', 'kek', input='known')
+    imports = 'import', '--type=ed25519', 'known.pem'
     for what, template, *command in (('a share', 'secret', 'split'),
                                      ('an exportable key', 'signing', 'create', '--type=p256', '--exportable'),
-                                     ('an import', 'signing', 'import', '--threshold=1', 'known.pem'),
-                                     ('an importing ceremony', 'signing', 'import', '--threshold=2', 'known.pem'),
+                                     ('an import', 'signing', *imports, '--threshold=1'),
+                                     ('an importing ceremony', 'signing', *imports, '--threshold=2'),
                                      ('a ticket', 'secret', 'create', '--type=wrapped_blob', '--kek=kek')):
         refused(f'an administrator is refused {what} under a template',
                 team.at('ann', 'key', *command, '--name=known', '--policy', policy(template), input=blob),
@@ -107,11 +108,22 @@ def separation(team):
             create(team, 'one', 'wide', 'p256', 'signing', '--replicas=4'), 'TRANSFER_REPLICAS')
     write(policy('twin'), team.does('ann', 'policy', 'new', 'signing', f'--app=twin={HOME}/app/billing.profile'))
     team.does('ann', 'team', 'add', '--policy', policy('twin'), 'twin', *team.quorum())
-    for name, words, *options in ('own', 'too few of its vaults'), ('twin', 'not created under', '--policy', policy('twin')):
+    for name, words, *options in (('own', 'too few of its vaults'),
+                                  ('twin', 'not created under', '--policy', policy('twin'))):
         team.does('ann', 'key', 'create', '--type=p256', '--name=app.signing..' + name, *options)
         refused(f"an application does not take an administrator's {name} key",
                 create(team, 'one', name, 'p256', 'signing'), words)
+        refused('nor does it split a secret of that name',
+                team.at(APP, 'key', 'split', '--dir=one', '--name', name, '--grant', policy('signing'), input='x'),
+                words)
         ok('and keeps no descriptor of it', not os.path.exists(f'one/keys/{name}.key'))
+
+
+def second_name(team):
+    team.does('ann', 'team', 'add', '--policy', policy('encryption'), 'second', *team.quorum())
+    done = create(team, 'late', 'orders', 'aes256_gcm', 'encryption', '--descriptor=again.key')
+    ok("a template's second name makes no second key", done.returncode == 0 and 'second/orders' not in items(team),
+       said(done))
 
 
 def faulty_application(team):
@@ -143,8 +155,9 @@ def library(team):
 
 def maintained(team):
     def is_whole():
-        now = items(team)
-        return all(now[name]['margin'] >= 1 for name in ('encryption/orders', 'signing/invoices', 'secret/token'))
+        status = team.status()
+        return (all(item['margin'] >= 1 for item in status['items'] if item['name'] != 'signing/single')
+                and all(piece['command'] != 'pleiad repair --all' for piece in status['advice']))
     team.does(APP, 'key', 'split', '--dir=one', '--name=token', '--grant', policy('secret'), input='a token')
     blob = team.does(APP, 'wrap', '--dir=one', '--key=orders', input='order 1')
     holders = [vault['vault_id'] for vault in json.loads(read('two/keys/invoices.key'))['vaults']]
@@ -160,17 +173,16 @@ def maintained(team):
        and team.does(APP, 'sign', '--dir=two', '--key=invoices', input='text')
        and team.does(APP, 'key', 'recover', '--dir=one', '--key=token') == 'a token')
     late = create(team, 'late', 'orders'), create(team, 'late', 'invoices', 'p256', 'signing')
-    team.at(APP, 'key', 'split', '--dir=late', '--name=token', '--grant', policy('secret'), input='another')
     ok('and so does a new machine', not any(done.returncode for done in late)
        and team.does(APP, 'unwrap', '--dir=late', '--key=orders', input=blob) == 'order 1'
-       and team.does(APP, 'key', 'recover', '--dir=late', '--key=token') == 'a token', list(map(said, late)))
+       and team.does(APP, 'key', 'recover', '--dir=late', '--key=secret/token') == 'a token', list(map(said, late)))
     refused('the loss of an only copy is named', team.at(APP, 'sign', '--key=single.key', input='x'), 'only vault')
 
 
 def test():
     team = Reference()
     racing(team)
-    long = library, maintained, administrators, separation, faulty_application
+    long = library, maintained, administrators, separation, second_name, faulty_application
     for part in long if '--long' in sys.argv else (refusals,):
         part(team)
 

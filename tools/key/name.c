@@ -49,6 +49,23 @@ static int fail_to_find(const struct tool *t, const char *name, pl_err e)
         tool_home_name(t));
 }
 
+static bool is_in_tee(void)
+{
+    struct pl_tee_device *tee;
+    if (getenv(PL_SIM_FD_ENV)) /* that connection can be opened only once */
+        return true;
+    const pl_err e = pl_tee_open(&tee, NULL);
+    pl_tee_close(tee);
+    return pl_err_code(e) != PL_E_TEE_NONE;
+}
+
+/* An application's folder need not have joined the team, since its anchor names that. */
+static bool may_have_records(const struct tool *t)
+{
+    return pl_team_is_folder(tool_home_name(t)) ||
+           (is_given(t, "anchor") && tool_exists(tool_home_name(t)) && is_in_tee());
+}
+
 static int resolve_key(struct tool *t)
 {
     static char path[PL_HSM_PATH_SIZE];
@@ -61,7 +78,7 @@ static int resolve_key(struct tool *t)
         return -1;
     pl_err e = pl_hsm_folder_find(path, &named, tool_home_name(t), tool_text(t, "key"));
     /* A team's key is fetched to its place once the command has connected. */
-    if (pl_err_code(e) == PL_E_NAME_UNKNOWN && pl_team_is_folder(tool_home_name(t)) &&
+    if (pl_err_code(e) == PL_E_NAME_UNKNOWN && may_have_records(t) &&
         pl_hsm_folder_file(path, tool_home_name(t), tool_text(t, "key"), "key") == PL_OK)
         e = PL_OK;
     return e == PL_OK ? tool_default(t, "descriptor", path)
@@ -80,16 +97,6 @@ static int resolve_container(struct tool *t)
         if (strcmp(t->given[i].opt->name, "descriptor") == 0)
             t->given[i].value = copy;
     return tool_luks_copy_descriptor(t, container, copy);
-}
-
-static bool is_in_tee(void)
-{
-    struct pl_tee_device *tee;
-    if (getenv(PL_SIM_FD_ENV)) /* that connection can be opened only once */
-        return true;
-    const pl_err e = pl_tee_open(&tee, NULL);
-    pl_tee_close(tee);
-    return pl_err_code(e) != PL_E_TEE_NONE;
 }
 
 /* Looks at the PEM label and the first header. */
