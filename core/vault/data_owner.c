@@ -5,14 +5,6 @@
 
 #include <string.h>
 
-static pl_err refuse(struct pl_turn *t, pl_err e, const char *cause)
-{
-    struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
-    pl_wr_str(&w, cause);
-    t->why.text[w.n] = 0;
-    return e;
-}
-
 bool pl_owned_has_op(const struct record *r, enum pl_op op)
 {
     return !pl_op_row(op)->changes || op == PL_OP_ACTIVATE || op == PL_OP_REPLICATE ||
@@ -58,17 +50,19 @@ static pl_err check_generated(struct pl_turn *t, const struct pl_env *env,
     const struct pl_data_owner *grant = pl_policy_data_owner(p);
     const uint64_t takes = PL_API_BIT(create, policy) | PL_API_BIT(create, type);
     if (pl_api_members(PL_API_create, m) != takes)
-        return refuse(t, PL_FAIL(USE_MEMBER),
-                      "a data owner's key is generated whole and is not exportable; create it from "
-                      "its grant, with no other option");
+        return pl_turn_refuse(
+            t, PL_FAIL(USE_MEMBER),
+            "a data owner's key is generated whole and is not exportable; create it from "
+            "its grant, with no other option");
     PL_REQUIRE(t->facts.profile_is && (t->facts.is & pl_policy_group(p, PL_GROUP_APPS)),
                GRANT_PROFILE);
     PL_TRY(check_template(t, env->crypto));
     if (grant->state != PL_STATE_ACTIVE)
-        return refuse(t, PL_FAIL(STATE), "the grant freezes or deletes its key");
+        return pl_turn_refuse(t, PL_FAIL(STATE), "the grant freezes or deletes its key");
     if (pl_time_before(env->now, grant->create_until_s) != PL_TRUE)
-        return refuse(t, PL_FAIL(STATEMENT_EXPIRED),
-                      "the time for creating the key has passed; ask its owner for a new grant");
+        return pl_turn_refuse(
+            t, PL_FAIL(STATEMENT_EXPIRED),
+            "the time for creating the key has passed; ask its owner for a new grant");
     memcpy(t->change.birth.commitment, grant->key_id, sizeof(grant->key_id));
     return PL_OK;
 }
@@ -81,15 +75,17 @@ pl_err pl_owned_check_peer(struct pl_turn *t, const struct pl_env *env,
     const struct pl_policy *p = t->policy->policy;
     const pl_err e = pl_data_owner_accepts_vault(env->crypto, p, t->roster, peer, env->now);
     if (pl_err_code(e) == PL_E_GRANT_VAULT)
-        return refuse(t, PL_FAIL(TRANSFER_PROFILE),
-                      t->received ? "the owner's grant does not accept the parcel's source"
-                                  : "the owner's grant does not accept the target");
+        return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
+                              t->received ? "the owner's grant does not accept the parcel's source"
+                                          : "the owner's grant does not accept the target");
     PL_TRY(e);
     if (!pl_roster_vault(t->roster, peer->pleiad.vault_id))
-        return refuse(t, PL_FAIL(TRANSFER_PROFILE), "the roster does not list the other vault");
+        return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
+                              "the roster does not list the other vault");
     if (pl_policy_data_owner(p)->sealed &&
         memcmp(peer->pleiad.config_root, t->config->root, sizeof(t->config->root)) != 0)
-        return refuse(t, PL_FAIL(TRANSFER_PROFILE), "the two vaults have different configurations");
+        return pl_turn_refuse(t, PL_FAIL(TRANSFER_PROFILE),
+                              "the two vaults have different configurations");
     return PL_OK;
 }
 
@@ -225,9 +221,10 @@ pl_err pl_decide_relayed(struct pl_turn *t)
     const bool accepts = !t->answered && (next->accepted_s > t->believed_s ||
                                           pl_never_came(t->believed_s, t->change.now));
     if (next->sealed && pl_record_stale(r, t->since) && !accepts)
-        return refuse(t, PL_FAIL(KEY_ACCEPT),
-                      "the owner signs `pleiad grant amend --state active`, at least five minutes "
-                      "after that change");
+        return pl_turn_refuse(
+            t, PL_FAIL(KEY_ACCEPT),
+            "the owner signs `pleiad grant amend --state active`, at least five minutes "
+            "after that change");
     return pl_check_time(t, t->next->policy);
 }
 
