@@ -25,6 +25,7 @@ foreach name, sources : {
             'floor_parts.c'],
   'custody': ['custody.c'],
   'floor_cold': ['floor_cold.c', 'floor_parts.c'],
+  'owners': ['owners.c'],
   'quote': ['quote.c'],
   'verifiers': ['verifiers.c', '../tools/attest/evidence_files.c'],
 }

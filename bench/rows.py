@@ -16,6 +16,7 @@ import growth
 import items
 import kv
 import maintenance
+import owners
 import languages
 import logins
 import locksmith as quorum
@@ -667,6 +668,7 @@ ROWS = {
     **console.ROWS,
     **kv.ROWS,
     **maintenance.ROWS,
+    **owners.ROWS,
     **logins.ROWS,
     **trips.ROWS,
     **items.ROWS,

@@ -1,6 +1,7 @@
 /* Repair: the custody loop with every goal, and no new intent. The inventory says whose each item
  * is, what the loop cannot reach, and afterwards whether anything is still missing. */
 #include "client/custody/custody.h"
+#include "client/custody/owners_repair.h"
 #include "client/keys/create.h"
 #include "client/inventory/health.h"
 #include "client/kinds/rebuild.h"
@@ -19,10 +20,11 @@
 struct repair {
     struct pl_run run;
     struct pl_repair_order order;
-    pthread_mutex_t lock;         /* guards `left`, and calls of order.report */
-    size_t left;                  /* keys with something left */
-    struct pl_health *inventory;  /* its items are sorted by_source; NULL for one key */
-    struct pl_kv_slots abandoned; /* the interrupted writes of secrets */
+    pthread_mutex_t lock;                /* guards `left`, and calls of order.report */
+    size_t left;                         /* keys with something left */
+    struct pl_health *inventory;         /* its items are sorted by_source; NULL for one key */
+    struct pl_kv_slots abandoned;        /* the interrupted writes of secrets */
+    bool is_member, is_admin, maintains; /* the caller; an administrator also maintains */
 };
 
 struct job {
@@ -67,17 +69,21 @@ static const char *other_maker(const struct pl_health *h, const struct pl_health
     return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
 }
 
-static bool is_administrator(const struct pl_health *h)
+static void read_role(struct repair *r)
 {
-    return strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) == 0;
+    const struct pl_anchor *anchor = r->run.hsm->anchor;
+    const struct pl_roster_member *member =
+        anchor->team ? pl_anchor_member(anchor, r->run.hsm->app) : NULL;
+    r->is_member = member != NULL;
+    r->is_admin = member && member->admin_bit;
+    r->maintains = r->is_admin || (member && pl_member_maintains(member));
 }
 
 /* Only an administrator or maintainer may write another member's record. What a former member has
  * left is everybody's concern. */
-static bool is_out_of_reach(const struct pl_health *h, const struct pl_health_entry *item)
+static bool is_out_of_reach(const struct repair *r, const struct pl_health_entry *item)
 {
-    return other_maker(h, item) && *item->key.maker && !is_administrator(h) &&
-           strcmp(h->summary.role, PL_ROLE_MAINTAINER) != 0 &&
+    return other_maker(r->inventory, item) && *item->key.maker && !r->maintains &&
            (item->hidden || item->key.is_path || item->key.outside);
 }
 
@@ -122,8 +128,7 @@ static void report_error(struct job *j, const char *what, const struct pl_left *
     const char *maker = other_maker(j->repair->inventory, j->item);
     const bool denied =
         j->item && left->failed == PL_DO_RESHARE && pl_err_code(left->error) == PL_E_DENIED;
-    if (denied && j->item->key.threshold && *j->repair->inventory->summary.member &&
-        !is_administrator(j->repair->inventory))
+    if (denied && j->item->key.threshold && j->repair->is_member && !j->repair->is_admin)
         snprintf(text, sizeof(text), "%sask an administrator to run `pleiad repair --all`", what);
     else if (denied && maker && !j->item->key.threshold && strcmp(maker, PL_MAKER_APPLICATION) == 0)
         snprintf(text, sizeof(text), "%sits application must run `pleiad key reshare`", what);
@@ -220,13 +225,6 @@ static bool awaits_restore(const struct repair *r)
     return pl_roster_awaits_restore(pl_anchor_roster(r->run.hsm->anchor));
 }
 
-static bool may_rebuild(const struct repair *r)
-{
-    const struct pl_roster_member *member =
-        r->run.anchor->team ? pl_anchor_member(r->run.anchor, r->run.hsm->app) : NULL;
-    return member && (member->admin_bit || pl_member_maintains(member));
-}
-
 /* The part of the job's item that has this descriptor, or NULL. */
 static const struct pl_health_entry *find_part(const struct job *j, const struct pl_descriptor *d)
 {
@@ -255,7 +253,7 @@ static void exchange_cards(struct job *j, const struct pl_descriptor *d)
     if (part && e == PL_OK)
         report(j, PL_REPAIR_ACTION, "cards", NULL, "prepare the vaults to rebuild a lost share",
                NULL);
-    else if (part && part->copy->cards.rebuildable && may_rebuild(r))
+    else if (part && part->copy->cards.rebuildable && r->maintains)
         report_failure(j, "cannot prepare the vaults to rebuild a lost share: ", e);
     pl_hsm_enter();
 }
@@ -291,7 +289,7 @@ static pl_err repair_key(struct job *j, const char *key)
                                            .goals = all ? goals : PL_GOAL_POLICY,
                                            .lazy = true,
                                            .searches = all,
-                                           .rebuilds = may_rebuild(j->repair),
+                                           .rebuilds = j->repair->maintains,
                                            .as = PL_AS_OWNER,
                                            .acted = on_action,
                                            .arg = j,
@@ -362,7 +360,7 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
                     .event = {.key = pl_team_key_name(shown, key), .keys = each->total}};
     const bool is_value = pl_kv_name_kind(pl_span_str(key)) == PL_KV_PART;
     j.item = find_item(j.repair->inventory, key, is_value);
-    if (is_out_of_reach(j.repair->inventory, j.item))
+    if (is_out_of_reach(j.repair, j.item))
         return PL_OK;
     if (j.item && is_value)
         j.event.key = j.item->key.name;
@@ -436,7 +434,7 @@ static size_t review(struct repair *r, bool outside, bool reports)
         char text[sizeof(p.text) + sizeof(p.command) + sizeof("; run ``")];
         PL_EACH_PART(e, item)
             worst = needs_repair(e) ? e : worst;
-        if (!worst || item->key.outside != outside || is_out_of_reach(r->inventory, item))
+        if (!worst || item->key.outside != outside || is_out_of_reach(r, item))
             continue;
         found++;
         if (!reports || !pl_problem_of(&p, worst))
@@ -479,7 +477,7 @@ static void repair_tracked(struct repair *r, struct pl_health_entry *e)
 static size_t repair_all_tracked(struct repair *r)
 {
     size_t n = 0;
-    for (size_t i = 0; may_rebuild(r) && i < r->inventory->entries; i++) {
+    for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];
         if (!e->key.outside || !(pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
             continue;
@@ -499,6 +497,45 @@ static void untrack_deleted(struct repair *r)
             report(&j, PL_REPAIR_ACTION, "record", NULL, "stop tracking copies that are deleted",
                    NULL);
     }
+}
+
+static void report_keys(struct job *j, const char *action, const char *doing, size_t keys)
+{
+    char text[PL_DETAIL_SIZE];
+    (void)snprintf(text, sizeof(text), "%s %zu %s", doing, keys, keys == 1 ? "key" : "keys");
+    if (keys)
+        report(j, PL_REPAIR_ACTION, action, NULL, text, NULL);
+}
+
+/* Returns whether the item stands for data owners' keys, which are reported together. */
+static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
+{
+    struct job j = {.repair = r, .event.key = item->key.name};
+    struct pl_owners_repair order = {.dry_run = r->order.dry_run,
+                                     .jobs = r->order.jobs,
+                                     .progress = r->order.progress,
+                                     .arg = r->order.arg};
+    struct pl_problem p;
+    bool silent = false, awaits_owners = false;
+    if (!item->cohort)
+        return false;
+    const pl_err e = pl_owners_repair(&order, r->inventory, item);
+    if (e != PL_OK)
+        report_failure(&j, "", e);
+    report_keys(&j, "grant", "relay the owner's newest grant for", order.relayed);
+    report_keys(&j, pl_action_word(PL_DO_TRANSFER), "make the missing replicas of", order.copied);
+    PL_EACH_PART(part, item) {
+        silent |= part->cohort->unseen != 0;
+        awaits_owners |= pl_cohort_awaits_owners(&p, part->cohort);
+    }
+    if (silent)
+        report(&j, PL_REPAIR_LEFT, "", NULL,
+               "a vault that may have some of their copies does not serve; start or replace it",
+               PL_FAIL(REPLICA_FEW));
+    if (awaits_owners)
+        report(&j, PL_REPAIR_LEFT, "", NULL, p.text, PL_FAIL(GRANT_VAULT));
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    return true;
 }
 
 static pl_err take_inventory(struct repair *r)
@@ -530,6 +567,8 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     each->total += repair_all_tracked(r);
     each->total += review(r, true, true);
     untrack_deleted(r);
+    for (size_t i = 0; i < r->inventory->entries; i++)
+        each->total += repair_owners(r, r->inventory->entry[i]);
     return PL_OK;
 }
 
@@ -557,6 +596,7 @@ pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a loss is accepted for all keys, and for real");
     const bool records_left = !r.order.key && repair_records(&r);
+    read_role(&r);
     PL_TRY(r.order.key ? run_job(&each, r.order.key) : repair_keys(&r, &each));
     pl_hsm_enter();
     if (awaits_restore(&r) && !r.order.records_only && !r.order.changes_only)

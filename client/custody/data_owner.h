@@ -33,9 +33,6 @@ PL_CHECKED pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults 
 PL_CHECKED pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
                                 struct pl_owned_key *key);
 
-/* Reads the grant that one copy has. */
-PL_CHECKED pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                                      const struct pl_owned_key *key, const struct pl_place *place);
 /* pl_data_grant_apply() for the key with this handle. */
 PL_CHECKED pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm,
                                  const struct pl_owned_key *key, struct pl_span grant);

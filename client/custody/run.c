@@ -181,22 +181,27 @@ static void *work(void *arg)
     return NULL;
 }
 
-static pl_err run_batch(struct batch *b)
+void pl_run_workers(unsigned jobs, size_t total, void *(*worker)(void *arg), void *arg)
 {
-    const size_t jobs = b->each->jobs ? b->each->jobs : JOBS;
     pthread_t thread[JOBS_MAX];
     size_t started = 0;
-    if (!b->each->run->hsm->folder || jobs > JOBS_MAX)
+    PL_ASSERT(jobs <= JOBS_MAX);
+    while (started + 1 < (jobs ? jobs : JOBS) && started + 1 < total &&
+           pthread_create(&thread[started], NULL, worker, arg) == 0)
+        started++;
+    worker(arg);
+    while (started > 0)
+        pthread_join(thread[--started], NULL);
+}
+
+static pl_err run_batch(struct batch *b)
+{
+    if (!b->each->run->hsm->folder || b->each->jobs > JOBS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "this needs a folder, and at most %d jobs",
                               JOBS_MAX);
     PL_TRY(open_spool(b));
     PL_TRY(list_names(b));
-    while (started + 1 < jobs && started + 1 < b->each->total &&
-           pthread_create(&thread[started], NULL, work, b) == 0)
-        started++;
-    work(b);
-    while (started > 0)
-        pthread_join(thread[--started], NULL);
+    pl_run_workers(b->each->jobs, b->each->total, work, b);
     return pl_hsm_explain(b->stopped, "no further key was started; repeat the command");
 }
 

@@ -1,5 +1,6 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
 #include "base/message.h"
+#include "client/inventory/owners.h"
 #include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
@@ -207,7 +208,8 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 
 static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (e->key.verdict == PL_VERDICT_OK && e->total == e->need.to_use && e->kind != PL_KIND_RECORD)
+    if (e->key.verdict == PL_VERDICT_OK && e->total == e->need.to_use &&
+        e->kind != PL_KIND_RECORD && !e->cohort)
         say(p, "", "no copy to spare; `pleiad key %s` can add some",
             pl_kind_is_restored(e->kind, PL_BY_REPLICATION) ? "replicate" : "reshare");
 }
@@ -258,6 +260,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
     *out = (struct pl_problem){.status = status_of(verdict), .as = ""};
+    if (e->cohort && pl_cohort_problem(out, e->cohort))
+        return true;
     if (e->kv_key && say_if_key_stopped(out, e->kv_key))
         return true;
     if (e->reshared && !e->superseded)

@@ -324,7 +324,7 @@ static bool has_ended(const struct pl_health *h, const struct pl_health_entry *e
     return (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0) || (deleted && !unknown);
 }
 
-static void check_backup(const struct pl_health *h, struct pl_health_entry *e)
+void pl_entry_check_backup(const struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     unsigned saved = 0, silent = 0;
@@ -395,7 +395,7 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
     warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s,
                    COLLATERAL_WARNING_S);
     pl_entry_conclude(h, e);
-    check_backup(h, e);
+    pl_entry_check_backup(h, e);
     if (e->kind == PL_KIND_SPLIT)
         k->vendors = pl_health_vendors(h, e);
     if (k->threshold)

@@ -1,4 +1,4 @@
-#include "client/inventory/health.h"
+#include "client/inventory/owners.h"
 #include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
 #include "client/vault_list/list.h"
@@ -97,6 +97,7 @@ void pl_health_free(struct pl_health *h)
         return;
     for (size_t i = 0; i < h->vaults; i++)
         pl_wr_free(&h->vault[i]->held);
+    pl_owners_free(h);
     while (h->blocks) {
         struct pl_health_block *b = h->blocks;
         h->blocks = b->next;

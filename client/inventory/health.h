@@ -64,7 +64,8 @@ struct pl_health_vault {
     uint64_t page;
     enum pl_source source;
     bool unwitnessed;  /* it has refused details because its witnesses are away */
-    struct pl_wr held; /* of struct pl_held */
+    bool no_grants;    /* it is too old for data owners' keys */
+    struct pl_wr held; /* of struct pl_held, without the copies of those keys */
     int64_t backup_s;
     struct pl_inventory_vault shown;
 };
@@ -144,7 +145,8 @@ struct pl_health_entry {
     uint32_t value_version;   /* of the KV secret that it is a part of */
     uint32_t last_value;      /* the highest version of a KV secret that has a value */
     const struct pl_health_entry *kv_key; /* that this part of a KV secret needs; may be NULL */
-    struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
+    struct pl_health_entry *parts, *next; /* of a KV secret, or of data owners' keys */
+    const struct pl_cohort *cohort;       /* of the latter (owners.h); otherwise NULL */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version, wanted_min_version;
     uint8_t wanted_policy[32];
@@ -191,6 +193,11 @@ struct pl_health {
     /* Only in an inventory. */
     struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
     struct pl_records_health records;
+    struct {
+        struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
+        struct pl_owned **key; /* by application and cohort, without those that have ended */
+        size_t keys;
+    } owned;
     struct pl_inventory_summary summary;
     struct pl_steps steps;
 };
@@ -254,6 +261,9 @@ PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
 /* Fills `held` of the report's first vaults, once. A vault that refuses `source` is asked in the
  * next best way. One that fails has an empty table and an error. */
 PL_CHECKED pl_err pl_holdings_read(struct pl_health *h, size_t vaults, enum pl_source source);
+/* The lists end at different times, so a data owner's key that was created meanwhile is in only
+ * some of them. This reads their ends again, for its other copies. */
+PL_CHECKED pl_err pl_holdings_read_newest(struct pl_health *h);
 /* A new report with the same vaults, and the digests that they show to the caller of `hsm` now. */
 PL_CHECKED pl_err pl_holdings_again(struct pl_health **out, const struct pl_health *h,
                                     struct pl_hsm *hsm);
@@ -294,6 +304,8 @@ void pl_health_read_wanted(struct pl_wanted *out, struct pl_health *h, struct pl
 void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i);
 /* Compares the copies, sets their presence, and calls pl_entry_conclude(). */
 void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e);
+/* Sets `unrecoverable` and `not_backed_up`, once the verdict is known. */
+void pl_entry_check_backup(const struct pl_health *h, struct pl_health_entry *e);
 /* Sets the entry's verdict, margin and status from its judgement. */
 void pl_entry_conclude(const struct pl_health *h, struct pl_health_entry *e);
 

@@ -1,7 +1,7 @@
 /* What the vaults hold: their holdings or lists, page by page, as one sorted table for each vault.
  */
 #include "vault/holdings.h"
-#include "client/inventory/health.h"
+#include "client/inventory/owners.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,6 +39,12 @@ static const char *keep_word(struct pl_health *h, bool present, const char *word
 static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held held,
                   const struct pl_api_key_item *item)
 {
+    pl_steps_count(&h->steps, "reading the vaults' copies");
+    held.item = item;
+    if (item && item->data_owner.n) /* only an inventory has members, and groups these */
+        return h->summary.members ? pl_owners_add(h, v, &held, !v->shown.listed) : PL_OK;
+    if (v->shown.listed)
+        return PL_OK;
     if (item) {
         struct pl_api_key_item *kept = pl_health_alloc(h, sizeof(*kept));
         PL_REQUIRE(kept, NO_MEMORY);
@@ -52,24 +58,23 @@ static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held
         PL_TRY(pl_holding_digest(h->crypto, held.digest, v->place.vault_id, item->handle));
     }
     pl_wr_bytes(&v->held, pl_span(&held, sizeof(held)));
-    pl_steps_count(&h->steps, "reading the vaults' copies");
     return pl_wr_end(&v->held);
 }
 
 static void ask_page(struct pl_health_vault *v)
 {
-    static const char *const routes[] = {[PL_FROM_HOLDINGS] = "holdings?details=1&",
-                                         [PL_FROM_DIGESTS] = "holdings?",
-                                         [PL_FROM_LIST] = "keys?details=1&",
-                                         [PL_FROM_OLD_LIST] = "keys?"};
-    (void)snprintf(v->path, sizeof(v->path), "/v1/%spage=%" PRIu64, routes[v->source], v->page);
+    const char *details = v->no_grants ? "details=1&" : "details=2&";
+    (void)snprintf(v->path, sizeof(v->path), "/v1/%s?%spage=%" PRIu64,
+                   v->source < PL_FROM_LIST ? "holdings" : "keys",
+                   v->source == PL_FROM_HOLDINGS || v->source == PL_FROM_LIST ? details : "",
+                   v->page);
 }
 
 static pl_err turn_page(struct pl_health_vault *v, bool has_next, uint64_t next)
 {
     PL_REQUIRE(!has_next || next > v->page, VAULT_ANSWER);
-    v->page = next;
-    v->shown.listed = !has_next;
+    v->page = has_next ? next : v->page;
+    v->shown.listed |= !has_next;
     if (has_next)
         ask_page(v);
     return PL_OK;
@@ -134,6 +139,11 @@ static enum pl_source next_source(enum pl_source source, enum pl_code why)
 
 static pl_err take_page(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
+    if (pl_err_code(r->error) == PL_E_PATH_QUERY && !v->no_grants) {
+        v->no_grants = true;
+        ask_page(v);
+        return PL_OK;
+    }
     const enum pl_source next = next_source(v->source, pl_err_code(r->error));
     if (next != v->source) {
         v->source = next;
@@ -171,6 +181,20 @@ pl_err pl_holdings_read(struct pl_health *h, size_t vaults, enum pl_source sourc
     }
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     return PL_OK;
+}
+
+static pl_err take_newest(void *h, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    PL_TRY(r->error);
+    return take_holdings(h, v, pl_span(r->bytes, r->n));
+}
+
+pl_err pl_holdings_read_newest(struct pl_health *h)
+{
+    for (size_t i = 0; i < h->vaults; i++)
+        if (h->vault[i]->shown.listed && h->vault[i]->source == PL_FROM_HOLDINGS)
+            ask_page(h->vault[i]);
+    return pl_health_ask(h, take_newest, h);
 }
 
 pl_err pl_holdings_again(struct pl_health **out, const struct pl_health *h, struct pl_hsm *hsm)

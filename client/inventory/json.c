@@ -117,6 +117,17 @@ static void put_counts(struct pl_jw *j, const char *name, const size_t count[sta
     pl_jw_close(j, '}');
 }
 
+static void put_owners(struct pl_jw *j, const struct pl_health *h)
+{
+    open_member(j, "data_owners", '{');
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_owners_keys keys = pl_inventory_owners(&h->entry[i]->key);
+        if (keys.application)
+            put_counts(j, keys.application, keys.count);
+    }
+    pl_jw_close(j, '}');
+}
+
 static void put_advice(struct pl_jw *j, const struct pl_inventory_summary *s)
 {
     open_member(j, "advice", '[');
@@ -181,6 +192,7 @@ pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h, 
     put_counts(&j, "keys", s->count[PL_ITEM_KEY]);
     put_counts(&j, "secrets", s->count[PL_ITEM_SECRET]);
     put_counts(&j, "disks", s->count[PL_ITEM_DISK]);
+    put_owners(&j, h);
     put_number(&j, "secret_records", (int64_t)h->records.guarded);
     put_number(&j, "unaccounted", (int64_t)s->unaccounted);
     put_number(&j, "stale", (int64_t)s->stale);

@@ -1,5 +1,5 @@
 /* The judgement of an item, from the copies that copies.c has assessed. It is pure. */
-#include "client/inventory/health.h"
+#include "client/inventory/owners.h"
 
 #include <string.h>
 
@@ -79,6 +79,7 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
     }
     j.affected = t.affected;
     j.loses = t.affected && j.verdict == PL_VERDICT_LOST && e->key.verdict != PL_VERDICT_LOST;
+    j.owners_lost = j.loses && e->cohort ? e->cohort->keys : 0;
     j.only_unwraps = e->key.threshold && j.margin < 0 && t.ready >= e->need.to_survive;
     return j;
 }
@@ -105,6 +106,7 @@ struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct p
         all.margin = j.margin < all.margin ? j.margin : all.margin;
         all.affected |= j.affected;
         all.loses |= j.loses;
+        all.owners_lost += j.owners_lost;
     }
     return all;
 }

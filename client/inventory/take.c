@@ -6,6 +6,7 @@
  *     have just confirmed its copies to its writer, so they need not be in the answers of step 2.
  *  4. Match copies to descriptors. If some are left, ask the vaults again. A copy that was live
  * both times had to have its record in between, so it is unaccounted. */
+#include "client/inventory/owners.h"
 #include "client/inventory/sources.h"
 
 #include <stdio.h>
@@ -248,6 +249,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order)
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
     PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
     PL_TRY(pl_sources_reread(&s));
+    PL_TRY(pl_owners_add_items(h));
     PL_TRY(pl_sources_add_items(&s));
     PL_TRY(find_unaccounted(&s, as_operator ? as_operator : h->hsm));
     return pl_health_summarise(h);

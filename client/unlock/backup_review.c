@@ -1,6 +1,7 @@
 /* What precedes the confirmation of a restore: the team's records, and the keys that have changed
  * since the backup. */
 #include "client/custody/custody.h"
+#include "client/custody/owners_repair.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
@@ -487,6 +488,23 @@ static void warn_of_tracked(struct review *r)
     }
 }
 
+/* The confirmation gives a data owner's key the state of its grant, so that must be the newest. */
+static void review_owners(struct review *r)
+{
+    for (size_t i = 0; i < r->inventory->entries; i++) {
+        const struct pl_health_entry *e = r->inventory->entry[i];
+        struct pl_owners_repair order = {.only_grants = true};
+        if (!e->cohort)
+            continue;
+        note_failure(r, e->key.name, pl_owners_repair(&order, r->inventory, e));
+        report(r, e->key.name,
+               "lose each key, freeze and deletion that is newer than the backup and that no "
+               "survivor has; have the application apply every owner's newest grant again, which "
+               "also finds the lost keys",
+               PL_OK);
+    }
+}
+
 static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
 {
     struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
@@ -498,6 +516,7 @@ static pl_err review_copies(struct review *r, const struct pl_review_order *coun
         review_tracked(r, &e->key);
     PL_TRY(pl_review_disks(&r->run, counted));
     warn_of_tracked(r);
+    review_owners(r);
     return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
 }
 

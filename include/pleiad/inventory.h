@@ -1,6 +1,7 @@
 /* libpleiad: everything that a constellation holds, and whether it is safe. An inventory is a
  * report of pleiad/drill.h, whose conventions apply. Its "keys" are items: named keys and split
- * secrets, KV secrets by path, and tracked disks and descriptors. */
+ * secrets, KV secrets by path, tracked disks and descriptors, and one item for all data owners'
+ * keys of each application. */
 #ifndef PLEIAD_INVENTORY_H
 #define PLEIAD_INVENTORY_H
 
@@ -93,6 +94,7 @@ struct pl_judgement {
     bool loses;    /* without them it is lost, or a further version of a KV secret is */
     /* It can still decrypt, but it needs a further member to encrypt. */
     bool only_unwraps;
+    size_t owners_lost; /* how many data owners' keys it `loses` */
 };
 /* Judges an item of the report as if these n vaults were gone for good, and with `and_silent` also
  * those that did not answer. It does no I/O. Whether the remaining vaults can witness each other
@@ -105,6 +107,27 @@ PL_API struct pl_judgement pl_inventory_judge(const struct pl_health *h,
 /* Whether this item of an inventory is a split secret whose lost shares the vaults can rebuild
  * without a reader. */
 PL_API bool pl_inventory_is_rebuildable(const struct pl_key_health *item);
+
+struct pl_owners_keys {
+    const char *application; /* NULL unless the item stands for data owners' keys */
+    const size_t *count;     /* of the keys with each verdict */
+};
+PL_API struct pl_owners_keys pl_inventory_owners(const struct pl_key_health *item);
+
+/* A planned change of the vaults. One that is updated both leaves and joins. */
+struct pl_vaults_change {
+    const struct pl_place *leaves;
+    size_t leaving;
+    unsigned joining;
+    /* How many of those that join fit this JSON array of vault profiles, and are sealed if needed.
+     */
+    unsigned (*accepted)(const void *arg, const char *profiles, bool sealed);
+    const void *arg;
+};
+/* How many data owners' keys of this item would lose a replica that only a new grant of their owner
+ * could bring back. It does no I/O. */
+PL_API size_t pl_inventory_stranded(const struct pl_health *h, const struct pl_key_health *item,
+                                    const struct pl_vaults_change *change);
 
 /* How many more of `serving` vaults may fail, if each needs `needed` others to cosign its log. It
  * is negative if they have lost that quorum. */

@@ -61,7 +61,9 @@ static void add_item(json_t *keys, const struct pl_key_health *item)
         json_object_set(row, "label", json_object_get(row, "name"));
         json_object_set(row, "name", json_object_get(row, "stored_name"));
     }
-    json_object_set_new(row, "named", json_boolean(!item->is_path && !item->outside));
+    json_object_set_new(
+        row, "named",
+        json_boolean(!item->is_path && !item->outside && !pl_inventory_owners(item).application));
     json_object_set_new(row, "not_backed_up", json_boolean(item->not_backed_up));
     json_array_append_new(keys, row);
 }

@@ -81,6 +81,9 @@ def loss_is_named(life, thing):
         if status['status'] != 'unavailable' or not status['awaiting_restore']:
             raise Failed(1, f'all vaults are empty, and the status is {status["status"]} or awaits no restore')
         agents_wait(life.team)
+    elif not thing.is_recorded:
+        if not thing.is_named_lost(life.admin()):
+            raise Failed(1, 'it is lost, and its user is not told so')
     elif verdicts(status).get(thing.label) != 'lost':
         raise Failed(1, 'it is lost, and the status does not say so')
 

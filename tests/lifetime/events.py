@@ -103,7 +103,7 @@ EVENTS = {
     'lose-laptop': Event(on_people.lose_laptop, None, always, DISTURBED),
     'restart-agent': Event(on_hosts.restart_agents, None, always, keeps_backup=True),
     'wait': Event(on_hosts.wait, None, always, weight=0.5, keeps_backup=True),
-    # `update` and `wait` know only simulated machines, and a new enrolment authority freezes a data owner's key.
+    # `update` and `wait` know only simulated machines.
     'rent': Event(renting.rent, None, whole, ANY, 0, REPAIR),
 }
 # Seeds and the tour take these. An event without a weight happens only in a history that names it.

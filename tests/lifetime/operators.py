@@ -105,7 +105,6 @@ class Operators(Reference):
     def await_vaults(self):
         """Waits until all vaults serve, and learns their ids."""
         status = json.loads(self.must(self.admins[0], 'constellation', 'status', '--json'))
-        self.config_root = status['config_root']
         self.endpoints = {vault['vault_id']: vault['endpoint'] for vault in status['vaults']}
 
     def restart_agent(self, who):

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from model import Promises, Violation
-from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, b64, policy, read, write
+from reference import AGENTS, ANCHOR, APP, PLEIAD, Build, b64, policy, read, write
 from roles import Role
 from smuggling import Smuggled
 from world import must
@@ -27,6 +27,7 @@ class Thing(Promises):
     shares_key = False  # Then a new one lacks the vaults that have left since the last repair.
     omissions = ()  # the events in which a guide asks for a further step
     is_rebuilt = False  # The vaults rebuild its lost shares among themselves, even while it is frozen.
+    is_recorded = True  # Otherwise the status cannot name it once all its copies are lost.
     derives = False  # It is a threshold key whose members derive its versions.
 
     def __init__(self, team, kind, admin, options=''):
@@ -346,23 +347,91 @@ class ApplicationKey(Attested, Cipher):
         self.expect(self.team.does(self.user, 'unwrap', '--key', self.descriptor(), input=result[1]), result[0])
 
 
-class DataOwnersKey(ApplicationKey):
-    """A user of the application, who is no member, grants it a key, as in the guide to keys for each user."""
+class DataOwnersKey(Thing):
+    """A user who is no member owns it. Each has its own application, because the status counts them by application."""
+    owner, is_rebuilt, is_recorded = APP, True, False
+
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.key, self.label, self.person = self.name + '.key', self.name + ' (data owners)', self.name + '-owner'
+        self.grant = None
+
+    def holders(self):
+        return json.loads(read(self.key))['vaults']
+
+    def threshold(self):
+        return 1
+
+    def keep_descriptor(self):
+        """The descriptor never changes, but the application could keep an earlier grant."""
+        if self.grant not in self.old_files:
+            self.old_files.append(self.grant)
+
+    def saved(self, who, *command):
+        return write(self.team.new_name('file'), self.team.does(who, *command))
+
+    def template(self, admin, *builds):
+        profiles = [self.saved(admin, 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD)
+                    for build in builds]
+        return self.saved(admin, 'policy', 'new', 'encryption', '--data-owner',
+                          *(f'--app={f"app{i}" if i else self.name}={file}' for i, file in enumerate(profiles)))
+
+    def approve(self, admin, *builds):
+        self.proposed = self.template(admin, *builds)
+        self.team.does(admin, 'team', 'add', '--policy', self.proposed, self.name, *self.team.quorum(admin))
 
     def create(self):
-        team, owner = self.team, self.team.new_name('data-owner')
-        team.does(owner, 'identity', 'new')
-        shutil.copytree(HOME + '/authority', owner + '/authority')
-        write(owner + '/vaults', ''.join(f'{vault}@{endpoint}\n' for vault, endpoint in team.endpoints.items()))
-        profile = json.loads(team.does(owner, 'sim', 'measure', '--as', 'vault', '--', team.hosts[0].build))
-        write(owner + '/vaults.profile', json.dumps({**profile, 'config_root': [team.config_root]}))
-        team.does(owner, 'identity', 'anchor', '--out', owner + '/anchor.json')
-        write(owner + '/app.profile', team.does(owner, 'sim', 'measure', '--as', APP, '--', PLEIAD))
-        team.does(owner, 'policy', 'new', 'encryption', '--app', owner + '/app.profile', '--out', owner + '/policy')
-        team.does(owner, 'grant', 'issue', *self.options, '--policy', owner + '/policy', '--out', owner + '/grant')
-        team.does(owner, 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', APP, '--', PLEIAD,
-                  'key', 'create', '--name', self.name, '--descriptor', self.key, *self.options,
-                  '--grant', owner + '/grant', '--anchor', owner + '/anchor.json')
+        if not self.grant:
+            self.approve(self.team.admins[0], APP)
+            self.team.does(self.person, 'identity', 'new')
+            self.grant = self.saved(self.person, 'grant', 'issue', '--policy', self.proposed, '--name', 'note')
+        self.team.main(self.user, 'key', 'create', '--name', 'note', '--descriptor', self.key, '--grant', self.grant,
+                       *self.options)
+
+    def use(self):
+        text = self.team.new_name('text')
+        return text, self.team.main(self.user, 'wrap', '--key', self.key, '--anchor', self.grant, input=text)
+
+    def unwrap(self, who, grant, result):
+        return self.team.does(who, 'unwrap', '--key', self.key, '--anchor', grant, input=result[1])
+
+    def verify(self, result):
+        self.expect(self.unwrap(self.user, self.grant, result), result[0])
+
+    def attempt(self, who, key=None):
+        self.unwrap(who, key or self.grant, self.results[0])
+
+    def decide(self, admin, *change):
+        """The owner signs, and an administrator relays that."""
+        self.grant = self.saved(self.person, 'grant', 'amend', self.grant, *change)
+        self.team.main(admin, 'grant', 'apply', self.grant, '--descriptor', self.key)
+
+    def is_named_lost(self, admin):
+        return 'no listed vault has' in self.team.at(admin, 'grant', 'apply', self.grant, '--descriptor', self.key).stderr
+
+    def freeze(self, admin):
+        self.decide(admin, '--state', 'frozen')
+
+    def unfreeze(self, admin):
+        self.decide(admin, '--state', 'active')
+
+    def delete(self, admin):
+        self.decide(admin, '--state', 'deleted')
+
+    def stage(self, admin, build):
+        """Even the quorum only proposes a build."""
+        self.approve(admin, *self.old_builds, self.user, build)
+
+    def promote(self, admin, build):
+        self.decide(admin, '--policy', self.proposed)
+
+    def retire(self, admin, build):
+        self.decide(admin, '--policy', self.template(admin, *(old for old in self.old_builds if old != build), self.user))
+
+    def destroy_alone(self, admin):
+        forged = json.loads(read(self.grant))
+        forged['data_owner'].update(state='deleted', serial=forged['data_owner']['serial'] + 1)
+        self.team.does(admin, 'grant', 'apply', write('forged', json.dumps(forged)), '--descriptor', self.key)
 
 
 class Served(Thing):

@@ -534,6 +534,9 @@ static const struct tool_opt resume_opts[] = {
 };
 static const struct tool_opt update_opts[] = {
     TOOL_HOME_OPT,
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "update although data owners have not accepted the build"},
     {.name = "build",
      .arg = TOOL_FILE,
      .meta = "PROFILE",

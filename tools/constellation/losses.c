@@ -1,5 +1,6 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
+#include "policy/unlock.h"
 #include "tools/cli/pins.h"
 
 #include <stdlib.h>
@@ -91,6 +92,102 @@ void losses_tell_restart(const struct constellation *c, const struct member *m)
         tool_note(c->t, "it is unknown what will be unavailable %s [%s]", when, pl_error_name(e));
 }
 
+/* ---- Data owners ----------------------------------------------------------------------------- */
+
+static size_t name_stranded(const struct survey *s, struct pl_vaults_change change)
+{
+    const struct pl_key_health *item;
+    size_t all = 0;
+    change.leaves = s->without;
+    change.leaving = s->n;
+    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
+        const size_t n = pl_inventory_stranded(s->health, item, &change);
+        if (n)
+            tool_note(
+                s->c->t,
+                "%s: %zu of these keys will lack replicas until the owner agrees to the new vaults",
+                item->name, n);
+        all += n;
+    }
+    return all;
+}
+
+static int refuse_stranding(const struct constellation *c)
+{
+    tool_fail_as(
+        c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
+        "nothing was changed, because it would strand data owners; keep these vaults until "
+        "the owners have signed a new template with `pleiad grant amend`, or give --force");
+    return TOOL_REFUSED;
+}
+
+static bool follows_roster(const char *profiles) { return strstr(profiles, "{\"team\":") != NULL; }
+
+static bool is_sealed(const struct member *m)
+{
+    char hex[HEX_SIZE];
+    uint8_t id[PL_ID_BYTES];
+    tool_json_text(hex, sizeof(hex), pl_span_str(m->evidence), "operator");
+    return pl_unhex(id, sizeof(id), pl_span_str(hex)) == PL_OK && !pl_operator_unlocks(id);
+}
+
+static unsigned count_accepted(const void *record, const char *profiles, bool sealed)
+{
+    const struct record *r = record;
+    unsigned n = 0;
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        n += m->joins && (!sealed || is_sealed(m)) &&
+             (follows_roster(profiles) || profiles_accept(pl_span_str(profiles), m));
+    return n;
+}
+
+/* To keep a vault that is down helps no owner, so its replacement gets only the warning. */
+static int check_owners(const struct survey *s)
+{
+    const struct record *r = &s->c->r;
+    struct pl_vaults_change change = {.accepted = count_accepted, .arg = r};
+    bool retires = false;
+    for (const struct member *m = r->member; m < r->member + r->members; m++) {
+        change.joining += m->joins;
+        retires |= m->retires;
+    }
+    const size_t stranded = s->health && !s->c->quorum_lost ? name_stranded(s, change) : 0;
+    return stranded && retires && !s->c->order.force ? refuse_stranding(s->c) : -1;
+}
+
+struct updating {
+    const struct builds *builds;
+    unsigned vaults;
+};
+
+static unsigned count_updated(const void *arg, const char *profiles, bool sealed)
+{
+    const struct updating *u = arg;
+    bool accepted = !sealed;
+    for (size_t i = 0; i < u->builds->n && !follows_roster(profiles); i++)
+        accepted &= profiles_list(pl_span_str(profiles), &u->builds->build[i]);
+    return accepted ? u->vaults : 0;
+}
+
+int losses_check_update(const struct constellation *c, uint64_t due, const struct builds *builds)
+{
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    pl_err e = PL_OK;
+    for (size_t i = 0; e == PL_OK && i < c->r.members; i++)
+        e = due >> i & 1 ? leave_out(&s, &c->r.member[i]) : PL_OK;
+    if (e == PL_OK)
+        e = take_inventory(&s, false);
+    if (e != PL_OK) {
+        tool_note(c->t, "it is unknown whether all data owners accept the new build [%s]",
+                  pl_error_name(e));
+        return -1;
+    }
+    const struct updating u = {builds, (unsigned)s.n};
+    const struct pl_vaults_change change = {
+        .joining = u.vaults, .accepted = count_updated, .arg = &u};
+    return name_stranded(&s, change) && !c->order.force ? refuse_stranding(c) : -1;
+}
+
 /* ---- Removal --------------------------------------------------------------------------------- */
 
 static bool accepts_losses(const struct constellation *c)
@@ -107,7 +204,10 @@ static void name_lost(struct survey *s)
         const struct pl_judgement j = judge(s, item);
         if (j.loses && s->lost++ == 0)
             s->first_lost = item->name;
-        if (j.loses && accepts_losses(c))
+        if (j.owners_lost)
+            tool_note(c->t, "%s: this change loses the last current copy of %zu of these keys",
+                      item->name, j.owners_lost);
+        else if (j.loses && accepts_losses(c))
             tool_note(c->t, "%s is lost with this change%s", item->name,
                       c->team.team ? ", unless a backup has it" : "");
         else if (j.loses && s->lost <= NAMED_MAX)
@@ -261,6 +361,8 @@ int losses_check_removal(struct constellation *c)
 {
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     int code = check(&s, false);
+    if (code < 0)
+        code = check_owners(&s);
     if (code < 0)
         code = conclude(&s, false);
     if (code < 0 && s.lost && !c->team.caveat)

@@ -216,6 +216,14 @@ static int check_vault(const struct update *u, size_t i)
     return -1;
 }
 
+static int check_owners(const struct update *u)
+{
+    uint64_t due = 0;
+    for (size_t i = 0; i < u->c->r.members; i++)
+        due |= (uint64_t)(is_due(u, i) && !runs_wanted(u, &u->sight[i])) << i;
+    return due && u->serving == u->c->r.members ? losses_check_update(u->c, due, &u->wanted) : -1;
+}
+
 /* Every other vault must serve: they open this one, and witness each other meanwhile. */
 static int check_ready(struct update *u, size_t i)
 {
@@ -353,6 +361,8 @@ int constellation_update(struct tool *t)
     int code = begin(u, t);
     for (size_t i = 0; code < 0 && i < u->c->r.members; i++)
         code = is_due(u, i) && u->sight[i].health.error == PL_OK ? check_vault(u, i) : -1;
+    if (code < 0)
+        code = check_owners(u);
     if (code < 0)
         code = accept_builds(u);
     if (code < 0)

@@ -105,10 +105,26 @@ static void put_items(FILE *f, const struct pl_health *h)
             put_series(f, "pleiad_drill_secrets{mount=\"", g.label, words[w], g.items[w]);
 }
 
+static void put_owners(FILE *f, const struct pl_health *h)
+{
+    static const char *const verdicts[PL_VERDICTS] = {[PL_VERDICT_UNAVAILABLE] = "unavailable",
+                                                      [PL_VERDICT_DEGRADED] = "degraded",
+                                                      [PL_VERDICT_SUSPENDED] = "suspended",
+                                                      [PL_VERDICT_OK] = "ok"};
+    put_gauge(f, "pleiad_data_owner_keys", "data owners' keys of each application and status");
+    for (size_t i = 0; i < pl_health_keys(h); i++) {
+        const struct pl_owners_keys keys = pl_inventory_owners(pl_health_key(h, i));
+        for (size_t v = PL_VERDICT_UNAVAILABLE; keys.application && v < PL_VERDICTS; v++)
+            put_series(f, "pleiad_data_owner_keys{application=\"", pl_span_str(keys.application),
+                       verdicts[v], (long)keys.count[v]);
+    }
+}
+
 static void put_metrics(FILE *f, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     put_items(f, h);
+    put_owners(f, h);
     put_number(f, "pleiad_vaults_may_fail", "how many more vaults may fail", s->may_fail);
     put_number(f, "pleiad_unaccounted_copies", "copies that no descriptor explains",
                s->unaccounted);

@@ -37,7 +37,7 @@ static void print_headline(const struct tool *t, const struct pl_inventory_summa
     printf("%s\n\n", tool_tint(t, TOOL_PLAIN));
 }
 
-static void print_counts(const char *head, const size_t count[static PL_VERDICTS])
+static void print_counts(const size_t count[static PL_VERDICTS])
 {
     static const char *const words[] = {[PL_VERDICT_UNKNOWN] = "unknown",
                                         [PL_VERDICT_LOST] = "LOST",
@@ -46,7 +46,6 @@ static void print_counts(const char *head, const size_t count[static PL_VERDICTS
                                         [PL_VERDICT_SUSPENDED] = "frozen or deleted",
                                         [PL_VERDICT_OK] = "healthy"};
     bool any = false;
-    printf("\n%-10s", head);
     for (size_t i = PL_VERDICTS; i-- > 0;) {
         if (count[i])
             printf("%s%zu %s", any ? ", " : "", count[i], words[i]);
@@ -65,6 +64,20 @@ static void print_unaccounted(const struct pl_inventory_summary *s)
         printf("; %zu unaccounted %s\n", s->unaccounted, s->unaccounted == 1 ? "copy" : "copies");
     else
         printf("; no unaccounted copies%s\n", complete ? "" : " that you can see");
+}
+
+static void print_owners(const struct pl_health *h)
+{
+    for (size_t i = 0, rows = 0; i < pl_health_keys(h); i++) {
+        const struct pl_owners_keys keys = pl_inventory_owners(pl_health_key(h, i));
+        if (!keys.application)
+            continue;
+        printf("%-10s", rows++ ? "" : "Owners");
+        tool_put(stdout, keys.application);
+        printf(": ");
+        print_counts(keys.count);
+        putchar('\n');
+    }
 }
 
 static void print_team(const struct pl_inventory_summary *s)
@@ -128,10 +141,14 @@ static void print_rows(const struct tool *t, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
-    print_counts("Keys", s->count[PL_ITEM_KEY]);
-    print_counts("Secrets", s->count[PL_ITEM_SECRET]);
-    print_counts("Disks", s->count[PL_ITEM_DISK]);
+    printf("\nKeys      ");
+    print_counts(s->count[PL_ITEM_KEY]);
+    printf("\nSecrets   ");
+    print_counts(s->count[PL_ITEM_SECRET]);
+    printf("\nDisks     ");
+    print_counts(s->count[PL_ITEM_DISK]);
     print_unaccounted(s);
+    print_owners(h);
     if (*s->team)
         print_team(s);
     print_custodies(t, h);

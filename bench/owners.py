@@ -1,0 +1,121 @@
+"""Data owners enrol under one roster, go offline, and keep their keys through a lost host, an update and a restore."""
+import contextlib
+import json
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import deployment
+import kv
+from report import Row
+from world import memory_kib
+
+OWNERS = int(os.environ.get('BENCH_OWNERS', 100000))
+
+
+class Run:
+    """One deployment, which fills one column of the row."""
+
+    def __init__(self, w: Any, home: str, row: Row, column: str, owners: int) -> None:
+        self.w, self.home, self.row, self.column, self.owners = w, home, row, column, owners
+        self.quorum = '--sign-with', home + '/ben/identity.pem'
+        self.build = '--as', 'notes', '--measured', home + '/anchor.json', '--', 'bench_owners'
+        self.peak_kib = 0
+
+    def pleiad(self, *args: str, who: str = '.') -> str:
+        """Returns the file that has the command's output, and notes its peak memory."""
+        folder = os.path.normpath(f'{self.home}/{who}')
+        with tempfile.NamedTemporaryFile(dir=self.w.dir, delete=False) as out, tempfile.TemporaryFile('w+') as log:
+            process = self.w.start(['env', 'PLEIAD_HOME=' + folder, f'GNUPGHOME={folder}/gnupg', 'pleiad', *args],
+                                   stdout=out, stderr=log)
+            _, process.returncode, usage = os.wait4(process.pid, 0)
+            if process.returncode:
+                log.seek(0)
+                out.seek(0)
+                raise RuntimeError(f'pleiad {" ".join(args[:2])}: {out.read()[-1000:]!r} {log.read()[-3000:]}')
+        self.peak_kib = max(self.peak_kib, usage.ru_maxrss)
+        return out.name
+
+    def ask(self, *args: str) -> Any:
+        with open(self.pleiad(*args, '--json')) as f:
+            return json.load(f)
+
+    def vaults(self) -> list[Any]:
+        return [vault for vault in self.ask('dev', 'status')['vaults'] if vault['vault_pid']]
+
+    @contextlib.contextmanager
+    def step(self, name: str) -> Iterator[None]:
+        """The processor time that it prints lacks that of the vaults which end during the step."""
+        before = {vault['vault_pid']: kv.cpu_s(vault['vault_pid']) for vault in self.vaults()}
+        began, own = time.monotonic(), sum(os.times()[2:4])
+        yield
+        elapsed, own = time.monotonic() - began, sum(os.times()[2:4]) - own
+        vaults = sum(kv.cpu_s(vault['vault_pid']) - before.get(vault['vault_pid'], 0) for vault in self.vaults())
+        print(f'  {self.owners:,} owners, {name}: {elapsed:.1f} s, {own:.1f} + {vaults:.1f} processor seconds',
+              file=sys.stderr)
+        self.row.put(name, self.column, 's', [elapsed])
+
+    def application(self, verb: str, *more: str) -> None:
+        self.pleiad('sim', 'run', *self.build, verb, self.home + '/app', self.home + '/anchor.json',
+                    self.home + '/owners.db', str(self.owners), *more)
+
+    def require_healthy(self) -> None:
+        status = self.ask('status')
+        if status['data_owners']['notes']['ok'] != self.owners or status['unaccounted']:
+            raise RuntimeError(f'not every key has all its replicas: {status["data_owners"]}')
+
+    def enrol(self) -> None:
+        profile = self.pleiad('sim', 'measure', *self.build)
+        template = self.pleiad('policy', 'new', 'encryption', '--data-owner', '--app', 'notes=' + profile)
+        self.pleiad('team', 'add', '--policy', template, 'notes', *self.quorum)
+        roster = self.ask('team', 'show')['roster']
+        with self.step('enrolment'):
+            self.application('enrol', template)
+        if self.ask('team', 'show')['roster'] != roster:
+            raise RuntimeError('the enrolment has changed the roster')
+        largest = max(memory_kib(vault['vault_pid']) for vault in self.vaults())
+        self.row.put('memory of the largest vault', self.column, 'MiB', [largest / 1024])
+
+    def restore(self) -> None:
+        self.pleiad('dev', 'up', *(f'--replace={vault["number"]}' for vault in self.vaults()))
+        invitation = self.pleiad('team', 'invite')
+        for who in 'custodian1', 'custodian2':
+            self.pleiad('join', invitation, '--no-passphrase', who=who)
+            self.pleiad('constellation', 'recover', '--backup', self.home + '/backups', '--yes', who=who)
+        self.pleiad('constellation', 'confirm', '--wait', '3600', *self.quorum)
+        self.pleiad('join', self.pleiad('team', 'invite'), '--no-passphrase', who='app')
+
+    def measure(self) -> None:
+        self.enrol()
+        with self.step('status'):
+            self.require_healthy()
+        with self.step('replacement of a lost host'):
+            self.pleiad('dev', 'up', '--replace', '1')
+        with self.step('repair'):
+            self.pleiad('repair', '--all', who='maintainer')
+        with self.step('update of all hosts'):
+            self.pleiad('constellation', 'update', '--build', self.pleiad('dev', 'build'), *self.quorum,
+                        '--run', 'pleiad dev update $PLEIAD_ENDPOINT')
+        with self.step('backup'):
+            self.pleiad('constellation', 'backup', self.home + '/backups')
+        with self.step('restore after the loss of all hosts'):
+            self.restore()
+        self.require_healthy()
+        with self.step('one use of each key'):
+            self.application('verify')
+        self.row.put('memory of the largest command', self.column, 'MiB', [self.peak_kib / 1024])
+
+
+def acceptance(b: Any) -> Row:
+    row = Row('data-owners', 'Data owners, each with a key of their own', ['bench_owners'],
+              'every key survives; ten times the owners take at most 12 times the time and memory')
+    for owners, prefix in [(8, 'pleiad, ')] if b.quick else [(OWNERS // 10, ''), (OWNERS, 'pleiad, ')]:
+        with deployment.reference(b.w) as home:
+            Run(b.w, home, row, f'{prefix}{owners:,} owners', owners).measure()
+    return row
+
+
+ROWS = {'data-owners': acceptance}

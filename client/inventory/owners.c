@@ -1,0 +1,271 @@
+/* From copies to data owners' keys, and from those to cohorts and applications. */
+#include "client/inventory/owners.h"
+#include "client/hsm/round.h"
+#include "vault/map.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { PROFILES_BYTES = 1 << 20 };
+
+_Static_assert(sizeof(struct pl_owned_state) == 128, "it must have no padding");
+
+/* ---- Keys ------------------------------------------------------------------------------------ */
+
+static pl_err make_table(struct pl_health *h)
+{
+    uint64_t seed[2];
+    PL_TRY(pl_entropy(seed, sizeof(seed)));
+    h->owned.table = pl_health_alloc(h, sizeof(*h->owned.table));
+    PL_REQUIRE(h->owned.table, NO_MEMORY);
+    pl_map_init(h->owned.table, sizeof(struct pl_owned *), seed);
+    return PL_OK;
+}
+
+void pl_owners_free(struct pl_health *h)
+{
+    if (h->owned.table)
+        pl_map_free(h->owned.table);
+}
+
+static pl_err find_key(struct pl_owned **out, struct pl_health *h,
+                       const struct pl_api_key_item *item, bool may_be_new)
+{
+    struct pl_owned fresh = {0};
+    uint8_t digest[PL_MAP_KEY_BYTES];
+    memcpy(fresh.key.handle, item->handle, sizeof(fresh.key.handle));
+    memcpy(fresh.key.id, item->data_owner.v->key_id, sizeof(fresh.key.id));
+    PL_TRY(pl_sha256_one(h->crypto, digest, pl_span(&fresh.key, sizeof(fresh.key))));
+    PL_TRY(h->owned.table ? PL_OK : make_table(h));
+    struct pl_owned **known = (struct pl_owned **)pl_map_get(h->owned.table, digest);
+    *out = known ? *known : NULL;
+    if (known || !may_be_new)
+        return PL_OK;
+    PL_TRY(pl_map_reserve(h->owned.table, digest, 0));
+    *out = pl_health_copy(h, &fresh, sizeof(fresh));
+    PL_REQUIRE(*out, NO_MEMORY);
+    *(struct pl_owned **)pl_map_put(h->owned.table, digest) = *out;
+    return PL_OK;
+}
+
+/* If an owner has signed two grants with one serial, the stricter counts as newer, so that no
+ * repair spreads the other. */
+static void take_grant(struct pl_owned *k, uint64_t vault, const struct pl_api_owned_item *grant,
+                       enum pl_state state)
+{
+    const uint64_t rank =
+        3 * grant->serial + (state != PL_STATE_ACTIVE) + (state == PL_STATE_DELETED);
+    if (rank > k->rank) {
+        k->rank = rank;
+        k->is.state = state;
+        k->is.lagging |= k->is.current;
+        k->is.current = 0;
+        k->is.terms =
+            (struct pl_owned_terms){.replicas = (uint32_t)grant->replicas, .sealed = grant->sealed};
+        memcpy(k->is.terms.app, grant->app, strnlen(grant->app, PL_POLICY_NAME));
+        memcpy(k->is.terms.builds, grant->builds, sizeof(grant->builds));
+    }
+    k->is.current |= rank == k->rank ? vault : 0;
+    k->is.lagging = (k->is.lagging | vault) & ~k->is.current;
+}
+
+static uint64_t set_of(const struct pl_health *h, const struct pl_health_vault *v)
+{
+    for (size_t i = 0; i < h->vaults && i < PL_VAULTS_MAX; i++)
+        if (h->vault[i] == v)
+            return UINT64_C(1) << i;
+    return 0;
+}
+
+pl_err pl_owners_add(struct pl_health *h, const struct pl_health_vault *v,
+                     const struct pl_held *held, bool may_be_new)
+{
+    const struct pl_api_key_item *item = held->item;
+    const char *frozen_by = item->has_frozen_by ? item->frozen_by : "";
+    const enum pl_state live =
+        strcmp(frozen_by, "request") == 0 ? PL_STATE_FROZEN : PL_STATE_ACTIVE;
+    const uint64_t vault = set_of(h, v);
+    struct pl_owned *k = NULL;
+    PL_REQUIRE(vault, LIST_LONG);
+    if (held->live || strcmp(item->state, "deleted") == 0)
+        PL_TRY(find_key(&k, h, item, may_be_new));
+    if (!k)
+        return PL_OK;
+    take_grant(k, vault, item->data_owner.v, held->live ? live : PL_STATE_DELETED);
+    k->is.recoverable |= held->recoverable ? vault : 0;
+    k->is.backed_up |= held->backed_up ? vault : 0;
+    k->is.unconfirmed |= strcmp(frozen_by, "restore") == 0 ? vault : 0;
+    k->is.distrusted |= strcmp(frozen_by, "configuration") == 0 ? vault : 0;
+    return PL_OK;
+}
+
+/* A vault without witnesses shows only digests. */
+static pl_err explain_digests(const struct pl_health *h, const struct pl_owned *k)
+{
+    for (size_t i = 0; i < h->vaults; i++) {
+        struct pl_held *held = NULL;
+        if (h->vault[i]->source == PL_FROM_DIGESTS)
+            PL_TRY(pl_held_find(&held, h, h->vault[i], k->key.handle));
+        if (held && !held->item)
+            held->explained = true;
+    }
+    return PL_OK;
+}
+
+static int by_state(const void *a, const void *b)
+{
+    return memcmp(&(*(struct pl_owned *const *)a)->is, &(*(struct pl_owned *const *)b)->is,
+                  sizeof(struct pl_owned_state));
+}
+
+static pl_err sort_keys(struct pl_health *h)
+{
+    const uint8_t *digest;
+    void *value;
+    h->owned.key =
+        (struct pl_owned **)pl_health_alloc(h, h->owned.table->n * sizeof(struct pl_owned *));
+    PL_REQUIRE(h->owned.key, NO_MEMORY);
+    for (size_t part = 0; part < PL_MAP_PARTS; part++)
+        for (size_t at = 0; pl_map_next(h->owned.table, part, &at, &digest, &value);) {
+            struct pl_owned *k = *(struct pl_owned **)value;
+            PL_TRY(explain_digests(h, k));
+            if (k->is.state != PL_STATE_DELETED || k->is.lagging)
+                h->owned.key[h->owned.keys++] = k;
+        }
+    qsort((void *)h->owned.key, h->owned.keys, sizeof(struct pl_owned *), by_state);
+    return PL_OK;
+}
+
+/* ---- Agreements ------------------------------------------------------------------------------ */
+
+static pl_err keep_profiles(struct pl_agreement *a, struct pl_health *h, struct pl_span named)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILES_BYTES);
+    struct pl_jw array = pl_jw(&w);
+    struct pl_span name, profile;
+    struct pl_json j;
+    pl_json_init(&j, named);
+    pl_jw_open(&array, '[');
+    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);)
+        pl_jw_raw(&array, profile);
+    pl_jw_close(&array, ']');
+    pl_wr_u8(&w, 0);
+    PL_TRY(pl_wr_end(&w));
+    a->profiles = pl_health_copy(h, w.p, w.n);
+    return PL_OK;
+}
+
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+/* The round sends nothing: it checks each connection's evidence against the grant. */
+static pl_err find_accepted(struct pl_agreement *a, const struct pl_health *h,
+                            const struct pl_policy *grant)
+{
+    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault, .deadline_ms = h->deadline_ms};
+    PL_REQUIRE(vault, NO_MEMORY);
+    for (size_t i = 0; i < h->summary.members; i++) {
+        vault[i] = (struct pl_replica){.place = h->vault[i]->place, .grant = grant};
+        r.vaults |= (uint64_t)(h->vault[i]->error == PL_OK) << i;
+    }
+    PL_TRY(pl_round_run(&r, h->hsm));
+    PL_EACH_IN_SET(i, r.vaults)
+        a->accepted &= ~((uint64_t)(pl_err_code(r.answer[i]->error) == PL_E_GRANT_VAULT) << i);
+    return PL_OK;
+}
+
+static pl_err read_agreement(struct pl_agreement *a, struct pl_health *h, const struct pl_owned *k,
+                             const struct pl_health_vault *holder)
+{
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_data_grant g PL_CLEANUP(pl_data_grant_free) = {0};
+    uint8_t builds[PL_SHA256_BYTES];
+    PL_TRY(holder->error);
+    PL_TRY(pl_owned_read_grant(&text, h->hsm, &k->key, &holder->place));
+    PL_TRY(pl_data_grant_read(&g, pl_span(text->bytes, text->n)));
+    const struct pl_span profiles = pl_json_member(pl_policy_text(g.policy), "vault_profiles");
+    PL_TRY(pl_sha256_one(h->crypto, builds, profiles));
+    PL_REQUIRE(memcmp(builds, k->is.terms.builds, sizeof(builds)) == 0, GRANT_OUTDATED);
+    PL_TRY(find_accepted(a, h, g.policy));
+    return keep_profiles(a, h, profiles);
+}
+
+/* ---- Items ----------------------------------------------------------------------------------- */
+
+/* The end of the run of keys whose states begin with the same `bytes` as that of key i. */
+static size_t end_of_run(const struct pl_health *h, size_t i, size_t bytes)
+{
+    const struct pl_owned *first = h->owned.key[i];
+    while (i < h->owned.keys && memcmp(&h->owned.key[i]->is, &first->is, bytes) == 0)
+        i++;
+    return i;
+}
+
+/* Adds the cohorts that have the terms of key *at, for all of which one grant is read. */
+static pl_err add_cohorts(struct pl_health_entry **parts, size_t *at, struct pl_health *h,
+                          struct pl_owned_totals *totals)
+{
+    struct pl_agreement *agreed = pl_health_alloc(h, sizeof(*agreed));
+    const size_t end = end_of_run(h, *at, sizeof(struct pl_owned_terms));
+    PL_REQUIRE(agreed, NO_MEMORY);
+    agreed->accepted = UINT64_MAX;
+    while (*at < end) {
+        struct pl_cohort *c = pl_health_alloc(h, sizeof(*c));
+        struct pl_health_entry *e;
+        PL_REQUIRE(c, NO_MEMORY);
+        *c = (struct pl_cohort){.first = h->owned.key[*at],
+                                .keys = end_of_run(h, *at, sizeof(struct pl_owned_state)) - *at,
+                                .agreed = agreed};
+        for (size_t n = c->keys; n > 0; n--)
+            h->owned.key[(*at)++]->cohort = c;
+        PL_EACH_IN_SET(i, agreed->profiles ? 0 : c->first->is.current)
+            (void)!read_agreement(agreed, h, c->first, h->vault[i]);
+        PL_TRY(pl_cohort_assess(&e, h, c, totals));
+        e->next = *parts;
+        *parts = e;
+    }
+    return PL_OK;
+}
+
+static struct pl_judgement judgement_of(const struct pl_health_entry *e)
+{
+    return (struct pl_judgement){.verdict = e->key.verdict, .margin = e->key.margin};
+}
+
+/* The item shows the holders of its weakest cohort. */
+static pl_err add_application(size_t *at, struct pl_health *h)
+{
+    struct pl_owned_totals *totals = pl_health_alloc(h, sizeof(*totals));
+    struct pl_health_entry *parts = NULL;
+    PL_REQUIRE(totals, NO_MEMORY);
+    const size_t end = end_of_run(h, *at, sizeof(h->owned.key[*at]->is.terms.app));
+    do
+        PL_TRY(add_cohorts(&parts, at, h, totals));
+    while (*at < end);
+    const struct pl_health_entry *weakest = parts;
+    for (const struct pl_health_entry *e = parts; e; e = e->next)
+        weakest = pl_is_worse(judgement_of(e), judgement_of(weakest)) ? e : weakest;
+    struct pl_health_entry *item = pl_health_copy(h, weakest, sizeof(*weakest));
+    PL_REQUIRE(item, NO_MEMORY);
+    item->parts = parts;
+    item->next = NULL;
+    item->source = item->key.name;
+    PL_EACH_PART(e, item) {
+        item->key.not_backed_up |= e->key.not_backed_up;
+        item->key.unrecoverable |= e->key.unrecoverable;
+        item->key.repairable |= e->key.repairable;
+    }
+    pl_entry_conclude(h, item);
+    return pl_health_add(h, item);
+}
+
+pl_err pl_owners_add_items(struct pl_health *h)
+{
+    if (!h->owned.table)
+        return PL_OK;
+    PL_TRY(pl_holdings_read_newest(h));
+    PL_TRY(sort_keys(h));
+    for (size_t at = 0; at < h->owned.keys;)
+        PL_TRY(add_application(&at, h));
+    return PL_OK;
+}
