@@ -213,5 +213,5 @@ pl_err pl_split_resume(struct pl_app *app, const struct pl_split_order *order, e
         e = resume(app, order, out, &f, r);
     if (fd >= 0)
         close(fd);
-    return e == PL_OK && *out == PL_RESUMED_DONE ? record_for_application(app, *order) : e;
+    return e == PL_OK && pl_file_there(order->descriptor) ? record_for_application(app, *order) : e;
 }

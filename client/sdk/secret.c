@@ -2,6 +2,7 @@
 #include "client/keys/open.h"
 #include "client/keys/shares.h"
 #include "client/owner_grant.h"
+#include "client/records/application.h"
 #include "client/sdk/names.h"
 #include "pleiad/restore.h"
 #include "pleiad/sdk.h"
@@ -38,6 +39,17 @@ static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order)
     return e;
 }
 
+/* An application's interrupted split may not have written the record. Its name is refused after
+ * that. */
+static pl_err find_path(char out[static PL_HSM_PATH_SIZE], const struct pl_hsm *hsm,
+                        const struct pl_hsm_secret_spec *s)
+{
+    char recorded[PL_HSM_NAME_MAX + 1];
+    const pl_err e = pl_sdk_new_path(out, hsm, s->name, s->descriptor);
+    return pl_err_code(e) == PL_E_NAME_TAKEN && pl_application_record_of(recorded, hsm, out) ? PL_OK
+                                                                                             : e;
+}
+
 pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec *spec,
                             struct pl_bytes secret)
 {
@@ -56,7 +68,7 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
                SHARE_PARAMS);
     if (s.grant.n && s.policy.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant brings its own policy");
-    PL_TRY(pl_sdk_new_path(path, hsm, s.name, s.descriptor));
+    PL_TRY(find_path(path, hsm, &s));
     if (!s.grant.n && !s.policy.n) {
         PL_TRY(pl_owner_policy(&fallback, PL_KEY_RAW_SHARE, true));
         s.policy = (struct pl_bytes){fallback.p, fallback.n};

@@ -17,8 +17,7 @@ static bool is_named(const struct tool *t, const char *path)
            given.st_ino == named.st_ino;
 }
 
-/* An application's recorded descriptor has its cache beside it. */
-static bool is_recorded(const char *path)
+bool tool_has_record_cache(const char *path)
 {
     char cache[PL_HSM_PATH_SIZE];
     (void)snprintf(cache, sizeof(cache), "%s.record", path);
@@ -27,7 +26,7 @@ static bool is_recorded(const char *path)
 
 void tool_advise_tracking(const struct tool *t, const char *path)
 {
-    if (path && !t->json && !is_named(t, path) && !is_recorded(path))
+    if (path && !t->json && !is_named(t, path) && !tool_has_record_cache(path))
         tool_note(t,
                   "to have its copies monitored, give %s to `pleiad key track` in the folder of an "
                   "administrator or the owner",

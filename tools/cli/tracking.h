@@ -7,5 +7,7 @@
 /* Prints it for a disk or descriptor that has just got new copies, unless `path` is NULL or the
  * descriptor of one of the folder's named keys. */
 void tool_advise_tracking(const struct tool *t, const char *path);
+/* Whether an application's descriptor has the cache of its record beside it. */
+bool tool_has_record_cache(const char *path);
 
 #endif
