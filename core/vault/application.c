@@ -2,6 +2,8 @@
 #include "policy/change.h"
 #include "vault/internal.h"
 
+#include <string.h>
+
 static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
 
 static bool is_user(const struct pl_policy *p, const struct pl_facts *facts)
@@ -75,6 +77,16 @@ pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
     *out_cause = why_refused(t, name != NULL);
     *out_name = *out_cause ? NULL : name;
     return PL_OK;
+}
+
+void pl_application_note_build(struct pl_turn *t)
+{
+    struct birth *b = &t->change.birth;
+    if (b->type == PL_KEY_RAW_SHARE || b->has_subject || !t->facts.profile_is)
+        return;
+    const size_t profile = (size_t)__builtin_ctz(t->facts.profile_is);
+    b->has_subject = b->subject_is_profile = true;
+    memcpy(b->subject, pl_policy_profile_sha256(t->policy->policy, profile), sizeof(b->subject));
 }
 
 bool pl_application_replicates(const struct pl_turn *t, struct pl_crypto *c)

@@ -17,6 +17,9 @@ PL_CHECKED pl_err pl_application_check_writer(struct pl_register_call *call, str
 PL_CHECKED pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
                                             uint8_t out_digest[static 32], const struct pl_turn *t,
                                             struct pl_crypto *c);
+/* Lets the caller's build finish the creation of its typed key, as a grant would. A process that
+ * restarts has another connection key, and would leave a threshold key partly active. */
+void pl_application_note_build(struct pl_turn *t);
 /* Whether an application is copying its whole key within PL_PREPARED_S of that key's creation.
  * The source and the target both ask. */
 bool pl_application_replicates(const struct pl_turn *t, struct pl_crypto *c);

@@ -264,6 +264,8 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     if (!t->received)
         PL_TRY(pl_application_of_new_key(&approved, &cause, digest, t, env->crypto));
     consents |= approved != NULL;
+    if (approved)
+        pl_application_note_build(t);
     note_provenance(t, env, m, (t->facts.is & owner) != 0, approved);
     t->facts.consent |= consents ? owner : 0;
     t->team_consents = consents;
