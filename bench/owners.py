@@ -112,7 +112,7 @@ class Run:
 def acceptance(b: Any) -> Row:
     row = Row('data-owners', 'Data owners, each with a key of their own', ['bench_owners'],
               'every key survives; ten times the owners take at most 12 times the time and memory')
-    for owners, prefix in [(8, 'pleiad, ')] if b.quick else [(OWNERS // 10, ''), (OWNERS, 'pleiad, ')]:
+    for owners, prefix in [(128, 'pleiad, ')] if b.quick else [(OWNERS // 10, ''), (OWNERS, 'pleiad, ')]:
         with deployment.reference(b.w) as home:
             Run(b.w, home, row, f'{prefix}{owners:,} owners', owners).measure()
     return row
