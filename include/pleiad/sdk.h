@@ -26,8 +26,8 @@ extern "C" {
 
 /* ---- Keys ------------------------------------------------------------------------------------ */
 
-/* Creates a key as pl_hsm_key_create() does, after checking its name. The team has no record of an
- * application's keys, so for such a caller it reads the metadata of each key that the vaults list
+/* Creates a key as pl_hsm_key_create() does, after checking its name. An application may have older
+ * keys without records, so for such a caller it reads the metadata of each key that the vaults list
  * to it. The error is NAME_TAKEN if one has this name, which means that its descriptor is missing.
  * A key whose vaults do not answer is not found. */
 PL_API_CHECKED pl_err pl_hsm_key_add(struct pl_hsm_key **out, struct pl_hsm *hsm,

@@ -5,10 +5,13 @@ import (
 	"bytes"
 	"context"
 	"crypto"
+	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/sha256"
 	"crypto/sha512"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -83,6 +86,23 @@ func TestDataOwner(t *testing.T) {
 	expect(t, pleiad.ErrDenied, errorOf(key.Wrap(ctx, message, nil)))
 	key.Close()
 	expect(t, pleiad.ErrClosed, errorOf(key.Descriptor()))
+}
+
+func TestDataOwnerWithPasskey(t *testing.T) {
+	ann, encode := open(t, ".pleiad"), base64.RawURLEncoding.EncodeToString
+	passkey := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	cose := append([]byte("\xa4\x01\x01\x03\x27\x20\x06\x21\x58\x20"), passkey.Public().(ed25519.PublicKey)...)
+	owner := must(json.Marshal(pleiad.Args{"kind": "passkey", "rp_id": "notes.example",
+		"origins": []string{"https://notes.example"}, "credential_id": encode(message), "public_key": encode(cose)}))
+	draft := must(ann.DraftGrant(ctx, string(must(os.ReadFile("notes-v2.json"))), "note", "aes256_gcm", owner))
+	shown := must(ann.ShowGrant(ctx, draft, ""))
+
+	client := must(json.Marshal(pleiad.Args{"type": "webauthn.get", "origin": "https://notes.example", "challenge": shown.Challenge}))
+	site, digest := sha256.Sum256([]byte("notes.example")), sha256.Sum256(client)
+	data := append(site[:], 5, 0, 0, 0, 0) // the user is present and verified, and there is no counter
+	grant := must(ann.SignGrant(ctx, draft, shown.Seen, &pleiad.Assertion{CredentialID: encode(message),
+		AuthenticatorData: encode(data), ClientData: encode(client), Signature: encode(ed25519.Sign(passkey, append(data, digest[:]...)))}))
+	equal(t, "grant", must(ann.ShowGrant(ctx, grant, "")).Kind)
 }
 
 func TestPromotion(t *testing.T) {

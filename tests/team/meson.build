@@ -18,9 +18,9 @@ test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e'
   protocol: 'tap', timeout: 300)
 test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e', 'long'],
   depends: pleiad, protocol: 'tap', timeout: 600)
-foreach name, suites : {'certificates': [], 'offline_import': ['long']}
+foreach name : ['certificates', 'offline_import']
   test('team_' + name, find_program(name + '.py'), env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
+    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach
 test('team_founding', find_program('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 300)

@@ -91,7 +91,8 @@ function draw(root, name, credential, key, outcome) {
     draw(root, name, credential, await api(`own/grants/${name}/finish`, await approve(request)), done);
   };
   const mine = !grant || grant.owner.credential_id === credential;
-  fill(root, el('div', 'heading', el('h2', 'title', name), grant && created && !error && badge(grant.state === 'active' ? 'good' : 'warn', grant.state)),
+  fill(root, el('div', 'heading', el('h2', 'title', name),
+    grant && created && !error && badge(grant.state === 'active' ? 'good' : 'warn', grant.state)),
     !mine && notice('warn', 'Your passkey does not own this key.'), outcome && !error && notice('good', outcome),
     grant && [progress(grant, key), readers(grant),
       el('p', 'faint', `Accepted builds: ${Object.keys(grant.profiles).join(', ')}.`, !offer && ' No new build is waiting.')],
