@@ -43,10 +43,11 @@ static bool is_owned_by(const struct record *r, const uint8_t owner[static PL_HA
         return pl_ct_eq(pl_record_grant(r)->key_id, owner, PL_HANDLE_BYTES);
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
-        found |= (r->birth.consents >> i & 1) && pl_is_known_owner(who) &&
+        const bool by_grant = r->birth.has_subject && who->kind != PL_KIND_TEAM;
+        found |= (r->birth.consents >> i & 1) && !by_grant && pl_is_known_owner(who) &&
                  memcmp(who->spki_sha256, owner, PL_HANDLE_BYTES) == 0;
     }
-    return found && !r->birth.has_subject;
+    return found;
 }
 
 struct record *pl_vault_find_called(const struct pl_vault *v, const struct pl_call *call)
