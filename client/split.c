@@ -4,6 +4,7 @@
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
 #include "client/kinds/splitting.h"
+#include "client/kinds/tracking.h"
 #include "client/place.h"
 #include "client/records/application.h"
 #include "client/records/sync.h"
@@ -155,6 +156,8 @@ static pl_err fill_create(struct split *s, const struct pl_vc *vc, struct pl_api
     memcpy(place.split_id, s->s.id, sizeof(place.split_id));
     m->has_commitment = m->has_generation = m->has_share = m->has_tag = m->has_statements = true;
     m->generation = what.generation;
+    m->has_voucher = s->resplit.voucher.n > 0;
+    m->voucher = s->resplit.voucher;
     m->type = "raw_share";
     PL_TRY(pl_commitment(s->w.app->crypto, m->commitment, PL_ARR(s->link_secret), &what));
     return pl_share_tag(s->w.app->crypto, m->tag, PL_ARR(s->link_secret), &place, share_of(s, c));
@@ -170,7 +173,8 @@ static pl_err write_create(struct candidate *c, struct pl_api_create *m, struct 
     xy[0] = share.x;
     memcpy(xy + 1, share.y.p, share.y.n);
     m->share = pl_span(xy, n);
-    pl_err e = pl_locked_map(&c->body, PL_B64U_LEN(n) + m->policy.n + c->grant->grant.n + 1024);
+    pl_err e = pl_locked_map(&c->body, PL_B64U_LEN(n) + m->policy.n + m->voucher.n +
+                                           c->grant->grant.n + 1024);
     c->request = pl_wr_fixed(c->body.base, c->body.size);
     if (e == PL_OK)
         e = pl_api_write_create(&c->request, m);
@@ -358,6 +362,26 @@ static pl_err write_inner(struct split *s, struct pl_wr *out)
     return pl_api_write_descriptor(out, &m);
 }
 
+/* No request of the split is open now, so the app is free for others. */
+static pl_err announce(struct split *s, struct pl_span descriptor)
+{
+    if (!s->resplit.announce)
+        return PL_OK;
+    s->w.app->busy = false;
+    const pl_err e = s->resplit.announce(s->resplit.arg, descriptor);
+    s->w.app->busy = true;
+    return e;
+}
+
+/* A resumed first split activates the shares in its file, so they must have been announced. A
+ * resumed reshare withdraws the announcement, and needs the file for that. */
+static pl_err store_descriptor(struct split *s, struct pl_span text)
+{
+    PL_TRY(s->resplit.generation ? PL_OK : announce(s, text));
+    PL_TRY(pl_file_write(s->files.fresh, text, 0600, PL_FILE_NEW));
+    return s->resplit.generation ? announce(s, text) : PL_OK;
+}
+
 static pl_err write_descriptor(struct split *s)
 {
     struct pl_wr inner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
@@ -370,7 +394,7 @@ static pl_err write_descriptor(struct split *s)
     PL_TRY(pl_api_write_descriptor_file(&file, &m));
     if (s->resplit.record)
         return s->resplit.record(s->resplit.arg, pl_wr_span(&file));
-    return pl_file_write(s->files.fresh, pl_wr_span(&file), 0600, PL_FILE_NEW);
+    return store_descriptor(s, pl_wr_span(&file));
 }
 
 /* ---- phases ---- */
@@ -776,6 +800,8 @@ pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct p
         memset(report, 0, sizeof(*report));
     PL_TRY(pl_acting_split(&as, &named, app));
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
+    if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
+        return pl_split_tracked(app, order, report);
     PL_TRY(pl_split_again(app, sync.record ? &named : order, &(struct pl_resplit){0}, report));
     return pl_app_sync_publish(&sync, app);
 }

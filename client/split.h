@@ -46,6 +46,7 @@ size_t pl_split_least(const struct pl_split_order *o, size_t n);
 /* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {
     uint64_t generation;
+    struct pl_span voucher; /* for the policy of a team's application; may be empty */
     /* Of the order's places, the first `required` are chosen before all others, and the first
      * `preferred` before the rest. */
     size_t required, preferred;
@@ -56,6 +57,9 @@ struct pl_resplit {
     /* Stores the descriptor durably, before any share is activated. With it no file is written,
      * and shares that were only prepared are left to expire. May be NULL. */
     pl_err (*record)(void *arg, struct pl_span descriptor);
+    /* Runs before any share is activated, and may use the app. An error ends the split. May be
+     * NULL. */
+    pl_err (*announce)(void *arg, struct pl_span descriptor);
     void *arg;
 };
 PL_CHECKED pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,

@@ -1,88 +1,65 @@
 #!/usr/bin/env bash
-# upgrade: a disk key and a signing key survive an upgrade of every vault, and then the loss of one
+# upgrade: an application's disk and signing key survive a new container, new vault software and the loss of a vault
 . "$(dirname "$0")/lib.sh"
 
-app() { pleiad sim run --as billing --measured anchor.json -- pleiad "$@" --anchor anchor.json; }
-measure() { pleiad sim measure --as billing --measured anchor.json -- pleiad; }
-# vault NUMBER: the first digits of its id.
-vault() {
-    pleiad dev status --json | /usr/bin/python3 -c 'import json, sys
-print(next(v for v in json.load(sys.stdin)["vaults"] if v["number"] == int(sys.argv[1]))["vault_id"][:8])' "$1"
+image() { echo "sha256:$(sha256sum <<< "billing $1" | cut -c 1-64)"; }
+measure() { pleiad sim measure --as billing --image "$(image "$1")" --measured anchor.json -- pleiad; }
+# container VERSION ARGUMENT...: runs pleiad in that version of the application's container.
+container() {
+    pleiad sim run --as billing --image "$(image "$1")" --measured anchor.json -- \
+        pleiad "${@:2}" --anchor anchor.json --dir .pleiad/app
 }
-# The owner's decision, for one key: stage the new vault build, review it and promote it.
-approve() {
-    local shown
-    quietly pleiad profile stage --key "$1" --vault --name v2 .pleiad/vaults-next.profile
-    shown=$(pleiad profile review --key "$1" v2 2>&1)
-    quietly pleiad profile promote --key "$1" --yes --seen "$(grep -oP 'seen \K[0-9a-f]{8,}' <<< "$shown" | head -1)" \
-        "$(grep -oE '[0-9a-f]{64}' <<< "$shown" | head -1)"
-    say "The owner has promoted the new build for $1."
+works() {
+    expect 0 'opens with the recovered key' container "$1" luks open --test disk.img
+    container "$1" sign --key release message > signature
+    quietly openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in message -sigfile signature
+    say "Version $1 also signs with the same key."
 }
-application_works() {
-    expect 0 'opens with the recovered key' app luks open --test disk.img
-    app sign --key release message | cmp -s - signature || die "the signature differs"
-    measure | cmp -s - billing.profile || die "the application's measurement has changed"
-    say "It makes the same signature, and its measurement is still $(grep -oE '[0-9a-f]{64}' billing.profile | cut -c 1-16)."
+# by_quorum FOLDER COMMAND...: Ann requests the change, Ben signs it, and Ann applies it.
+by_quorum() {
+    run "${@:2}" --out "$1"
+    run pleiad approval sign "$1" --dir .pleiad/ben --yes
+    expect 0 ' 0 failed' "${@:2}" --approval "$1"
 }
 
-step "Three vaults hold an application's disk key, 2-of-3, and two of them its signing key"
-quietly pleiad dev up --vaults 3
+step "The team approves version 1 of a container, which creates a disk and a signing key"
+quietly pleiad dev up --team --no-maintainer
 cp .pleiad/anchor.json .
-measure > billing.profile
-/usr/bin/python3 - "$source_dir/examples/disk.json" << 'END'
-import json, sys
-policy = json.load(open(sys.argv[1]))
-policy["profiles"]["billing-v1"] = json.load(open("billing.profile"))
-policy["staging"] = {"by": ["owner/*"]}
-json.dump(policy, open("disk.json", "w"))
-policy["operations"][0]["allow"] = ["sign", "describe"]
-policy["lifecycle"]["replicas"] = 2
-json.dump(policy, open("signing.json", "w"))
-END
-quietly pleiad grant issue --policy disk.json --profile billing-v1 --out grant.json
-expect 0 2-of-3 app luks format --grant grant.json -k 2 -n 3 --size 17 disk.img
-quietly pleiad key create --type ed25519 --name release --policy signing.json --replicas 2 --vault "$(vault 1)"
-echo 'release 1.0' > message
-app sign --key release message > signature
-application_works
-
-step "Three vaults of a new build start; they receive no key until its owner approves that build"
-{ cat "$build/daemons/vaultd/pleiad-vaultd-sim" && echo 2; } > vaultd-2
-chmod +x vaultd-2
-quietly pleiad dev up --add 3 --program 4=vaultd-2 --program 5=vaultd-2 --program 6=vaultd-2
-cp .pleiad/vault-4.profile .pleiad/vaults-next.profile
-quietly pleiad vault-list sign
-expect 1 TRANSFER_PROFILE pleiad key hand-over --key release --from "$(vault 1)" --to "$(vault 4)"
-expect 1 TRANSFER_PROFILE pleiad luks hand-over --from "$(vault 1)" --to "$(vault 4)" disk.img
-
-step "The owner approves it, moves the keys and destroys the old copies, one vault at a time"
-approve release
-approve disk.img
-for old in 1 2 3; do
-    move=(--from "$(vault $old)" --to "$(vault $((old + 3)))")
-    expect 0 '0 failed' pleiad key hand-over --all "${move[@]}"
-    expect 0 '^1 moved' pleiad luks hand-over "${move[@]}" disk.img
-    quietly pleiad key hand-over --all "${move[@]}" --destroy-source
-    quietly pleiad luks hand-over "${move[@]}" --destroy-source disk.img
-    quietly pleiad dev up --successor "$old=$((old + 3))"
+measure 1 > v1.profile
+for kind in disk signing; do
+    quietly pleiad policy new $kind --app billing=v1.profile --out $kind.json
+    quietly pleiad team add --policy $kind.json billing-$kind --sign-with .pleiad/ben/identity.pem
 done
-say "The vaults of the first build are gone."
-application_works
+expect 0 2-of-4 container 1 luks format --grant disk.json --size 17 disk.img
+run container 1 key create --grant signing.json --type ed25519 --name release
+container 1 key public --key release > release.pem
+cp disk.img snapshot.img
+echo 'release 1.0' > message
+works 1
 
-step "One of the new vaults is lost"
-lost=$(vault 4)
-kill -KILL "$(cut -d' ' -f1 .pleiad/run/vault-4.pid)"
-application_works
+step "Version 2 is refused until two administrators promote it, for all keys at once"
+measure 2 > v2.profile
+run pleiad profile stage --key 'billing-*/*' --app billing --name billing-v2 v2.profile
+expect 1 denied container 2 luks open --test disk.img
+run pleiad profile review --key 'billing-*/*' --out review.json billing-v2
+by_quorum promotion pleiad profile promote --key 'billing-*/*' --reviewed review.json billing-v2
+works 2
 
-step "An empty vault replaces it: the application reshares its disk key, and the owner replicates the signing key"
-quietly pleiad dev up --replace 4 --program 7=vaultd-2
-pleiad policy show --key disk.img --json 2> /dev/null |
-    /usr/bin/python3 -c 'import json, sys
-print(json.dumps(next(v["policy"] for v in json.load(sys.stdin) if "policy" in v)))' > current.json
-quietly pleiad grant issue --policy current.json --profile billing-v1 --out new-grant.json
-expect 0 'now split 2-of-3' app luks reshare --grant new-grant.json --replace "$lost" disk.img
-expect 0 'old shares left: 1,' pleiad luks reshare --retire disk.img
-say "That share is in the lost vault, and cannot be combined with the new ones."
-expect 0 . pleiad key replicate --key release --replace "$lost" --to "$(vault 7)"
-application_works
-printf '\nBoth keys have outlived every vault that they were created in.\n'
+step "Version 2 gives the disk new shares, and version 1 is retired"
+expect 0 'generation 1' container 2 luks reshare disk.img
+by_quorum retirement pleiad profile retire --key 'billing-*/*' billing-v1
+expect 1 'denied|refused' container 1 luks open --test snapshot.img
+say "The retirement has also reached the shares that a snapshot from before the reshare names."
+
+step "Every vault is updated to a new build"
+pleiad dev build > next.profile
+# shellcheck disable=SC2016 # the update sets that variable
+expect 0 '4 of 4 vaults are serving' pleiad constellation update --build next.profile \
+    --sign-with .pleiad/ben/identity.pem --run 'pleiad dev update $PLEIAD_ENDPOINT'
+works 2
+
+step "A vault is lost, and a repair restores both keys without the application"
+run pleiad dev up --replace 2 --no-maintainer
+expect 0 ' 0 with something left' pleiad repair --all
+works 2
+printf '\nNo administrator could use either key at any time.\n'

@@ -260,6 +260,18 @@ static int sign_folder(struct tool *t)
                       : tool_fail(t, tool_home_name(t), e);
 }
 
+int tool_approval_present(struct tool *t, struct pl_approval *a, const char *path)
+{
+    const int code = tool_custodians_verify(t, a);
+    if (code >= 0)
+        return code;
+    const pl_err e = check_and_show(a, t);
+    if (e != PL_OK)
+        return tool_use_fail(t, path, e);
+    tool_show_further_losses(t, a);
+    return tool_check_signers_pins(t, &a, 1);
+}
+
 static int sign(struct tool *t)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
@@ -269,16 +281,11 @@ static int sign(struct tool *t)
     if (tool_is_folder(t->args[0]))
         return sign_folder(t);
     pl_err e = read_one(&a, t->args[0]);
-    const int code = e == PL_OK ? tool_custodians_verify(t, a) : tool_use_fail(t, t->args[0], e);
+    const int code =
+        e == PL_OK ? tool_approval_present(t, a, t->args[0]) : tool_use_fail(t, t->args[0], e);
     if (code >= 0)
         return code;
-    e = check_and_show(a, t);
-    if (e == PL_OK)
-        tool_show_further_losses(t, a);
-    const int refusal = e == PL_OK ? tool_check_signers_pins(t, &a, 1) : -1;
-    if (refusal >= 0)
-        return refusal;
-    if (e == PL_OK && !agreed(t))
+    if (!agreed(t))
         e = PL_FAIL(APPROVAL_REFUSED);
     if (e == PL_OK)
         e = (stick ? add_tap : token ? add_token : add_mine)(t, a);

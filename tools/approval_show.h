@@ -25,5 +25,7 @@ PL_CHECKED pl_err tool_approval_show_policy(FILE *out, const struct pl_approval 
 /* Writes the object of pl_approval_describe(), with the member `file` added. */
 PL_CHECKED pl_err tool_approval_json(struct pl_jw *j, const struct pl_approval *a,
                                      const char *file);
+/* approval.c. Checks one request and shows it to its signer. Returns -1, or an exit code. */
+int tool_approval_present(struct tool *t, struct pl_approval *a, const char *path);
 
 #endif

@@ -213,7 +213,7 @@ static int split(struct tool *t)
         return code;
     pl_err e = do_split(t, &j, &how);
     if (e == PL_OK)
-        tool_advise_tracking(t, tool_text(t, "descriptor"));
+        tool_advise_tracking_split(t, &j.j, tool_text(t, "descriptor"));
     if (e == PL_OK && t->json)
         e = tell_split(t, &j.j.report, how);
     return ended(t, &j, e);

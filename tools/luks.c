@@ -132,7 +132,7 @@ static pl_err do_format(struct tool *t, struct tool_disk *d)
     PL_TRY(tool_luks_split_order(t, d, &o));
     PL_TRY(pl_luks_format(d->luks, &o, tool_number(t, "size", SIZE_MIB) << 20,
                           tool_flag(t, "force") ? PL_LUKS_FORCE : 0, &how, &d->j.report));
-    tool_advise_tracking(t, t->args[0]);
+    tool_advise_tracking_split(t, &d->j, t->args[0]);
     return tell_format(t, &o, how);
 }
 

@@ -230,7 +230,7 @@ static int apply(struct tool *t, struct tool_seats *s, bool changes)
     tool_seats_overtaken(t, s);
     if (!t->json)
         tell_effect(t, s);
-    if (e != PL_OK)
+    if (e != PL_OK && count_up_to_date(s) < s->vaults)
         tell_remedy(t, s, e);
     return ended(t, s, e);
 }

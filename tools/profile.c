@@ -3,6 +3,7 @@
 #include "tools/profile.h"
 #include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
+#include "tools/profile/templates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,15 +186,20 @@ static pl_err print_states(struct tool *t, const struct tool_profiles *p)
 static int ended(struct tool *t, struct tool_profiles *p, pl_err e)
 {
     const bool reached = e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME;
-    return tool_seats_finish(t, &p->s, reached ? print_states(t, p) : e);
+    const pl_err printed = reached ? print_states(t, p) : PL_OK;
+    return tool_seats_finish(t, &p->s, printed == PL_OK ? e : printed);
 }
 
 static int apply(struct tool *t, struct tool_profiles *p, bool retire_promoted)
 {
+    struct tool_templates templates PL_CLEANUP(tool_templates_free) = {0};
     struct pl_admin_options options = tool_seats_options(&p->s);
     options.retire_promoted = retire_promoted;
     const pl_err e = tool_note_unsearched(t, pl_admin_apply(p->s.admin, &options));
     tool_seats_overtaken(t, &p->s);
+    if (e == PL_OK)
+        tool_templates_add(&templates, t, p->s.admin);
+    (void)tool_templates_offer(&templates, t);
     return ended(t, p, e);
 }
 

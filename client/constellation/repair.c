@@ -1,6 +1,6 @@
 /* Repair: the custody loop with every goal, and no new intent. The inventory says whose each item
  * is, what the loop cannot reach, and afterwards whether anything is still missing. */
-#include "client/custody/custody.h"
+#include "client/custody/generations.h"
 #include "client/custody/owners_repair.h"
 #include "client/keys/create.h"
 #include "client/inventory/health.h"
@@ -473,15 +473,33 @@ static void repair_tracked(struct repair *r, struct pl_health_entry *e)
     report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
+static void freeze_replaced(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
+    if (result == PL_OK)
+        report(&j, PL_REPAIR_ACTION, "freeze", NULL,
+               "freeze the shares from before a reshare; after the next backup, `pleiad key delete "
+               "--key '*@*' --out FOLDER` requests their deletion",
+               NULL);
+    else
+        report_failure(&j, "", result);
+    e->superseded = true; /* nothing else is repaired or reported */
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
 /* Returns how many needed it. */
 static size_t repair_all_tracked(struct repair *r)
 {
     size_t n = 0;
     for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];
-        if (!e->key.outside || !(pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
+        if (e->replaced && pl_tally(e).active && r->is_admin)
+            freeze_replaced(r, e);
+        else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
+            repair_tracked(r, e);
+        else
             continue;
-        repair_tracked(r, e);
         n++;
     }
     return n;
@@ -492,7 +510,7 @@ static void untrack_deleted(struct repair *r)
 {
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {
         struct job j = {.repair = r, .event.key = e->key.name};
-        if ((e->ended || !pl_tally(e).possible) &&
+        if ((e->ended || !pl_tally(e).possible) && !pl_entry_may_be_prepared(e) &&
             (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
             report(&j, PL_REPAIR_ACTION, "record", NULL, "stop tracking copies that are deleted",
                    NULL);

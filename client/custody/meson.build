@@ -4,3 +4,4 @@ client_sources += files('act.c', 'catch_up.c', 'explain.c', 'files.c', 'first_re
   'run.c', 'search.c', 'state.c', 'survey.c', 'team.c', 'threshold_members.c', 'threshold_order.c', 'threshold_reshare.c', 'threshold_rotate.c',
   'threshold_selection.c', 'transfer.c')
 client_sources += files('data_owner.c', 'owners_repair.c')
+client_sources += files('generations.c', 'reshare_voucher.c', 'unrecorded.c')

@@ -96,9 +96,22 @@ static pl_err abandon(const struct pl_reshare *r, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
+    /* If this fails they stay recorded as unfinished, and restrictions reach those too. */
+    (void)!pl_tracking_record(&r->tracking, pl_wr_span(&text), PL_SPLIT_ABANDONED);
     PL_TRY(retire_shares(r, pl_wr_span(&text)));
     PL_TRY(pl_remove_file(path));
     return pl_split_forget(&r->next);
+}
+
+/* Only now may a repair freeze the old shares. */
+static pl_err conclude(const struct pl_reshare *r)
+{
+    const pl_err e = pl_tracking_record(&r->tracking, present(r), PL_SPLIT_IN_USE);
+    if (e != PL_OK)
+        return refuse(
+            r, e, "",
+            "the new shares are in use, but the team's record does not say so; repeat the reshare");
+    return pl_remove_file(r->next.final);
 }
 
 static pl_err commit(struct pl_reshare *r, struct pl_span next)
@@ -110,7 +123,7 @@ static pl_err commit(struct pl_reshare *r, struct pl_span next)
         PL_TRY(abandon(r, r->next.final));
     PL_TRY(e);
     r->outcome.changed = true;
-    return pl_remove_file(r->next.final);
+    return conclude(r);
 }
 
 /* ---- After an interruption ------------------------------------------------------------------- */
@@ -192,7 +205,7 @@ static pl_err resume_commit(struct pl_reshare *r)
     if (!stored)
         return commit(r, pl_wr_span(&text));
     PL_TRY(pl_stored_confirm(&r->c->stored));
-    return pl_remove_file(r->next.final);
+    return conclude(r);
 }
 
 static struct pl_split_order split_order(const struct pl_reshare *r)
@@ -212,8 +225,23 @@ static struct pl_split_order split_order(const struct pl_reshare *r)
                                    .deadline_ms = r->o.deadline_ms};
 }
 
+/* Prepared shares do not show their policy, so they are dropped, in case the present ones have been
+ * restricted since. The record keeps those that are active already. */
+static pl_err drop_prepared(struct pl_reshare *r)
+{
+    struct pl_split_order order = split_order(r);
+    enum pl_resumed how;
+    order.anew = true;
+    PL_TRY(pl_tracking_record_file(&r->tracking, r->next.fresh, PL_SPLIT_ABANDONED));
+    return pl_split_resume(r->app, &order, &how, &r->ignored);
+}
+
 static pl_err resume(struct pl_reshare *r)
 {
+    if (!r->c->record)
+        PL_TRY(pl_tracking_continue(&r->tracking, r->c->run->hsm, present(r)));
+    if (r->tracking.hsm && pl_file_there(r->next.fresh) && !pl_file_there(r->next.final))
+        return drop_prepared(r);
     const struct pl_split_order order = split_order(r);
     enum pl_resumed how;
     const pl_err e = pl_split_resume(r->app, &order, &how, &r->report);
@@ -302,13 +330,19 @@ static pl_err check_plan(const struct pl_reshare *r, const struct pl_split_order
 }
 
 /* New shares must not undo a freeze, a deletion or a change of policy that some old ones lack. */
-static pl_err check_present(const struct pl_reshare *r)
+static pl_err check_present(struct pl_reshare *r)
 {
     const struct pl_plan *p = &r->c->plan;
-    unsigned open = 0;
+    unsigned open = 0, frozen = 0;
+    PL_EACH_COPY(copy, p)
+        frozen += copy->role == PL_ROLE_HOLDER && copy->state == PL_COPY_FROZEN;
     PL_EACH_COPY(copy, p)
         open += copy->role == PL_ROLE_HOLDER &&
                 (copy->state == PL_COPY_ACTIVE || !pl_copy_is_known(copy));
+    if (open < p->needed && frozen) {
+        r->report.vaults = 0;
+        return refuse(r, PL_FAIL(STATE), "", "the key is frozen; unfreeze it first");
+    }
     PL_EACH_COPY(copy, p) {
         const bool closed = copy->state == PL_COPY_FROZEN || copy->state == PL_COPY_DELETED;
         if (copy->role == PL_ROLE_HOLDER && !pl_reshare_replaces(r, copy->vault_id) &&
@@ -317,6 +351,44 @@ static pl_err check_present(const struct pl_reshare *r)
                           "a vault that is not replaced has the key frozen, deleted or outdated");
     }
     return PL_OK;
+}
+
+static pl_err check_entitled(struct pl_reshare *r)
+{
+    if (!pl_is_application(r->app, r->o.anchor) || *r->as.application)
+        return PL_OK;
+    r->report.vaults = 0;
+    return refuse(
+        r, PL_FAIL(TEAM_CONSENT), "the key's policy is not the one that the team approved",
+        pl_roster_has_annex(pl_anchor_roster(r->o.anchor))
+            ? "no vault vouches for it; check that `pleiad team show` lists the application"
+            : "an administrator runs `pleiad team upgrade`, after which that is no obstacle");
+}
+
+/* A freeze does not wait for the lock, and no restriction of a tracked secret does. */
+static pl_err check_unchanged(struct pl_reshare *r)
+{
+    struct pl_agreed_policy now PL_CLEANUP(pl_agreed_policy_free) = {0};
+    if (is_closed(r))
+        return refuse(r, PL_FAIL(STATE), "",
+                      "the key was frozen meanwhile, so it keeps its shares");
+    if (r->tracking.hsm && (pl_agreed_policy_read(&now, r, present(r), &r->ignored) != PL_OK ||
+                            memcmp(now.common_sha256, r->policy, sizeof(r->policy)) != 0))
+        return refuse(r, PL_FAIL(POLICY_VERSION), "",
+                      "the vaults no longer show the same policy, so the key keeps its shares; "
+                      "repeat the reshare");
+    return PL_OK;
+}
+
+/* generations.h explains the order. */
+static pl_err announce(void *arg, struct pl_span descriptor)
+{
+    struct pl_reshare *r = arg;
+    PL_TRY(pl_tracking_record(&r->tracking, descriptor, PL_SPLIT_UNFINISHED));
+    const pl_err e = check_unchanged(r);
+    if (e != PL_OK)
+        (void)!pl_tracking_record(&r->tracking, descriptor, PL_SPLIT_ABANDONED);
+    return e;
 }
 
 static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
@@ -331,17 +403,22 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     PL_TRY(order.grant ? pl_reshare_check_grant(r, present(r))
                        : pl_agreed_policy_read(&policy, r, present(r), &r->report));
     PL_TRY(check_present(r));
+    PL_TRY(check_entitled(r));
     PL_TRY(pl_custody_hold(r->c, true));
     PL_TRY(recover_secret(&secret, r));
+    memcpy(r->policy, policy.common_sha256, sizeof(r->policy));
     order.secret = &secret;
     order.policy = policy.text.p;
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
+                                       .voucher = pl_wr_span(&r->as.voucher),
                                        .required = c->added,
                                        .preferred = c->preferred,
                                        .successors = c->preferred - c->holding,
-                                       .keeps_apart = r->keeps_apart};
+                                       .keeps_apart = r->keeps_apart,
+                                       .announce = r->tracking.hsm ? announce : NULL,
+                                       .arg = r};
     return pl_split_again(r->app, &order, &resplit, &r->report);
 }
 
@@ -356,10 +433,11 @@ static pl_err replace_shares(struct pl_reshare *r)
         return refuse(r, PL_FAIL(KEYS_SOME), "", "the old shares still work; repeat the reshare");
     PL_TRY(e);
     PL_TRY(pl_file_read(&text, r->next.final, PL_DESCRIPTOR_MAX));
-    if (!is_closed(r)) /* a freeze does not wait for the lock */
+    const pl_err changed = check_unchanged(r);
+    if (changed == PL_OK)
         return commit(r, pl_wr_span(&text));
     PL_TRY(abandon(r, r->next.final));
-    return refuse(r, PL_FAIL(STATE), "", "the key was frozen meanwhile, so it keeps its shares");
+    return changed;
 }
 
 /* ---- The loop's action ----------------------------------------------------------------------- */
@@ -543,6 +621,7 @@ static pl_err open_command(struct command *m, const struct pl_reshare_order *giv
     PL_TRY(pl_hsm_borrow(&m->hsm, r->app, r->o.anchor, r->o.place,
                          r->o.places < PL_VAULTS_MAX ? r->o.places : PL_VAULTS_MAX));
     pl_run_begin(&m->run, m->hsm);
+    PL_TRY(pl_reshare_act(r));
     const struct pl_custody_order order = {.key = r->o.descriptor,
                                            .slot = r->o.slot,
                                            .name = r->o.name,
@@ -580,6 +659,7 @@ static pl_err run(pl_err (*step)(struct pl_reshare *), struct pl_app *app,
     if (report)
         *report = r->report;
     pl_custody_close(&m->c);
+    pl_acting_end(&r->as);
     pl_run_end(&m->run);
     pl_hsm_close(m->hsm);
     free(m);

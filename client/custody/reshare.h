@@ -3,6 +3,8 @@
 #define PL_CLIENT_CUSTODY_RESHARE_H
 
 #include "client/custody/custody.h"
+#include "client/kinds/tracking.h"
+#include "client/records/application.h"
 #include "client/split.h"
 
 struct pl_reshare {
@@ -12,6 +14,9 @@ struct pl_reshare {
     struct pl_custody *c;
     struct pl_split_files next; /* of the split that makes the new shares */
     uint8_t bound[32];
+    struct pl_acting as;
+    struct pl_tracking tracking;
+    uint8_t policy[32];       /* pl_policy_common() of the new shares */
     bool keeps_apart;         /* as in struct pl_resplit */
     struct pl_report report;  /* for the caller */
     struct pl_report ignored; /* of steps whose failure is no error */
@@ -34,6 +39,11 @@ struct pl_agreed_policy {
 PL_CHECKED pl_err pl_agreed_policy_read(struct pl_agreed_policy *out, const struct pl_reshare *r,
                                         struct pl_span descriptor, struct pl_report *report);
 void pl_agreed_policy_free(struct pl_agreed_policy *p);
+
+/* ---- reshare_voucher.c ----------------------------------------------------------------------- */
+
+/* Before the key is opened: begins r->as if the caller is a team's application. */
+PL_CHECKED pl_err pl_reshare_act(struct pl_reshare *r);
 
 /* ---- reshare_grant.c ------------------------------------------------------------------------- */
 

@@ -4,7 +4,7 @@
  * name only the recorded vaults, but freezing needs none, and only the quorum can undo it. So a
  * further copy that lacks the change is frozen. core/vault/confirm.h explains why none can arrive
  * later. */
-#include "client/custody/custody.h"
+#include "client/custody/generations.h"
 #include "client/custody/plan_shared.h"
 #include "client/store/kv_names.h"
 
@@ -227,6 +227,10 @@ pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
     pl_run_begin(&run, hsm ? hsm : borrowed);
     PL_TRY(pl_custody_open(&c, &run, &order));
-    PL_TRY(pl_custody_search(&c, PL_DO_SET_POLICY));
-    return only_widens ? PL_OK : pl_custody_require_searched(&c, PL_DO_SET_POLICY);
+    pl_err e = pl_custody_search(&c, PL_DO_SET_POLICY);
+    if (only_widens)
+        return e;
+    if (e == PL_OK)
+        e = pl_custody_require_searched(&c, PL_DO_SET_POLICY);
+    return pl_generations_reach(&c, PL_DO_SET_POLICY, e);
 }

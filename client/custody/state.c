@@ -1,7 +1,7 @@
 /* Freezing, unfreezing, deleting, restoring and destroying a key. The change goes to the
  * descriptor's vaults without a survey, since the caller may not be allowed to describe the key.
  * The loop then gives it to the other copies, now or in a later repair. */
-#include "client/custody/custody.h"
+#include "client/custody/generations.h"
 #include "client/records/kv_entry.h"
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
@@ -100,7 +100,10 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
         PL_TRY(pl_custody_survey(c));
         *out_wanted = !has_live_holder(&c->plan);
     }
-    return change == PL_HSM_UNFREEZE ? require_later_policy(c) : PL_OK;
+    if (change != PL_HSM_UNFREEZE)
+        return PL_OK;
+    PL_TRY(pl_generations_require_current(c));
+    return require_later_policy(c);
 }
 
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
@@ -235,9 +238,10 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
 {
     char detail[PL_DETAIL_SIZE];
     bool removed;
-    PL_TRY(outcome(c, change));
-    if (pl_is_narrowing(change))
-        PL_TRY(pl_custody_require_searched(c, (enum pl_action_kind)change));
+    pl_err e = outcome(c, change);
+    if (e == PL_OK && pl_is_narrowing(change))
+        e = pl_custody_require_searched(c, (enum pl_action_kind)change);
+    PL_TRY(pl_is_narrowing(change) ? pl_generations_reach(c, (enum pl_action_kind)change, e) : e);
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     if (change == PL_HSM_DESTROY)
         (void)!pl_custody_forget(&removed, c); /* or else a repair does it */

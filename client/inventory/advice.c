@@ -256,6 +256,24 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
         say_other(p, e);
 }
 
+static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (!e->reshared)
+        say(p, "", "its reshare has not finished; unless that is still running, repeat it");
+    else if (e->history.stage == PL_SPLIT_ABANDONED && !e->superseded)
+        say(p, "",
+            "the shares of an abandoned reshare can still open it; run `pleiad key freeze --key "
+            "NAME`");
+    else if (e->key.deletable)
+        say(p, "",
+            "the shares from before a reshare are frozen; once it has been opened without them, "
+            "`pleiad key delete --key '*@*' --out FOLDER` requests their deletion");
+    else if (!e->superseded)
+        say(p, e->replaced ? "pleiad repair --all" : "",
+            "the shares from before a reshare can still open it%s",
+            e->replaced ? "" : "; unless a clone needs them, run `pleiad key freeze --key NAME`");
+}
+
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
@@ -264,11 +282,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         return true;
     if (e->kv_key && say_if_key_stopped(out, e->kv_key))
         return true;
-    if (e->reshared && !e->superseded)
-        say(out, "",
-            "the shares from before a reshare can still open it; unless a clone needs them, get "
-            "their descriptor with `pleiad key track NAME --out FILE`, and run `pleiad key freeze "
-            "--key FILE`");
+    if (e->key.former)
+        say_former(out, e);
     else if (out->status == PL_HEALTH_OK)
         say_if_fragile(out, e);
     else if (e->damaged)

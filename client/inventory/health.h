@@ -8,7 +8,7 @@
 #include "client/inventory/survey.h"
 #include "client/kinds/kinds.h"
 #include "client/records/lineage.h"
-#include "client/records/register.h"
+#include "client/records/tracked.h"
 #include "client/records/wanted.h"
 #include "pleiad/inventory.h"
 
@@ -117,6 +117,9 @@ struct pl_health_entry {
     struct pl_need need;
     unsigned total; /* how many copies it should have */
     struct pl_descent lineage;
+    const char *label;               /* of a tracked descriptor that is readable; otherwise NULL */
+    struct pl_split_history history; /* likewise */
+    uint8_t maker[PL_RECORD_MAKER];  /* of its record */
     enum pl_pin_state pins;
     uint64_t pinned;          /* bit i: vault i of the roster has shown a pin of its name */
     const char *contest;      /* who has contested or disputed its name; NULL: nobody */
@@ -127,6 +130,8 @@ struct pl_health_entry {
     const char *source;       /* the name of its record or file; NULL outside an inventory */
     bool reshared;            /* it is tracked, and so are later shares of it */
     bool superseded;          /* and its own were frozen on request */
+    bool replaced;            /* its own user has said that it uses other shares now */
+    bool awaits_backup;       /* no backup has those later shares */
     bool partly_pinned;       /* its name has a pin, but not at every holder */
     bool restoring;           /* its name cannot be pinned yet; see records/transit.h */
     bool by_admin;            /* its maker is an administrator */
@@ -192,6 +197,7 @@ struct pl_health {
 
     /* Only in an inventory. */
     struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
+    const char *retired_build[64]; /* that each policy of the roster admits; NULL: none is known */
     struct pl_records_health records;
     struct {
         struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
@@ -335,7 +341,25 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e);
 PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
+PL_CHECKED pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor);
 PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e);
+
+/* ---- reshared.c ------------------------------------------------------------------------------ */
+
+/* Once the items are assessed: marks the former generations of tracked descriptors, moves the
+ * obsolete ones aside, and sorts the items by name. */
+void pl_health_arrange(struct pl_health *h);
+/* An entry without copies for comparing a descriptor, with its label and history if it is tracked.
+ */
+struct pl_health_entry pl_health_entry_for(const struct pl_health *h,
+                                           const struct pl_descriptor *d);
+/* The id of the secret's first split; NULL if that is not known. */
+const uint8_t *pl_entry_origin(const struct pl_health_entry *e);
+bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_health_entry *b);
+/* For two generations of one secret: whether the user of `later` has no need of `e`. */
+bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later);
+/* Whether it may have prepared shares, which no vault lists. */
+bool pl_entry_may_be_prepared(const struct pl_health_entry *e);
 
 /* ---- shares.c: split secrets; for other entries, all of these are false ---------------------- */
 

@@ -3,6 +3,7 @@
 #include "client/inventory/sources.h"
 #include "client/records/pins.h"
 #include "client/records/bundle.h"
+#include "client/records/template.h"
 #include "client/vault_list/team.h"
 
 #include <search.h>
@@ -109,16 +110,17 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
                            const struct pl_named *named, struct pl_span text)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_span label, descriptor;
-    const pl_err e = pl_tracked_parse(&label, &descriptor, text)
-                         ? pl_descriptor_read(&d, NULL, descriptor)
-                         : PL_FAIL(DESCRIPTOR_FORM);
+    struct pl_tracked t;
+    const pl_err e = pl_tracked_parse(&t, text) ? pl_descriptor_read(&d, NULL, t.descriptor)
+                                                : PL_FAIL(DESCRIPTOR_FORM);
     PL_TRY(e == PL_OK ? pl_entry_of(out, s->report, &d)
                       : damaged(out, s->report, named->name, "descriptor", e));
     if (e == PL_OK) {
-        (*out)->key.name = pl_health_text(s->report, "%.*s", (int)label.n, (const char *)label.p);
-        (*out)->key.descriptor =
-            (struct pl_bytes){pl_health_copy(s->report, descriptor.p, descriptor.n), descriptor.n};
+        (*out)->key.name = (*out)->label =
+            pl_health_text(s->report, "%.*s", (int)t.label.n, (const char *)t.label.p);
+        (*out)->history = t.history;
+        (*out)->key.descriptor = (struct pl_bytes){
+            pl_health_copy(s->report, t.descriptor.p, t.descriptor.n), t.descriptor.n};
     }
     (*out)->key.outside = true;
     return PL_OK;
@@ -214,6 +216,7 @@ static void set_maker(struct pl_health_entry *e, struct pl_sources *s, const str
     e->key.maker = maker ? pl_health_text(s->report, "%s", maker->name) : "";
     if (pl_maker_is_application(v->maker))
         e->key.maker = PL_MAKER_APPLICATION;
+    memcpy(e->maker, v->maker, sizeof(e->maker));
     e->by_admin = maker && maker->role == PL_API_ROLE_ADMIN;
 }
 
@@ -286,10 +289,29 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     return PL_OK;
 }
 
+/* Returns whether the record is the memo of a template. */
+static bool take_template(struct pl_health *h, const struct pl_value *v)
+{
+    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
+    struct pl_template_memo memo;
+    char name[PL_HSM_NAME_MAX + 1];
+    if (!pl_template_memo_parse(&memo, v->payload))
+        return false;
+    for (size_t i = 0; i < roster->policies.n; i++) {
+        PL_ASSERT(i < sizeof(h->retired_build) / sizeof(*h->retired_build));
+        pl_template_memo_name(name, roster->policies.v[i].sha256);
+        if (strcmp(name, v->name) == 0)
+            h->retired_build[i] = memo.retired.n ? pl_health_text(h, "%.*s", (int)memo.retired.n,
+                                                                  (const char *)memo.retired.p)
+                                                 : NULL;
+    }
+    return true;
+}
+
 pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
 {
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
-    struct pl_span label, descriptor;
+    struct pl_tracked tracked;
     struct pl_named *named;
     PL_TRY(find_or_add(&named, s, v->name));
     if (named->guarded && !*v->policy) /* a vault has missed the conversion */
@@ -298,14 +320,14 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     named->recorded = NULL;
     named->path = NULL;
     named->removed = v->removed;
-    if (v->removed)
+    if (v->removed || take_template(s->report, v))
         return PL_OK;
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
         return take_path(s, named, v);
-    if (pl_tracked_parse(&label, &descriptor, v->payload)) {
+    if (pl_tracked_parse(&tracked, v->payload)) {
         PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
         PL_ASSERT(named->recorded);
-        named->recorded->fresh = s->rereading;
+        named->recorded->fresh = s->rereading && tracked.history.stage == PL_SPLIT_IN_USE;
         return PL_OK;
     }
     PL_TRY(pl_bundle_parse(&b, s->report->crypto, v->payload));
@@ -439,6 +461,8 @@ static pl_err list_records(struct pl_sources *s)
     s->listing.arg = s;
     const pl_err e = pl_register_list(&s->reader->reg, &s->listing);
     s->listing.vaults = e == PL_OK ? s->listing.vaults : 0;
+    if (s->only_keys)
+        return s->failure ? s->failure : PL_OK;
     s->guarded.guarded = true;
     s->guarded.newer = on_newer_guarded;
     s->guarded.arg = s;
@@ -458,7 +482,7 @@ pl_err pl_sources_read(struct pl_sources *s)
         s->reader->reg.deadline_ms = s->report->deadline_ms;
         PL_TRY(list_records(s));
     }
-    PL_TRY(pl_store_each(hsm->folder, take_file, s));
+    PL_TRY(hsm->folder ? pl_store_each(hsm->folder, take_file, s) : PL_OK);
     return pl_wr_end(&s->mentions);
 }
 
@@ -482,7 +506,7 @@ pl_err pl_sources_reread(struct pl_sources *s)
     for (size_t i = 0; i < l->strays; i++)
         if (l->stray[i].altered)
             r->altered = pl_health_vault_of(s->report, reg->vault_id[l->stray[i].vault]);
-    PL_TRY(pl_secrets_check_room(s));
+    PL_TRY(s->only_keys ? PL_OK : pl_secrets_check_room(s));
     s->listed_all = !r->too_few && !r->altered;
     return pl_wr_end(&s->mentions);
 }

@@ -41,6 +41,7 @@ struct pl_sources {
     struct pl_span key; /* the name of the last KV key, in the report's memory */
     /* Most guarded secrets differ only in their names, and so share their parts. */
     struct pl_alike *alike;
+    bool only_keys;  /* the guarded records, which are KV secrets, are not read */
     bool listed_all; /* no record can have been missed */
     bool rereading;  /* the vaults have been asked for their copies */
     pl_err failure;  /* within the listing's callback; NULL: none */
@@ -74,11 +75,5 @@ PL_CHECKED pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_hea
  * must have been added. */
 PL_CHECKED pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path);
 PL_CHECKED pl_err pl_secrets_check_room(struct pl_sources *s);
-
-/* ---- tracked.c ------------------------------------------------------------------------------- */
-
-/* Splits a record's payload or a NAME.tracked. False if it is no tracked descriptor. */
-bool pl_tracked_parse(struct pl_span *out_label, struct pl_span *out_descriptor,
-                      struct pl_span text);
 
 #endif

@@ -7,6 +7,7 @@
  *  4. Match copies to descriptors. If some are left, ask the vaults again. A copy that was live
  * both times had to have its record in between, so it is unaccounted. */
 #include "client/inventory/owners.h"
+#include "client/hsm/round.h"
 #include "client/inventory/sources.h"
 
 #include <stdio.h>
@@ -68,70 +69,13 @@ static pl_err add_name(struct pl_sources *s, struct pl_named *named)
     return add_item(s->report, named, named->local);
 }
 
-/* A creator could invent later shares of another member's disk. */
-static bool may_succeed(const struct pl_health_entry *later, const struct pl_health_entry *e)
-{
-    return !later->key.maker || later->by_admin ||
-           (e->key.maker && strcmp(later->key.maker, e->key.maker) == 0);
-}
-
-/* Two secrets may have one name, so later shares count only for the same disk or the same label. */
-static bool is_reshared(const struct pl_health *h, const struct pl_health_entry *e)
-{
-    for (size_t i = 0; i < h->entries; i++) {
-        const struct pl_health_entry *later = h->entry[i];
-        if (later->lineage.generation > e->lineage.generation && later->key.outside &&
-            continues(later, e) && may_succeed(later, e) && !later->ended &&
-            later->key.verdict != PL_VERDICT_LOST &&
-            (e->key.item_class == PL_ITEM_DISK || strcmp(later->key.name, e->key.name) == 0))
-            return true;
-    }
-    return false;
-}
-
-/* A disk's clone may depend on earlier shares, so they stay an item while they could open it. Once
- * they are frozen, they need no repair and no backup. */
-static void mark_reshared(struct pl_health *h, struct pl_health_entry *e)
-{
-    const struct pl_tally t = pl_tally(e);
-    e->reshared = true;
-    e->superseded = t.suspended && !t.active;
-    e->key.name =
-        pl_health_text(h, "%s@%llu", e->key.name, (unsigned long long)e->lineage.generation);
-    e->key.not_backed_up &= !e->superseded;
-    pl_entry_conclude(h, e);
-}
-
-static bool is_obsolete(const struct pl_health_entry *e)
-{
-    return e->ended || (e->reshared && e->key.verdict == PL_VERDICT_LOST);
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp((*(struct pl_health_entry *const *)a)->key.name,
-                  (*(struct pl_health_entry *const *)b)->key.name);
-}
-
 pl_err pl_sources_add_items(struct pl_sources *s)
 {
-    struct pl_health *h = s->report;
     for (struct pl_named *named = s->names; named; named = named->next)
         PL_TRY(named->path ? PL_OK : add_name(s, named));
     for (struct pl_named *named = s->names; named; named = named->next)
         PL_TRY(named->path ? pl_secret_add(s, named) : PL_OK);
-    for (size_t i = h->entries; i-- > 0;) {
-        struct pl_health_entry *e = h->entry[i];
-        if (e->key.outside && is_reshared(h, e))
-            mark_reshared(h, e);
-        if (!e->key.outside || !is_obsolete(e))
-            continue;
-        h->entry[i] = h->entry[--h->entries];
-        e->next = h->obsolete;
-        h->obsolete = e;
-    }
-    if (h->entries)
-        qsort((void *)h->entry, h->entries, sizeof(struct pl_health_entry *), by_name);
+    pl_health_arrange(s->report);
     return PL_OK;
 }
 
@@ -236,14 +180,14 @@ static pl_err ask_as_operator(struct pl_hsm **out, struct pl_health *h, const ch
     return PL_OK;
 }
 
-static pl_err take(struct pl_health *h, const struct pl_inventory_order *order)
+static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, bool only_keys)
 {
-    struct pl_sources s PL_CLEANUP(pl_sources_free) = {.report = h};
+    struct pl_sources s PL_CLEANUP(pl_sources_free) = {.report = h, .only_keys = only_keys};
     struct pl_hsm *as_operator PL_CLEANUP(close_hsm) = NULL;
     PL_TRY(add_vaults(h, order));
     PL_TRY(pl_sources_read(&s));
     PL_TRY(pl_health_check_vaults(h));
-    PL_TRY(pl_health_check_generations(h));
+    PL_TRY(only_keys ? PL_OK : pl_health_check_generations(h));
     for (size_t i = 0; i < h->summary.members; i++)
         h->vault[i]->member = true;
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
@@ -252,7 +196,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order)
     PL_TRY(pl_owners_add_items(h));
     PL_TRY(pl_sources_add_items(&s));
     PL_TRY(find_unaccounted(&s, as_operator ? as_operator : h->hsm));
-    return pl_health_summarise(h);
+    return only_keys ? PL_OK : pl_health_summarise(h);
 }
 
 pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
@@ -265,8 +209,24 @@ pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_hsm_copy_sized(&order, sizeof(order), given));
     PL_TRY(pl_health_new_of_folder(&h, hsm, &order));
-    PL_TRY(take(h, &order));
+    PL_TRY(take(h, &order, false));
     pl_hsm_enter();
+    *out = h;
+    h = NULL;
+    return PL_OK;
+}
+
+pl_err pl_inventory_of_keys(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms)
+{
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_health_new(&h, hsm, deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)));
+    PL_TRY(take(h, &(struct pl_inventory_order){0}, true));
+    PL_REQUIRE(!h->no_memory, NO_MEMORY);
+    pl_hsm_enter();
+    PL_REQUIRE(!h->records.too_few, RECORD_FEW);
     *out = h;
     h = NULL;
     return PL_OK;

@@ -1,10 +1,4 @@
-/* Tracked descriptors. Each has its own record, or in a sole owner's folder a file NAME.tracked.
- * NAME is `tracked-` and the id of the split or key, and the contents are
- *
- *     32 zeros, vec "tracked", vec label, vec descriptor
- *
- * That starts like a bundle with an unknown file, which every release takes for an empty one. No
- * repair therefore reshares the secret, or deletes its copies. */
+/* Tracking a descriptor by hand. records/tracked.h has the format. */
 #include "client/inventory/sources.h"
 #include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
@@ -15,75 +9,50 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MARK "tracked"
-
-enum { HEAD_BYTES = 32, LABEL_MAX = 255, ID_BYTES = 16 };
-
-static bool is_label(struct pl_span label)
-{
-    return label.n && label.n <= LABEL_MAX && !memchr(label.p, 0, label.n) && pl_utf8_ok(label);
-}
-
-bool pl_tracked_parse(struct pl_span *out_label, struct pl_span *out_descriptor,
-                      struct pl_span text)
-{
-    struct pl_rd r = pl_rd(text);
-    const bool marked =
-        pl_span_zero(pl_rd_bytes(&r, HEAD_BYTES)) && pl_span_is(pl_rd_vec(&r, strlen(MARK)), MARK);
-    *out_label = pl_rd_vec(&r, LABEL_MAX);
-    *out_descriptor = pl_rd_vec(&r, PL_DESCRIPTOR_MAX);
-    return marked && pl_rd_end(&r) == PL_OK && is_label(*out_label);
-}
-
-static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_span contents)
+/* Whoever tracks a descriptor has it from its user, so an unfinished split is in use after all. */
+static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_value next = {.removed = !contents.n,
-                            .vouched = true,
-                            .hold_s = contents.n ? PL_HOLD_FOREVER : 0,
-                            .payload = contents};
-    struct pl_span label, descriptor;
+    struct pl_tracked old;
     (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     if (!reg.by.creator)
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only a creator or an administrator tracks keys");
-    PL_TRY(pl_register_read(&reg, &cell));
+    PL_TRY(pl_tracked_read(&old, &reg, &cell));
     if (!cell.value.ballot.serial) { /* this is the team's first record */
         PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = true}));
-        PL_TRY(pl_register_read(&reg, &cell));
+        PL_TRY(pl_tracked_read(&old, &reg, &cell));
     }
-    const struct pl_value *old = &cell.value;
-    if (!old->removed && old->payload.n && !pl_tracked_parse(&label, &descriptor, old->payload))
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", name);
-    if (cell.committed && pl_span_eq(old->payload, contents))
-        return PL_OK;
-    memcpy(next.maker, reg.by.maker, sizeof(next.maker));
-    PL_TRY(pl_entropy(next.id, sizeof(next.id)));
-    return pl_register_swap(&reg, &cell, &next);
+    if (old.history.stage == PL_SPLIT_UNFINISHED)
+        old.history.stage = PL_SPLIT_IN_USE;
+    if (next)
+        next->history = old.history;
+    return pl_tracked_write(&reg, &cell, next);
 }
 
-/* Empty contents remove it. A team that has adopted a sole owner may still have that owner's file.
- */
-static pl_err store(struct pl_hsm *hsm, const char *name, struct pl_span contents)
+/* NULL removes it. A team that has adopted a sole owner may still have that owner's file. */
+static pl_err store(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
 {
+    struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_store_path(path, hsm->folder, name, PL_STORE_TRACKED));
-    if (!pl_register_exists(hsm) && contents.n) {
+    if (!pl_register_exists(hsm) && next) {
+        PL_TRY(pl_tracked_format(&contents, next));
         PL_TRY(pl_store_create(hsm->folder, false));
         return pl_store_write(hsm->folder, name, pl_store_row(PL_STORE_TRACKED)->suffix, NULL,
-                              contents);
+                              pl_wr_span(&contents));
     }
-    PL_TRY(pl_register_exists(hsm) ? store_record(hsm, name, contents) : PL_OK);
+    PL_TRY(pl_register_exists(hsm) ? store_record(hsm, name, next) : PL_OK);
     return pl_file_there(path) ? pl_hsm_explain(pl_remove_file(path), "%s", path) : PL_OK;
 }
 
 pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e)
 {
-    return store(hsm, e->source, (struct pl_span){0});
+    return store(hsm, e->source, NULL);
 }
 
-static pl_err verify(struct pl_hsm *hsm, struct pl_bytes descriptor)
+pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor)
 {
     const struct pl_recover_order order = {
         .descriptor = descriptor.p, .descriptor_bytes = descriptor.n, .anchor = hsm->anchor};
@@ -117,28 +86,23 @@ static pl_err check_new(struct pl_hsm *hsm, const struct pl_descriptor *d, const
 
 pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor, const char *label)
 {
-    static const uint8_t head[HEAD_BYTES];
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    char name[PL_HSM_NAME_MAX + 1] = MARK "-";
+    char name[PL_HSM_NAME_MAX + 1];
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    if (!hsm->folder || !label || !is_label(pl_span_str(label)))
+    if (!hsm->folder || !label || !pl_tracked_is_label(pl_span_str(label)))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "tracking needs a folder, and a name of 1 to %d bytes of UTF-8",
-                              LABEL_MAX);
-    PL_TRY(verify(hsm, descriptor));
+                              PL_TRACKED_LABEL_MAX);
+    PL_TRY(pl_tracked_verify(hsm, descriptor));
     PL_TRY(pl_descriptor_read(&d, NULL, pl_span_of(descriptor)));
     PL_TRY(check_new(hsm, &d, label));
-    pl_hex(name + strlen(name), pl_span(pl_wanted_id(&d), ID_BYTES));
-    pl_wr_bytes(&contents, PL_ARR(head));
-    pl_wr_vec(&contents, PL_LIT(MARK));
-    pl_wr_vec(&contents, pl_span_str(label));
-    pl_wr_vec(&contents, pl_wr_span(&d.copy));
-    PL_TRY(pl_wr_end(&contents));
+    pl_tracked_name(name, &d);
     (void)!pl_shares_exchange_cards(hsm, &d); /* otherwise the status says what is missing */
     pl_hsm_enter();
-    return store(hsm, name, pl_wr_span(&contents));
+    return store(
+        hsm, name,
+        &(struct pl_tracked){.label = pl_span_str(label), .descriptor = pl_wr_span(&d.copy)});
 }
 
 static pl_err remove_if_called(bool *found, struct pl_hsm *hsm, const struct pl_health_entry *e,

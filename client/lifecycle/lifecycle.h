@@ -45,6 +45,10 @@ struct pl_admin {
 
 static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
 
+/* app_template.c. After a change of policy: keeps the text of the key's template in the team's
+ * records, and notes there if it admits a build that the key has lost. */
+PL_CHECKED pl_err pl_admin_note_template(struct pl_admin *a);
+
 /* ---- admin.c --------------------------------------------------------------------------------- */
 
 /* pl_admin_attach() for a key of a pl_hsm. */

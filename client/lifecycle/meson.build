@@ -8,3 +8,4 @@ foreach header : ['access', 'admin', 'approval', 'audit', 'data_owner', 'policy'
   install_headers(meson.project_source_root() / 'include/pleiad' / header + '.h', subdir: 'pleiad')
 endforeach
 install_man(meson.project_source_root() / 'docs/man/libpleiad-admin.3')
+client_sources += files('app_template.c')

@@ -410,8 +410,12 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     }
     admin->apply = NULL;
     PL_TRY(pl_admin_leave(admin, e));
+    if (pl_admin_note_template(admin) != PL_OK) /* only a warning of the status depends on it */
+        pl_hsm_enter();
     if (admin->update.op != PL_OP_UPDATE_POLICY && admin->update.op != PL_OP_RETIRE)
         return PL_OK;
-    return pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path,
-                                     admin->widens);
+    e = pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path, admin->widens);
+    if (e != PL_OK && !admin->hsm)
+        pl_app_say(admin->app, pl_hsm_detail(), "");
+    return e;
 }

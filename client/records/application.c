@@ -77,6 +77,7 @@ void pl_acting_end(struct pl_acting *as)
     if (innermost == as)
         innermost = as->outer;
     pl_wr_free(&as->policy);
+    pl_wr_free(&as->voucher);
 }
 
 struct pl_acting *pl_acting_now(void)
@@ -159,7 +160,7 @@ pl_err pl_acting_split(struct pl_acting *out, struct pl_split_order *order,
     PL_TRY(pl_acting_begin(out, app, order->anchor,
                            order->grant ? (struct pl_bytes){order->grant, order->grant_bytes}
                                         : (struct pl_bytes){order->policy, order->policy_bytes}));
-    if (order->descriptor && pl_store_locate(folder, name, order->descriptor) &&
+    if (order->descriptor && !order->bound && pl_store_locate(folder, name, order->descriptor) &&
         pl_acting_create(out, order->name, order->descriptor))
         order->name = out->name;
     return PL_OK;

@@ -15,6 +15,7 @@ struct pl_chain;
 struct pl_acting {
     char application[PL_POLICY_NAME_SIZE]; /* empty: the caller acts as itself */
     struct pl_wr policy;
+    struct pl_wr voucher; /* for that policy, during a reshare; otherwise empty */
     /* The stored name and the descriptor of a key that is being created; otherwise empty. */
     char name[PL_HSM_NAME_MAX + 1], descriptor[PL_HSM_PATH_SIZE];
     bool outdated; /* a write has failed because the vaults' release knows no applications */

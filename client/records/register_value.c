@@ -171,8 +171,11 @@ static struct binding binding_of(const uint8_t address[static 32], struct pl_bal
 void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg)
 {
     m->has_policy = reg->as != NULL;
-    if (reg->as)
-        m->policy = pl_wr_span(&reg->as->policy);
+    if (!reg->as)
+        return;
+    m->policy = pl_wr_span(&reg->as->policy);
+    m->voucher = pl_wr_span(&reg->as->voucher);
+    m->has_voucher = m->voucher.n > 0;
 }
 
 static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, size_t vault,

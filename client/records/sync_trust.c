@@ -6,6 +6,7 @@
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/records/wanted.h"
+#include "client/store/app_names.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -64,13 +65,24 @@ static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text, const stru
     return pl_wr_end(out);
 }
 
+/* A name of an application's has never been anybody else's, and the loop checks that former shares
+ * were created under it. */
+static bool is_applications(const struct pl_bundle *b)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
+    return key && pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) == PL_OK &&
+           d.type == PL_KEY_RAW_SHARE && pl_app_name_split(NULL, d.m.name);
+}
+
 /* The loop deletes the copies that these descriptors name, or those that they replace. */
 static struct pl_bundled *find_deleting(const struct pl_bundle *b)
 {
     for (size_t i = 0; i < b->n; i++) {
         const char *suffix = b->file[i].suffix;
         const enum pl_store_kind kind = pl_store_kind_of(suffix);
-        if (kind == PL_STORE_NEXT || kind == PL_STORE_REMOVED || kind == PL_STORE_RETIRED)
+        if (kind == PL_STORE_NEXT || kind == PL_STORE_REMOVED ||
+            (kind == PL_STORE_RETIRED && !is_applications(b)))
             return pl_bundle_find(b, suffix);
     }
     return NULL;

@@ -1,6 +1,7 @@
 #include "vault/application.h"
 #include "policy/change.h"
 #include "vault/internal.h"
+#include "vault/policy_voucher.h"
 
 #include <string.h>
 
@@ -23,11 +24,13 @@ static pl_err find_template(const char **out_name, uint8_t out_digest[static 32]
     return PL_OK;
 }
 
-pl_err pl_application_check_writer(struct pl_register_call *call, struct pl_crypto *c,
+pl_err pl_application_check_writer(struct pl_register_call *call, const struct pl_env *env,
                                    const struct pl_roster *roster)
 {
     struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
     const struct pl_peer *peer = call->peer;
+    struct pl_crypto *c = env->crypto;
+    struct pl_vouched vouched;
     struct pl_facts facts;
     uint8_t digest[PL_SHA256_BYTES];
     const char *name;
@@ -39,6 +42,10 @@ pl_err pl_application_check_writer(struct pl_register_call *call, struct pl_cryp
                                         .claims = peer->claims,
                                         .roster = roster,
                                         .now = call->now});
+    if (call->m.has_voucher) {
+        PL_TRY(pl_policy_voucher_check(&vouched, env, roster, p, &facts, call->m.voucher));
+        name = vouched.application;
+    }
     PL_REQUIRE(name && is_user(p, &facts), TEAM_CONSENT);
     call->application = name;
     return PL_OK;
@@ -70,10 +77,16 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
 
 pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
                                  uint8_t out_digest[static 32], const struct pl_turn *t,
-                                 struct pl_crypto *c)
+                                 const struct pl_env *env, const struct pl_api_create *m)
 {
+    const struct pl_policy *p = t->policy->policy;
+    struct pl_vouched vouched;
     const char *name;
-    PL_TRY(find_template(&name, out_digest, c, t->roster, t->policy->policy));
+    PL_TRY(find_template(&name, out_digest, env->crypto, t->roster, p));
+    if (m->has_voucher && t->change.birth.type == PL_KEY_RAW_SHARE) {
+        PL_TRY(pl_policy_voucher_check(&vouched, env, t->roster, p, &t->facts, m->voucher));
+        name = m->generation == vouched.generation + 1 ? vouched.application : NULL;
+    }
     *out_cause = why_refused(t, name != NULL);
     *out_name = *out_cause ? NULL : name;
     return PL_OK;

@@ -6,17 +6,20 @@
 
 #include "vault/register.h"
 
+struct pl_env;
 struct pl_turn;
 
 /* For a plain record request with a policy: sets call->application, which borrows from the roster.
  * It needs no mutex. TEAM_CONSENT. */
-PL_CHECKED pl_err pl_application_check_writer(struct pl_register_call *call, struct pl_crypto *c,
+PL_CHECKED pl_err pl_application_check_writer(struct pl_register_call *call,
+                                              const struct pl_env *env,
                                               const struct pl_roster *roster);
 /* For a new key: the name of the template under which the caller may create it, and that
  * template's digest. Otherwise *out_name is NULL, and *out_cause says why. */
 PL_CHECKED pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
                                             uint8_t out_digest[static 32], const struct pl_turn *t,
-                                            struct pl_crypto *c);
+                                            const struct pl_env *env,
+                                            const struct pl_api_create *m);
 /* Lets the caller's build finish the creation of its typed key, as a grant would. A process that
  * restarts has another connection key, and would leave a threshold key partly active. */
 void pl_application_note_build(struct pl_turn *t);

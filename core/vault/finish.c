@@ -4,6 +4,7 @@
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
+#include "vault/policy_voucher.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -379,9 +380,13 @@ static pl_err finish_policy(const struct pl_turn *t, const struct pl_env *env,
                                    pl_policy_view(policy, &t->facts), t->outcome);
     if (t->numbered)
         return pl_number_said(body, &t->number);
+    struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_KEY_LIST_BYTES);
+    PL_TRY(t->call.voucher ? pl_policy_voucher_offer(&voucher, t, env) : PL_OK);
     struct pl_api_policy m = {.pending = is_pending(p->record, env),
                               .policy = pl_policy_text(policy),
-                              .version = p->record->policy_version};
+                              .version = p->record->policy_version,
+                              .has_voucher = voucher.n > 0,
+                              .voucher = pl_wr_span(&voucher)};
     memcpy(m.policy_sha256, pl_policy_sha256(policy), 32);
     return pl_api_write_policy(body, &m);
 }

@@ -114,6 +114,15 @@ static pl_err read_collection(struct pl_call *out, struct pl_span *path)
     return PL_OK;
 }
 
+static void read_view(struct pl_call *out, struct pl_span *query)
+{
+    out->copies = out->op == PL_OP_DESCRIBE && take(query, "?copies");
+    out->provenance = out->op == PL_OP_DESCRIBE && take(query, "?provenance");
+    if (out->ceremony && out->op == PL_OP_DESCRIBE)
+        (void)take(query, "?epochs"); /* a client tells older vaults by their refusal */
+    out->voucher = out->op == PL_OP_READ_POLICY && take(query, "?voucher");
+}
+
 pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span path)
 {
     struct pl_span query = path, word = {0};
@@ -138,10 +147,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     out->batch = take(&word, "batch/");
     PL_TRY(read_staged(out, &word));
     PL_TRY(match(out, method, word));
-    out->copies = out->op == PL_OP_DESCRIBE && take(&query, "?copies");
-    out->provenance = out->op == PL_OP_DESCRIBE && take(&query, "?provenance");
-    if (out->ceremony && out->op == PL_OP_DESCRIBE)
-        (void)take(&query, "?epochs"); /* a client tells older vaults by their refusal */
+    read_view(out, &query);
     PL_REQUIRE(query.n == 0 || out->op == PL_OP_LIST || out->op == PL_OP_AUDIT, PATH_QUERY);
     return read_query(out, query);
 }

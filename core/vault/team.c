@@ -262,7 +262,7 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     const char *approved = NULL, *cause = NULL;
     uint8_t digest[PL_SHA256_BYTES];
     if (!t->received)
-        PL_TRY(pl_application_of_new_key(&approved, &cause, digest, t, env->crypto));
+        PL_TRY(pl_application_of_new_key(&approved, &cause, digest, t, env, m));
     consents |= approved != NULL;
     if (approved)
         pl_application_note_build(t);

@@ -248,6 +248,7 @@ struct pl_call {
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
     bool provenance;                /* describe: it reads those about the provenance */
+    bool voucher;                   /* read_policy: it asks for a policy_voucher */
     bool ceremony;                  /* describe: the state of a threshold key instead */
     bool rebuild;                   /* ceremony: of a split secret; see vault/rebuild/rebuild.h */
     uint8_t staged[32];             /* promote, revoke: which */

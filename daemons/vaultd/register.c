@@ -1,7 +1,7 @@
 /* The routes below /v1/team/records/. */
 #include "vault/register.h"
 #include "vault/application.h"
-#include "vault/lines.h"
+#include "vault/signer.h"
 #include "vault/team.h"
 #include "vaultd.h"
 
@@ -70,51 +70,26 @@ static pl_err identify(struct request *q)
 
 /* ---- Guarded records ------------------------------------------------------------------------- */
 
-/* Promises are signed as vouchers are: by generations where the vaults follow each other's, and
- * otherwise by attestation keys. Returns NULL in the second case. */
-static const struct pl_own_generation *signing_generation(const struct pl_env *env)
+static pl_err find_key(void *env, struct pl_pub *out, const struct pl_api_record_promise *promise)
 {
-    struct pl_vault_line line;
-    env->vault_line(env->vault_claims_arg, &line, env->self->vault_id);
-    return line.followed ? pl_generation_newest(env->keys) : NULL;
-}
-
-static pl_err find_key(void *arg, struct pl_pub *out, const struct pl_api_record_promise *promise)
-{
-    const struct pl_env *env = arg;
-    const struct pl_own_generation *own = signing_generation(env);
-    const bool is_self = memcmp(promise->vault_id, env->self->vault_id, 32) == 0;
-    struct pl_vault_self signer;
-    struct pl_vault_line line;
-    if (!own) {
-        PL_TRY(pl_key_list_read(env->crypto, &signer, promise->vault_id, promise->key_list));
-        *out = signer.use[PL_USE_ATTESTATION];
-        return PL_OK;
-    }
-    env->vault_line(env->vault_claims_arg, &line, promise->vault_id);
-    PL_REQUIRE(is_self || line.verified, GENERATION_AWAITED);
-    out->type = PL_PUB_P256;
-    memcpy(out->raw, is_self ? own->claim.key : line.key, sizeof(out->raw));
-    return PL_OK;
+    return pl_signer_find(out, env, promise->vault_id, promise->key_list);
 }
 
 static pl_err sign_promise(struct request *q)
 {
     const struct pl_env *env = &q->w->env;
-    const struct pl_own_generation *own = signing_generation(env);
+    const struct pl_priv *key;
     struct pl_api_record_page *m = &q->answer.m;
     q->key_list = pl_wr_heap(PL_KEY_LIST_BYTES);
     q->shown = pl_wr_heap(PL_SHOWN_BYTES);
-    if (!own)
-        PL_TRY(pl_key_list_make(env->crypto, &q->key_list, env->self, &env->keys->identity));
-    q->promise =
-        (struct pl_api_record_promise){.has_key_list = !own, .key_list = pl_wr_span(&q->key_list)};
+    PL_TRY(pl_signer_own(&key, &q->key_list, env));
+    q->promise = (struct pl_api_record_promise){.has_key_list = q->key_list.n > 0,
+                                                .key_list = pl_wr_span(&q->key_list)};
     memcpy(q->promise.vault_id, env->self->vault_id, sizeof(q->promise.vault_id));
     m->has_promise = true;
     m->promise.v = &q->promise;
     m->promise.n = 1;
-    return pl_promise_sign(&q->promise, &q->shown, env->crypto,
-                           own ? &own->key : &env->keys->use[PL_USE_ATTESTATION], &q->call.m, m);
+    return pl_promise_sign(&q->promise, &q->shown, env->crypto, key, &q->call.m, m);
 }
 
 /* Checks the policy or the promises without the mutex. The request names its roster, so it is
@@ -130,8 +105,9 @@ static pl_err check_rights(struct request *q)
     PL_TRY(e);
     PL_REQUIRE(call->m.has_id ? call->by.member : q->roster && call->by.attested, DENIED);
     PL_REQUIRE(memcmp(call->m.roster, q->roster->sha256, 32) == 0, RECORD_ROSTER);
+    w->env.now = call->now;
     if (!call->m.has_id)
-        return pl_application_check_writer(call, w->env.crypto, q->roster);
+        return pl_application_check_writer(call, &w->env, q->roster);
     for (size_t i = 0; i < q->roster->m.vaults.n; i++)
         memcpy(q->vault_id[i], q->roster->m.vaults.v[i].vault_id, sizeof(*q->vault_id));
     call->voters = (struct pl_voters){q->roster->m.vaults.n, (const uint8_t(*)[32])q->vault_id};

@@ -84,6 +84,8 @@ struct pl_key_health {
     struct pl_bytes descriptor; /* of a tracked item; otherwise empty */
     bool unpinned; /* it has a team's record, and a vault that holds it has not pinned its name */
     unsigned vacancies; /* in any report: the members of a threshold key beyond its holders */
+    bool former;        /* it is tracked, and another generation of its shares is the one in use */
+    bool deletable;     /* it is also frozen, and no backup is due for that other generation */
 };
 
 /* When the things that every key depends on expire, in Unix time; 0: never. */

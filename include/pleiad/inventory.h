@@ -33,6 +33,11 @@ struct pl_inventory_order {
  * Errors: CALL_ARGUMENT without a folder, FILE_*. */
 PL_API_CHECKED pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
                                         const struct pl_inventory_order *order);
+/* A quicker one for finding tracked items: it needs no folder, may lack KV secrets, and has no
+ * summary. deadline_ms is that of each request, or 0. RECORD_FEW if a record may have been missed.
+ */
+PL_API_CHECKED pl_err pl_inventory_of_keys(struct pl_health **out, struct pl_hsm *hsm,
+                                           unsigned deadline_ms);
 
 struct pl_inventory_vault {
     const struct pl_place *place;
@@ -142,6 +147,12 @@ static inline int pl_witness_margin(size_t serving, unsigned needed)
  * RECORD_*, CALL_ARGUMENT, FILE_*. */
 PL_API_CHECKED pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor,
                                          const char *label);
+/* Whether the caller is an application of an upgraded team, whose pl_split() and pl_reshare() track
+ * their descriptors themselves. pl_split_start() does not. */
+PL_API bool pl_app_tracks_splits(const struct pl_app *app, const struct pl_anchor *anchor);
+/* Whether this item of the inventory has earlier or abandoned shares of the descriptor's secret. */
+PL_API bool pl_inventory_is_earlier(const struct pl_key_health *item, const struct pl_health *h,
+                                    struct pl_bytes descriptor);
 /* Stops tracking every descriptor with this label. Its copies stay. Blocks. NAME_UNKNOWN. */
 PL_API_CHECKED pl_err pl_inventory_untrack(struct pl_hsm *hsm, const char *label);
 

@@ -3,7 +3,7 @@
  */
 #include "fuzz.h"
 
-#include "client/inventory/sources.h"
+#include "client/records/template.h"
 #include "client/records/sync_internal.h"
 
 #include <string.h>
@@ -18,8 +18,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > PL_LIMIT_RECORD_BYTES)
         return 0;
     FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
-    struct pl_span label, descriptor;
-    if (pl_tracked_parse(&label, &descriptor, pl_span(data, size))) /* the loop must not see it */
+    struct pl_tracked tracked;
+    struct pl_template_memo memo;
+    if (pl_tracked_parse(&tracked, pl_span(data, size)) ||
+        pl_template_memo_parse(&memo, pl_span(data, size))) /* the loop must not see it */
         FUZZ_CHECK(b.n == 0 && pl_utf8_ok(label));
     FUZZ_CHECK(pl_bundle_write(&text, &b) == PL_OK);
     FUZZ_CHECK(pl_bundle_parse(&again, c, pl_wr_span(&text)) == PL_OK);

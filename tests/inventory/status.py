@@ -40,9 +40,11 @@ def forbid_rebuilding(team):
 
 def tracking(team):
     made = team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'disk.img')
+    ok('an application records its disk', 'key track' not in made.stderr and team.status()['unaccounted'] == 0)
+    team.untrack('disk.img')
     status = team.status()
-    ok('a new disk is unaccounted, which is a warning', 'pleiad key track' in made.stderr
-       and (status['unaccounted'], status['stale'], status['status']) == (4, 0, 'ok'), status)
+    ok('without that it is unaccounted, which is a warning',
+       (status['unaccounted'], status['stale'], status['status']) == (4, 0, 'ok'), status)
     team.does('ben', 'key', 'track', 'disk.img', '--name', DISK)
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release', '--replicas', '4')
     forged = write('forged.key', read(HOME + '/keys/release.key').replace('"release"', '"other"'))
@@ -129,11 +131,9 @@ def degraded(team):
     team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
     command = advice(status, DISK)['command'].replace('DISK', 'disk.img').replace('POLICY', policy('disk'))
     team.does(APP, *shlex.split(command)[1:])
-    team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
     ok('the earlier shares stay an item, because a clone may need them',
        verdicts(team.status())[DISK + '@0'] == 'degraded')
-    team.does('cy', 'key', 'track', DISK + '@0', '--out', 'earlier.key')
-    team.at('cy', 'key', 'freeze', '--key', 'earlier.key')  # the replaced vault cannot confirm it
+    team.at('cy', 'key', 'freeze', '--key', DISK + '@0')  # the replaced vault cannot confirm it
     status = team.status()
     ok('the advice restores everything', drill(team) == (0, {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended'})
        and (status['may_fail'], status['unaccounted']) == (1, 0), status)

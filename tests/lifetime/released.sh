@@ -34,3 +34,6 @@ PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/invento
 
 PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 \
     tests/kv/deleted_key.py "$bin/pleiad"
+
+PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 \
+    tests/inventory/generations.py "$bin/pleiad"

@@ -282,7 +282,7 @@ class Attested(Key):
 
 class Disk(Attested):
     operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
-    is_rebuilt = True
+    is_rebuilt, deletion = True, None
 
     def holders(self):
         return []
@@ -313,6 +313,12 @@ class Disk(Attested):
 
     def reshare(self, admin):
         self.team.main(self.user, 'luks', 'reshare', *self.options, self.key)
+
+    def delete(self, admin):
+        """A folder of requests covers every generation. A repetition uses the same one."""
+        command = 'key', 'delete', '--key', self.key
+        self.deletion = self.deletion or self.team.approval(admin, *command)
+        self.team.main(admin, *command, *self.deletion)
 
     def follow_up(self, admin):
         super().follow_up(admin)

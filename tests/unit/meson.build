@@ -42,6 +42,7 @@ unit_tests = {
   'vault_state': [],
   'vault_backup': [],
   'holdings': [],
+  'policy_voucher': [],
   'courier': [],
   'vault_change': [],
   'owners': [],

@@ -21,6 +21,8 @@ struct folder {
     struct pl_approval **request;
     bool retired[REQUESTS_MAX];
     size_t n;
+    size_t
+        keys; /* all requests, or all but the last, which is for the templates that go with them */
     struct tool_names names;
     struct pl_signing_key *key;
     char path[PATH_MAX]; /* of the file that is being handled */
@@ -66,6 +68,12 @@ static pl_err read_all(struct folder *f, struct tool *t, const char *folder)
     return PL_OK;
 }
 
+static bool ends_with_templates(const struct folder *f)
+{
+    return f->n > 1 && strcmp(f->file[f->n - 1]->d_name, TOOL_ROSTER_REQUEST) == 0 &&
+           strcmp(pl_approval_about(f->request[f->n - 1])->op, "roster") == 0;
+}
+
 /* The use of a key needs a look at its data, and a roster has a display of its own. */
 static int read_and_show(struct folder *f, struct tool *t, const char *folder, FILE *out)
 {
@@ -75,13 +83,14 @@ static int read_and_show(struct folder *f, struct tool *t, const char *folder, F
         return tool_fail_with(t, folder, e, "the folder has no requests; write them with --out");
     if (e != PL_OK)
         return tool_use_fail(t, *f->path ? f->path : folder, e);
-    for (size_t i = 0; i < f->n; i++) {
+    f->keys = f->n - ends_with_templates(f);
+    for (size_t i = 0; i < f->keys; i++) {
         const struct pl_approval_info *info = pl_approval_about(f->request[i]);
         if (!info->targets || pl_op_is_use(pl_op_of(pl_span_str(info->op))))
             return tool_usage(t, "%s is no change of a key; sign it on its own",
                               f->file[i]->d_name);
     }
-    e = tool_approval_show_many(out, f->request, f->retired, f->n, f->names.team);
+    e = tool_approval_show_many(out, f->request, f->retired, f->keys, f->names.team);
     return e == PL_OK ? -1 : tool_fail(t, folder, e);
 }
 
@@ -91,6 +100,8 @@ int tool_show_folder(struct tool *t, const char *folder)
     if (t->json)
         return tool_usage(t, "`pleiad approval list --json` prints a folder as JSON");
     const int code = read_and_show(&f, t, folder, stdout);
+    if (code < 0 && f.keys < f.n)
+        tool_approval_show(stdout, f.request[f.keys]);
     return code < 0 ? TOOL_DONE : code;
 }
 
@@ -119,7 +130,9 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
         return tool_fail(t, out, PL_FAIL(FILE_EXISTS));
     int code = read_and_show(&f, t, folder, stderr);
     if (code < 0)
-        code = tool_check_signers_pins(t, f.request, f.n);
+        code = tool_check_signers_pins(t, f.request, f.keys);
+    if (code < 0 && f.keys < f.n)
+        code = tool_approval_present(t, f.request[f.keys], TOOL_ROSTER_REQUEST);
     if (code >= 0)
         return code;
     (void)snprintf(question, sizeof(question), "Approve these %zu requests?", f.n);

@@ -35,4 +35,7 @@ int tool_is_request_file(const struct dirent *file);
         .help = "a key's name, descriptor file or LUKS2 container, or a pattern such as 'web-*'"   \
     }
 
+/* In a folder of requests: the one for a roster that goes with them. */
+#define TOOL_ROSTER_REQUEST "templates.json"
+
 #endif

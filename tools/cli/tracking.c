@@ -1,6 +1,8 @@
 #include "tools/cli/tracking.h"
+#include "pleiad/inventory.h"
 #include "pleiad/key.h"
 #include "tools/home.h"
+#include "tools/job.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -31,4 +33,10 @@ void tool_advise_tracking(const struct tool *t, const char *path)
                   "to have its copies monitored, give %s to `pleiad key track` in the folder of an "
                   "administrator or the owner",
                   path);
+}
+
+void tool_advise_tracking_split(const struct tool *t, const struct tool_job *j, const char *path)
+{
+    if (!pl_app_tracks_splits(j->app, j->anchor))
+        tool_advise_tracking(t, path);
 }

@@ -9,5 +9,8 @@
 void tool_advise_tracking(const struct tool *t, const char *path);
 /* Whether an application's descriptor has the cache of its record beside it. */
 bool tool_has_record_cache(const char *path);
+/* The same after a split, which a team's application tracks itself. */
+struct tool_job;
+void tool_advise_tracking_split(const struct tool *t, const struct tool_job *j, const char *path);
 
 #endif

@@ -37,13 +37,15 @@ bool tool_plan_is_due(const struct pl_admin *admin)
 }
 
 /* A key's file in a folder of requests. Names in descriptors are not always fit for that. The
- * descriptors of former copies, such as NAME.key.retired-ID, have the id of their key. */
+ * descriptors of former copies, such as NAME.key.retired-ID, have the id of their key, and many
+ * disks have the same id. */
 static pl_err path_in(char out[static PATH_MAX], const char *folder, const struct tool_changing *k)
 {
     const char *base = strrchr(k->path, '/');
     const char *former = strstr(base ? base : k->path, ".key.");
     char id[17];
-    pl_hex(id, pl_span(pl_admin_key(k->admin)->key_id, 8));
+    const struct pl_descriptor_info *key = pl_admin_key(k->admin);
+    pl_hex(id, pl_span(k->key->descriptor ? key->vault[0].handle : key->key_id, 8));
     PL_REQUIRE(snprintf(out, PATH_MAX, "%s/%s%s.json", folder, id, former ? former : "") < PATH_MAX,
                FILE_KIND);
     return PL_OK;

@@ -1,4 +1,6 @@
 #include "tools/custody/each_key.h"
+#include "pleiad/team.h"
+#include "tools/cli/tracked.h"
 #include "tools/custody/custody.h"
 #include "tools/key_rows.h"
 #include "tools/seats.h"
@@ -96,6 +98,22 @@ static bool may_be_gone(const struct tool *t)
     return strcmp(t->cmd->verb, "destroy") == 0 && tool_use_option(t, "approval");
 }
 
+static pl_err read_tracked(struct tool_each *e)
+{
+    return e->tracked ? PL_OK : pl_inventory_of_keys(&e->tracked, e->use.hsm, REQUEST_MS);
+}
+
+static pl_err store_tracked(const struct tool_each *e, struct tool_each_key *key,
+                            const struct pl_key_health *item)
+{
+    char path[PATH_MAX];
+    PL_REQUIRE(item, NAME_UNKNOWN);
+    PL_TRY(tool_tracked_store(path, e->t, item, item->former || key->retired));
+    key->descriptor = strdup(path);
+    PL_REQUIRE(key->descriptor, NO_MEMORY);
+    return PL_OK;
+}
+
 /* Another member may have reshared or moved a key since this folder fetched its descriptor. */
 static void fetch_named(struct tool_each *e)
 {
@@ -105,6 +123,9 @@ static void fetch_named(struct tool_each *e)
         bool named;
         tool_progress(e->t, "fetching descriptors", i, e->keys);
         pl_err failed = pl_hsm_key_find(path, &named, e->use.hsm, name);
+        if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && tool_takes_tracked(e->t) &&
+            read_tracked(e) == PL_OK)
+            failed = store_tracked(e, &e->key[i], tool_tracked_find(e->tracked, name));
         if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && may_be_gone(e->t))
             tool_each_set(e, &e->key[i], TOOL_KEY_SKIPPED, "no such key exists any longer");
         failed = failed == PL_OK && named ? pl_hsm_sync(e->use.hsm, name) : PL_OK;
@@ -145,6 +166,71 @@ static bool add_matches(struct tool_each *e, const char *pattern)
     return matches;
 }
 
+/* A restriction or a new build must not pass over a disk. Other commands select a tracked item only
+ * by a pattern for an application's keys or for generations. `pattern` is NULL for --all. */
+static bool selects_tracked(const struct tool *t, const char *pattern)
+{
+    return tool_takes_tracked(t) &&
+           (strcmp(t->noun->name, "profile") == 0 || strcmp(t->cmd->verb, "disallow") == 0 ||
+            (pattern && (strpbrk(pattern, "/@") || strstr(t->cmd->verb, "freeze"))));
+}
+
+static bool matches_tracked(const struct pl_key_health *item, const char *pattern)
+{
+    const bool for_generations = strchr(pattern, '@') != NULL;
+    return item->descriptor.n && fnmatch(pattern, item->name, 0) == 0 &&
+           (for_generations ? item->deletable : !item->former);
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return strcmp(((const struct tool_each_key *)a)->health->name,
+                  ((const struct tool_each_key *)b)->health->name);
+}
+
+/* It leaves room for the named keys of a further pattern. */
+static pl_err add_tracked(bool *matches, struct tool_each *e, const char *pattern)
+{
+    const struct pl_key_health *item;
+    if (!selects_tracked(e->t, pattern))
+        return PL_OK;
+    PL_TRY(read_tracked(e));
+    struct tool_each_key *more =
+        reallocarray(e->key, e->keys + pl_health_keys(e->health) + pl_health_keys(e->tracked) + 1,
+                     sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    e->key = more;
+    for (size_t i = 0; (item = pl_health_key(e->tracked, i)); i++) {
+        if (!matches_tracked(item, pattern ? pattern : "*"))
+            continue;
+        *matches = true;
+        if (pattern && tool_each_find(e, item->name))
+            continue;
+        add_key(e, item);
+        PL_TRY(store_tracked(e, &e->key[e->keys - 1], item));
+    }
+    if (!pattern)
+        qsort(e->key, e->keys, sizeof(*e->key), by_key);
+    return PL_OK;
+}
+
+/* `pattern` is NULL for --all, whose named keys are there already. */
+static int add_selected(struct tool_each *e, const char *pattern)
+{
+    bool matches = !pattern || add_matches(e, pattern);
+    const pl_err failed = add_tracked(&matches, e, pattern);
+    if (failed != PL_OK) { /* the other keys still get the change */
+        (void)tool_use_fail(e->t, "the team's disks are left out", failed);
+        e->incomplete = true;
+    }
+    if (matches)
+        return -1;
+    if (!may_be_gone(e->t))
+        return tool_fail(e->t, pattern, PL_FAIL(NAME_UNKNOWN));
+    tool_note(e->t, "no key matches %s any longer", pattern);
+    return -1;
+}
+
 int tool_each_list(struct tool_each *e, unsigned deadline_ms)
 {
     struct tool *t = e->t;
@@ -159,15 +245,48 @@ int tool_each_list(struct tool_each *e, unsigned deadline_ms)
     e->key = more;
     for (size_t i = 0; !e->items.n && i < pl_health_keys(e->health); i++)
         add_key(e, pl_health_key(e->health, i));
-    for (size_t i = 0; i < e->items.n; i++) {
-        const char *item = e->items.item[i];
-        if (!tool_key_is_pattern(item) || add_matches(e, item))
+    int code = e->items.n ? -1 : add_selected(e, NULL);
+    for (size_t i = 0; code < 0 && i < e->items.n; i++)
+        if (tool_key_is_pattern(e->items.item[i]))
+            code = add_selected(e, e->items.item[i]);
+    return code;
+}
+
+/* Puts them first, and moves *at along with its key. */
+static pl_err add_earlier_than(struct tool_each *e, size_t *at, struct pl_bytes descriptor)
+{
+    const struct pl_key_health *item;
+    PL_TRY(read_tracked(e));
+    for (size_t i = 0; (item = pl_health_key(e->tracked, i)); i++) {
+        if (!item->former || !pl_inventory_is_earlier(item, e->tracked, descriptor) ||
+            tool_each_find(e, item->name))
             continue;
-        if (!may_be_gone(t))
-            return tool_fail(t, item, PL_FAIL(NAME_UNKNOWN));
-        tool_note(t, "no key matches %s any longer", item);
+        struct tool_each_key *more = reallocarray(e->key, e->keys + 1, sizeof(*more));
+        PL_REQUIRE(more, NO_MEMORY);
+        e->key = more;
+        memmove(more + 1, more, e->keys++ * sizeof(*more));
+        ++*at;
+        *more = (struct tool_each_key){.health = item, .text = "", .retired = true};
+        PL_TRY(store_tracked(e, more, item));
     }
-    return -1;
+    return PL_OK;
+}
+
+static pl_err add_earlier_generations(struct tool_each *e)
+{
+    for (size_t i = 0; i < e->keys; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+        const struct tool_each_key *key = &e->key[i];
+        char path[PL_HSM_PATH_SIZE];
+        bool named;
+        if ((key->outcome != TOOL_KEY_PLANNED && key->outcome != TOOL_KEY_ALREADY) ||
+            pl_hsm_folder_find(path, &named, tool_home_name(e->t), tool_each_path(key)) != PL_OK ||
+            named || fnmatch("*.retired-????????", path, 0) == 0)
+            continue;
+        PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
+        PL_TRY(add_earlier_than(e, &i, (struct pl_bytes){text.p, text.n}));
+    }
+    return PL_OK;
 }
 
 pl_err tool_each_add_retired(struct tool_each *e)
@@ -180,7 +299,8 @@ pl_err tool_each_add_retired(struct tool_each *e)
     PL_REQUIRE(all, NO_MEMORY);
     for (size_t i = 0; i < e->retired.n; i++) {
         const struct tool_retired_file *file = &e->retired.file[i];
-        const struct tool_each_key *key = tool_each_find(e, file->key);
+        char shown[PL_HSM_NAME_MAX + 1];
+        const struct tool_each_key *key = tool_each_find(e, pl_team_key_name(shown, file->key));
         if (!key || (key->outcome != TOOL_KEY_PLANNED && key->outcome != TOOL_KEY_ALREADY) ||
             tool_each_find(e, file->path))
             continue;
@@ -191,7 +311,7 @@ pl_err tool_each_add_retired(struct tool_each *e)
     free(e->key);
     e->key = all;
     e->keys += n;
-    return PL_OK;
+    return add_earlier_generations(e);
 }
 
 void tool_each_end(struct tool_each *e)
@@ -207,6 +327,7 @@ void tool_each_end(struct tool_each *e)
     tool_retired_free(&e->retired);
     tool_key_items_free(&e->items);
     pl_health_free(e->health);
+    pl_health_free(e->tracked);
     tool_use_end(&e->use);
 }
 
@@ -419,6 +540,8 @@ int tool_each_finish(const struct tool_each *e, const char *done)
     if (!e->t->json)
         printf("%zu %s, %zu already done, %zu not concerned, %zu failed\n", acted, done, already,
                e->keys - acted - already - failed - requested, failed);
+    if (e->incomplete)
+        return TOOL_UNREACHABLE;
     if (!failed)
         return requested && !tool_text(e->t, "out") ? TOOL_REFUSED : TOOL_DONE;
     if (!e->named)

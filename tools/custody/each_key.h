@@ -22,7 +22,7 @@ enum tool_outcome {
 
 struct tool_each_key {
     const struct pl_key_health *health;
-    char *descriptor; /* for a disk, the path of a copy of its descriptor */
+    char *descriptor; /* for a disk or a tracked item, the path of a copy of its descriptor */
     enum tool_outcome outcome;
     const char *text;      /* the plan or the reason; keys with equal texts share the pointer */
     char id[65], seen[65]; /* of a promotion */
@@ -37,6 +37,7 @@ struct tool_each {
     struct tool *t;
     struct tool_use use;
     struct pl_health *health;
+    struct pl_health *tracked;   /* for the team's tracked items; NULL until they are needed */
     struct tool_key_items items; /* of --key; none with --all */
     struct pl_key_health *named; /* one for each item */
     struct tool_each_key *key;   /* in the order of the items, and otherwise by name */
@@ -49,6 +50,7 @@ struct tool_each {
     size_t downs;
     bool unreachable; /* a key failed because a vault did not answer */
     bool denied;      /* or because a vault denied the request */
+    bool incomplete;  /* the tracked items could not be listed */
 };
 
 /* Connects, and selects the keys of --key or --all. Deleted keys are skipped unless they are named.

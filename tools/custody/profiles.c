@@ -3,6 +3,7 @@
 #include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
 #include "tools/profile.h"
+#include "tools/profile/templates.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -77,7 +78,7 @@ static int read_pins(const struct tool *t,
     const char *path = tool_text(t, "reviewed");
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct tool_each_key key = {0};
-    char name[PL_HSM_NAME_MAX + 1];
+    char name[PATH_MAX];
     struct pl_span item;
     struct pl_json j;
     const pl_err e = tool_read(&text, path, REVIEW_MAX);
@@ -179,7 +180,35 @@ static pl_err apply(const struct tool_changing *k)
 {
     const struct pl_admin_options options = tool_change_options(k);
     PL_TRY(tool_note_unsearched(k->each->t, pl_admin_apply(k->admin, &options)));
+    if (k->arg)
+        tool_templates_add(k->arg, k->each->t, k->admin);
     return settle(k->each, k->key, k->admin);
+}
+
+static pl_err draft_template(struct pl_hsm_result **out, const struct tool_changing *k)
+{
+    (void)out;
+    tool_templates_add(k->arg, k->each->t, k->admin);
+    return PL_OK;
+}
+
+/* Whoever names single keys may be trying a build out, so their requests leave the template alone.
+ */
+static int change_builds(struct tool_each *e, struct tool_change change)
+{
+    struct tool_templates templates PL_CLEANUP(tool_templates_free) = {0};
+    struct tool *t = e->t;
+    change.request = !e->items.n || e->items.has_pattern ? draft_template : NULL;
+    change.arg = &templates;
+    const int code = tool_change_planned(e, &change);
+    int failure = -1;
+    if (tool_each_count(e, TOOL_KEY_REQUESTED))
+        failure = tool_templates_request(&templates, t, tool_text(t, "out"));
+    else if (code == TOOL_DONE && tool_text(t, "approval"))
+        failure = tool_templates_apply(&templates, t, tool_text(t, "approval"));
+    else
+        (void)tool_templates_offer(&templates, t);
+    return failure < 0 ? code : failure;
 }
 
 /* ---- stage ----------------------------------------------------------------------------------- */
@@ -286,6 +315,10 @@ static void take_pin(void *arg, const char *name, const struct tool_each_key *pi
 {
     struct tool_each *e = arg;
     struct tool_each_key *key = tool_each_find(e, name);
+    /* The review of a single key has the name in its descriptor, and not the team's name for it. */
+    if (!key && e->keys == 1 && e->key->named &&
+        (e->key->descriptor || strchr(e->key->health->name, '/')))
+        key = e->key;
     if (!key) {
         tool_note(e->t, "%s was reviewed, but is not in the folder or not selected", name);
     } else if (key->outcome == TOOL_KEY_OPEN) {
@@ -318,12 +351,12 @@ int tool_profile_promote_all(struct tool *t)
                              tool_each_count(&e, TOOL_KEY_FAILED);
     if (!concerned && !tool_text(t, "reviewed"))
         return tool_fail(t, t->args[0], PL_FAIL(STAGED_NONE));
-    return tool_change_planned(&e, &(struct tool_change){.question = "Promote it for these keys?",
-                                                         .done = "promoted",
-                                                         .always_asks = true,
-                                                         .never_asks = pinned,
-                                                         .prepare = plan_pinned,
-                                                         .apply = apply});
+    return change_builds(&e, (struct tool_change){.question = "Promote it for these keys?",
+                                                  .done = "promoted",
+                                                  .always_asks = true,
+                                                  .never_asks = pinned,
+                                                  .prepare = plan_pinned,
+                                                  .apply = apply});
 }
 
 /* ---- retire ---------------------------------------------------------------------------------- */
@@ -341,6 +374,10 @@ static pl_err find_profile(struct tool_each *e, struct tool_each_key *key, struc
         return tool_each_set(e, key, TOOL_KEY_PLANNED,
                              "They can no longer be moved or replicated to such vaults.");
     PL_TRY(all_answered(admin)); /* a silent vault may have it */
+    if (key->descriptor) { /* and so may another generation, which an empty plan reaches too */
+        PL_TRY(pl_admin_plan_retire(admin, e->t->args[0]));
+        PL_TRY(pl_admin_apply(admin, NULL));
+    }
     return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
 }
 
@@ -360,11 +397,10 @@ int tool_profile_retire_all(struct tool *t)
     tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, find_profile, NULL);
     if (tool_each_count(&e, TOOL_KEY_SKIPPED) == e.keys)
         tool_note(t, "no key has a profile `%s`, so nothing is retired", t->args[0]);
-    return tool_change_planned(
-        &e, &(struct tool_change){.question = "Retire the profile of these keys?",
-                                  .done = "retired",
-                                  .prepare = plan_retirement,
-                                  .apply = apply});
+    return change_builds(&e, (struct tool_change){.question = "Retire the profile of these keys?",
+                                                  .done = "retired",
+                                                  .prepare = plan_retirement,
+                                                  .apply = apply});
 }
 
 /* ---- revoke ---------------------------------------------------------------------------------- */

@@ -2,9 +2,12 @@
 #include "tools/cli/tracking.h"
 #include "tools/custody/custody.h"
 #include "tools/custody/each_change.h"
+#include "pleiad/inventory.h"
 #include "pleiad/team.h"
 
+#include <dirent.h>
 #include <inttypes.h>
+#include <string.h>
 
 size_t tool_collect(const struct tool *t, const char *option, const char **out)
 {
@@ -25,11 +28,12 @@ static int open_callers(struct tool *t, struct tool_reshare *r, enum tool_who as
     const bool is_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
     if (is_owner && tool_text(t, "grant"))
         return tool_usage(t, "--grant is for an application, which also needs --anchor");
-    if (!is_owner && !tool_text(t, "grant") && !tool_flag(t, "retire"))
-        return tool_usage(t, "give the owner's --grant, or --as owner");
     r->job.identity = is_owner ? NULL : who.client_key;
     r->job.token = who.token;
     const int code = tool_job_begin(t, &r->job, is_owner ? TOOL_OWNER : as_app);
+    if (code < 0 && !is_owner && !tool_text(t, "grant") && !tool_flag(t, "retire") &&
+        !pl_app_tracks_splits(r->job.app, r->job.anchor))
+        return tool_usage(t, "give the owner's --grant, or --as owner");
     if (code >= 0 || !is_owner || !who.client_key)
         return code;
     const pl_err e = tool_caller(&r->exporter, &r->job.h, true, who);
@@ -111,6 +115,39 @@ static void print_outcome(const struct tool *t, const struct pl_reshare_outcome 
         printf("no old share is left at the vaults that the descriptor named\n");
 }
 
+static void name_deletions(const struct tool *t, const char *descriptor)
+{
+    static const char suffix[] = ".retired-";
+    const char *slash = strrchr(descriptor, '/'), *base = slash ? slash + 1 : descriptor;
+    const size_t n = strlen(base);
+    char folder[PATH_MAX];
+    (void)snprintf(folder, sizeof(folder), "%.*s.", (int)(base - descriptor), descriptor);
+    DIR *dir = opendir(folder);
+    if (!dir)
+        return;
+    for (const struct dirent *file; (file = readdir(dir));)
+        if (strncmp(file->d_name, base, n) == 0 &&
+            strncmp(file->d_name + n, suffix, strlen(suffix)) == 0)
+            tool_note(
+                t, "the quorum deletes old shares with `pleiad key delete --key %s%s --out FOLDER`",
+                descriptor, file->d_name + n);
+    closedir(dir);
+}
+
+static void advise_on_old_shares(const struct tool *t, const struct tool_reshare *r)
+{
+    if (pl_app_tracks_splits(r->job.app, r->job.anchor))
+        tool_note(t, "the team has a record of the old shares; an administrator's `pleiad repair "
+                     "--all` freezes them");
+    else if (pl_team_is_folder(tool_home_name(t)))
+        name_deletions(t, r->order.descriptor);
+    else
+        tool_note(t,
+                  "the owner deletes them with `pleiad %s reshare --retire` once their vaults "
+                  "answer; %s.retired-* lists them",
+                  t->noun->name, r->order.descriptor);
+}
+
 int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *subject, pl_err e)
 {
     const struct pl_reshare_outcome *o = &r->outcome;
@@ -119,7 +156,7 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
         return code;
     print_outcome(t, o);
     if (o->changed)
-        tool_advise_tracking(t, r->order.slot ? subject : r->order.descriptor);
+        tool_advise_tracking_split(t, &r->job, r->order.slot ? subject : r->order.descriptor);
     if (o->resumed)
         tool_note(t, "an interrupted reshare was completed");
     if (!o->changed && r->order.replaced)
@@ -132,16 +169,8 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
     if (o->old_recoverable)
         tool_note(t,
                   "WARNING: the old shares may still recover the secret, under their old policy");
-    if (o->old_left && pl_team_is_folder(tool_home_name(t)))
-        tool_note(t,
-                  "the quorum deletes them with `pleiad key delete`, with one --key for each "
-                  "%s.retired-ID",
-                  r->order.descriptor);
-    else if (o->old_left)
-        tool_note(t,
-                  "the owner deletes them with `pleiad %s reshare --retire` once their vaults "
-                  "answer; %s.retired-* lists them",
-                  t->noun->name, r->order.descriptor);
+    if (o->old_left)
+        advise_on_old_shares(t, r);
     return code;
 }
 

@@ -4,6 +4,7 @@
 #include "pleiad/approval.h"
 #include "pleiad/key.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/tracked.h"
 #include "tools/luks.h"
 #include "pleiad/team.h"
 
@@ -81,8 +82,17 @@ static int resolve_key(struct tool *t)
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN && may_have_records(t) &&
         pl_hsm_folder_file(path, tool_home_name(t), tool_text(t, "key"), "key") == PL_OK)
         e = PL_OK;
+    if (pl_err_code(e) == PL_E_NAME_UNKNOWN && tool_takes_tracked(t)) /* and so is a disk's */
+        return tool_default(t, "descriptor", tool_text(t, "key"));
     return e == PL_OK ? tool_default(t, "descriptor", path)
                       : fail_to_find(t, tool_text(t, "key"), e);
+}
+
+void tool_replace_descriptor(struct tool *t, const char *path)
+{
+    for (unsigned i = 0; i < t->n_given; i++)
+        if (strcmp(t->given[i].opt->name, "descriptor") == 0)
+            t->given[i].value = path;
 }
 
 /* Commands that write a new descriptor have no --key. */
@@ -93,9 +103,7 @@ static int resolve_container(struct tool *t)
         !pl_luks_is_container(tool_text(t, "descriptor")))
         return -1;
     container = tool_text(t, "descriptor");
-    for (unsigned i = 0; i < t->n_given; i++)
-        if (strcmp(t->given[i].opt->name, "descriptor") == 0)
-            t->given[i].value = copy;
+    tool_replace_descriptor(t, copy);
     return tool_luks_copy_descriptor(t, container, copy);
 }
 

@@ -54,7 +54,8 @@ static pl_err do_bind(struct tool *t, struct tool_disk *d, struct pl_secret *pas
     if (pl_err_code(e) == PL_E_LUKS_PASSPHRASE && tool_luks_trim(passphrase))
         e = pl_luks_bind(d->luks, &o, passphrase, &how, &d->j.report);
     PL_TRY(e);
-    tool_advise_tracking(t, tool_text(t, "header") ? tool_text(t, "header") : t->args[0]);
+    tool_advise_tracking_split(t, &d->j,
+                               tool_text(t, "header") ? tool_text(t, "header") : t->args[0]);
     const unsigned token = bound_token(d, &o);
     const uint32_t keyslots = pl_luks_token_keyslots(d->luks, token);
     if (how == PL_RESUMED_DONE)

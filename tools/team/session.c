@@ -267,7 +267,8 @@ static int confirm_closed(struct tool *t, struct tool_team *team, const struct p
 }
 
 /* Keys may have been created while the request waited for its signatures. */
-static int apply_approved(struct tool *t, struct tool_team *team, const struct pl_approval *request)
+int tool_team_apply_approved(struct tool *t, struct tool_team *team,
+                             const struct pl_approval *request)
 {
     const int code = tool_check_losses(t, team, request);
     return code < 0 ? tool_team_apply(t, team, request) : code;
@@ -280,7 +281,7 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
     e = tool_console_ask(&inbox, t, request);
-    const int code = e == PL_OK ? apply_approved(t, team, request)
+    const int code = e == PL_OK ? tool_team_apply_approved(t, team, request)
                      : pl_err_code(e) == PL_E_STATEMENT_SPENT
                          ? confirm_closed(t, team, request)
                          : tool_use_fail(t, tool_text(t, "to"), e);
@@ -303,7 +304,8 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
                      "if the vaults are locked, `pleiad constellation recover --roster`");
 }
 
-static pl_err show_and_sign(struct pl_approval **out, const struct tool *t, struct tool_team *team)
+pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
+                               struct tool_team *team)
 {
     const char *given = tool_nth_if_taken(t, "reason", 0), *caveat = team->caveat;
     char reason[2048];
@@ -320,7 +322,7 @@ static pl_err show_and_sign(struct pl_approval **out, const struct tool *t, stru
 int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(close_request) = NULL;
-    const pl_err e = show_and_sign(&request, t, team);
+    const pl_err e = tool_team_show_and_sign(&request, t, team);
     if (e != PL_OK || !request)
         return e == PL_OK ? -1 : tool_use_fail(t, "roster", e);
     tool_note(t, "too few vaults are open to log this roster, or to open the others");
@@ -331,7 +333,7 @@ int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
 int tool_team_commit(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(close_request) = NULL;
-    const pl_err e = show_and_sign(&request, t, team);
+    const pl_err e = tool_team_show_and_sign(&request, t, team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
     if (request && pl_team_missing(request, NULL))

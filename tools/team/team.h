@@ -27,6 +27,9 @@ struct pl_span tool_roster_field(const struct tool_team *team, const char *name)
  * file, says who signs next, and returns an exit code. It returns -1 also if the draft changes
  * nothing. */
 int tool_team_commit(struct tool *t, struct tool_team *team);
+/* Its first step. *out is NULL if the draft changes nothing. */
+PL_CHECKED pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
+                                          struct tool_team *team);
 /* For vaults that cannot log a roster: writes the request to a file, however many have signed. */
 int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team);
 /* tool_team_commit() without output, for a caller that has every key: ROSTER_QUORUM otherwise. */
@@ -38,6 +41,9 @@ PL_CHECKED pl_err tool_team_identify(uint8_t out_id[static 32], uint8_t out_oper
 
 /* pl_team_apply(), with a line for each vault that failed. */
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request);
+/* The same after tool_check_losses(). */
+int tool_team_apply_approved(struct tool *t, struct tool_team *team,
+                             const struct pl_approval *request);
 /* After a change of vaults, once they serve: gives them the team's records, or says that it could
  * not. */
 void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h);

@@ -32,6 +32,7 @@ def guards():
     agent.http('PUT', '/v1/secret/data/db', '{"data": {"value": "password"}}')
     team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'data', '--threshold', '2')
     team.does(APP, 'luks', 'format', '--grant', policy('disk'), 'disk.img')
+    team.untrack('disk.img')
     says('an untracked disk prevents a removal', replace(team, 1), 1, '1 unaccounted copy', 'key track')
     says('unless that is accepted', replace(team, 1, '--accept-unaccounted', who='ben'), 0, 'will lack a copy')
     ok('dev follows a change from another folder', (list(hosts()), list(hosts('spares'))) == ([2, 3, 4, 5], [6, 7]))

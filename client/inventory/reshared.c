@@ -1,0 +1,182 @@
+/* Which tracked descriptors are generations of one secret, and what each of them is called. */
+#include "client/inventory/health.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { UNFINISHED_S = 70 * 60 }; /* a prepared share lasts an hour, and clocks differ */
+
+static bool same_id(const uint8_t *a, const uint8_t *b) { return memcmp(a, b, PL_TRACKED_ID) == 0; }
+
+const uint8_t *pl_entry_origin(const struct pl_health_entry *e)
+{
+    if (e->lineage.generation == 0)
+        return e->lineage.id;
+    return pl_span_zero(PL_ARR(e->history.origin)) ? NULL : e->history.origin;
+}
+
+/* Two secrets may have one name, and a disk that is bound again gets another secret. So without
+ * origins, other shares count only for the same disk or the same label. */
+bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_health_entry *b)
+{
+    const struct pl_descent *x = &a->lineage, *y = &b->lineage;
+    if (a->damaged || b->damaged || x->split != y->split ||
+        memcmp(x->key_id, y->key_id, sizeof(x->key_id)) != 0 ||
+        memcmp(x->bound, y->bound, sizeof(x->bound)) != 0)
+        return false;
+    if (pl_entry_origin(a) && pl_entry_origin(b))
+        return same_id(pl_entry_origin(a), pl_entry_origin(b));
+    return a->key.item_class == PL_ITEM_DISK ||
+           (a->label && b->label && strcmp(a->label, b->label) == 0);
+}
+
+bool pl_entry_may_be_prepared(const struct pl_health_entry *e)
+{
+    return e->history.stage == PL_SPLIT_UNFINISHED &&
+           pl_app_now().earliest_s < e->history.recorded_s + UNFINISHED_S;
+}
+
+/* A creator could invent later shares of another member's disk. An application cannot list the
+ * records, and must be able to reshare a disk that an administrator has tracked. */
+static bool may_succeed(const struct pl_health_entry *later, const struct pl_health_entry *e)
+{
+    return !later->key.maker || later->by_admin ||
+           (pl_maker_is_application(later->maker) && e->by_admin) ||
+           memcmp(later->maker, e->maker, sizeof(e->maker)) == 0;
+}
+
+static void find_successors(const struct pl_health *h, struct pl_health_entry *e)
+{
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *later = h->entry[i];
+        if (!pl_entry_precedes(e, later) || !later->key.outside ||
+            later->history.stage != PL_SPLIT_IN_USE || later->ended ||
+            later->key.verdict == PL_VERDICT_LOST || !pl_entries_share_secret(later, e) ||
+            !may_succeed(later, e) || pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK)
+            continue;
+        e->reshared = true;
+        e->replaced |= same_id(later->history.replaces, e->lineage.id);
+        e->awaits_backup |= later->key.not_backed_up && !later->reshared;
+    }
+}
+
+/* A disk's clone may depend on earlier shares, so they stay an item while they could open it. Once
+ * they are frozen, they need no repair and no backup. */
+static void mark_former(struct pl_health *h, struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    e->key.former = true;
+    e->superseded = e->reshared && t.suspended && !t.active;
+    e->key.name = pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
+    /* Whoever may write its record can call the present shares abandoned. */
+    e->key.deletable = e->superseded && e->history.stage != PL_SPLIT_ABANDONED && !e->awaits_backup;
+    e->key.not_backed_up &= !e->superseded;
+    pl_entry_conclude(h, e);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const uint64_t x = (*(struct pl_health_entry *const *)a)->lineage.generation;
+    const uint64_t y = (*(struct pl_health_entry *const *)b)->lineage.generation;
+    return (x < y) - (x > y);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp((*(struct pl_health_entry *const *)a)->key.name,
+                  (*(struct pl_health_entry *const *)b)->key.name);
+}
+
+static void sort(struct pl_health *h, int (*order)(const void *, const void *))
+{
+    if (h->entries)
+        qsort((void *)h->entry, h->entries, sizeof(struct pl_health_entry *), order);
+}
+
+/* Whoever writes a record chooses its label, so a label that two items have names neither. Returns
+ * whether there was one. */
+static bool tell_apart(struct pl_health *h)
+{
+    const char *previous = "";
+    bool renamed = false;
+    for (size_t i = 0; i < h->entries; i++) {
+        struct pl_health_entry *e = h->entry[i];
+        const bool shared = strcmp(e->key.name, previous) == 0 ||
+                            (i + 1 < h->entries && by_name(&h->entry[i], &h->entry[i + 1]) == 0);
+        char id[2 * PL_TRACKED_ID + 1];
+        previous = e->key.name;
+        if (!shared || !e->label)
+            continue;
+        pl_hex(id, PL_ARR(e->lineage.id));
+        e->key.name = pl_health_text(h, "%s.%s", e->key.name, id);
+        renamed = true;
+    }
+    return renamed;
+}
+
+void pl_health_arrange(struct pl_health *h)
+{
+    sort(h, newest_first);
+    for (size_t i = 0; i < h->entries; i++) {
+        struct pl_health_entry *e = h->entry[i];
+        if (!e->label)
+            continue;
+        find_successors(h, e);
+        if (e->reshared || (e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation))
+            mark_former(h, e);
+    }
+    for (size_t i = h->entries; i-- > 0;) {
+        struct pl_health_entry *e = h->entry[i];
+        if (!e->key.outside || !(e->ended || (e->key.former && e->key.verdict == PL_VERDICT_LOST)))
+            continue;
+        h->entry[i] = h->entry[--h->entries];
+        e->next = h->obsolete;
+        h->obsolete = e;
+    }
+    sort(h, by_name);
+    if (tell_apart(h))
+        sort(h, by_name);
+}
+
+bool pl_inventory_is_earlier(const struct pl_key_health *item, const struct pl_health *h,
+                             struct pl_bytes descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_health_entry *e = (const void *)item;
+    if (!e->label || pl_descriptor_read(&d, NULL, pl_span_of(descriptor)) != PL_OK)
+        return false;
+    const struct pl_health_entry own = pl_health_entry_for(h, &d);
+    return pl_entry_precedes(e, &own) && pl_entries_share_secret(e, &own);
+}
+
+bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later)
+{
+    return later->history.stage != PL_SPLIT_ABANDONED &&
+           (e->history.stage == PL_SPLIT_ABANDONED ||
+            e->lineage.generation < later->lineage.generation);
+}
+
+static void take_record(struct pl_health_entry *own, const struct pl_health_entry *e,
+                        const char *name)
+{
+    if (!e->label || strcmp(e->source, name) != 0)
+        return;
+    own->label = e->label;
+    own->history = e->history;
+    own->reshared = e->reshared;
+    own->key.name = e->key.name;
+}
+
+struct pl_health_entry pl_health_entry_for(const struct pl_health *h, const struct pl_descriptor *d)
+{
+    struct pl_health_entry own = {
+        .lineage = pl_descent_of(d),
+        .key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK};
+    char name[PL_HSM_NAME_MAX + 1];
+    pl_tracked_name(name, d);
+    for (size_t i = 0; i < h->entries; i++)
+        take_record(&own, h->entry[i], name);
+    for (const struct pl_health_entry *e = h->obsolete; e; e = e->next)
+        take_record(&own, e, name);
+    return own;
+}

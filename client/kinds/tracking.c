@@ -1,0 +1,130 @@
+#include "client/kinds/tracking.h"
+#include "client/records/application.h"
+#include "client/split.h"
+#include "client/vault_list/team.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct record {
+    struct pl_descriptor d;
+    struct pl_register reg;
+    struct pl_cell cell;
+    struct pl_tracked tracked; /* zeros: there is none */
+    char label[PL_TRACKED_LABEL_MAX + 1];
+};
+
+static void record_free(struct record *r)
+{
+    pl_cell_free(&r->cell);
+    pl_register_close(&r->reg);
+    pl_descriptor_free(&r->d);
+}
+
+static pl_err read_record(struct record *r, struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    PL_TRY(pl_descriptor_read(&r->d, NULL, descriptor));
+    pl_tracked_name(r->cell.name, &r->d);
+    PL_TRY(pl_register_open(&r->reg, hsm, 0));
+    const pl_err e = pl_tracked_read(&r->tracked, &r->reg, &r->cell);
+    return e != PL_OK && pl_register_reopen(&r->reg, &r->cell, e)
+               ? pl_tracked_read(&r->tracked, &r->reg, &r->cell)
+               : e;
+}
+
+/* An application gives many disks the same name, so a label ends with the first split's id. */
+static void start_record(struct record *r, const struct pl_tracking *t)
+{
+    char id[9];
+    pl_hex(id, pl_span(r->d.m.split_id, 4));
+    (void)snprintf(r->label, sizeof(r->label), "%s/%s-%s", r->reg.as ? r->reg.as->application : "",
+                   r->d.m.name, id);
+    r->tracked = (struct pl_tracked){pl_span_str(*t->label ? t->label : r->label),
+                                     pl_wr_span(&r->d.copy), t->history};
+    r->tracked.history.recorded_s = pl_app_now().latest_s;
+}
+
+static bool keeps_records(const struct pl_anchor *anchor)
+{
+    return anchor && anchor->has_instance && pl_roster_has_annex(pl_anchor_roster(anchor));
+}
+
+bool pl_app_tracks_splits(const struct pl_app *app, const struct pl_anchor *anchor)
+{
+    return keeps_records(anchor) && pl_is_application(app, anchor);
+}
+
+pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm, struct pl_span present)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    *out = (struct pl_tracking){0};
+    if (!keeps_records(hsm->anchor) ||
+        !(pl_acting_now() || pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app))))
+        return PL_OK;
+    PL_TRY(read_record(&r, hsm, present));
+    const bool is_new = !r.tracked.label.n;
+    if (is_new && !r.reg.as)
+        return PL_OK;
+    if (is_new)
+        start_record(&r, out);
+    out->hsm = hsm;
+    memcpy(out->label, r.tracked.label.p, r.tracked.label.n);
+    memcpy(out->history.replaces, r.d.m.split_id, PL_TRACKED_ID);
+    memcpy(out->history.origin, r.d.m.generation ? r.tracked.history.origin : r.d.m.split_id,
+           PL_TRACKED_ID);
+    if (!is_new && !(r.tracked.history.stage == PL_SPLIT_UNFINISHED &&
+                     pl_register_is_maker(&r.reg.by, r.cell.value.maker)))
+        return PL_OK;
+    r.tracked.history.stage = PL_SPLIT_IN_USE;
+    return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
+}
+
+pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor,
+                          enum pl_split_stage stage)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    if (!t->hsm)
+        return PL_OK;
+    PL_TRY(read_record(&r, t->hsm, descriptor));
+    if (!r.tracked.label.n)
+        start_record(&r, t);
+    else if (r.tracked.history.stage != PL_SPLIT_UNFINISHED)
+        return PL_OK;
+    r.tracked.history.stage = stage;
+    return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
+}
+
+pl_err pl_tracking_record_file(const struct pl_tracking *t, const char *path,
+                               enum pl_split_stage stage)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(t->hsm ? pl_file_read(&text, path, PL_DESCRIPTOR_MAX) : PL_OK);
+    return pl_tracking_record(t, pl_wr_span(&text), stage);
+}
+
+static pl_err announce(void *tracking, struct pl_span descriptor)
+{
+    const struct pl_tracking *t = tracking;
+    const pl_err e = pl_tracking_record(t, descriptor, PL_SPLIT_UNFINISHED);
+    if (e != PL_OK)
+        pl_app_say(t->hsm->app, "the new key could not be recorded for the team", pl_hsm_detail());
+    return e;
+}
+
+pl_err pl_split_tracked(struct pl_app *app, const struct pl_split_order *order,
+                        struct pl_report *report)
+{
+    struct pl_tracking t = {0};
+    char warning[sizeof(app->detail)];
+    PL_TRY(pl_hsm_borrow(&t.hsm, app, order->anchor, order->place,
+                         order->places < PL_VAULTS_MAX ? order->places : PL_VAULTS_MAX));
+    const pl_err e =
+        pl_split_again(app, order, &(struct pl_resplit){.announce = announce, .arg = &t}, report);
+    memcpy(warning, app->detail, sizeof(warning));
+    /* A first split that stays recorded as unfinished is an ordinary item too. */
+    if (e == PL_OK)
+        (void)!pl_tracking_record_file(&t, order->descriptor, PL_SPLIT_IN_USE);
+    pl_hsm_close(t.hsm);
+    pl_app_say(app, warning, "");
+    return e;
+}

@@ -1,0 +1,29 @@
+/* A team's record of each generation of a split secret whose descriptor is kept outside its
+ * folders. Whoever splits the secret writes it before any share is activated. */
+#ifndef PL_CLIENT_KINDS_TRACKING_H
+#define PL_CLIENT_KINDS_TRACKING_H
+
+#include "client/records/tracked.h"
+#include "pleiad/inventory.h"
+
+struct pl_tracking {
+    struct pl_hsm *hsm; /* NULL: nothing is recorded */
+    char label[PL_TRACKED_LABEL_MAX + 1];
+    struct pl_split_history history;
+};
+
+/* An application's first split of a secret. The thread must be acting as that application. */
+PL_CHECKED pl_err pl_split_tracked(struct pl_app *app, const struct pl_split_order *order,
+                                   struct pl_report *report);
+/* For a reshare of these shares. An application also records those if they have no record yet, and
+ * a creator continues only what is tracked. */
+PL_CHECKED pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm,
+                                       struct pl_span present);
+/* Gives the record of a new split this stage. One that is finished or abandoned stays as it is. */
+PL_CHECKED pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor,
+                                     enum pl_split_stage stage);
+/* The same for the descriptor in a file. */
+PL_CHECKED pl_err pl_tracking_record_file(const struct pl_tracking *t, const char *path,
+                                          enum pl_split_stage stage);
+
+#endif

@@ -1,0 +1,175 @@
+/* The template of the application that created a key: what a promotion or retirement would make of
+ * it, and whether it still admits a retired build. */
+#include "client/inventory/origin.h"
+#include "client/lifecycle/lifecycle.h"
+#include "client/records/template.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+
+#include <string.h>
+
+struct approved {
+    struct pl_hsm *borrowed;
+    struct pl_register reg;
+    struct pl_cell cell;
+    const struct pl_update_seat *seat; /* a vault for which a change is planned */
+    const char *name;                  /* NULL: the key has no template */
+    struct pl_template_memo memo;
+    struct pl_policy *policy, *next; /* NULL: the text is not known */
+};
+
+static void approved_free(struct approved *t)
+{
+    pl_policy_free(t->policy);
+    pl_policy_free(t->next);
+    pl_cell_free(&t->cell);
+    pl_register_close(&t->reg);
+    pl_hsm_close(t->borrowed);
+}
+
+static bool has_digest(struct pl_crypto *c, struct pl_span policy, const uint8_t wanted[static 32])
+{
+    uint8_t digest[32];
+    return pl_policy_common(c, digest, policy) == PL_OK && memcmp(digest, wanted, 32) == 0;
+}
+
+/* Leaves the memo empty unless it has the policy of this digest. */
+static pl_err read_memo(struct approved *t, const uint8_t digest[static 32])
+{
+    pl_cell_free(&t->cell);
+    t->cell = (struct pl_cell){0};
+    pl_template_memo_name(t->cell.name, digest);
+    PL_TRY(pl_register_read(&t->reg, &t->cell));
+    const bool is_memo = pl_template_memo_parse(&t->memo, t->cell.value.payload);
+    PL_REQUIRE(is_memo || t->cell.value.removed || !t->cell.value.payload.n, NAME_TAKEN);
+    if (!is_memo || !has_digest(t->reg.crypto, t->memo.policy, digest))
+        t->memo = (struct pl_template_memo){0};
+    return PL_OK;
+}
+
+static pl_err load(struct approved *t, const uint8_t digest[static 32])
+{
+    PL_TRY(read_memo(t, digest));
+    if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest))
+        t->memo.policy = pl_policy_text(t->seat->was);
+    if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->next), digest))
+        t->memo.policy = pl_policy_text(t->seat->next);
+    return t->memo.policy.n ? pl_policy_load(&t->policy, t->reg.crypto, t->memo.policy, NULL)
+                            : PL_OK;
+}
+
+static bool is_changing(const struct pl_update_seat *s)
+{
+    return s->next && (s->changed || pl_update_due(s));
+}
+
+static pl_err find(struct approved *t, struct pl_admin *a)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_roster *roster = pl_anchor_roster(a->key.anchor);
+    struct pl_origin origin;
+    for (size_t i = 0; i < a->update.vaults; i++)
+        t->seat = is_changing(&a->update.at[i]) ? &a->update.at[i] : t->seat;
+    if (!t->seat || !pl_policy_group(t->seat->was, PL_GROUP_APPS) || !pl_roster_has_annex(roster) ||
+        !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
+        return PL_OK;
+    PL_TRY(a->hsm ? PL_OK : pl_hsm_borrow(&t->borrowed, a->app, a->key.anchor, NULL, 0));
+    struct pl_hsm *hsm = a->hsm ? a->hsm : t->borrowed;
+    PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
+    PL_TRY(pl_origin_of(&origin, hsm, &d));
+    PL_TRY(pl_register_open(&t->reg, hsm, 0));
+    for (size_t i = 0; i < roster->m.policies.n; i++) {
+        const uint8_t *digest = roster->m.policies.v[i].sha256;
+        if (origin.before_annex ? !has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest)
+                                : strcmp(roster->m.policies.v[i].name, origin.approved_policy) != 0)
+            continue;
+        t->name = roster->m.policies.v[i].name;
+        return load(t, digest);
+    }
+    return PL_OK;
+}
+
+static struct pl_span profile_of(const struct pl_policy *p, size_t i)
+{
+    return pl_json_member(pl_json_member(pl_policy_text(p), "profiles"),
+                          pl_policy_profile_name(p, i));
+}
+
+static bool admits(const struct pl_policy *p, struct pl_span profile)
+{
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        if (pl_span_eq(profile_of(p, i), profile))
+            return true;
+    return false;
+}
+
+/* The name in `p` of a build that `with` admits and `without` does not; NULL if there is none. */
+static const char *differing_build(const struct pl_policy *p, const struct pl_policy *with,
+                                   const struct pl_policy *without)
+{
+    for (size_t i = 0; i < pl_policy_profiles(p); i++) {
+        const struct pl_span profile = profile_of(p, i);
+        if (profile.n && admits(with, profile) && !admits(without, profile))
+            return pl_policy_profile_name(p, i);
+    }
+    return NULL;
+}
+
+pl_err pl_admin_note_template(struct pl_admin *a)
+{
+    struct approved t PL_CLEANUP(approved_free) = {0};
+    PL_TRY(find(&t, a));
+    if (!t.policy)
+        return PL_OK;
+    const char *retired = differing_build(t.policy, t.seat->was, t.seat->next);
+    if (retired)
+        t.memo.retired = pl_span_str(retired);
+    else if (differing_build(t.policy, t.seat->next, t.seat->was))
+        t.memo.retired = (struct pl_span){0}; /* it is promoted again */
+    return pl_template_memo_write(&t.reg, &t.cell, t.memo);
+}
+
+static bool lacks_change(const struct pl_policy *p, const struct pl_update_seat *s)
+{
+    return differing_build(p, s->was, s->next) ||
+           (differing_build(s->next, s->next, s->was) && !differing_build(p, s->next, s->was));
+}
+
+/* Rights that only this key has are not to spread to new keys. Its own policy serves only if the
+ * change does not fit the template, for example because that has missed a promotion. */
+static const struct pl_policy *changed(struct approved *t, const struct pl_admin *a)
+{
+    struct pl_refusal why;
+    struct pl_act act = t->seat->act;
+    if (t->policy &&
+        pl_change_next(&t->next, t->reg.crypto, &act, a->update.document, t->policy, &why) ==
+            PL_OK &&
+        pl_policy_profiles(t->next) && !lacks_change(t->next, t->seat))
+        return t->next;
+    return t->seat->next;
+}
+
+static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct pl_admin *a)
+{
+    struct approved t PL_CLEANUP(approved_free) = {0};
+    uint8_t digest[32];
+    PL_TRY(find(&t, a));
+    if (!t.name || !lacks_change(t.policy ? t.policy : t.seat->was, t.seat))
+        return PL_OK;
+    const struct pl_span text = pl_policy_text(changed(&t, a));
+    PL_TRY(pl_policy_common(t.reg.crypto, digest, text));
+    PL_TRY(read_memo(&t, digest));
+    if (!t.memo.policy.n)
+        PL_TRY(pl_template_memo_write(&t.reg, &t.cell, (struct pl_template_memo){.policy = text}));
+    memcpy(out_name, t.name, strlen(t.name) + 1);
+    return pl_result_deliver(out, pl_result_new(text, 0));
+}
+
+pl_err pl_admin_next_template(struct pl_admin *admin, char out_name[32], struct pl_hsm_result **out)
+{
+    *out = NULL;
+    *out_name = '\0';
+    pl_hsm_enter();
+    PL_REQUIRE(!admin->hsm || !pl_engine_is_current(admin->hsm->engine), CALL_BLOCKING);
+    return draft(out, out_name, admin);
+}

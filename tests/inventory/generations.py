@@ -1,0 +1,188 @@
+#!/usr/bin/python3
+"""Restrictions reach every generation of an application's shares.
+
+usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0, which then plays the application.
+"""
+import os
+import signal
+import subprocess
+import sys
+
+from reference import ANCHOR, APP, HOME, PLEIAD, Build, Reference, end, ok, play, policy, read, said, write
+from world import must
+
+V2 = Build('v2')
+
+
+class Team(Reference):
+    def set_up(self):
+        """The templates for disks and secrets are equal, and would be one application."""
+        super().set_up()
+        write(policy('secret'), read(policy('secret')).replace('"use"', '"read"'))
+        self.does('ann', 'team', 'add', '--policy', policy('secret'), 'secret', *self.quorum())
+
+    def format(self, name, build=APP, template=policy('disk')):
+        self.does(build, 'luks', 'format', '--grant', template, '--name', name, '--size', '17', name + '.img')
+        must('cp', '--sparse=always', name + '.img', name + '.old')
+
+    def opens(self, file, build=APP):
+        return self.at(build, 'luks', 'open', file).returncode == 0
+
+    def by_quorum(self, *command):
+        return self.at('ann', *command, *self.approval('ann', *command))
+
+    def promote(self, keys):
+        write('v2.profile', self.does('ann', 'sim', 'measure', '--as', V2, '--measured', ANCHOR, '--', PLEIAD))
+        self.does('ann', 'profile', 'stage', '--key', keys, '--app', APP, '--name', V2, 'v2.profile')
+        self.does('ann', 'profile', 'review', '--key', keys, '--out', 'review', V2)
+        return self.by_quorum('profile', 'promote', '--key', keys, '--reviewed', 'review', V2)
+
+    def advises(self, text):
+        return any(text in piece['text'] for piece in self.status()['advice'])
+
+    def command(self, program, *args):
+        return [PLEIAD, 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', APP, '--measured', ANCHOR,
+                '--', program, *args, '--anchor', ANCHOR, '--dir', self.folder(APP)]
+
+
+def fails(what, done, text):
+    ok(what, done.returncode and text in said(done), said(done))
+
+
+def succeeds(what, done, *more):
+    ok(what, done.returncode == 0 and all(more), said(done))
+
+
+def restrictions(team):
+    team.format('a')
+    succeeds('a build is promoted for a disk that nobody has tracked', team.promote('disk/a'))
+    succeeds('it reshares, although the template does not admit it', team.at(V2, 'luks', 'reshare', 'a.img'))
+    retire = 'profile', 'retire', 'billing-v1', '--key'
+    succeeds('a retirement reaches the earlier shares', team.at('cy', *retire, 'a.img'),
+             not team.opens('a.old'), team.opens('a.img', V2))
+    ok('the status reports the template', team.advises('admits the retired build billing-v1'))
+    succeeds('a freeze through a snapshot reaches the later shares', team.at('ben', 'key', 'freeze', '--key', 'a.old'),
+             not team.opens('a.img', V2))
+    fails('a frozen key is not reshared', team.at(V2, 'luks', 'reshare', 'a.img'), 'unfreeze it first')
+    fails('a snapshot does not unfreeze its shares', team.by_quorum('key', 'unfreeze', '--key', 'a.old'), 'replaced')
+    succeeds('one folder of requests deletes both generations', team.by_quorum('key', 'delete', '--key', 'disk/a'),
+             team.does('ann', 'key', 'status', '--key', 'a.old').count('deleted') == 4)
+
+
+def leftovers(team):
+    team.format('b')
+    team.does(APP, 'luks', 'reshare', 'b.img')
+    team.does('ann', 'repair', '--all')
+    ok('a repair freezes the earlier shares', not team.opens('b.old') and team.opens('b.img'))
+    fails('they are kept until a backup has the new ones',
+          team.at('ann', 'key', 'delete', '--key', '*@*', '--out', 'early'), 'NAME_UNKNOWN')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    ok('the status then advises their deletion', team.advises("--key '*@*'"))
+    succeeds('which leaves the disk alone', team.by_quorum('key', 'delete', '--key', '*@*'), team.opens('b.img'))
+    team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--name', 'b', '--size', '17', 'twin.img')
+    fails('a name that fits two disks selects neither', team.at('ann', 'key', 'freeze', '--key', 'disk/b'), 'disk/b')
+    team.format('c')
+    team.does(APP, 'luks', 'reshare', 'c.img')
+    fails('a deletion through a snapshot only freezes the later shares',
+          team.by_quorum('key', 'delete', '--key', 'c.old'), 'it may be in use')
+    ok('and no other disk', not team.opens('c.img') and team.opens('b.img'))
+    succeeds('so nothing is lost', team.by_quorum('key', 'unfreeze', '--key', 'c.img'), team.opens('c.img'))
+
+
+def templates(team):
+    team.format('d')
+    succeeds('one folder promotes a build for all disks', team.promote('disk/*'),
+             *(team.opens(name + '.img', V2) for name in ('b', 'twin', 'c', 'd')))
+    team.does(V2, 'luks', 'reshare', 'd.img')
+    fails('a retirement through a snapshot names the later shares',
+          team.at('ann', 'profile', 'retire', '--key', 'd.old', 'billing-v1'), 'generation 1, which is disk/d-')
+    succeeds('--all includes disks', team.at('ann', 'profile', 'retire', '--all', '--yes', 'billing-v1'),
+             not team.opens('d.img'), not team.opens('twin.img'), team.advises('retired build'))
+    fails('the retired build cannot reshare', team.at(APP, 'luks', 'reshare', 'd.img'), 'denied')
+    team.does('ann', 'team', 'add', '--policy', HOME + '/disk.template', 'disk', *team.quorum())
+    team.format('e', V2, HOME + '/disk.template')
+    ok('the drafted template admits only the new build', not team.opens('e.img') and not team.advises('retired build'))
+
+
+def secrets(team):
+    for name, made, key in ('outside', ['--descriptor', 'outside.key'], 'outside.key'), ('named', [], 'named'):
+        team.does(APP, 'key', 'split', '--grant', policy('secret'), '--name', name, *made, input='text')
+        old = write(name + '.old', read(key if made else f'{team.folder(APP)}/keys/{key}.key'))
+        succeeds(f'a build is promoted for the {name} secret', team.promote('secret/' + name))
+        team.does(V2, 'key', 'reshare', '--key', key)
+        succeeds('a retirement reaches its earlier shares',
+                 team.at('ben', 'profile', 'retire', '--key', 'secret/' + name, 'billing-v1'),
+                 team.at(APP, 'key', 'recover', '--key', old).returncode,
+                 team.does(V2, 'key', 'recover', '--key', key) == 'text')
+        succeeds('and so does a deletion', team.by_quorum('key', 'delete', '--key', 'secret/' + name),
+                 team.does('ann', 'key', 'status', '--key', old).count('deleted') == 4)
+
+
+def reshare_until(team, name, suffix):
+    """Starts a reshare, and stops it as soon as it has written this file."""
+    process = subprocess.Popen(team.command(PLEIAD, 'luks', 'reshare', name + '.img'), start_new_session=True,
+                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    while not os.path.exists(f'{name}.img.token0.{suffix}'):
+        if process.poll() is not None:
+            return None
+    os.killpg(process.pid, signal.SIGSTOP)
+    return process
+
+
+def races(team):
+    for suffix in 'next.journal', 'next.new', 'next':
+        for then in signal.SIGCONT, signal.SIGKILL:
+            name = team.new_name('race')
+            team.format(name)
+            process = reshare_until(team, name, suffix)
+            team.at('ann', 'repair', '--all')
+            usable = team.opens(name + '.img')
+            frozen = team.at('ann', 'key', 'freeze', '--key', name + '.old')
+            if process:
+                os.killpg(process.pid, then)
+                process.wait()
+            team.at(APP, 'luks', 'reshare', name + '.img')
+            if 'a reshare is under way' in frozen.stderr:
+                frozen = team.at('ann', 'key', 'freeze', '--key', name + '.old')
+            status = team.status()
+            succeeds(f'no share outlasts a freeze at {suffix} with {then.name}', frozen, usable,
+                     not team.opens(name + '.img'), status['unaccounted'] == 0,
+                     all(item['verdict'] == 'suspended' for item in status['items'] if 'race' in item['name']))
+
+
+def require_tracking(team, name):
+    fails('a freeze fails while shares without a record may be its own',
+          team.at('ann', 'key', 'freeze', '--key', name + '.old'), 'may be generation 1')
+    team.does('ann', 'key', 'track', name + '.img')
+    succeeds('and reaches them once they are tracked', team.at('ann', 'key', 'freeze', '--key', name + '.old'),
+             team.does('ann', 'key', 'status', '--key', name + '.img').count('frozen') == 4)
+
+
+def unrecorded(team):
+    team.format('f')
+    team.does(APP, 'luks', 'reshare', 'f.img')
+    team.untrack('f.img')
+    require_tracking(team, 'f')
+
+
+def released(team, program):
+    write('old.profile', team.does('ann', 'sim', 'measure', '--as', APP, '--measured', ANCHOR, '--', program))
+    write('old.json', team.does('ann', 'policy', 'new', 'disk', '--app', 'billing=old.profile'))
+    team.does('ann', 'team', 'add', '--policy', 'old.json', 'old', *team.quorum())
+    must(*team.command(program, 'luks', 'format', '--grant', 'old.json', '--size', '17', 'g.img'))
+    must('cp', '--sparse=always', 'g.img', 'g.old')
+    must(*team.command(program, 'luks', 'reshare', '--grant', 'old.json', 'g.img'))
+    require_tracking(team, 'g')
+
+
+def test():
+    team = Team()
+    parts = {part.__name__: part for part in (restrictions, leftovers, races, templates, secrets, unrecorded)}
+    for argument in sys.argv[1:]:
+        if argument in parts:
+            parts[argument](team)
+        else:
+            released(team, os.path.realpath(argument))
+
+
+play(test, end)

@@ -1,0 +1,108 @@
+#include "tools/profile/templates.h"
+#include "platform/platform.h"
+#include "tools/cli/keys.h"
+#include "tools/team/team.h"
+
+#include <string.h>
+
+static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
+
+void tool_templates_free(struct tool_templates *all)
+{
+    for (size_t i = 0; i < all->n; i++)
+        pl_hsm_result_free(all->draft[i].policy);
+}
+
+void tool_templates_add(struct tool_templates *all, const struct tool *t, struct pl_admin *admin)
+{
+    struct tool_template draft;
+    const pl_err e = pl_admin_next_template(admin, draft.name, &draft.policy);
+    bool is_new = draft.policy && all->n < sizeof(all->draft) / sizeof(*all->draft);
+    if (e != PL_OK)
+        tool_note(t, "warning: its application's template may need the same change: %s",
+                  pl_error_message(e, pl_hsm_detail()));
+    for (size_t i = 0; i < all->n; i++)
+        is_new &= strcmp(all->draft[i].name, draft.name) != 0;
+    if (is_new)
+        all->draft[all->n++] = draft;
+    else
+        pl_hsm_result_free(draft.policy);
+}
+
+static int save(char path[static PATH_MAX], const struct tool *t, const char *folder,
+                const struct tool_template *draft)
+{
+    (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
+    const pl_err e = pl_file_write(path, pl_span_str(pl_hsm_result_bytes(draft->policy, NULL)),
+                                   0644, PL_FILE_REPLACE);
+    return e == PL_OK ? -1 : tool_fail(t, path, e);
+}
+
+int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
+{
+    char path[PATH_MAX];
+    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++)
+        if (save(path, t, tool_home_name(t), d) < 0)
+            tool_note(t,
+                      "the template of %s still decides which builds get new keys; change it too "
+                      "with `pleiad team add --policy %s %s`, and give the application that file",
+                      d->name, path, d->name);
+    return -1;
+}
+
+static pl_err write_request(const struct tool_templates *all, const struct tool *t,
+                            struct tool_team *team, const char *path)
+{
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
+        struct pl_team_change change = PL_TEAM_CHANGE(.policy_name = d->name);
+        change.policy.p = pl_hsm_result_bytes(d->policy, &change.policy.n);
+        PL_TRY(pl_team_change(team->team, &change));
+    }
+    PL_TRY(tool_team_show_and_sign(&request, t, team));
+    return request
+               ? pl_file_write(path, pl_span_str(pl_approval_bytes(request).p), 0600, PL_FILE_NEW)
+               : PL_OK;
+}
+
+int tool_templates_request(const struct tool_templates *all, struct tool *t, const char *folder)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    char path[PATH_MAX];
+    if (!all->n)
+        return -1;
+    int code = tool_team_begin(t, &team);
+    if (code >= 0)
+        return code;
+    (void)snprintf(path, sizeof(path), "%s/" TOOL_ROSTER_REQUEST, folder);
+    const pl_err e = write_request(all, t, &team, path);
+    if (e != PL_OK)
+        return tool_use_fail(t, path, e);
+    for (size_t i = 0; i < all->n && (code = save(path, t, folder, &all->draft[i])) < 0; i++)
+        tool_note(
+            t, "the requests also replace the template of %s, which then needs %s to create keys",
+            all->draft[i].name, path);
+    return code;
+}
+
+int tool_templates_apply(const struct tool_templates *all, struct tool *t, const char *folder)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/" TOOL_ROSTER_REQUEST, folder);
+    if (!tool_exists(path))
+        return tool_templates_offer(all, t);
+    pl_err e = tool_read(&text, path, PL_APPROVAL_BYTES_MAX);
+    if (e == PL_OK)
+        e = pl_approval_open(&request, text.p, text.n);
+    int code = e == PL_OK ? tool_team_begin(t, &team) : tool_use_fail(t, path, e);
+    if (code < 0)
+        code = tool_team_apply_approved(t, &team, request);
+    if (code < 0)
+        tool_note(t, "the new template is in force");
+    else
+        (void)tool_templates_offer(all, t);
+    return code;
+}
