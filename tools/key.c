@@ -1,7 +1,6 @@
 /* pleiad key: splitting and recovering a secret, and the state of any key. The verbs for typed keys
  * are in use/keys.c. */
 #include "platform/platform.h"
-#include "pleiad/restore.h"
 #include "pleiad/team.h"
 #include "tools/cli/tracking.h"
 #include "tools/access/access.h"
@@ -251,17 +250,6 @@ static bool has_newer_shares(struct tool *t, struct job *j, struct pl_recover_or
     return true;
 }
 
-static void tell_if_lost(const struct tool *t, const struct job *j)
-{
-    const char *folder = tool_home_name(t);
-    struct pl_hsm *hsm = NULL;
-    if (pl_anchor_has_losses(j->j.anchor) && pl_team_is_folder(folder) &&
-        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true)) == PL_OK &&
-        pl_descriptor_check_lost(hsm, (struct pl_bytes){j->descriptor.p, j->descriptor.n}) != PL_OK)
-        tool_note(t, "%s", pl_hsm_detail());
-    pl_hsm_close(hsm);
-}
-
 static int recover(struct tool *t)
 {
     static struct pl_place places[TOOL_IDS_MAX];
@@ -287,8 +275,6 @@ static int recover(struct tool *t)
         e = pl_recover(j.j.app, &o, &secret, &j.j.report);
     if (e != PL_OK && has_newer_shares(t, &j, &o))
         e = pl_recover(j.j.app, &o, &secret, &j.j.report);
-    if (e != PL_OK)
-        tell_if_lost(t, &j);
     if (e == PL_OK)
         e = tool_out_bytes(pl_span(secret.p, secret.n), true);
     else if (pl_err_code(e) == PL_E_RECOVER_FEW) /* only this message needs the threshold */

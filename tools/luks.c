@@ -1,6 +1,7 @@
 /* pleiad luks: containers whose key is split over vaults. */
 #include "tools/cli/tracking.h"
 #include "tools/luks.h"
+#include "tools/cli/failures.h"
 #include "tools/boot/root.h"
 #include "tools/custody/custody.h"
 #include "tools/registry.h"
@@ -19,13 +20,9 @@ void tool_luks_end(struct tool_disk *d)
 
 int tool_luks_done(struct tool *t, const struct tool_disk *d, pl_err e)
 {
-    char line[PL_REPORT_LINE];
     if (e == PL_OK)
         return tool_takes(t, "report") ? tool_job_done(t, &d->j, t->args[0], e) : TOOL_DONE;
-    for (size_t i = 0; i < d->j.report.vaults; i++) {
-        pl_report_line(line, &d->j.report.vault[i]);
-        tool_note(t, "%s", line);
-    }
+    tool_print_report(t, &d->j.report);
     return tool_job_fail(t, &d->j, t->args[0], e, pl_luks_detail(d->luks));
 }
 

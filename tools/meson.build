@@ -6,7 +6,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'atte
 tool_sources += files('approval/folder.c', 'approval/losses.c', 'approval/names.c', 'approval/show.c', 'approval/summary.c', 'cli/keys.c', 'cli/pins.c', 'cli/retired.c')
 tool_sources += files('cli/tracked.c', 'profile/templates.c')
 tool_sources += files('audit/acts.c', 'audit/copies.c', 'audit/merged.c', 'audit/positions.c', 'audit/sources.c', 'audit/verify_key.c')
-tool_sources += files('key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
+tool_sources += files('cli/failures.c', 'key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
   'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/origin.c', 'openpgp/packets.c')
 tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
 tool_sources += files('cli/data_grant.c', 'policy/data_owner.c', 'use/data_owner.c')

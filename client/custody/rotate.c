@@ -20,6 +20,13 @@ static pl_err rotate_unseen(uint32_t *out_version, struct pl_custody *c, uint32_
 {
     const enum pl_action_kind kind = min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE;
     pl_err e = PL_OK;
+    bool remains = false;
+    PL_EACH_COPY(copy, &c->plan)
+        remains |= pl_copy_stays(copy);
+    if (!remains)
+        return pl_hsm_explain(PL_FAIL(REPLICA_FEW),
+                              "none of the key's vaults remains; `pleiad status` says whether a "
+                              "repair or a backup can bring it back");
     PL_TRY(pl_custody_hold(c, false));
     c->plan.min_version = min_version;
     PL_EACH_COPY(copy, &c->plan) {

@@ -66,7 +66,7 @@ void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
         pl_health_warn(h, e,
                        pl_health_text(h,
                                       "its members have lost %s, although blobs of derived ones "
-                                      "may still open; a newer backup can restore all",
+                                      "may still open; only a newer backup can restore the rest",
                                       range_text(h, version + 1, e->wanted_version)));
 }
 

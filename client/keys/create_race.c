@@ -9,7 +9,7 @@
 
 static pl_err differs(const char *how)
 {
-    return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "another desk has created it, %s", how);
+    return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "another client has created it, %s", how);
 }
 
 static pl_err ask(struct pl_hsm_result **out, struct pl_hsm_key *key, const char *path,

@@ -192,6 +192,14 @@ static pl_err say_lost(pl_err e, const struct pl_losses *l, const struct pl_api_
                           item->name, item->first == item->last ? "was" : "were", date);
 }
 
+static pl_err say_awaited(pl_err e, const char *name)
+{
+    return pl_hsm_explain(e,
+                          "the vaults of %s were lost, and a backup may have it; `pleiad status` "
+                          "says how to restore that",
+                          name);
+}
+
 pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool skipped)
 {
     char date[PL_TIME_LEN + 1];
@@ -217,6 +225,8 @@ pl_err pl_descriptor_check_lost(struct pl_hsm *hsm, struct pl_bytes descriptor)
         return PL_OK;
     for (size_t i = 0; i < d.m.vaults.n; i++)
         remaining += pl_roster_vault(roster_of(hsm), d.m.vaults.v[i].vault_id) != NULL;
+    if (remaining < d.m.k && pl_hsm_awaits_restore(hsm))
+        return say_awaited(PL_FAIL(RESTORE_AWAITED), d.m.name);
     const struct pl_losses *l = remaining < d.m.k ? pl_losses_confirmed(hsm) : NULL;
     const struct pl_api_loss_item *item = find(l, d.m.name, false, 0);
     return item && !item->first ? say_lost(PL_FAIL(RESTORE_LOST), l, item) : PL_OK;
@@ -252,10 +262,7 @@ static pl_err explain_awaited(pl_err e, const struct pl_hsm_key *key, const char
         return pl_hsm_explain(PL_FAIL(RESTORE_AWAITED), "the key %s needs that restore", key->name);
     if (pl_err_code(e) == PL_E_STATE)
         return pl_hsm_explain(e, "%s", detail);
-    return pl_hsm_explain(e,
-                          "vaults of %s were lost, and a backup may have it; `pleiad status` says "
-                          "how to restore that",
-                          key->name);
+    return say_awaited(e, key->name);
 }
 
 static bool may_be_newer(const struct pl_hsm_key *key, int64_t backup_s)

@@ -449,7 +449,7 @@ pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
         const bool unsure = sent && !*cell->value.name && cell->dropped > sent;
         if (next && (unsure || (!has_id(cell, expected) && !has_id(cell, next->id))))
             return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
-                                  "another desk has changed the key; run the command again");
+                                  "another client has changed the key; run the command again");
         sent = sent ? sent : cell->round;
         cell->offered |= next != NULL;
         PL_TRY(accept(reg, cell, next ? next : &cell->value, pl_wr_span(&sets)));

@@ -211,7 +211,7 @@ static pl_err check_lease(const struct pl_sync *r)
     if (!pl_sync_is_leased(r))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
-                          "another desk is working on %s; if it has stopped, its lease ends in "
+                          "another client is working on %s; if it has stopped, its lease ends in "
                           "%lld s",
                           r->cell.name, (long long)lease_left_s(r));
 }
@@ -249,7 +249,7 @@ bool pl_sync_is_writable(const struct pl_sync *r)
 pl_err pl_sync_overtaken(const struct pl_sync *r)
 {
     return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
-                          "another desk has changed %s; run the command again", r->cell.name);
+                          "another client has changed %s; run the command again", r->cell.name);
 }
 
 static pl_err describe(struct pl_value *out, const struct pl_sync *r, const struct pl_bundle *b)

@@ -482,7 +482,7 @@ static void warn_of_tracked(struct review *r)
             continue;
         report(r, "(tracked items)",
                "that no survivor holds lose each later change that was made through a descriptor "
-               "file or at a desk that does not sign; freeze those again",
+               "file or by a member who does not sign; freeze those again",
                PL_OK);
         return;
     }

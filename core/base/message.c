@@ -124,6 +124,13 @@ static bool vault_is_older(enum pl_code code, const struct detail *d)
     return d->vault.n && (code == PL_E_KEY_TYPE || code == PL_E_JSON_UNKNOWN);
 }
 
+/* A successor that lacks a key answers DENIED. Callers rely on that code, but once the client has
+ * found that the key is lost, the word would mislead a person. */
+static bool is_loss(enum pl_code code, const struct detail *d)
+{
+    return code == PL_E_DENIED && (has(d->words, " was lost") || has(d->words, " were lost"));
+}
+
 void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
 {
     PL_ASSERT(size > 0);
@@ -137,6 +144,8 @@ void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
         say(&w, "; update the vault, or do without this feature");
     } else if (starts(d.words, "at /") || starts(d.words, "at the document"))
         put_at_place(&w, code, d.words);
+    else if (is_loss(code, &d))
+        put(&w, d.words);
     else
         put_joined(&w, code, d.words);
     if (code == PL_E_DENIED && !d.words.n && d.request.n)

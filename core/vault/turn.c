@@ -220,14 +220,14 @@ static void explain_state(struct pl_turn *t)
                         "interrupted `pleiad key hand-over` or `pleiad luks hand-over`");
     if (t->record->birth.awaits_confirmation)
         pl_wr_str(&why, " because it was restored from a backup; `pleiad constellation confirm` "
-                        "unfreezes the team's keys");
+                        "unfreezes the team's keys, and other owners unfreeze their own");
     else if (s == PL_STATE_FROZEN && t->record->accepted == 0 &&
              pl_policy_names_team(t->policy->policy))
         pl_wr_str(&why, ", and has not been unfrozen since it was restored");
     else if (s == PL_STATE_FROZEN && stale)
         pl_wr_str(&why, "; the vault's trust settings changed, and an owner accepts the change "
                         "by unfreezing the key");
-    if (s == PL_STATE_FROZEN && s == t->record->state)
+    if (s == PL_STATE_FROZEN && s == t->record->state && !t->record->birth.awaits_confirmation)
         pl_policy_say_thaw(&why, t->policy->policy, &t->facts);
     t->why.text[why.n] = 0;
 }

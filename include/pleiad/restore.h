@@ -38,8 +38,9 @@ PL_API_CHECKED pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm
 
 /* Whether the team has ever confirmed a restore, and so may have a report. It does no I/O. */
 PL_API bool pl_anchor_has_losses(const struct pl_anchor *anchor);
-/* For a split secret that pl_recover() has failed to recover: RESTORE_LOST if the report lists the
- * name in its descriptor, and too few of its vaults remain. Otherwise it succeeds. Blocks. */
+/* For a key on which a call has failed. If too few of its vaults remain, this returns
+ * RESTORE_AWAITED until the confirmation, and then RESTORE_LOST if the report lists the name in its
+ * descriptor. Otherwise it succeeds. Blocks. */
 PL_API_CHECKED pl_err pl_descriptor_check_lost(struct pl_hsm *hsm, struct pl_bytes descriptor);
 
 /* A path whose newest value is older than this Unix time may have lost later values, so its writer

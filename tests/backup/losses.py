@@ -65,6 +65,14 @@ def check_waiting(agent, when):
        [(i, response) for i, response in enumerate(responses) if response[0] != 503])
 
 
+def check_called_lost(team, when):
+    for *command, key in (('sign', 'invoices'), ('key', 'describe', 'whole'), ('key', 'rotate', 'whole'),
+                          ('key', 'recover', 'password')):
+        done = team.at('ann', *command, '--key', key, input='text')
+        ok(f'{when}, {command[-1]} fails for the loss of {key}, and not as a denial', done.returncode and
+           f'pleiad: {key}: ' in done.stderr and ' lost' in done.stderr and 'denied' not in done.stderr, said(done))
+
+
 def total():
     team = Team()
     agent = team.agent()
@@ -82,6 +90,8 @@ def total():
     for options in (), ('--fresh',), ():
         team.does('ann', 'key', 'rotate', '--key', 'release', *options)
     team.create('ann', 'invoices')
+    team.create('ann', 'whole', 'p256')
+    team.does('ann', 'key', 'split', '--name', 'password', input='text')
     put(agent, 'db', 'unsaved')
     put(agent, 'indexed', 'unsaved')
     agent.http('POST', '/v1/transit/keys/late', '{}')
@@ -96,10 +106,15 @@ def total():
     check_waiting(team.agent('ann'), "under an administrator's identity")
     status = team.status()
     ok('the status says so', status['awaiting_restore'] and status['status'] == 'unavailable', status)
+    ok('and so does that of the vaults', 'AWAIT A RESTORE' in team.does('ann', 'constellation', 'status'))
+    check_called_lost(team, 'before the restore')
     done = team.confirm()
     ok('there is nothing to confirm yet', done.returncode and '--no-restore' in done.stderr, said(done))
     team.recover()
     check_waiting(agent, 'before the confirmation')
+    done = team.at('ben', 'sign', '--key', 'stopped', input='text')
+    ok('a restored key names one remedy', 'constellation confirm' in done.stderr and 'key unfreeze' not in done.stderr,
+       said(done))
     ok('a restored backup cannot be passed over', team.confirm('--no-restore').returncode == 2)
 
     done = team.at('ann', 'constellation', 'confirm', '--backup', 'newer', '--out', 'request')
@@ -120,6 +135,7 @@ def total():
            team.at('ben', 'sign', '--key', name, input='text').returncode, further)
     done = team.at('ben', 'key', 'recover', '--key', 'private')
     ok("the stored report has the signer's loss", 'private was lost with the vaults' in done.stderr, said(done))
+    check_called_lost(team, 'after the confirmation')
     team.at('ben', 'wrap', '--key', 'orders', input='data')
     encrypt(agent, 'cards')
     team.at('ann', 'repair', '--all')

@@ -55,7 +55,7 @@ ok "not twice" run 1 sign alice.json alice.pem again.json
 ok "without a terminal nobody is asked, nothing signed" run 1 sh -c 'setsid "$0" approval sign ask.json --identity bob.pem < /dev/null' "$PLEIAD"
 ok "which is said" says APPROVAL_REFUSED
 ok "one is too few" run 1 key recover --approval alice.json
-ok "each vault says so" test "$(grep -c DENIED "$work/err")" = 4
+ok "each vault says so" says 'all 4 vaults: .*DENIED'
 ok "a stranger signs too" run 0 sign alice.json eve.pem eve.json
 ok "which counts for nobody" run 1 key recover --approval eve.json
 ok "bob signs" run 0 sign alice.json bob.pem both.json
@@ -66,7 +66,7 @@ ok "a stick asked for whom the policy has no passkey of" run 1 "$PLEIAD" approva
 ok "is not looked for" says FIDO2_PERSON
 ok "a key and a stick are two approvers" run 2 "$PLEIAD" approval sign ask.json --fido2 managers/alice --identity bob.pem --yes
 ok "over another connection it is good for nothing" run 1 "$PLEIAD" key recover --as owner --identity other.pem --anchor anchor.json --descriptor paper.key --approval both.json
-ok "which each vault says" test "$(grep -c STATEMENT_REQUESTER "$work/err")" = 4
+ok "which each vault says" says 'all 4 vaults: .*STATEMENT_REQUESTER'
 ok "it is not good for deletion" run 1 key delete --approval both.json
 python3 - << 'END'
 import json
@@ -86,7 +86,7 @@ ok "what nobody approved no vault says" run 1 "$PLEIAD" approval export unsigned
 ok "and why" says SIGNATURE
 rm unsigned.json spoiled.json
 ok "it is good once" run 1 key recover --approval both.json
-ok "which each vault says" test "$(grep -c STATEMENT_SPENT "$work/err")" = 4
+ok "which each vault says" says 'all 4 vaults: .*STATEMENT_SPENT'
 
 own() { "$PLEIAD" "$@" --anchor anchor.json --descriptor paper.key; }
 ok "the owner requests without naming a key" run 0 own approval request --out own0.json

@@ -157,10 +157,10 @@ def anchors():
     r = run(PLEIAD, "luks", "open", "--anchor", "anchor.json", CONTAINER)
     ok(said(r, "FILE_MISSING") and "--insecure-anchor" in r.stderr, "an anchor that is not measured is refused", r)
     r = run(PLEIAD, "luks", "open", "--anchor", "anchor.json", "--insecure-anchor", CONTAINER)
-    ok(said(r, "RECOVER_FEW", 1) and "trusted as a file" in r.stderr and r.stderr.count("[DENIED]") == 3,
+    ok(said(r, "RECOVER_FEW", 1) and "trusted as a file" in r.stderr and "all 3 vaults: denied" in r.stderr,
        "taken under its insecure name, with a warning; no vault answers a program without evidence", r)
     r = app("open", "--anchor", "anchor.json", CONTAINER, name="another")
-    ok(said(r, "RECOVER_FEW", 1) and r.stderr.count("[DENIED]") == 3, "an app of another name", r)
+    ok(said(r, "RECOVER_FEW", 1) and "all 3 vaults: denied" in r.stderr, "an app of another name", r)
 
 
 def tokens():

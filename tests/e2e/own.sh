@@ -63,7 +63,10 @@ ok "three, which he may not export" json 'len(d) == 3 and all("export" not in k[
 ok "the app describes its own by descriptor" run 0 app key describe --as app --json --anchor anchor.json --descriptor app.key
 ok "which it may export" json 'len(d) == 3 and all("export" in k["allowed"].split(",") for k in d)'
 ok "but not the owner's" run 1 app key describe --as app --anchor anchor.json --descriptor paper.key
-ok "each vault says so" test "$(grep -c DENIED "$work/err")" = 3
+ok "each vault says so" says 'all 3 vaults: .*DENIED'
+ok "in one line" test "$(grep -c DENIED "$work/err")" = 1
+ok "with --report" run 1 app key describe --as app --anchor anchor.json --descriptor paper.key --report
+ok "each vault has its own line" test "$(grep -c DENIED "$work/err")" = 3
 ok "a table for people" run 0 "$PLEIAD" key describe --anchor anchor.json
 ok "with its heads" prints '^VAULT +HANDLE +TYPE +STATE +CUSTODY +ORIGIN +CREATED'
 

@@ -45,7 +45,7 @@ ok "and recovers it" run 0 recover v1
 cp out first
 
 ok "version 2 does not" run 1 recover v2
-ok "each vault refuses it" test "$(grep -c DENIED "$work/err")" = 3
+ok "each vault refuses it" says 'all 3 vaults: .*DENIED'
 why=$(sed -n 's/.*the key.s owner can see why with pleiad policy explain --refused \([A-Za-z0-9_-]*\).*/\1/p' "$work/err" | head -1)
 explain() { "$PLEIAD" policy explain --anchor anchor.json --descriptor disk.key "$@"; }
 ok "whose number the owner can look up" run 0 explain --refused "$why"
@@ -199,7 +199,7 @@ ok "not for another build" run 0 "$PLEIAD" profile stage --identity ci.pem --anc
 third=$("$PLEIAD" profile list --json --anchor anchor.json --descriptor guarded.key | python3 -c 'import base64, json, sys
 print({base64.urlsafe_b64decode(p["id"] + "=").hex() for v in json.load(sys.stdin) for p in v["pending"] if p["document"]["name"] == "billing-v3"}.pop())')
 ok "which each vault refuses" run 1 at guarded profile promote --yes --seen "$(seen guarded.key "$third")" --approval both "$third"
-ok "none of them" test "$(grep -c DENIED "$work/err")" = 3
+ok "none of them" says 'all 3 vaults: .*DENIED'
 ok "for this one they are good" run 0 at guarded profile promote --yes --seen "$seen" --approval both "$waiting"
 ok "at all three" all promoted
 ok "to retire one needs them too" run 1 "$PLEIAD" profile retire --anchor anchor.json --descriptor guarded.key billing-v2

@@ -111,7 +111,7 @@ def by_fingerprint(authority):
     refused("another fingerprint is refused, without the right one", done, f"^(?!.*{fingerprint}).*none of the")
     desk.must("team", "init", "eve", "--dir", "other")
     refused("a desk without the authority is told so", image.enrol("--fingerprint", fingerprint, "--dir", "other"),
-            "tpm-ca.key.*desk that first ran")
+            "tpm-ca.key.*folder that prepared the first host")
     other = json.loads(desk.must("image", "settings", "--json", "--dir", "other"))["authority"]
     refused("the image refuses another team's certificate", image.enrol("--fingerprint", fingerprint, "--dir", "other"),
             "UNTRUSTED_ROOT")

@@ -71,7 +71,7 @@ def test():
             got, name = approve(issuer, asker, 'alice')
             ok(f'{issuer.host}: alice signs in: the secret', got.returncode == 0 and got.stdout == SECRET, got.stderr)
             got = recover('--identity', asker.key, '--approval', name)
-            ok(f'{issuer.host}: once at each of four vaults', got.returncode == 1 and got.stderr.count(b'[STATEMENT_SPENT]') == 4, got.stderr)
+            ok(f'{issuer.host}: once at each of four vaults', got.returncode == 1 and b'all 4 vaults: ' in got.stderr and b'[STATEMENT_SPENT]' in got.stderr, got.stderr)
         program(issuers)
 
 

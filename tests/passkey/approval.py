@@ -75,7 +75,7 @@ def approvals(site):
     vaults = pleiad("approval", "verify", "--json", "approved.json")
     ok(b'"form":"passkey"' in vaults.stdout and b'"error":""' in vaults.stdout, "the file shows who approved", vaults.stdout)
     again = recover("paper", file, proof)
-    ok(again.returncode == 1 and again.stderr.count(b"STATEMENT_SPENT") == 4, "once, as each of four vaults says", again.stderr)
+    ok(again.returncode == 1 and b"all 4 vaults: " in again.stderr and b"STATEMENT_SPENT" in again.stderr, "once, as each of four vaults says", again.stderr)
 
     policy(alice, ["https://vault.example"])
     ok(split("other").returncode == 0, "a key whose alice approves at another origin")

@@ -349,6 +349,8 @@ PL_CHECKED pl_err roster_set_profiles(struct constellation *c, const struct prof
 int roster_close(struct constellation *c, const char *still);
 /* apply(), once the roster says what the record does. */
 int roster_apply(struct constellation *c);
+/* Whether the team has lost most of its vaults, and has not confirmed their restore. Blocks. */
+bool roster_awaits_restore(const struct constellation *c);
 
 /* ---- status.c ---- */
 

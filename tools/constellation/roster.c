@@ -57,8 +57,8 @@ int roster_check(const struct constellation *c)
         return tool_fail_with(
             c->t, c->h.dir, PL_FAIL(CONSTELLATION_PENDING),
             "neither this folder nor a vault that answers has the configuration %.16s, which the "
-            "roster names. Run `pleiad team apply` here with the signed request, or resume at the "
-            "desk that made it; if both are lost, `resume --force` makes another",
+            "roster names. Run `pleiad team apply` here with the signed request, or resume in the "
+            "folder that made it; if both are lost, `resume --force` makes another",
             c->r.root);
     return -1;
 }
@@ -178,7 +178,7 @@ static int close_change(struct constellation *c)
                : tool_use_fail(c->t, "roster", e);
 }
 
-static bool awaits_restore(const struct constellation *c)
+bool roster_awaits_restore(const struct constellation *c)
 {
     struct pl_hsm *hsm = NULL;
     const bool awaits =
@@ -193,7 +193,7 @@ static void tell_next_steps(const struct constellation *c)
     if (tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
         tool_note(c->t, "if an application still has an anchor from before the adoption, run "
                         "`pleiad constellation resume` now in the folder that has owner.pem");
-    if (awaits_restore(c))
+    if (roster_awaits_restore(c))
         tool_note(c->t, "agents and creators now wait for a restore. The custodians run `pleiad "
                         "constellation recover --backup`, and you then run `pleiad constellation "
                         "confirm`, with --no-restore if there is no backup");

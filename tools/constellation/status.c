@@ -196,6 +196,9 @@ static pl_err print_table(const struct summary *s, const struct constellation *c
     PL_TRY(tool_table_print(c->t, &table));
     printf("%zu of %zu vaults are serving, and %zu more may fail.\n", s->serving, s->vaults,
            s->spare);
+    if (c->team.team && s->serving && tool_roster_field(&c->team, "lost").n &&
+        roster_awaits_restore(c))
+        puts("The keys of the lost vaults AWAIT A RESTORE; `pleiad status` has the next step.");
     tool_default_threshold_print(s->threshold, s->vaults);
     if (c->pending)
         printf("A change is unfinished; run: pleiad constellation resume\n");

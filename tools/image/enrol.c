@@ -291,7 +291,7 @@ static int certify(struct enrolment *en, struct pl_span spki)
         return tool_fail(en->t, TOOL_TPM_CA_KEY, e);
     return call(en, "PUT", ROUTE("certificate"), pl_wr_span(&pem),
                 "it refused the certificate; its vault.conf needs the line `authority` from "
-                "`pleiad image settings` at this desk");
+                "`pleiad image settings` in this folder");
 }
 
 /* The last response is that of its vault. */
@@ -381,8 +381,7 @@ static int begin(struct enrolment *en)
         return tool_fail(en->t, tool_home_name(en->t), e);
     tool_path(path, &en->h, TOOL_TPM_CA_KEY);
     if (!tool_exists(path))
-        return tool_fail_with(en->t, path, PL_FAIL(FILE_MISSING),
-                              "enrol from the desk that first ran `pleiad image settings`");
+        return tool_fail_with(en->t, path, PL_FAIL(FILE_MISSING), TOOL_TPM_CA_ELSEWHERE);
     e = prepare_requests(en);
     const int code = e == PL_OK ? read_issuers(en) : tool_fail(en->t, "this process", e);
     en->cloud.crypto = en->crypto;

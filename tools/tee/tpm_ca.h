@@ -10,6 +10,10 @@
 #define TOOL_TPM_CA       "roots/tpm/" TOOL_TPM_CA_LABEL ".pem"
 /* Its private key, followed by the certificate. */
 #define TOOL_TPM_CA_KEY "tpm-ca.key"
+/* What to tell somebody whose folder lacks that file. */
+#define TOOL_TPM_CA_ELSEWHERE                                                                      \
+    "the enrolment key is in the folder that prepared the first host; run the command there, or "  \
+    "add another authority as pleiad-tpm(1) describes"
 
 /* Creates the authority unless the home has one; *out_created says which. A home that has only the
  * certificate trusts an authority kept elsewhere, and gives FILE_MISSING. */

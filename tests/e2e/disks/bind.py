@@ -323,7 +323,7 @@ def plugin():
         r,
     )
     r = plugin_opens("disk.img", name="another")
-    ok(r.returncode != 0 and r.stderr.count("[DENIED]") >= 2, "another program is refused, with the vaults' reasons", r)
+    ok(r.returncode != 0 and "[DENIED]" in r.stderr, "another program is refused, with the vaults' reasons", r)
     r = plugged("open", "--test-passphrase", "--key-file", "pass", "disk.img", name="another")
     ok(r.returncode == 0, "and falls back to the passphrase", r)
     write("home/luks.env", b"\xef\xbb\xbf# settings\r\n\r\nexport PLEIAD_LUKS_KEY = 'second' \r\n")
