@@ -30,8 +30,8 @@ snapshot() {
 
 # The README's first example, in an empty folder and as a user without privileges.
 readme() {
-    awk '/^<!-- run: first -->/ { wanted = 1 } wanted && /^```/ { inside = !inside; wanted = inside; next } inside' \
-        README.md > "$root/srv/readme.sh"
+    awk '/^<!-- run: first -->/ { wanted = 1 } wanted && /^```/ { wanted = inside = !inside; console = /console/; next }
+        inside && (!console || sub(/^\$ /, ""))' README.md > "$root/srv/readme.sh"
     inside "chown nobody .; runuser -u nobody -- bash -eu /srv/readme.sh" &&
         prints '^Good "file" signature'
 }
@@ -76,7 +76,8 @@ packages() {
     local all
     build_debs
     ok "a clean root is made" new_root
-    ok "the command line and the simulator install" run 0 install_debs "$root" pleiad pleiad-sim openssh-client
+    ok "the command line and the simulator install" run 0 install_debs "$root" pleiad pleiad-{sim,locksmith} \
+        gpg{,-agent} openssh-client
     ok "the README's first example runs" readme
     mapfile -t all < <(sed -n 's/^Package: //p' debian/control)
     ok "all packages install together" run 0 install_debs "$root" "${all[@]}" gcc libc6-dev pkg-config systemd kmod zsh
@@ -153,7 +154,7 @@ source_install() {
     mapfile -t libraries < <(find "$root/usr/local" -type f -perm -u+x -exec ldd {} + 2> /dev/null |
         grep -o '=> /[^ ]*' | sed 's|.*/|*/x86_64-linux-gnu/|' | sort -u | xargs dpkg-query -S | cut -d: -f1 | sort -u)
     ok "its libraries install" run 0 in_root "$root" bash -c "apt-get -qq update && apt-get -qq install \
-        --no-install-recommends ${libraries[*]} openssh-client gcc libc6-dev pkg-config lib{ssl,sodium,nghttp2}-dev \
+        --no-install-recommends ${libraries[*]} gpg{,-agent} openssh-client gcc libc6-dev pkg-config lib{ssl,sodium,nghttp2}-dev \
         systemd kmod procps cryptsetup-bin && ldconfig"
     ok "the README's first example runs without the checkout" readme
     ok "every example compiles against the installation" examples /usr/local

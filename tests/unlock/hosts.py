@@ -1,4 +1,4 @@
-"""Hosts on which the shell blocks of docs/guides/deployment.md run as they stand, with the production programs.
+"""Hosts on which the shell blocks of the deployment guides run as they stand, with the production programs.
 
 Each host has its own network and mount namespaces and its own swtpm. The programs in STAND_INS take the place of
 SSH, systemd, APT and the firmware: a boot restarts the TPM and measures the host's file `image` into it.
@@ -16,6 +16,7 @@ from people import PLEIAD, ok, read, until, write
 from world import path
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..')
+GUIDES = 'deployment', 'operate', 'recover'
 HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
 STAND_INS = {
     'ssh': '''host=$SCENE/$1; shift
@@ -109,8 +110,8 @@ def lose(*hosts):
 
 def follow(section, number=0, person=None):
     """Runs a block of the guide at a terminal, where the user answers yes."""
-    guide = read(os.path.join(ROOT, 'docs', 'guides', 'deployment.md'))
-    text = re.search(rf'^## {section}\n(.*?)^## ', guide, re.M | re.S)[1]
+    guide = ''.join(read(os.path.join(ROOT, 'docs', 'guides', name + '.md')) for name in GUIDES)
+    text = re.search(rf'^## {section}\n(.*?)(^##? |\Z)', guide, re.M | re.S)[1]
     block = re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)[number]
     functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
     keyboard, terminal = pty.openpty()
