@@ -8,7 +8,7 @@ import time
 from reference import AGENTS, Agent, Failed, Reference, said
 
 TRY_AGAIN = 3, 4, 500, 503, 504  # the statuses after which the manual expects a repetition
-SLOW = re.compile('another (desk|client) is working|another command is|timed out|in time|did not answer|does not answer')
+SLOW = re.compile('is working on|another command is|timed out|in time|did not answer|does not answer')
 REPETITIONS = 3
 
 
