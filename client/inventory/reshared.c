@@ -45,19 +45,25 @@ static bool may_succeed(const struct pl_health_entry *later, const struct pl_hea
            memcmp(later->maker, e->maker, sizeof(e->maker)) == 0;
 }
 
-static void find_successors(const struct pl_health *h, struct pl_health_entry *e)
+/* Returns whether there is one. Later shares that are lost replace nothing. */
+static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
 {
+    bool found = false;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *later = h->entry[i];
         if (!pl_entry_precedes(e, later) || !later->key.outside ||
             later->history.stage != PL_SPLIT_IN_USE || later->ended ||
-            later->key.verdict == PL_VERDICT_LOST || !pl_entries_share_secret(later, e) ||
-            !may_succeed(later, e) || pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK)
+            !pl_entries_share_secret(later, e) || !may_succeed(later, e) ||
+            pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK)
+            continue;
+        found = true;
+        if (later->key.verdict == PL_VERDICT_LOST)
             continue;
         e->reshared = true;
         e->replaced |= same_id(later->history.replaces, e->lineage.id);
         e->awaits_backup |= later->key.not_backed_up && !later->reshared;
     }
+    return found;
 }
 
 /* A disk's clone may depend on earlier shares, so they stay an item while they could open it. Once
@@ -67,11 +73,20 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
     const struct pl_tally t = pl_tally(e);
     e->key.former = true;
     e->superseded = e->reshared && t.suspended && !t.active;
-    e->key.name = pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
     /* Whoever may write its record can call the present shares abandoned. */
     e->key.deletable = e->superseded && e->history.stage != PL_SPLIT_ABANDONED && !e->awaits_backup;
     e->key.not_backed_up &= !e->superseded;
     pl_entry_conclude(h, e);
+}
+
+static void place_generation(struct pl_health *h, struct pl_health_entry *e)
+{
+    const bool unused = e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation;
+    if (find_successors(h, e) || unused)
+        e->key.name =
+            pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
+    if (e->reshared || unused)
+        mark_former(h, e);
 }
 
 static int newest_first(const void *a, const void *b)
@@ -119,11 +134,8 @@ void pl_health_arrange(struct pl_health *h)
     sort(h, newest_first);
     for (size_t i = 0; i < h->entries; i++) {
         struct pl_health_entry *e = h->entry[i];
-        if (!e->label)
-            continue;
-        find_successors(h, e);
-        if (e->reshared || (e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation))
-            mark_former(h, e);
+        if (e->label)
+            place_generation(h, e);
     }
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];

@@ -158,7 +158,8 @@ def lost(team):
     done = team.at('ann', 'status')
     ok('after three forced replacements, each loss is named', done.returncode == 3
        and 'secret/db: version 1 is lost' in done.stdout
-       and drill(team) == (3, {**dict.fromkeys(NAMES, 'lost'), 'release': 'degraded'}), said(done))
+       and drill(team) == (3, {**dict.fromkeys(NAMES, 'lost'), 'release': 'degraded', DISK + '@0': 'lost'}),
+       said(done))
 
 
 def test():

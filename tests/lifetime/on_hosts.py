@@ -224,7 +224,7 @@ def repair(life, _, admin):
             team.at(who, 'repair', '--all')
         done = team.at(admin, 'repair', '--all', '--json')
         lines = [json.loads(line) for line in done.stdout.splitlines()]
-        left = {line['key'] for line in lines if line['status'] == 'left'}
+        left = {line['key'].split('@')[0] for line in lines if line['status'] == 'left'}
         if done.returncode and not (left and left <= {thing.label for thing in model.having(FROZEN, LOST)}):
             raise Failed(done.returncode, said(done))
     team.insist(everybody)
@@ -259,7 +259,8 @@ def maintainers_pass(life):
         life.team.main('maintainer', 'maintain', '--once', '--json', '--backup', 'backups')
     except Failed as failure:
         lines = [json.loads(line) for line in failure.text.splitlines() if line.startswith('{')]
-        left = {line['text'].split(':')[0] for line in lines if line['code'] and line['event'] != 'repair'}
+        left = {line['text'].split(':')[0].split('@')[0] for line in lines
+                if line['code'] and line['event'] != 'repair'}
         if failure.status != 1 or not left or left - {thing.label for thing in life.model.having(FROZEN, LOST)}:
             raise
 
