@@ -4,9 +4,7 @@
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
 #include "client/kinds/splitting.h"
-#include "client/kinds/tracking.h"
 #include "client/place.h"
-#include "client/records/application.h"
 #include "client/records/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
@@ -789,19 +787,4 @@ pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
     PL_TRY(start(&w, app, order, *resplit));
     pl_work_run(w);
     return pl_split_finish(w, report);
-}
-
-pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
-{
-    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
-    struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
-    struct pl_split_order named = *order;
-    if (report)
-        memset(report, 0, sizeof(*report));
-    PL_TRY(pl_acting_split(&as, &named, app));
-    PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
-    if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
-        return pl_split_tracked(app, order, report);
-    PL_TRY(pl_split_again(app, sync.record ? &named : order, &(struct pl_resplit){0}, report));
-    return pl_app_sync_publish(&sync, app);
 }

@@ -3,7 +3,7 @@
 #include "tools/profile.h"
 #include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
-#include "tools/profile/templates.h"
+#include "tools/team/templates.h"
 
 #include <stdio.h>
 #include <stdlib.h>

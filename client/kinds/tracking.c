@@ -1,5 +1,6 @@
 #include "client/kinds/tracking.h"
 #include "client/records/application.h"
+#include "client/records/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
@@ -111,8 +112,8 @@ static pl_err announce(void *tracking, struct pl_span descriptor)
     return e;
 }
 
-pl_err pl_split_tracked(struct pl_app *app, const struct pl_split_order *order,
-                        struct pl_report *report)
+static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *order,
+                            struct pl_report *report)
 {
     struct pl_tracking t = {0};
     char warning[sizeof(app->detail)];
@@ -127,4 +128,19 @@ pl_err pl_split_tracked(struct pl_app *app, const struct pl_split_order *order,
     pl_hsm_close(t.hsm);
     pl_app_say(app, warning, "");
     return e;
+}
+
+pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
+{
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
+    struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
+    struct pl_split_order named = *order;
+    if (report)
+        memset(report, 0, sizeof(*report));
+    PL_TRY(pl_acting_split(&as, &named, app));
+    PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
+    if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
+        return split_tracked(app, order, report);
+    PL_TRY(pl_split_again(app, sync.record ? &named : order, &(struct pl_resplit){0}, report));
+    return pl_app_sync_publish(&sync, app);
 }

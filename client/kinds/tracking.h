@@ -12,9 +12,6 @@ struct pl_tracking {
     struct pl_split_history history;
 };
 
-/* An application's first split of a secret. The thread must be acting as that application. */
-PL_CHECKED pl_err pl_split_tracked(struct pl_app *app, const struct pl_split_order *order,
-                                   struct pl_report *report);
 /* For a reshare of these shares. An application also records those if they have no record yet, and
  * a creator continues only what is tracked. */
 PL_CHECKED pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm,

@@ -1,4 +1,4 @@
-#include "tools/profile/templates.h"
+#include "tools/team/templates.h"
 #include "platform/platform.h"
 #include "tools/cli/keys.h"
 #include "tools/team/team.h"

@@ -1,7 +1,7 @@
 /* The new templates that go with a promotion or retirement of an application's build. Functions
  * that return int give -1 to go on, or the exit code. */
-#ifndef PL_TOOLS_PROFILE_TEMPLATES_H
-#define PL_TOOLS_PROFILE_TEMPLATES_H
+#ifndef PL_TOOLS_TEAM_TEMPLATES_H
+#define PL_TOOLS_TEAM_TEMPLATES_H
 
 #include "pleiad/policy.h"
 #include "tools/tool.h"
