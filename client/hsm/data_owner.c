@@ -77,19 +77,6 @@ struct pl_replica pl_owned_replica(const struct pl_owned_key *key, const struct 
     return replica;
 }
 
-pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                           const struct pl_owned_key *key, const struct pl_place *place)
-{
-    struct pl_hsm_result *answer PL_CLEANUP(pl_result_cleanup) = NULL;
-    const struct pl_replica copy = pl_owned_replica(key, place);
-    struct pl_exchange x = {.replica = &copy, .replicas = 1, .method = "GET", .path = "/policy"};
-    *out = NULL;
-    PL_TRY(pl_hsm_exchange(hsm, &x, &answer));
-    const struct pl_span grant = pl_json_member(pl_span(answer->bytes, answer->n), "policy");
-    PL_REQUIRE(grant.n, VAULT_ANSWER);
-    return pl_result_deliver(out, pl_result_new(grant, 0));
-}
-
 /* A repair may have put a copy into any listed vault, so those count as successors. */
 pl_err pl_owned_key_load(struct pl_hsm_key *key, struct pl_span grant, const char *name)
 {

@@ -33,9 +33,6 @@ PL_CHECKED pl_err pl_owned_descriptor_read(struct pl_owned_key *out, uint64_t *o
                                            const struct pl_data_grant *g, struct pl_span text,
                                            const struct pl_place *place, size_t places);
 struct pl_replica pl_owned_replica(const struct pl_owned_key *key, const struct pl_place *place);
-/* Reads the grant that one copy has. */
-PL_CHECKED pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
-                                      const struct pl_owned_key *key, const struct pl_place *place);
 
 /* For key.c: fills a handle that has its descriptor. */
 PL_CHECKED pl_err pl_owned_key_load(struct pl_hsm_key *key, struct pl_span grant, const char *name);

@@ -138,6 +138,19 @@ static pl_err sort_keys(struct pl_health *h)
 
 /* ---- Agreements ------------------------------------------------------------------------------ */
 
+pl_err pl_owned_read_grant(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                           const struct pl_owned_key *key, const struct pl_place *place)
+{
+    struct pl_hsm_result *answer PL_CLEANUP(pl_result_cleanup) = NULL;
+    const struct pl_replica copy = pl_owned_replica(key, place);
+    struct pl_exchange x = {.replica = &copy, .replicas = 1, .method = "GET", .path = "/policy"};
+    *out = NULL;
+    PL_TRY(pl_hsm_exchange(hsm, &x, &answer));
+    const struct pl_span grant = pl_json_member(pl_span(answer->bytes, answer->n), "policy");
+    PL_REQUIRE(grant.n, VAULT_ANSWER);
+    return pl_result_deliver(out, pl_result_new(grant, 0));
+}
+
 static pl_err keep_profiles(struct pl_agreement *a, struct pl_health *h, struct pl_span named)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILES_BYTES);

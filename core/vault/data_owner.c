@@ -1,5 +1,6 @@
 #include "vault/data_owner.h"
 #include "policy/rights.h"
+#include "vault/application.h"
 #include "vault/ops/ops.h"
 #include "vault/register.h"
 
@@ -64,11 +65,7 @@ static pl_err check_generated(struct pl_turn *t, const struct pl_env *env,
             t, PL_FAIL(STATEMENT_EXPIRED),
             "the time for creating the key has passed; ask its owner for a new grant");
     memcpy(t->change.birth.commitment, grant->key_id, sizeof(grant->key_id));
-    /* Each connection of a build has its own key, and the activation may come over any of them. */
-    t->change.birth.has_subject = t->change.birth.subject_is_profile = true;
-    memcpy(t->change.birth.subject,
-           pl_policy_profile_sha256(p, (size_t)__builtin_ctzll(t->facts.profile_is)),
-           sizeof(t->change.birth.subject));
+    pl_application_note_build(t);
     return PL_OK;
 }
 
