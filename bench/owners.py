@@ -76,7 +76,7 @@ class Run:
             self.application('enrol', template)
         if self.ask('team', 'show')['roster'] != roster:
             raise RuntimeError('the enrolment has changed the roster')
-        largest = max(memory_kib(vault['vault_pid']) for vault in self.vaults())
+        largest = max(memory_kib(vault['vault_pid']) for vault in self.vaults())  # type: ignore[no-untyped-call]
         self.row.put('memory of the largest vault', self.column, 'MiB', [largest / 1024])
 
     def restore(self) -> None:

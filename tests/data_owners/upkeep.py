@@ -101,7 +101,8 @@ def hosts():
         done = team.at('ann', 'repair', '--all')
         ok('no copy takes the place of a silent one', done.returncode and 'missing replicas' not in said(done), done)
     done = team.at('ann', 'status')
-    ok('the status finds the copies that missed a grant', done.returncode == 1 and '2 keys have a copy' in done.stdout, done)
+    ok('the status finds the copies that missed a grant',
+       done.returncode == 1 and '2 keys have a copy' in done.stdout, done)
     team.does('ann', 'repair', '--all')
     ok('a repair relays the deletion', is_refused_everywhere(team, carol, earlier[carol], 'deleted'))
 

@@ -413,7 +413,8 @@ class DataOwnersKey(Thing):
         self.team.main(admin, 'grant', 'apply', self.grant, '--descriptor', self.key)
 
     def is_named_lost(self, admin):
-        return 'no listed vault has' in self.team.at(admin, 'grant', 'apply', self.grant, '--descriptor', self.key).stderr
+        done = self.team.at(admin, 'grant', 'apply', self.grant, '--descriptor', self.key)
+        return 'no listed vault has' in done.stderr
 
     def freeze(self, admin):
         self.decide(admin, '--state', 'frozen')
@@ -432,7 +433,8 @@ class DataOwnersKey(Thing):
         self.decide(admin, '--policy', self.proposed)
 
     def retire(self, admin, build):
-        self.decide(admin, '--policy', self.template(admin, *(old for old in self.old_builds if old != build), self.user))
+        kept = [old for old in self.old_builds if old != build]
+        self.decide(admin, '--policy', self.template(admin, *kept, self.user))
 
     def destroy_alone(self, admin):
         forged = json.loads(read(self.grant))
