@@ -101,12 +101,17 @@ static bool may_await_quorum(const struct pl_health_entry *e, bool lacks_copies)
     return e->unfinished && e->key.maker && (!lacks_copies || pl_tally(e).deleted);
 }
 
+/* Who must reshare the item; NULL if it needs no reshare. */
+static const char *needed_reader(const struct pl_health_entry *e, bool lacks_copies)
+{
+    return lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
+}
+
 static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,
                        bool lacks_copies)
 {
     const struct pl_tally t = pl_tally(e);
-    const char *reader =
-        lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
+    const char *reader = needed_reader(e, lacks_copies);
     if (t.suspended && !e->unfinished)
         say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
     else if (t.ready + t.hidden < e->need.to_survive && !e->unfinished && !e->key.repairable)

@@ -245,20 +245,29 @@ static void note_provenance(struct pl_turn *t, const struct pl_env *env,
 
 /* Anybody can seal a parcel with a handle and material of their choice, so only a vault of the team
  * can say that one holds the team's key. */
+static pl_err may_create_alone(bool *out, struct pl_turn *t, const struct pl_env *env,
+                               const struct pl_api_create *m)
+{
+    if (!t->received) {
+        *out = pl_team_manages(t) && pl_policy_is_teams_alone(t->policy->policy, t->roster->team);
+        return PL_OK;
+    }
+    *out = pl_team_manages(t) || pl_application_replicates(t, env->crypto);
+    if (!*out)
+        return PL_OK;
+    PL_REQUIRE(!pl_team_limits_creator(t, t->change.created), TEAM_ROLE);
+    return check_voucher(t, env, m);
+}
+
 pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct pl_api_create *m)
 {
     const struct pl_policy *p = t->policy->policy;
     const uint64_t owner = t->roster ? pl_policy_team_owner(p, t->roster->team) : 0;
-    const bool creates =
-        pl_team_manages(t) || (t->received && pl_application_replicates(t, env->crypto));
     bool consents = (t->facts.is & owner) != 0;
     if (!owner)
         return m->kv ? PL_FAIL(TEAM_CONSENT) : PL_OK;
-    if (!consents && creates && t->received) {
-        PL_REQUIRE(!pl_team_limits_creator(t, t->change.created), TEAM_ROLE);
-        PL_TRY(check_voucher(t, env, m));
-    }
-    consents |= creates && (t->received || pl_policy_is_teams_alone(p, t->roster->team));
+    if (!consents)
+        PL_TRY(may_create_alone(&consents, t, env, m));
     const char *approved = NULL, *cause = NULL;
     uint8_t digest[PL_SHA256_BYTES];
     if (!t->received)
