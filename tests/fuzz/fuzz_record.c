@@ -20,9 +20,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
     struct pl_tracked tracked;
     struct pl_template_memo memo;
-    if (pl_tracked_parse(&tracked, pl_span(data, size)) ||
-        pl_template_memo_parse(&memo, pl_span(data, size))) /* the loop must not see it */
-        FUZZ_CHECK(b.n == 0 && pl_utf8_ok(label));
+    /* The loop must see no files in a memo. */
+    if (pl_template_memo_parse(&memo, pl_span(data, size)))
+        FUZZ_CHECK(b.n == 0 && pl_utf8_ok(memo.retired));
+    if (pl_tracked_parse(&tracked, pl_span(data, size)))
+        FUZZ_CHECK(b.n == 0 && pl_utf8_ok(tracked.label));
     FUZZ_CHECK(pl_bundle_write(&text, &b) == PL_OK);
     FUZZ_CHECK(pl_bundle_parse(&again, c, pl_wr_span(&text)) == PL_OK);
     FUZZ_CHECK(pl_bundle_equal(&b, &again) && b.version == again.version);
