@@ -8,6 +8,15 @@
 
 #include <string.h>
 
+/* An application's secret keeps its retired shares. */
+static bool is_applications(const struct pl_bundle *b)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
+    return key && pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) == PL_OK &&
+           strncmp(d.m.name, "app.", strlen("app.")) == 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_crypto *c;
@@ -33,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const char *suffix = b.file[i].suffix;
         FUZZ_CHECK(pl_store_row(pl_store_kind_of(suffix))->recorded && !strchr(suffix, '/') &&
                    !strstr(suffix, "next") && !strstr(suffix, "removed") &&
-                   !strstr(suffix, "retired"));
+                   (!strstr(suffix, "retired") || is_applications(&b)));
     }
     return 0;
 }
