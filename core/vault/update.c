@@ -144,8 +144,8 @@ static pl_err check_frozen(const struct pl_turn *t)
     const struct pl_policy *p = t->policy->policy;
     const bool owner = (t->facts.is & pl_policy_group(p, PL_GROUP_OWNER)) != 0;
     const bool stale = pl_record_stale(t->record, t->since);
-    if (t->record->state != PL_STATE_FROZEN ||
-        (t->facts.narrows && (t->facts.admins > 0 || (owner && !stale))))
+    const bool admin = t->facts.admins > 0 && pl_policy_team_owner(p, t->roster->team);
+    if (t->record->state != PL_STATE_FROZEN || (t->facts.narrows && (admin || (owner && !stale))))
         return PL_OK;
     PL_REQUIRE(!stale || pl_policy_accepts(p, &t->facts) == PL_TRUE, STATE);
     struct pl_facts thaw = t->facts;
