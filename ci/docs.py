@@ -56,13 +56,20 @@ def stories(name):
     return found, bad
 
 
+def stop_deployments(work, env):
+    """A story that has failed has not reached its own `dev down`."""
+    for folder, _, names in os.walk(work):
+        if os.path.basename(folder) == 'run' and any(name.endswith('.pid') for name in names):
+            subprocess.run(['pleiad', 'dev', 'down', '--dir', os.path.dirname(folder)], env=env, capture_output=True)
+
+
 def run_story(blocks):
     """What is wrong, as lines; none when every command worked and printed what the text says."""
     out, work = tempfile.mkdtemp(), tempfile.mkdtemp()
     os.symlink(os.path.join(ROOT, 'examples'), os.path.join(work, 'examples'))
+    env = {**os.environ, 'PATH': ':'.join(os.path.join(ROOT, 'build', d) for d in PROGRAMS) + ':' + os.environ['PATH'], 'HOME': work}
     try:
         shell = 'set -eu\n' + '\n'.join(script(kind, body, i, out) for i, (kind, body) in enumerate(blocks))
-        env = {**os.environ, 'PATH': ':'.join(os.path.join(ROOT, 'build', d) for d in PROGRAMS) + ':' + os.environ['PATH'], 'HOME': work}
         done = subprocess.run(['bash', '-c', shell], cwd=work, env=env, stdin=subprocess.DEVNULL, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=SECONDS)
         bad = [f'exit {done.returncode}'] + done.stdout.splitlines()[-20:] if done.returncode else []
@@ -76,6 +83,7 @@ def run_story(blocks):
     except subprocess.TimeoutExpired:
         return [f'no end after {SECONDS} s']
     finally:
+        stop_deployments(work, env)
         shutil.rmtree(out)
         shutil.rmtree(work)
 
