@@ -2,7 +2,7 @@
  * that lapsed meanwhile, and whoever asks for it (`anew`). */
 #include "client/ask.h"
 #include "client/hsm/round.h"
-#include "client/records/application.h"
+#include "client/records/sync_internal.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
 
@@ -61,6 +61,22 @@ static size_t gone(const struct pl_report *r)
     return n;
 }
 
+pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_sync *r = ((struct pl_app_sync *)sync)->record;
+    PL_TRY(pl_file_read(&text, f->fresh, PL_DESCRIPTOR_MAX));
+    PL_TRY(pl_bundle_put(&r->staged, r->reg.crypto, pl_store_row(PL_STORE_KEY)->suffix,
+                         pl_wr_span(&text)));
+    const pl_err e = pl_sync_finish(r);
+    pl_bundle_free(&r->staged);
+    if (e == PL_OK)
+        return pl_split_commit(f);
+    pl_app_say(r->hsm->app, "the new secret could not be recorded; create it again",
+               pl_hsm_detail());
+    return e;
+}
+
 /* *out_back: it will never be whole. */
 static pl_err go_on(struct pl_app *app, const struct pl_split_order *o,
                     const struct pl_split_files *f, bool *out_back, struct pl_report *report)
@@ -77,7 +93,7 @@ static pl_err go_on(struct pl_app *app, const struct pl_split_order *o,
     if (*out_back)
         return PL_OK;
     PL_REQUIRE(pl_answered(report) >= least, SPLIT_STUCK);
-    return pl_split_commit(f);
+    return PL_OK;
 }
 
 /* ---- back: drop what was prepared ---- */
@@ -165,15 +181,50 @@ static pl_err check_same(struct pl_app *app, const struct pl_split_order *o, con
     return pl_err_code(e) == PL_E_ANCHOR_KEY ? PL_FAIL(SPLIT_OTHER) : e;
 }
 
+/* An application's named secret, whose record may have got a descriptor since the interruption. */
+struct naming {
+    struct pl_acting as;
+    struct pl_app_sync sync;
+};
+
+static void naming_end(struct naming *n)
+{
+    pl_app_sync_close(&n->sync);
+    pl_acting_end(&n->as);
+}
+
+/* Fetches the recorded descriptor, or else reserves the name. */
+static pl_err claim_again(struct naming *n, struct pl_app *app, struct pl_split_order order)
+{
+    PL_TRY(pl_acting_split(&n->as, &order, app));
+    const pl_err e =
+        *n->as.name ? pl_app_sync_claim(&n->sync, app, order.anchor, order.descriptor) : PL_OK;
+    return pl_err_code(e) == PL_E_NAME_TAKEN && pl_file_there(order.descriptor) ? PL_OK : e;
+}
+
+/* Some of these shares may be active, and an administrator needs the descriptor to delete them. */
+static pl_err set_aside(const struct pl_split_files *f)
+{
+    char aside[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_beside(aside, f->final, PL_STORE_LAPSED));
+    return rename(f->fresh, aside) == 0 || errno == ENOENT ? PL_OK : pl_file_err(errno);
+}
+
 static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enum pl_resumed *out,
                      const struct pl_split_files *f, struct pl_report *r)
 {
-    bool fresh = pl_file_there(f->fresh), final = pl_file_there(f->final), back = order->anew;
+    struct naming n PL_CLEANUP(naming_end) = {0};
+    const bool fresh = pl_file_there(f->fresh);
+    bool back = order->anew || !fresh;
     if (!fresh && !pl_file_there(f->journal))
         return PL_OK;
     if (fresh)
         PL_TRY(check_ours(app, f, f->fresh));
-    if (final) { /* renamed, and nothing else was left to do */
+    PL_TRY(claim_again(&n, app, *order));
+    const bool final = pl_file_there(f->final);
+    if (final && n.sync.record && check_ours(app, f, f->final) != PL_OK) {
+        back = true;    /* another machine has created it */
+    } else if (final) { /* renamed, and nothing else was left to do */
         PL_TRY(check_ours(app, f, f->final));
         if (!order->anew)
             PL_TRY(check_same(app, order, f->final));
@@ -182,20 +233,14 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
         *out = PL_RESUMED_DONE;
         return PL_OK;
     }
-    if (fresh && !back)
-        PL_TRY(go_on(app, order, f, &back, r));
-    if (!fresh || back)
+    PL_TRY(back ? PL_OK : go_on(app, order, f, &back, r));
+    PL_TRY(back && n.sync.record ? set_aside(f) : PL_OK);
+    if (back)
         PL_TRY(go_back(app, order, f, r));
-    *out = !fresh || back ? PL_RESUMED_UNDONE : PL_RESUMED_DONE;
+    else
+        PL_TRY(n.sync.record ? pl_split_commit_recorded(&n.sync, f) : pl_split_commit(f));
+    *out = back ? PL_RESUMED_UNDONE : PL_RESUMED_DONE;
     return PL_OK;
-}
-
-/* An application can write its record only while it has the template at hand. */
-static pl_err record_for_application(struct pl_app *app, struct pl_split_order order)
-{
-    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
-    PL_TRY(pl_acting_split(&as, &order, app));
-    return *as.name ? pl_descriptor_sync(app, order.anchor, order.descriptor) : PL_OK;
 }
 
 pl_err pl_split_resume(struct pl_app *app, const struct pl_split_order *order, enum pl_resumed *out,
@@ -213,5 +258,5 @@ pl_err pl_split_resume(struct pl_app *app, const struct pl_split_order *order, e
         e = resume(app, order, out, &f, r);
     if (fd >= 0)
         close(fd);
-    return e == PL_OK && pl_file_there(order->descriptor) ? record_for_application(app, *order) : e;
+    return e;
 }

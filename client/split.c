@@ -479,6 +479,16 @@ static pl_err after_cards(struct split *s)
     return PL_OK;
 }
 
+static pl_err commit(struct split *s)
+{
+    if (!s->resplit.commit)
+        return pl_split_commit(&s->files);
+    s->w.app->busy = false;
+    const pl_err e = s->resplit.commit(s->resplit.arg, &s->files);
+    s->w.app->busy = true;
+    return e;
+}
+
 static pl_err after_activate(struct split *s)
 {
     size_t active = 0;
@@ -489,7 +499,7 @@ static pl_err after_activate(struct split *s)
     }
     /* Otherwise the descriptor stays: resume leads on. */
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
-    PL_TRY(s->resplit.record ? PL_OK : pl_split_commit(&s->files));
+    PL_TRY(s->resplit.record ? PL_OK : commit(s));
     pl_shareholders_warn(s->w.app, &s->chosen);
     if (pl_cards_are_possible(s->o.anchor, s->s.n)) {
         pl_first_cards_begin(s);

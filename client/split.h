@@ -60,10 +60,15 @@ struct pl_resplit {
     /* Runs before any share is activated, and may use the app. An error ends the split. May be
      * NULL. */
     pl_err (*announce)(void *arg, struct pl_span descriptor);
+    /* Replaces pl_split_commit(), and may use the app. May be NULL. */
+    pl_err (*commit)(void *arg, const struct pl_split_files *f);
     void *arg;
 };
 PL_CHECKED pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
                                  const struct pl_resplit *resplit, struct pl_report *report);
+/* pl_split_commit() for an application's named secret. `sync` is a struct pl_app_sync that has
+ * claimed the name. Its record comes first, so no machine uses a secret that the others lack. */
+PL_CHECKED pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f);
 
 /* Removes what pl_file_write left beside this path when it died. */
 void pl_file_drop_torn(const char *path);

@@ -141,6 +141,10 @@ pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct p
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
         return split_tracked(app, order, report);
-    PL_TRY(pl_split_again(app, sync.record ? &named : order, &(struct pl_resplit){0}, report));
+    if (sync.record && *as.name)
+        return pl_split_again(
+            app, &named, &(struct pl_resplit){.commit = pl_split_commit_recorded, .arg = &sync},
+            report);
+    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
     return pl_app_sync_publish(&sync, app);
 }

@@ -108,7 +108,8 @@ bool pl_acting_create(struct pl_acting *as, const char *key, const char *descrip
     if (!key || !descriptor || !pl_app_name_join(name, pl_span_str(as->application), key))
         return false;
     const bool in_use = read_name(known, descriptor, PL_STORE_KEY) ||
-                        read_name(known, descriptor, PL_STORE_PENDING);
+                        read_name(known, descriptor, PL_STORE_PENDING) ||
+                        read_name(known, descriptor, PL_STORE_NEW);
     if ((in_use && strcmp(known, name) != 0) ||
         pl_hsm_join(as->descriptor, descriptor, "") != PL_OK)
         return false;

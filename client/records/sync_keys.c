@@ -156,14 +156,7 @@ pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
 pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app)
 {
     const pl_err e = pl_sync_keep(a->record);
-    char aside[PL_HSM_PATH_SIZE];
-    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
-        return tell(app, e);
-    /* No repair runs in an application's folder, so it must not go on to use this secret. */
-    const char *own = a->record->cache.descriptor;
-    if (*own && pl_store_beside(aside, own, PL_STORE_LAPSED) == PL_OK && rename(own, aside) == 0)
-        pl_hsm_explain(e, "the new secret could not be recorded; create it again");
-    else
+    if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
         pl_hsm_explain(e, "only this folder has the new descriptor, until `pleiad repair --all` "
                           "gives it to the vaults");
     return tell(app, e);

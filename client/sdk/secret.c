@@ -39,8 +39,7 @@ static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order)
     return e;
 }
 
-/* An application's interrupted split may not have written the record. Its name is refused after
- * that. */
+/* An application first ends an interrupted split. Its name is refused after that. */
 static pl_err find_path(char out[static PL_HSM_PATH_SIZE], const struct pl_hsm *hsm,
                         const struct pl_hsm_secret_spec *s)
 {

@@ -4,9 +4,11 @@
 usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0, which then plays the application.
 """
 import os
+import shutil
 import signal
 import subprocess
 import sys
+import time
 
 from reference import ANCHOR, APP, HOME, PLEIAD, Build, Reference, end, ok, play, policy, read, said, write
 from world import must
@@ -15,12 +17,6 @@ V2 = Build('v2')
 
 
 class Team(Reference):
-    def set_up(self):
-        """The templates for disks and secrets are equal, and would be one application."""
-        super().set_up()
-        write(policy('secret'), read(policy('secret')).replace('"use"', '"read"'))
-        self.does('ann', 'team', 'add', '--policy', policy('secret'), 'secret', *self.quorum())
-
     def format(self, name, build=APP, template=policy('disk')):
         self.does(build, 'luks', 'format', '--grant', template, '--name', name, '--size', '17', name + '.img')
         must('cp', '--sparse=always', name + '.img', name + '.old')
@@ -118,11 +114,11 @@ def secrets(team):
                  team.does('ann', 'key', 'status', '--key', old).count('deleted') == 4)
 
 
-def reshare_until(team, name, suffix):
-    """Starts a reshare, and stops it as soon as it has written this file."""
-    process = subprocess.Popen(team.command(PLEIAD, 'luks', 'reshare', name + '.img'), start_new_session=True,
+def run_until(team, file, *args):
+    """Starts a command of the application, and stops it as soon as it has written this file."""
+    process = subprocess.Popen(team.command(PLEIAD, *args), start_new_session=True,
                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    while not os.path.exists(f'{name}.img.token0.{suffix}'):
+    while not os.path.exists(file):
         if process.poll() is not None:
             return None
     os.killpg(process.pid, signal.SIGSTOP)
@@ -134,7 +130,7 @@ def races(team):
         for then in signal.SIGCONT, signal.SIGKILL:
             name = team.new_name('race')
             team.format(name)
-            process = reshare_until(team, name, suffix)
+            process = run_until(team, f'{name}.img.token0.{suffix}', 'luks', 'reshare', name + '.img')
             team.at('ann', 'repair', '--all')
             usable = team.opens(name + '.img')
             frozen = team.at('ann', 'key', 'freeze', '--key', name + '.old')
@@ -148,6 +144,26 @@ def races(team):
             succeeds(f'no share outlasts a freeze at {suffix} with {then.name}', frozen, usable,
                      not team.opens(name + '.img'), status['unaccounted'] == 0,
                      all(item['verdict'] == 'suspended' for item in status['items'] if 'race' in item['name']))
+
+
+def interrupted(team):
+    shutil.copytree(HOME + '/authority', 'second/authority')
+    for suffix, resumes in ('key', False), ('key.new', True), ('key.new', False):
+        name = team.new_name('token')
+        split = 'key', 'split', '--grant', policy('secret'), '--name', name, '--generate=16'
+        process = run_until(team, f'{team.folder(APP)}/keys/{name}.{suffix}', *split)
+        if process:
+            os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+        if resumes:
+            team.at(APP, *split)
+        used = team.at(APP, 'key', 'recover', '--key', name).stdout
+        while 'its lease ends' in team.at(APP, *split, '--dir=second').stderr and not used:
+            time.sleep(5)
+        again = team.at(APP, *split)
+        found = {team.does(APP, 'key', 'recover', '--key', name, *where) for where in ([], ['--dir=second'])}
+        ok(f'two machines have one secret after a kill at {suffix}' + ' and a restart' * resumes,
+           len((found | {used}) - {''}) == 1 and 'FILE_EXISTS' not in again.stderr, said(again))
 
 
 def require_tracking(team, name):
@@ -177,7 +193,8 @@ def released(team, program):
 
 def test():
     team = Team()
-    parts = {part.__name__: part for part in (restrictions, leftovers, races, templates, secrets, unrecorded)}
+    parts = {part.__name__: part
+             for part in (restrictions, leftovers, races, interrupted, templates, secrets, unrecorded)}
     for argument in sys.argv[1:]:
         if argument in parts:
             parts[argument](team)

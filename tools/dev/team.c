@@ -218,6 +218,16 @@ static pl_err add_member(struct dev *d, struct pl_team *team, const struct perso
                     : PL_OK;
 }
 
+/* Policies for secrets and disks are equal, and a roster takes equal ones for one application. */
+static pl_err rename_rule(struct dev *d, const char *file, struct pl_wr *policy)
+{
+    const struct pl_span from = PL_LIT("\"use\""), to = PL_LIT("\"get\"");
+    void *id = memmem(policy->p, policy->n, from.p, from.n);
+    PL_REQUIRE(id, BUG);
+    memcpy(id, to.p, to.n);
+    return write_file(d, file, pl_wr_span(policy));
+}
+
 static pl_err add_policy(struct dev *d, struct pl_team *team, const struct policy *p)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
@@ -225,6 +235,7 @@ static pl_err add_policy(struct dev *d, struct pl_team *team, const struct polic
     snprintf(file, sizeof(file), "policies/%s.json", p->kind);
     PL_TRY(RUN(d, file, "pleiad", "policy", "new", p->kind, p->user));
     PL_TRY(append_file(&text, d, file));
+    PL_TRY(strcmp(p->kind, "secret") == 0 ? rename_rule(d, file, &text) : PL_OK);
     return pl_team_change(team,
                           &PL_TEAM_CHANGE(.policy_name = p->kind, .policy = {text.p, text.n}));
 }
