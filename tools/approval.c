@@ -3,6 +3,7 @@
 #include "api/api.h"
 #include "platform/platform.h"
 #include "pleiad/approval.h"
+#include "pleiad/team.h"
 #include "policy/jwt.h"
 #include "policy/statement.h"
 #include "platform/input/input.h"
@@ -353,6 +354,7 @@ struct listing {
 /* Other files are passed over; one of ours that does not hold is shown as such. */
 static pl_err list_one(const struct tool *t, struct listing *l, const char *path, const char *name)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     static const struct pl_approval_info unreadable = {.key = "", .op = ""};
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -369,7 +371,7 @@ static pl_err list_one(const struct tool *t, struct listing *l, const char *path
         pl_time_format(until, info->expires_s);
     tool_cell(&l->table, name);
     tool_cell(&l->table, info->op);
-    tool_cell(&l->table, info->key);
+    tool_cell(&l->table, pl_team_key_name(shown, info->key));
     tool_cellf(&l->table, "%zu", info->signatures);
     tool_cell(&l->table, a ? pl_approval_state(a) : pl_error_name(e));
     tool_cell(&l->table, until);

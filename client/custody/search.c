@@ -7,6 +7,7 @@
 #include "client/custody/generations.h"
 #include "client/custody/plan_shared.h"
 #include "client/store/kv_names.h"
+#include "pleiad/team.h"
 
 #include <stdlib.h>
 
@@ -96,6 +97,7 @@ pl_err pl_custody_freeze_further(struct pl_custody *c)
 
 static pl_err name_copy(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     char id[9], holder[9] = "";
     pl_hex(id, pl_span(copy->vault_id, 4));
     PL_EACH_COPY(h, &c->plan)
@@ -110,7 +112,7 @@ static pl_err name_copy(const struct pl_custody *c, const struct pl_copy *copy, 
                           "vault %s holds a further copy, which was frozen instead; unless this "
                           "descriptor is outdated, remove it with `pleiad key hand-over --key %s "
                           "--from %s --to %s --destroy-source`",
-                          id, c->name, id, holder);
+                          id, pl_team_key_name(shown, c->name), id, holder);
 }
 
 pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)

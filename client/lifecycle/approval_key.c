@@ -5,6 +5,7 @@
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
 #include "pleiad/access.h"
+#include "pleiad/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -104,6 +105,7 @@ static pl_err compare_file(void *arg, const struct pl_store_entry *file)
 /* The descriptors of other keys are read only if none of the claimed name matches. */
 static pl_err find(struct search s, const char *folder)
 {
+    char shown[PL_HSM_NAME_MAX + 1], claimed[PL_HSM_NAME_MAX + 1];
     struct pl_approval *a = s.request;
     const struct pl_approval_info *info = pl_approval_about(a);
     char path[PL_HSM_PATH_SIZE];
@@ -120,7 +122,8 @@ static pl_err find(struct search s, const char *folder)
     pl_hsm_enter();
     if (s.misnamed)
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it acts on the key %s, but calls it %s",
-                              a->known_key, info->key);
+                              pl_team_key_name(shown, a->known_key),
+                              pl_team_key_name(claimed, info->key));
     return PL_OK;
 }
 

@@ -3,6 +3,7 @@
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
+#include "pleiad/team.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -208,12 +209,13 @@ bool pl_sync_is_current(const struct pl_sync *r) { return r->pulled && !lease_le
 
 static pl_err check_lease(const struct pl_sync *r)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     if (!pl_sync_is_leased(r))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
                           "another client is working on %s; if it has stopped, its lease ends in "
                           "%lld s",
-                          r->cell.name, (long long)lease_left_s(r));
+                          pl_team_key_name(shown, r->cell.name), (long long)lease_left_s(r));
 }
 
 pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
@@ -248,8 +250,10 @@ bool pl_sync_is_writable(const struct pl_sync *r)
 
 pl_err pl_sync_overtaken(const struct pl_sync *r)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
-                          "another client has changed %s; run the command again", r->cell.name);
+                          "another client has changed %s; run the command again",
+                          pl_team_key_name(shown, r->cell.name));
 }
 
 static pl_err describe(struct pl_value *out, const struct pl_sync *r, const struct pl_bundle *b)
@@ -324,6 +328,7 @@ static pl_err read_pins(struct pl_sync *r)
 /* The caller must not go on to retire shares that the name still belongs to. */
 static pl_err check_lifted(struct pl_sync *r)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     PL_TRY(read_pins(r));
     if (r->cell.pins.state < PL_PINS_CONTESTED)
         return PL_OK;
@@ -331,7 +336,7 @@ static pl_err check_lifted(struct pl_sync *r)
     return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
                           "%s stays with its key, since only a member who may recover a secret can "
                           "replace its shares; `pleiad repair --all` restores the record",
-                          r->cell.name);
+                          pl_team_key_name(shown, r->cell.name));
 }
 
 /* Another writer may have pinned the key before its restore had stored all versions. */
@@ -394,6 +399,7 @@ static pl_err read_files(struct pl_bundle *out, struct pl_sync *r)
 /* The caller has worked with the files as they were. */
 static pl_err check_before_lease(struct pl_sync *r)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     if (!r->pulled) {
         r->changed = false;
         PL_TRY(pl_sync_pull(r));
@@ -406,7 +412,7 @@ static pl_err check_before_lease(struct pl_sync *r)
                           memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0;
     if (!followed)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the record of %s",
-                              r->cell.name);
+                              pl_team_key_name(shown, r->cell.name));
     return PL_OK;
 }
 
@@ -538,6 +544,7 @@ pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
 
 pl_err pl_sync_remove(struct pl_sync *r)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
     struct pl_bundle recorded PL_CLEANUP(pl_bundle_free) = {0};
     static const struct pl_bundle none;
@@ -552,7 +559,8 @@ pl_err pl_sync_remove(struct pl_sync *r)
         e = read_pins(r);
     if (e == PL_OK && (r->cell.pins.state != PL_PINS_NONE ||
                        (key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE)))
-        e = pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s", r->cell.name);
+        e = pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s",
+                           pl_team_key_name(shown, r->cell.name));
     if (e == PL_OK)
         e = pl_files_read(&local, r);
     if (e == PL_OK)

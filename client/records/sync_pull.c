@@ -5,6 +5,7 @@
  * every vault has the removal. Pins (pins.h) come first: the files follow the pinned key, whatever
  * the newest value says. */
 #include "client/records/sync_internal.h"
+#include "pleiad/team.h"
 
 #include <string.h>
 
@@ -57,11 +58,13 @@ static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct
 
 static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     struct pl_bundle merged PL_CLEANUP(pl_bundle_free) = {0};
     const struct pl_bundled *key = pl_bundle_file(&s->next, PL_STORE_KEY);
     if (key && key_in(&s->local).n && !pl_bundle_has(&s->local, key))
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, key_in(&s->next)),
-                              "the team's record of %s was not taken", r->cell.name));
+                              "the team's record of %s was not taken",
+                              pl_team_key_name(shown, r->cell.name)));
     if (key && (!key_in(&s->local).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next))))
         PL_TRY(pl_application_check_key(r->hsm, r->cell.name, key_in(&s->next)));
     const bool merges = key && !other_key && key_in(&s->local).n &&
@@ -92,9 +95,11 @@ static pl_err follow_same(struct pl_sync *r, const struct sides *s)
 
 static pl_err rolled_back(const struct pl_sync *r, const struct sides *s)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     return pl_hsm_explain(
-        PL_FAIL(RECORD_ROLLBACK), "%s: the folder has version %llu, and they %llu", r->cell.name,
-        (unsigned long long)r->cached.bundle.version, (unsigned long long)s->next.version);
+        PL_FAIL(RECORD_ROLLBACK), "%s: the folder has version %llu, and they %llu",
+        pl_team_key_name(shown, r->cell.name), (unsigned long long)r->cached.bundle.version,
+        (unsigned long long)s->next.version);
 }
 
 static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
@@ -109,6 +114,7 @@ static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
 /* The record has no key, and the folder has one. A key that exists never loses its descriptor. */
 static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     const bool known = r->cached.exists && pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
     if (!r->cell.newest)
         return PL_OK;
@@ -120,7 +126,7 @@ static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
     if (gone == PL_UNKNOWN)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW),
                               "%s has no record, and its vaults cannot say whether it still exists",
-                              r->cell.name);
+                              pl_team_key_name(shown, r->cell.name));
     if (pl_bundle_has_key(&s->next))
         return other_key(r, gone);
     r->lacking = true;

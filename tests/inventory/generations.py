@@ -110,6 +110,10 @@ def secrets(team):
                  team.at('ben', 'profile', 'retire', '--key', 'secret/' + name, 'billing-v1'),
                  team.at(APP, 'key', 'recover', '--key', old).returncode,
                  team.does(V2, 'key', 'recover', '--key', key) == 'text')
+        if not made:
+            request = team.approval('ann', 'key', 'delete', '--key', 'secret/' + name)[1]
+            shown = team.at('ben', 'approval', 'show', request)
+            succeeds('a request calls it by its application', shown, 'secret/named' in shown.stdout)
         succeeds('and so does a deletion', team.by_quorum('key', 'delete', '--key', 'secret/' + name),
                  team.does('ann', 'key', 'status', '--key', old).count('deleted') == 4)
 

@@ -1,4 +1,5 @@
 #include "tools/approval_show.h"
+#include "pleiad/team.h"
 #include "policy/params.h"
 #include "tools/policy_diff.h"
 #include "tools/seats.h"
@@ -101,14 +102,17 @@ void tool_approval_show_signatures(FILE *out, const struct pl_approval *a)
 
 void tool_approval_show(FILE *out, const struct pl_approval *a)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     const struct pl_approval_info *info = pl_approval_about(a);
     char hex[65], handle[PL_B64U_LEN(16) + 1];
     tool_approval_show_change(out, a);
     (void)fprintf(out, "code       %s\n", info->code);
     if (*info->known_key)
-        (void)fprintf(out, "key        %s, as verified by your folder\n", info->known_key);
+        (void)fprintf(out, "key        %s, as verified by your folder\n",
+                      pl_team_key_name(shown, info->known_key));
     else if (info->targets)
-        (void)fprintf(out, "key        %s, as named by the requester; NOT VERIFIED\n", info->key);
+        (void)fprintf(out, "key        %s, as named by the requester; NOT VERIFIED\n",
+                      pl_team_key_name(shown, info->key));
     for (size_t i = 0; i < info->targets; i++) {
         const struct pl_approval_target *at = pl_approval_target_at(a, i);
         pl_hex(hex, PL_ARR(at->vault_id));

@@ -1,6 +1,7 @@
 /* Many requests as one summary. Requests share a group only if they differ in nothing but their
  * keys, their present policies and their times, and the summary shows those too. */
 #include "platform/input/input.h"
+#include "pleiad/team.h"
 #include "policy/change.h"
 #include "tools/approval_show.h"
 #include "tools/seats.h"
@@ -139,11 +140,12 @@ static void print_heading(const struct summary *s, size_t change)
 
 static void print_key(const struct summary *s, const struct row *row)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     const struct pl_approval_info *info = pl_approval_about(row->request);
     const struct pl_approval_target *at;
     char vault[9], handle[PL_B64U_LEN(16) + 1];
     (void)fputs(*info->known_key ? "  " : "  claimed to be ", s->out);
-    tool_put(s->out, info->key);
+    tool_put(s->out, pl_team_key_name(shown, info->key));
     (void)fprintf(s->out, "  (policy %zu, code %s, vaults", row->policy, info->code);
     for (size_t i = 0; (at = pl_approval_target_at(row->request, i)); i++) {
         pl_hex(vault, pl_span(at->vault_id, 4));
