@@ -91,14 +91,37 @@ static pl_err retire_shares(const struct pl_reshare *r, struct pl_span descripto
     return pl_custody_keep_descriptor(r->c, PL_STORE_RETIRED, d.m.split_id, descriptor);
 }
 
+/* An application cannot freeze the shares that it leaves behind, so the record of its named secret
+ * lists new ones as claimed until they are in use or retired. */
+static bool claims_shares(const struct pl_reshare *r) { return r->c->record && *r->as.application; }
+
+static bool announces(const struct pl_reshare *r) { return r->tracking.hsm || claims_shares(r); }
+
+static pl_err record_stage(const struct pl_reshare *r, struct pl_span descriptor,
+                           enum pl_split_stage stage)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    if (!claims_shares(r))
+        return pl_tracking_record(&r->tracking, descriptor, stage);
+    PL_TRY(pl_descriptor_read(&d, NULL, descriptor));
+    PL_TRY(pl_store_former_path(path, r->c->path, PL_STORE_CLAIMED, d.m.split_id));
+    if (stage != PL_SPLIT_UNFINISHED)
+        return pl_file_there(path) ? pl_remove_file(path) : PL_OK;
+    pl_sync_note(r->c->record, path);
+    PL_TRY(pl_hsm_explain(pl_file_write(path, descriptor, 0600, PL_FILE_REPLACE), "%s", path));
+    return pl_sync_keep(r->c->record);
+}
+
 /* Gives up new shares, some of which may be active. */
 static pl_err abandon(const struct pl_reshare *r, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
-    /* If this fails they stay recorded as unfinished, and restrictions reach those too. */
-    (void)!pl_tracking_record(&r->tracking, pl_wr_span(&text), PL_SPLIT_ABANDONED);
     PL_TRY(retire_shares(r, pl_wr_span(&text)));
+    PL_TRY(claims_shares(r) ? pl_sync_keep(r->c->record) : PL_OK);
+    /* If this fails they stay recorded as unfinished, and restrictions reach those too. */
+    (void)!record_stage(r, pl_wr_span(&text), PL_SPLIT_ABANDONED);
     PL_TRY(pl_remove_file(path));
     return pl_split_forget(&r->next);
 }
@@ -106,7 +129,7 @@ static pl_err abandon(const struct pl_reshare *r, const char *path)
 /* Only now may a repair freeze the old shares. */
 static pl_err conclude(const struct pl_reshare *r)
 {
-    const pl_err e = pl_tracking_record(&r->tracking, present(r), PL_SPLIT_IN_USE);
+    const pl_err e = record_stage(r, present(r), PL_SPLIT_IN_USE);
     if (e != PL_OK)
         return refuse(
             r, e, "",
@@ -238,10 +261,10 @@ static pl_err drop_prepared(struct pl_reshare *r)
 
 static pl_err resume(struct pl_reshare *r)
 {
-    if (!r->c->record)
+    if (!r->c->record && !pl_app_name_split(NULL, r->c->name))
         PL_TRY(pl_tracking_continue(&r->tracking, r->c->run->hsm, present(r)));
-    if (r->tracking.hsm && pl_file_there(r->next.fresh) && !pl_file_there(r->next.final))
-        return drop_prepared(r);
+    if (announces(r) && pl_file_there(r->next.fresh) && !pl_file_there(r->next.final))
+        return claims_shares(r) ? abandon(r, r->next.fresh) : drop_prepared(r);
     const struct pl_split_order order = split_order(r);
     enum pl_resumed how;
     const pl_err e = pl_split_resume(r->app, &order, &how, &r->report);
@@ -372,8 +395,8 @@ static pl_err check_unchanged(struct pl_reshare *r)
     if (is_closed(r))
         return refuse(r, PL_FAIL(STATE), "",
                       "the key was frozen meanwhile, so it keeps its shares");
-    if (r->tracking.hsm && (pl_agreed_policy_read(&now, r, present(r), &r->ignored) != PL_OK ||
-                            memcmp(now.common_sha256, r->policy, sizeof(r->policy)) != 0))
+    if (announces(r) && (pl_agreed_policy_read(&now, r, present(r), &r->ignored) != PL_OK ||
+                         memcmp(now.common_sha256, r->policy, sizeof(r->policy)) != 0))
         return refuse(r, PL_FAIL(POLICY_VERSION), "",
                       "the vaults no longer show the same policy, so the key keeps its shares; "
                       "repeat the reshare");
@@ -384,10 +407,10 @@ static pl_err check_unchanged(struct pl_reshare *r)
 static pl_err announce(void *arg, struct pl_span descriptor)
 {
     struct pl_reshare *r = arg;
-    PL_TRY(pl_tracking_record(&r->tracking, descriptor, PL_SPLIT_UNFINISHED));
+    PL_TRY(record_stage(r, descriptor, PL_SPLIT_UNFINISHED));
     const pl_err e = check_unchanged(r);
     if (e != PL_OK)
-        (void)!pl_tracking_record(&r->tracking, descriptor, PL_SPLIT_ABANDONED);
+        (void)!record_stage(r, descriptor, PL_SPLIT_ABANDONED);
     return e;
 }
 
@@ -417,7 +440,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
                                        .preferred = c->preferred,
                                        .successors = c->preferred - c->holding,
                                        .keeps_apart = r->keeps_apart,
-                                       .announce = r->tracking.hsm ? announce : NULL,
+                                       .announce = announces(r) ? announce : NULL,
                                        .arg = r};
     return pl_split_again(r->app, &order, &resplit, &r->report);
 }

@@ -35,8 +35,11 @@ static bool is_unrecorded_share(const struct pl_custody *c, const struct pl_held
 static bool may_be_same_secret(const struct suspicion *s, const struct pl_origin *o)
 {
     const bool is_disk = !pl_span_zero(PL_ARR(s->c->stored.d.m.bound));
-    if (!o->described || (o->generation == 0 && s->knows_first) ||
-        (!is_disk && !*s->own.approved_policy))
+    if (!is_disk && s->own.described && !*s->own.approved_policy)
+        return false;
+    if (!o->described)
+        return !o->refused;
+    if (o->generation == 0 && s->knows_first)
         return false;
     return !s->own.described || s->own.before_annex || o->before_annex ||
            strcmp(s->own.approved_policy, o->approved_policy) == 0;

@@ -10,7 +10,8 @@ static struct pl_origin origin_in(const struct pl_hsm_result *answer)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
-    struct pl_origin o = {0};
+    struct pl_origin o = {.refused =
+                              answer->error != PL_OK && pl_err_class(answer->error) == PL_C_DENIED};
     if (answer->error != PL_OK)
         return o;
     const struct pl_span envelope = pl_json_member(pl_span(answer->bytes, answer->n), "statement");

@@ -7,6 +7,7 @@
 
 struct pl_origin {
     bool described;
+    bool refused;      /* its vault has denied the request */
     bool before_annex; /* its vault has not noted an approved policy, although there may be one */
     char approved_policy[PL_POLICY_NAME + 1];
     uint64_t generation;

@@ -1,5 +1,6 @@
 /* Which tracked descriptors are generations of one secret, and what each of them is called. */
 #include "client/inventory/health.h"
+#include "client/inventory/origin.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -45,6 +46,31 @@ static bool may_succeed(const struct pl_health_entry *later, const struct pl_hea
            memcmp(later->maker, e->maker, sizeof(e->maker)) == 0;
 }
 
+static struct pl_origin origin_of(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_origin o;
+    const bool known = pl_descriptor_read(&d, NULL, pl_span_of(e->key.descriptor)) == PL_OK &&
+                       pl_origin_of(&o, h->hsm, &d) == PL_OK;
+    return known ? o : (struct pl_origin){0};
+}
+
+/* An administrator can write any record, but cannot create shares in an application's name. */
+static bool is_of_same_application(const struct pl_health *h, const struct pl_health_entry *later,
+                                   const struct pl_health_entry *e)
+{
+    const bool is_of_backup = !h->vaults || !h->vault[0]->member;
+    const struct pl_tally t = pl_tally(e);
+    if (is_of_backup || !(t.active || t.suspended))
+        return true;
+    const struct pl_origin own = origin_of(h, e);
+    if (!*own.approved_policy)
+        return true;
+    const struct pl_origin other = origin_of(h, later);
+    return strcmp(own.approved_policy, other.approved_policy) == 0 &&
+           other.generation == later->lineage.generation;
+}
+
 /* Returns whether there is one. Later shares that are lost replace nothing. */
 static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
 {
@@ -54,7 +80,8 @@ static bool find_successors(const struct pl_health *h, struct pl_health_entry *e
         if (!pl_entry_precedes(e, later) || !later->key.outside ||
             later->history.stage != PL_SPLIT_IN_USE || later->ended ||
             !pl_entries_share_secret(later, e) || !may_succeed(later, e) ||
-            pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK)
+            pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK ||
+            !is_of_same_application(h, later, e))
             continue;
         found = true;
         if (later->key.verdict == PL_VERDICT_LOST)

@@ -464,6 +464,23 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return pl_hsm_open_rival(out, record, spec);
 }
 
+/* An administrator may have generated the key under the application's name. The team's defaults may
+ * have changed since a key was created, so they rule out only a single copy. */
+static pl_err check_custody(struct pl_hsm_key **key, const struct pl_hsm_key_spec *asked,
+                            const struct pl_hsm_key_spec *chosen)
+{
+    const bool is_weaker = asked->threshold > 1 && (*key)->threshold < asked->threshold;
+    if (!is_weaker && ((*key)->replicas > 1 || (!chosen->threshold && chosen->replicas <= 1)))
+        return PL_OK;
+    pl_hsm_key_close(*key);
+    *key = NULL;
+    PL_TRY(pl_remove_file(chosen->descriptor)); /* the record has it */
+    return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "another client has created it, %s",
+                          is_weaker ? "with a lower threshold or none; choose another name"
+                                    : "with a single copy; an administrator adds more with "
+                                      "`pleiad key replicate`");
+}
+
 pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                          const struct pl_hsm_key_spec *spec)
 {
@@ -480,8 +497,9 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     if (pl_acting_now()) {
         PL_TRY(pl_hsm_choose_custody(&recorded, hsm, false));
         const pl_err e = generate_or_share(out, hsm, &recorded);
-        if (e == PL_OK || !as.outdated)
-            return e;
+        if (e == PL_OK)
+            return check_custody(out, &s, &recorded);
+        PL_TRY(as.outdated ? PL_OK : e);
     }
     PL_TRY(pl_hsm_choose_custody(&s, hsm, false));
     PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)

@@ -149,6 +149,8 @@ static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_k
         return "threshold keys need three vaults";
     if (!pl_hsm_prefers_threshold(key->hsm) && (spec->grant.n || !pl_hsm_manages(key->hsm)))
         return "it was created with a grant";
+    if (pl_app_name_split(NULL, key->name))
+        return "it already existed as a whole key";
     return "it was made from existing material";
 }
 

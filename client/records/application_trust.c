@@ -2,6 +2,7 @@
  * trusts only the vaults on where a key comes from. */
 #include "client/hsm/round.h"
 #include "client/records/application.h"
+#include "client/records/sync.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
 
@@ -13,9 +14,9 @@ struct inquiry {
     struct pl_hsm *hsm;
     struct pl_crypto *crypto;
     struct pl_replica *holder;
-    char application[PL_HSM_NAME_MAX + 1];
-    uint64_t confirmed, foreign; /* sets of holders */
-    pl_err failure;              /* of a holder; NULL: none */
+    char application[PL_HSM_NAME_MAX + 1]; /* empty: the first holder that knows one names it */
+    uint64_t confirmed, foreign;           /* sets of holders */
+    pl_err failure;                        /* of a holder; NULL: none */
 };
 
 static void inquiry_free(struct inquiry *q)
@@ -25,9 +26,9 @@ static void inquiry_free(struct inquiry *q)
 }
 
 /* Reads one holder's answer, which the attested connection authenticates. */
-typedef pl_err judge_fn(enum pl_tri *out, const struct inquiry *q, struct pl_span answer);
+typedef pl_err judge_fn(enum pl_tri *out, struct inquiry *q, struct pl_span answer);
 
-static pl_err judge_provenance(enum pl_tri *out, const struct inquiry *q, struct pl_span answer)
+static pl_err judge_provenance(enum pl_tri *out, struct inquiry *q, struct pl_span answer)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
@@ -36,13 +37,15 @@ static pl_err judge_provenance(enum pl_tri *out, const struct inquiry *q, struct
     PL_TRY(pl_signed_read(q->crypto, &text, &signer, "pleiad-key-1",
                           pl_json_member(answer, "statement")));
     PL_TRY(pl_parse(&memory, PL_API_key_statement, &m, text));
+    if (!*q->application && m.has_approved_policy)
+        (void)snprintf(q->application, sizeof(q->application), "%s", m.approved_policy);
     const bool own = m.has_approved_policy && strcmp(m.approved_policy, q->application) == 0;
     *out = own ? PL_TRUE : m.provenance == PL_API_PROVENANCE_EARLIER ? PL_UNKNOWN : PL_FALSE;
     return PL_OK;
 }
 
 /* Before a team's upgrade, copies get no provenance. Their policy must then be a template. */
-static pl_err judge_policy(enum pl_tri *out, const struct inquiry *q, struct pl_span answer)
+static pl_err judge_policy(enum pl_tri *out, struct inquiry *q, struct pl_span answer)
 {
     const struct pl_anchor *anchor = q->hsm->anchor;
     uint8_t digest[PL_SHA256_BYTES];
@@ -77,17 +80,42 @@ static pl_err ask(struct inquiry *q, uint64_t *holders, const char *path, judge_
     return PL_OK;
 }
 
-static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const char *key)
+static pl_err ask_provenance(struct inquiry *q, uint64_t *out_undecided,
+                             const struct pl_descriptor *d)
 {
     const size_t n = d->m.vaults.n;
     PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
-    uint64_t holders = pl_first_vaults(n);
+    *out_undecided = pl_first_vaults(n);
     q->holder = calloc(n, sizeof(*q->holder));
     PL_REQUIRE(q->holder, NO_MEMORY);
     PL_TRY(pl_crypto_new(&q->crypto));
     for (size_t i = 0; i < n; i++)
         pl_hsm_locate(&q->holder[i], q->hsm, d, i);
-    PL_TRY(ask(q, &holders, "?provenance", judge_provenance));
+    return ask(q, out_undecided, "?provenance", judge_provenance);
+}
+
+/* The application's other machines take this name for their own key, if there is one. */
+static pl_err check_unshadowed(struct inquiry *q, const struct pl_descriptor *d, const char *name)
+{
+    struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char stored[PL_HSM_NAME_MAX + 1];
+    uint64_t holders;
+    PL_TRY(ask_provenance(q, &holders, d));
+    if (!pl_app_name_join(stored, pl_span_str(q->application), name))
+        return PL_OK;
+    const pl_err e = pl_sync_fetch(&own, q->hsm, stored);
+    if (e != PL_OK)
+        return pl_err_code(e) == PL_E_NAME_UNKNOWN ? PL_OK : e;
+    return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
+                          "a member's key has this name too; call the application's own %s/%s, or "
+                          "create it on this machine",
+                          q->application, name);
+}
+
+static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const char *key)
+{
+    uint64_t holders;
+    PL_TRY(ask_provenance(q, &holders, d));
     PL_TRY(holders ? ask(q, &holders, "/policy", judge_policy) : PL_OK);
     if (q->foreign)
         return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
@@ -95,7 +123,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
                               "quorum frees the name with `pleiad key destroy`",
                               q->application, key, q->application);
     /* A typed key has one handle. Shares have their own, so the rest must not make up a secret. */
-    const size_t rest = n - (size_t)__builtin_popcountll(q->confirmed);
+    const size_t rest = d->m.vaults.n - (size_t)__builtin_popcountll(q->confirmed);
     if (q->confirmed && (d->type != PL_KEY_RAW_SHARE || rest < d->m.k))
         return PL_OK;
     return pl_hsm_explain(q->failure,
@@ -110,15 +138,17 @@ pl_err pl_application_check_key(struct pl_hsm *hsm, const char *name, struct pl_
     struct inquiry q PL_CLEANUP(inquiry_free) = {.hsm = hsm};
     struct pl_span application;
     const char *key = pl_app_name_split(&application, name);
-    const bool inquires = key && pl_is_application(hsm->app, hsm->anchor);
+    const bool inquires = pl_is_application(hsm->app, hsm->anchor);
     const pl_err e = pl_descriptor_read(&d, NULL, descriptor);
     if (e != PL_OK) /* any other caller finds that out when it opens the key */
-        return inquires ? e : PL_OK;
+        return key && inquires ? e : PL_OK;
     if ((key || pl_app_name_split(NULL, d.m.name)) && strcmp(d.m.name, name) != 0)
         return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY), "the record of %s describes %s", name,
                               d.m.name);
     if (!inquires)
         return PL_OK;
+    if (!key)
+        return check_unshadowed(&q, &d, name);
     memcpy(q.application, application.p, application.n);
     return inquire(&q, &d, key);
 }

@@ -3,6 +3,7 @@
 
 usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0, which then plays the application.
 """
+import glob
 import os
 import shutil
 import signal
@@ -14,6 +15,7 @@ from reference import ANCHOR, APP, HOME, PLEIAD, Build, Reference, end, ok, play
 from world import must
 
 V2 = Build('v2')
+LEASE_S = 61
 
 
 class Team(Reference):
@@ -129,6 +131,12 @@ def run_until(team, file, *args):
     return process
 
 
+def kill_at(team, file, *args):
+    if process := run_until(team, file, *args):
+        os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
 def races(team):
     for suffix in 'next.journal', 'next.new', 'next':
         for then in signal.SIGCONT, signal.SIGKILL:
@@ -155,10 +163,7 @@ def interrupted(team):
     for suffix, resumes in ('key', False), ('key.new', True), ('key.new', False):
         name = team.new_name('token')
         split = 'key', 'split', '--grant', policy('secret'), '--name', name, '--generate=16'
-        process = run_until(team, f'{team.folder(APP)}/keys/{name}.{suffix}', *split)
-        if process:
-            os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
+        kill_at(team, f'{team.folder(APP)}/keys/{name}.{suffix}', *split)
         if resumes:
             team.at(APP, *split)
         used = team.at(APP, 'key', 'recover', '--key', name).stdout
@@ -168,6 +173,31 @@ def interrupted(team):
         found = {team.does(APP, 'key', 'recover', '--key', name, *where) for where in ([], ['--dir=second'])}
         ok(f'two machines have one secret after a kill at {suffix}' + ' and a restart' * resumes,
            len((found | {used}) - {''}) == 1 and 'FILE_EXISTS' not in again.stderr, said(again))
+
+
+def interrupted_reshares(team):
+    restrictions = {'frozen': ('key', 'freeze'), 'retired': ('profile', 'retire', '--yes', 'billing-v1')}
+    for name in *restrictions, 'resumed':
+        file = f'{team.folder(APP)}/keys/{name}.key'
+        team.does(APP, 'key', 'split', '--grant', policy('secret'), '--name', name, input='text')
+        kill_at(team, file + '.next' + '.new' * (name == 'resumed'), 'key', 'reshare', '--key', name)
+        write(name + '.next', read(file + '.next' * os.path.exists(file + '.next')))
+    succeeds('a reshare that was killed before the activation is repeated', team.at(APP, 'key', 'reshare', '--key=resumed'),
+             team.does(APP, 'key', 'recover', '--key=resumed') == 'text', not glob.glob(file + '.claimed-*'))
+    time.sleep(LEASE_S)
+    for name, command in restrictions.items():
+        succeeds(f"a killed reshare's shares are {name} too", team.at('ann', *command, '--key', 'secret/' + name),
+                 team.at(APP, 'key', 'recover', '--key=/dev/stdin', input=read(name + '.next')).returncode)
+
+
+def false_successor(team):
+    team.does(APP, 'key', 'split', '--grant', policy('secret'), '--name=real', '--descriptor=real.key', input='text')
+    label = next(item['name'] for item in team.status()['items'] if '/real' in item['name'])
+    team.does('cy', 'key', 'split', '--name=real', '--descriptor=false.key', input='other')
+    team.does('cy', 'key', 'reshare', '--key=false.key')
+    team.does('cy', 'key', 'track', 'false.key', '--name', label)
+    names = [item['name'] for item in team.status()['items']]
+    ok("an administrator's secret does not replace an application's", not {label, label + '@0'} & set(names), names)
 
 
 def require_tracking(team, name):
@@ -197,11 +227,9 @@ def released(team, program):
 
 def test():
     team = Team()
-    parts = {part.__name__: part
-             for part in (restrictions, leftovers, races, interrupted, templates, secrets, unrecorded)}
     for argument in sys.argv[1:]:
-        if argument in parts:
-            parts[argument](team)
+        if argument.isidentifier():
+            globals()[argument](team)
         else:
             released(team, os.path.realpath(argument))
 

@@ -119,6 +119,17 @@ def separation(team):
         ok('and keeps no descriptor of it', not os.path.exists(f'one/keys/{name}.key'))
 
 
+def namesakes(team):
+    generate = 'key', 'create', '--type=p256', '--policy', policy('signing')
+    team.does('cy', *generate, '--name=app.signing..weak', '--threshold=1', '--replicas=1')
+    for words, *options in ['lower threshold', '--threshold=2'], ['single copy']:
+        refused(f"an application refuses an administrator's key with a {words}",
+                create(team, 'one', 'weak', 'p256', 'signing', *options), words)
+    team.does('cy', *generate, '--name=invoices')
+    refused("a new machine does not take a member's key for the application's",
+            team.at(APP, 'key', 'public', '--key=invoices', '--dir', machine('new')), 'signing/invoices')
+
+
 def second_name(team):
     team.does('ann', 'team', 'add', '--policy', policy('encryption'), 'second', *team.quorum())
     done = create(team, 'late', 'orders', 'aes256_gcm', 'encryption', '--descriptor=again.key')
@@ -182,7 +193,7 @@ def maintained(team):
 def test():
     team = Reference()
     racing(team)
-    long = library, maintained, administrators, separation, second_name, faulty_application
+    long = library, maintained, administrators, separation, second_name, faulty_application, namesakes
     for part in long if '--long' in sys.argv else (refusals,):
         part(team)
 
