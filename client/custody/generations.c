@@ -1,5 +1,6 @@
 #include "client/custody/generations.h"
 #include "client/store/kv_names.h"
+#include "pleiad/changes.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -34,6 +35,62 @@ static pl_err take_inventory(struct pl_health **out, const struct pl_run *run)
         PL_TRY(pl_hsm_borrow(&listed, run->hsm->app, run->anchor, place,
                              pl_anchor_places(run->anchor, place)));
     return pl_inventory_of_keys(out, listed ? listed : run->hsm, 0);
+}
+
+/* ---- One inventory for many keys ------------------------------------------------------------- */
+
+static _Thread_local struct {
+    const struct pl_hsm *hsm;
+    struct pl_health *inventory; /* NULL until a key needs it */
+} batch;
+
+void pl_restrictions_begin(const struct pl_hsm *hsm) { batch.hsm = hsm; }
+
+/* *out is the batch's inventory, or else a new one that the caller frees through *own. */
+static pl_err get_inventory(const struct pl_health **out, struct pl_health **own,
+                            const struct pl_run *run)
+{
+    struct pl_health **h = batch.hsm == run->hsm && run->places ? &batch.inventory : own;
+    PL_TRY(*h ? PL_OK : take_inventory(h, run));
+    *out = *h;
+    return PL_OK;
+}
+
+static bool is_new_generation(const struct pl_health *before, const struct pl_health_entry *e)
+{
+    return e->label && e->lineage.generation && !pl_health_tracked(before, e->source);
+}
+
+static pl_err has_new_shares(bool *out, const struct pl_health *before, const struct pl_health *now)
+{
+    *out = now->summary.members != before->summary.members;
+    for (size_t i = 0; i < now->entries; i++)
+        *out |= is_new_generation(before, now->entry[i]);
+    for (const struct pl_health_entry *e = now->obsolete; e; e = e->next)
+        *out |= is_new_generation(before, e);
+    for (size_t i = 0; !*out && i < now->summary.members; i++)
+        PL_EACH_HELD(held, now->vault[i]) {
+            struct pl_held *known;
+            if (held->explained || !held->live || !held->item)
+                continue;
+            PL_TRY(pl_held_find(&known, before, before->vault[i], held->item->handle));
+            *out |= !known || !known->live;
+        }
+    return PL_OK;
+}
+
+pl_err pl_restrictions_end(struct pl_hsm *hsm)
+{
+    struct pl_health *before PL_CLEANUP(pl_health_cleanup) = batch.inventory;
+    struct pl_health *now PL_CLEANUP(pl_health_cleanup) = NULL;
+    bool changed;
+    memset(&batch, 0, sizeof(batch));
+    if (!before)
+        return PL_OK;
+    PL_TRY(pl_inventory_of_keys(&now, hsm, 0));
+    PL_TRY(has_new_shares(&changed, before, now));
+    return pl_hsm_explain(changed ? PL_FAIL(KEYS_SOME) : PL_OK,
+                          "new shares have appeared meanwhile; repeat the command");
 }
 
 /* ---- One generation -------------------------------------------------------------------------- */
@@ -205,8 +262,9 @@ static pl_err reach_entry(struct reach *r, const struct pl_health_entry *e)
 
 static pl_err reach_all(struct reach *r)
 {
-    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    PL_TRY(take_inventory(&h, r->c->run));
+    struct pl_health *taken PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_health *h;
+    PL_TRY(get_inventory(&h, &taken, r->c->run));
     r->own = pl_health_entry_for(h, &r->c->stored.d);
     r->knows_first = pl_entry_origin(&r->own) != NULL;
     r->generations = 0;
@@ -280,8 +338,9 @@ pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl
 
 pl_err pl_generations_require_current(struct pl_custody *c)
 {
-    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    if (!is_outside(c) || !may_list(c->run) || take_inventory(&h, c->run) != PL_OK)
+    struct pl_health *taken PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_health *h;
+    if (!is_outside(c) || !may_list(c->run) || get_inventory(&h, &taken, c->run) != PL_OK)
         return PL_OK;
     const struct pl_health_entry own = pl_health_entry_for(h, &c->stored.d);
     if (!own.reshared)

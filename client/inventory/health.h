@@ -349,6 +349,8 @@ PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_e
 /* Once the items are assessed: marks the former generations of tracked descriptors, moves the
  * obsolete ones aside, and sorts the items by name. */
 void pl_health_arrange(struct pl_health *h);
+/* The entry of the tracked record with this name, even an obsolete one. NULL if there is none. */
+const struct pl_health_entry *pl_health_tracked(const struct pl_health *h, const char *name);
 /* An entry without copies for comparing a descriptor, with its label and history if it is tracked.
  */
 struct pl_health_entry pl_health_entry_for(const struct pl_health *h,

@@ -195,15 +195,15 @@ bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_e
             e->lineage.generation < later->lineage.generation);
 }
 
-static void take_record(struct pl_health_entry *own, const struct pl_health_entry *e,
-                        const char *name)
+const struct pl_health_entry *pl_health_tracked(const struct pl_health *h, const char *name)
 {
-    if (!e->label || strcmp(e->source, name) != 0)
-        return;
-    own->label = e->label;
-    own->history = e->history;
-    own->reshared = e->reshared;
-    own->key.name = e->key.name;
+    for (const struct pl_health_entry *e = h->obsolete; e; e = e->next)
+        if (e->label && strcmp(e->source, name) == 0)
+            return e;
+    for (size_t i = 0; i < h->entries; i++)
+        if (h->entry[i]->label && strcmp(h->entry[i]->source, name) == 0)
+            return h->entry[i];
+    return NULL;
 }
 
 struct pl_health_entry pl_health_entry_for(const struct pl_health *h, const struct pl_descriptor *d)
@@ -213,9 +213,12 @@ struct pl_health_entry pl_health_entry_for(const struct pl_health *h, const stru
         .key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK};
     char name[PL_HSM_NAME_MAX + 1];
     pl_tracked_name(name, d);
-    for (size_t i = 0; i < h->entries; i++)
-        take_record(&own, h->entry[i], name);
-    for (const struct pl_health_entry *e = h->obsolete; e; e = e->next)
-        take_record(&own, e, name);
+    const struct pl_health_entry *e = pl_health_tracked(h, name);
+    if (e) {
+        own.label = e->label;
+        own.history = e->history;
+        own.reshared = e->reshared;
+        own.key.name = e->key.name;
+    }
     return own;
 }

@@ -29,6 +29,13 @@ struct pl_changes {
  * with TEAM_MEMBER unless `hsm` is a member's, and with a vault's error if none answers. */
 PL_API_CHECKED pl_err pl_hsm_changes(struct pl_changes *out, struct pl_hsm *hsm);
 
+/* Restricting a team's disk takes an inventory, to find its other generations. Between these calls,
+ * the restrictions that this thread makes through `hsm` share one. They count as complete only if
+ * pl_restrictions_end() succeeds. That blocks, and fails with KEYS_SOME if a reshare may have
+ * happened meanwhile. The calls do not nest. */
+PL_API void pl_restrictions_begin(const struct pl_hsm *hsm);
+PL_API_CHECKED pl_err pl_restrictions_end(struct pl_hsm *hsm);
+
 #ifdef __cplusplus
 }
 #endif

@@ -158,6 +158,26 @@ def races(team):
                      all(item['verdict'] == 'suspended' for item in status['items'] if 'race' in item['name']))
 
 
+def overtaken(team):
+    """A freeze of many disks is stopped after it has taken its inventory, and its last disk is reshared."""
+    for name in 'many1', 'many2', 'many3', 'many4':
+        team.format(name)
+    freeze = 'key', 'freeze', '--yes', *(f'--key=disk/many{i}' for i in (1, 2, 3, 4))
+    process = subprocess.Popen([PLEIAD, *freeze, '--dir', HOME], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+    while process.poll() is None:
+        process.send_signal(signal.SIGSTOP)
+        if not team.opens('many2.img'):
+            break
+        process.send_signal(signal.SIGCONT)
+        time.sleep(0.02)
+    reshared = team.at(APP, 'luks', 'reshare', 'many4.img').returncode == 0
+    process.send_signal(signal.SIGCONT)
+    errors = process.communicate()[1]
+    ok('a freeze of many disks notices a reshare' + ' # SKIP the freeze came first' * (not reshared),
+       not reshared or process.returncode and b'new shares have appeared' in errors, errors)
+    succeeds('and reaches it when it is repeated', team.at('ann', *freeze), not team.opens('many4.img'))
+
+
 def interrupted(team):
     shutil.copytree(HOME + '/authority', 'second/authority')
     for suffix, resumes in ('key', False), ('key.new', True), ('key.new', False):

@@ -1,4 +1,5 @@
 #include "tools/custody/each_key.h"
+#include "pleiad/changes.h"
 #include "pleiad/team.h"
 #include "tools/cli/tracked.h"
 #include "tools/custody/custody.h"
@@ -414,6 +415,7 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
 {
     const size_t total = tool_each_count(e, from);
     size_t done = 0;
+    pl_restrictions_begin(total > 1 ? e->use.hsm : NULL);
     for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
         struct pl_admin *admin;
         if (key->outcome != from)
@@ -430,6 +432,11 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
         pl_admin_close(admin);
     }
     tool_progress_end(e->t);
+    const pl_err missed = pl_restrictions_end(e->use.hsm);
+    if (missed != PL_OK) {
+        (void)tool_use_fail(e->t, "a generation of a disk may have been missed", missed);
+        e->incomplete = true;
+    }
 }
 
 /* ---- Output ---------------------------------------------------------------------------------- */
