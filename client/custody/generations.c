@@ -1,4 +1,5 @@
 #include "client/custody/generations.h"
+#include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "pleiad/changes.h"
 
@@ -210,6 +211,7 @@ struct reach {
     struct pl_custody *c;
     enum pl_action_kind change;
     struct pl_health_entry own;
+    bool named; /* it has a record of its own */
     bool knows_first;
     size_t generations; /* the others that the last pass has found */
     pl_err outcome;     /* the first failure, with its detail */
@@ -246,9 +248,10 @@ static pl_err reach_entry(struct reach *r, const struct pl_health_entry *e)
 {
     struct pl_custody g PL_CLEANUP(pl_custody_close) = {0};
     if (!e->key.outside)
-        return require_unnamed(r, e);
-    if (!pl_entries_share_secret(e, &r->own) ||
-        pl_kinship(&e->lineage, &r->own.lineage) == PL_KIN_SAME)
+        return r->named ? PL_OK : require_unnamed(r, e);
+    const enum pl_kinship kin = pl_kinship(&e->lineage, &r->own.lineage);
+    if (kin == PL_KIN_SAME ||
+        !(r->named ? kin != PL_KIN_NONE : pl_entries_share_secret(e, &r->own)))
         return PL_OK;
     const bool earlier = pl_entry_precedes(e, &r->own);
     r->generations++;
@@ -266,7 +269,7 @@ static pl_err reach_all(struct reach *r)
     const struct pl_health *h;
     PL_TRY(get_inventory(&h, &taken, r->c->run));
     r->own = pl_health_entry_for(h, &r->c->stored.d);
-    r->knows_first = pl_entry_origin(&r->own) != NULL;
+    r->knows_first = r->named || pl_entry_origin(&r->own) != NULL;
     r->generations = 0;
     for (size_t i = 0; i < h->entries; i++)
         note(r, reach_entry(r, h->entry[i]));
@@ -317,17 +320,19 @@ pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl
 {
     struct reach r = {.c = c, .change = change, .outcome = so_far};
     (void)snprintf(r.detail, sizeof(r.detail), "%s", pl_hsm_detail());
-    if (!is_outside(c)) {
-        if (has_generations(c))
-            note(&r, pl_store_leftovers(&c->run->files, c->path, reach_former, &r));
-    } else if (may_list(c->run)) {
+    const bool outside = is_outside(c);
+    r.named = !outside && has_generations(c);
+    if (r.named)
+        note(&r, pl_store_leftovers(&c->run->files, c->path, reach_former, &r));
+    /* An application of release 0.2.0 reshares even a named secret without writing its record. */
+    if ((outside || (r.named && pl_app_name_split(NULL, c->name))) && may_list(c->run)) {
         /* Until another generation was frozen, it could be reshared in its turn. */
         size_t known;
         do {
             known = r.generations;
             note(&r, reach_all(&r));
         } while (r.generations != known && r.outcome == PL_OK);
-    } else if (!*r.detail) {
+    } else if (outside && !*r.detail) {
         (void)snprintf(r.detail, sizeof(r.detail),
                        "the team's records could not be asked for a further copy; if the key was "
                        "ever reshared, have an administrator repeat the command");

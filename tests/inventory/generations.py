@@ -243,6 +243,17 @@ def released(team, program):
     must('cp', '--sparse=always', 'g.img', 'g.old')
     must(*team.command(program, 'luks', 'reshare', '--grant', 'old.json', 'g.img'))
     require_tracking(team, 'g')
+    write('both.json', team.does('ann', 'policy', 'new', 'secret', '--app=old=old.profile',
+                                 f'--app=new={HOME}/app/billing.profile'))
+    team.does('ann', 'team', 'add', '--policy', 'both.json', 'both', *team.quorum())
+    team.does(APP, 'key', 'split', '--name=h', '--grant', 'both.json', input='text')
+    team.does(APP, 'key', 'recover', '--key=both/h')  # the folder is now a cache of records
+    must(*team.command(program, 'key', 'reshare', '--grant', 'both.json', '--key', 'h'))
+    freeze = 'key', 'freeze', '--key', 'both/h'
+    fails('so does that of a named secret', team.at('ann', *freeze), 'may be generation 1')
+    team.does('ann', 'key', 'track', write('h.key', read(team.folder(APP) + '/keys/h.key')))
+    succeeds('until they are tracked', team.at('ann', *freeze),
+             team.does('ann', 'key', 'status', '--key', './h.key').count('frozen') == 4)
 
 
 def test():

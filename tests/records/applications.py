@@ -120,11 +120,11 @@ def separation(team):
 
 
 def namesakes(team):
-    generate = 'key', 'create', '--type=p256', '--policy', policy('signing')
+    generate = 'key', 'create', '--type=ed25519', '--policy', policy('signing')
     team.does('cy', *generate, '--name=app.signing..weak', '--threshold=1', '--replicas=1')
     for words, *options in ['lower threshold', '--threshold=2'], ['single copy']:
         refused(f"an application refuses an administrator's key with a {words}",
-                create(team, 'one', 'weak', 'p256', 'signing', *options), words)
+                create(team, 'one', 'weak', 'ed25519', 'signing', *options), words)
     team.does('cy', *generate, '--name=invoices')
     refused("a new machine does not take a member's key for the application's",
             team.at(APP, 'key', 'public', '--key=invoices', '--dir', machine('new')), 'signing/invoices')
