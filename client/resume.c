@@ -181,6 +181,17 @@ static pl_err check_same(struct pl_app *app, const struct pl_split_order *o, con
     return pl_err_code(e) == PL_E_ANCHOR_KEY ? PL_FAIL(SPLIT_OTHER) : e;
 }
 
+/* The descriptor was renamed, and nothing else was left to do. */
+static pl_err tidy_up(struct pl_app *app, const struct pl_split_order *o,
+                      const struct pl_split_files *f)
+{
+    PL_TRY(check_ours(app, f, f->final));
+    if (!o->anew)
+        PL_TRY(check_same(app, o, f->final));
+    unlink(f->fresh); /* a file system that cannot rename so had both names for a moment */
+    return pl_split_forget(f);
+}
+
 /* An application's named secret, whose record may have got a descriptor since the interruption. */
 struct naming {
     struct pl_acting as;
@@ -223,13 +234,9 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
     PL_TRY(claim_again(&n, app, *order));
     const bool final = pl_file_there(f->final);
     if (final && n.sync.record && check_ours(app, f, f->final) != PL_OK) {
-        back = true;    /* another machine has created it */
-    } else if (final) { /* renamed, and nothing else was left to do */
-        PL_TRY(check_ours(app, f, f->final));
-        if (!order->anew)
-            PL_TRY(check_same(app, order, f->final));
-        unlink(f->fresh); /* a file system that cannot rename so had both names for a moment */
-        PL_TRY(pl_split_forget(f));
+        back = true; /* another machine has created it */
+    } else if (final) {
+        PL_TRY(tidy_up(app, order, f));
         *out = PL_RESUMED_DONE;
         return PL_OK;
     }
