@@ -1,6 +1,7 @@
 /* Keys out of a copy of another vault's directory. They come frozen: what the copy missed since, an
  * owner who is none any more among it, is not known here, so whoever may unfreeze decides. */
 #include "vault/backup_internal.h"
+#include "policy/unlock.h"
 #include "vault/unlock.h"
 
 #include <string.h>
@@ -10,6 +11,8 @@
 static pl_err allowed(const struct pl_vault *v, struct pl_crypto *c, const struct pl_restore *r)
 {
     PL_REQUIRE(v->config, UNBORN);
+    /* A quorum can learn an unlockable vault's root, and so forge its log. */
+    PL_REQUIRE(!pl_operator_unlocks(r->from->self.operator_id), BACKUP_AUTHORITY);
     const bool again = r->said && memcmp(r->said->root, v->config->root, 32) == 0;
     const struct pl_config *said = again ? r->said : v->config;
     const struct pl_config_backup *b =

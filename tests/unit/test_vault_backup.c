@@ -1,5 +1,6 @@
 /* Keys out of a copy of another vault's directory: which come, as what, and once. */
 #include "vault_world.h"
+#include "policy/unlock.h"
 #include "vault/internal.h"
 
 #include <stdio.h>
@@ -139,6 +140,17 @@ TEST(every_version_of_a_typed_key_comes_along)
         CHECK_OK(ask(&new, &owner, key, "/unfreeze"));
     }
     comes_back();
+    close_both();
+}
+
+TEST(the_directory_of_an_unlockable_vault_is_refused)
+{
+    open_old();
+    new_key(5, RECOVERABLE("true"));
+    open_new("pleiad", NAMED, old.entries);
+    CHECK_OK(pl_unlock_operator(old.c, old.vault->self.operator_id, old.self.operator_id));
+    CHECK_ERR(restore(old.entries), BACKUP_AUTHORITY);
+    CHECK(new.vault->records.n == 0);
     close_both();
 }
 
