@@ -173,6 +173,12 @@ def sealed():
     done = team.replace([third], [successor])
     ok('one owner who has not agreed stops the next replacement',
        done.returncode == 1 and '1 of these keys' in done.stderr and 'strand' in done.stderr, said(done))
+    bob.decides('--policy', template)
+    _, request = team.approval('ann', 'constellation', 'add', '--yes', successor.endpoint, '--replace', third.endpoint)
+    bob.decides('--policy', team.first)
+    done = team.at('ann', 'team', 'apply', request)
+    ok('and so does one who withdraws while the request waits',
+       done.returncode == 1 and '1 of these keys' in done.stderr and 'strand' in done.stderr, said(done))
     third.kill()
     done = team.replace([third], [successor])
     ok('but not that of a dead host', done.returncode == 0 and '1 of these keys' in done.stderr, said(done))

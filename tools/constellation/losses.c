@@ -393,6 +393,46 @@ int losses_check_retirement(const struct constellation *c)
 
 static void free_constellation(struct constellation **c) { free(*c); }
 
+static bool has_data_owners(const struct pl_health *health)
+{
+    const struct pl_key_health *item;
+    for (size_t i = 0; health && (item = pl_health_key(health, i)); i++)
+        if (pl_inventory_owners(item).count)
+            return true;
+    return false;
+}
+
+/* A vault that shows no evidence counts only for owners who follow the roster. */
+static void add_joining(struct constellation *c, struct pl_span vaults)
+{
+    struct pl_span item;
+    struct pl_json j;
+    pl_json_init(&j, vaults);
+    for (pl_json_array(&j);
+         c->r.members < MEMBERS_MAX && pl_json_item(&j) && pl_json_raw(&j, &item);) {
+        struct member *m = &c->r.member[c->r.members];
+        tool_json_text(m->id, sizeof(m->id), item, "vault_id");
+        if (pl_span_contains(tool_roster_field(&c->team, "vaults"), m->id))
+            continue;
+        tool_json_text(m->endpoint, sizeof(m->endpoint), item, "endpoint");
+        if (member_inspect(m, c->team.app, true) != PL_OK || !pl_span_contains(item, m->id))
+            *m->evidence = '\0';
+        m->joins = true;
+        c->r.members++;
+    }
+}
+
+/* Owners may have enrolled, or withdrawn their consent, since the request was made. */
+static int recheck_owners(struct constellation *c, const struct survey *s, struct pl_span next)
+{
+    for (struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        const struct pl_inventory_vault *v = find_vault(s, m);
+        m->retires = v && v->listed;
+    }
+    add_joining(c, pl_json_member(next, "vaults"));
+    return check_owners(s);
+}
+
 int tool_check_losses(struct tool *t, const struct tool_team *team,
                       const struct pl_approval *request)
 {
@@ -422,6 +462,8 @@ int tool_check_losses(struct tool *t, const struct tool_team *team,
     }
     if (e != PL_OK)
         return without_inventory(c, e);
-    const int code = c->r.members ? check(&s, false) : -1;
+    int code = c->r.members ? check(&s, false) : -1;
+    if (code < 0 && has_data_owners(s.health))
+        code = recheck_owners(c, &s, next);
     return code < 0 ? conclude(&s, false) : code;
 }
