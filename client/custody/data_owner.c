@@ -131,7 +131,7 @@ pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults *v,
     return pl_owned_first_error(&copies->round, ~*holders);
 }
 
-/* ---- Finding a key by its id ----------------------------------------------------------------- */
+/* ---- Relaying -------------------------------------------------------------------------------- */
 
 static struct pl_owned_key without_handle(const uint8_t id[static 32])
 {
@@ -157,95 +157,87 @@ static uint64_t take_handle(struct pl_owned_key *key, const struct pl_round *r, 
     return pl_json_b64u_exact(&j, key->handle, sizeof(key->handle)) ? same : 0;
 }
 
-/* A key that was abandoned during its creation has fewer copies than the real one. */
-pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
-                     struct pl_owned_key *key)
+static pl_err first_objection(const struct pl_round *r)
 {
-    struct requests *q PL_CLEANUP(requests_free) = requests_new("GET", "");
-    struct pl_owned_key found = without_handle(key->id);
-    *out_holders = 0;
-    PL_REQUIRE(q, NO_MEMORY);
-    for (size_t i = 0; i < v->places; i++) {
-        q->replica[i] = pl_owned_replica(&found, &v->place[i]);
-        q->replica[i].grant = v->grant;
-    }
-    q->round.vaults = v->ready;
-    PL_TRY(pl_round_run(&q->round, v->hsm));
-    for (uint64_t left = ended_with(&q->round, PL_E_OK); left;) {
-        const uint64_t holders = take_handle(&found, &q->round, &left);
-        if (__builtin_popcountll(holders) > __builtin_popcountll(*out_holders)) {
-            *out_holders = holders;
-            *key = found;
-        }
-    }
-    return PL_OK;
+    return pl_owned_first_error(r, ended_with(r, PL_E_GRANT_OUTDATED) |
+                                       ended_with(r, PL_E_KEY_ACCEPT));
 }
-
-/* ---- Relaying -------------------------------------------------------------------------------- */
 
 /* A vault without the key denies the request. */
 static pl_err judge_relay(size_t *out_copies, const struct pl_round *r)
 {
     *out_copies = (size_t)__builtin_popcountll(ended_with(r, PL_E_OK));
-    PL_TRY(pl_owned_first_error(r, ended_with(r, PL_E_GRANT_OUTDATED) |
-                                       ended_with(r, PL_E_KEY_ACCEPT)));
+    PL_TRY(first_objection(r));
     const pl_err e = pl_owned_first_error(r, ~ended_with(r, PL_E_DENIED));
     if (e != PL_OK)
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu copies have the grant; %s: %s", *out_copies,
                               pl_hsm_detail(), pl_code_text(pl_err_code(e)));
-    return *out_copies ? PL_OK : pl_hsm_explain(PL_FAIL(DENIED), "no listed vault has this key");
+    return *out_copies ? PL_OK
+                       : pl_hsm_explain(PL_FAIL(DENIED),
+                                        "no listed vault has this key; if it was created and not "
+                                        "deleted, it is lost unless a backup has it");
 }
 
-/* A grant is public, and must also reach the vaults that it no longer accepts. */
+/* A grant is public, and must also reach the vaults that it no longer accepts. With `asked`, it
+ * skips those that were silent then. */
 static pl_err send_grant(struct requests **out, struct pl_hsm *hsm, const struct pl_owned_key *key,
-                         struct pl_span grant)
+                         struct pl_span grant, const struct pl_owned_vaults *asked)
 {
+    const size_t places = asked ? asked->places : hsm->places;
+    const struct pl_place *place = asked ? asked->place : hsm->place;
     struct requests *q = *out = requests_new("PUT", "/policy");
     PL_REQUIRE(q, NO_MEMORY);
     q->body[0] = pl_wr_heap(PL_NET_REQUEST_MAX);
     PL_TRY(pl_api_write_update(&q->body[0], &(struct pl_api_update){.policy = grant}));
     q->round.body = pl_wr_span(&q->body[0]);
-    for (size_t i = 0; i < hsm->places; i++)
-        add_request(q, i, pl_owned_replica(key, &hsm->place[i]));
+    for (size_t i = 0; i < places; i++)
+        add_request(q, i, pl_owned_replica(key, &place[i]));
+    if (asked)
+        q->round.vaults = asked->ready | ended_with(&asked->offers, PL_E_GRANT_VAULT);
     return pl_round_run(&q->round, hsm);
 }
 
-/* A vault that lacked the key is asked again, since a repair may have copied it there before its
- * source got the grant. */
+/* A repair may have copied the key before its source got the grant, so the vaults that lacked it
+ * are asked again until no further copy appears. Adds to *copies. */
+static pl_err relay_by_handle(size_t *copies, struct pl_hsm *hsm, const struct pl_owned_key *key,
+                              struct pl_span grant)
+{
+    struct requests *q PL_CLEANUP(requests_free) = NULL;
+    size_t reached;
+    PL_TRY(send_grant(&q, hsm, key, grant, NULL));
+    while (q->round.vaults != ended_with(&q->round, PL_E_DENIED)) {
+        q->round.vaults = ended_with(&q->round, PL_E_DENIED);
+        PL_TRY(pl_round_run(&q->round, hsm));
+    }
+    const pl_err e = judge_relay(&reached, &q->round);
+    *copies += reached;
+    return e;
+}
+
+/* The caller's handle is not trusted. Each vault resolves the id to a handle, and the grant then
+ * goes to every copy of each. */
 pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm, const struct pl_owned_key *key,
                       struct pl_span grant)
 {
     struct requests *q PL_CLEANUP(requests_free) = NULL;
+    struct pl_owned_key found = without_handle(key->id);
+    bool reached = memcmp(&found, key, sizeof(found)) == 0;
     *out_copies = 0;
-    PL_TRY(send_grant(&q, hsm, key, grant));
-    q->round.vaults = ended_with(&q->round, PL_E_DENIED);
-    PL_TRY(pl_round_run(&q->round, hsm));
-    return judge_relay(out_copies, &q->round);
-}
-
-/* Each vault resolves the id to one handle, and the grant then goes to every copy of each. */
-static pl_err relay_by_id(size_t *out_copies, struct pl_hsm *hsm, const struct pl_data_grant *g)
-{
-    struct requests *q PL_CLEANUP(requests_free) = NULL;
-    struct pl_owned_key key = without_handle(g->terms->key_id);
-    PL_TRY(send_grant(&q, hsm, &key, pl_policy_text(g->policy)));
+    PL_TRY(send_grant(&q, hsm, &found, grant, NULL));
     PL_TRY(judge_relay(out_copies, &q->round));
     *out_copies = 0;
     for (uint64_t left = ended_with(&q->round, PL_E_OK); left;) {
-        size_t copies;
-        PL_REQUIRE(take_handle(&key, &q->round, &left), VAULT_ANSWER);
-        const pl_err e = pl_owned_relay(&copies, hsm, &key, pl_policy_text(g->policy));
-        *out_copies += copies;
-        PL_TRY(e);
+        PL_REQUIRE(take_handle(&found, &q->round, &left), VAULT_ANSWER);
+        PL_TRY(relay_by_handle(out_copies, hsm, &found, grant));
+        reached |= memcmp(&found, key, sizeof(found)) == 0;
     }
-    return PL_OK;
+    return reached ? PL_OK : relay_by_handle(out_copies, hsm, key, grant);
 }
 
 pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_bytes descriptor,
                            size_t *out_copies)
 {
     struct pl_data_grant g PL_CLEANUP(pl_data_grant_free) = {0};
-    struct pl_owned_key key;
     *out_copies = 0;
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
@@ -253,8 +245,54 @@ pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_
     PL_TRY(pl_data_grant_check_team(&g, hsm));
     pl_hsm_refresh_urgently(hsm);
     pl_hsm_enter();
-    if (!descriptor.n)
-        return relay_by_id(out_copies, hsm, &g);
-    PL_TRY(pl_owned_descriptor_read(&key, NULL, &g, pl_span_of(descriptor), NULL, 0));
+    struct pl_owned_key key = without_handle(g.terms->key_id);
+    if (descriptor.n)
+        PL_TRY(pl_owned_descriptor_read(&key, NULL, &g, pl_span_of(descriptor), NULL, 0));
     return pl_owned_relay(out_copies, hsm, &key, pl_policy_text(g.policy));
+}
+
+/* ---- Finding a key by its id ----------------------------------------------------------------- */
+
+/* An interrupted creation may have left a second key, which never had all its replicas. */
+static pl_err choose_key(uint64_t *out_holders, struct pl_owned_key *key, const struct pl_round *r,
+                         uint64_t vaults, size_t replicas)
+{
+    struct pl_owned_key found = *key;
+    size_t candidates = 0;
+    for (uint64_t left = vaults; left;) {
+        const uint64_t holders = take_handle(&found, r, &left);
+        if (holders == vaults || (size_t)__builtin_popcountll(holders) >= replicas) {
+            *out_holders = holders;
+            *key = found;
+            candidates++;
+        }
+    }
+    if (candidates == 1)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(GRANT_USED),
+                          "the vaults have several keys from this grant, and only the stored "
+                          "descriptor tells which one is in use");
+}
+
+/* Unlike a request to describe the key, a relay is answered even if the owner has since retired
+ * the caller's build. */
+pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
+                     struct pl_owned_key *key, size_t replicas)
+{
+    struct requests *q PL_CLEANUP(requests_free) = NULL;
+    const struct pl_owned_key sought = without_handle(key->id);
+    *out_holders = 0;
+    PL_TRY(send_grant(&q, v->hsm, &sought, pl_policy_text(v->grant), v));
+    PL_TRY(first_objection(&q->round));
+    const uint64_t holders = ended_with(&q->round, PL_E_OK);
+    if (holders & v->ready)
+        return choose_key(out_holders, key, &q->round, holders & v->ready, replicas);
+    PL_TRY(pl_owned_first_error(&v->offers, holders));
+    const size_t silent =
+        v->places - (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_DENIED));
+    if (silent < replicas)
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(REPLICA_FEW),
+        "the key may exist in the %zu vaults that did not answer, so none was created", silent);
 }

@@ -28,12 +28,13 @@ PL_CHECKED pl_err pl_owned_first_error(const struct pl_round *r, uint64_t vaults
 PL_CHECKED pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults *v,
                                 const struct pl_owned_key *key, size_t source, uint64_t targets);
 
-/* Sets the handle of the key with key->id, and *out_holders, which is 0 if no ready vault shows it
- * to the caller. */
+/* Relays v->grant, and sets the handle of the key with key->id and its ready holders. There are
+ * none if it does not exist. Fails if a copy has a newer grant, or if silent vaults could have all
+ * its replicas. */
 PL_CHECKED pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
-                                struct pl_owned_key *key);
+                                struct pl_owned_key *key, size_t replicas);
 
-/* pl_data_grant_apply() for the key with this handle. */
+/* pl_data_grant_apply() for this key, and for any other with its id. */
 PL_CHECKED pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm,
                                  const struct pl_owned_key *key, struct pl_span grant);
 

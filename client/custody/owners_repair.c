@@ -83,10 +83,18 @@ static pl_err copy(struct batch *b, const struct pl_owned *k)
     return pl_count_vaults(made) == c->lacking ? PL_OK : e;
 }
 
+/* The last copies of a key may have missed its deletion. The vaults that have destroyed theirs no
+ * longer list it, but refuse its earlier grants. */
+static pl_err check_undeleted(const struct pl_health *h, const struct pl_owned *k)
+{
+    const pl_err e = pl_count_vaults(k->is.current) <= k->cohort->lacking ? relay(h, k) : PL_OK;
+    return pl_err_code(e) == PL_E_GRANT_OUTDATED ? e : PL_OK;
+}
+
 static pl_err repair(struct batch *b, const struct pl_owned *k)
 {
     pl_hsm_enter();
-    PL_TRY(k->is.lagging ? relay(b->inventory, k) : PL_OK);
+    PL_TRY(k->is.lagging ? relay(b->inventory, k) : check_undeleted(b->inventory, k));
     return needs_copies(b, k) ? copy(b, k) : PL_OK;
 }
 

@@ -8,7 +8,7 @@
 
 enum { PROFILES_BYTES = 1 << 20 };
 
-_Static_assert(sizeof(struct pl_owned_state) == 128, "it must have no padding");
+_Static_assert(sizeof(struct pl_owned_state) == 136, "it must have no padding");
 
 /* ---- Keys ------------------------------------------------------------------------------------ */
 
@@ -118,20 +118,48 @@ static int by_state(const void *a, const void *b)
                   sizeof(struct pl_owned_state));
 }
 
+static int by_id(const void *a, const void *b)
+{
+    const struct pl_owned *x = *(struct pl_owned *const *)a, *y = *(struct pl_owned *const *)b;
+    return memcmp(x->key.id, y->key.id, sizeof(x->key.id));
+}
+
+/* A grant is for every key with its id, so a rival with an older one counts as a lagging copy. */
+static void note_rival(struct pl_owned *k, const struct pl_owned *rival)
+{
+    const uint64_t vaults = pl_owned_holders(&rival->is) & ~pl_owned_holders(&k->is);
+    k->is.rivals |= vaults;
+    k->is.lagging |= rival->rank < k->rank ? vaults : 0;
+}
+
+static void find_rivals(struct pl_owned **key, size_t n)
+{
+    qsort((void *)key, n, sizeof(struct pl_owned *), by_id);
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = i + 1; k < n && by_id((void *)&key[i], (void *)&key[k]) == 0; k++) {
+            note_rival(key[i], key[k]);
+            note_rival(key[k], key[i]);
+        }
+}
+
 static pl_err sort_keys(struct pl_health *h)
 {
     const uint8_t *digest;
     void *value;
+    size_t n = 0;
     h->owned.key =
         (struct pl_owned **)pl_health_alloc(h, h->owned.table->n * sizeof(struct pl_owned *));
     PL_REQUIRE(h->owned.key, NO_MEMORY);
     for (size_t part = 0; part < PL_MAP_PARTS; part++)
-        for (size_t at = 0; pl_map_next(h->owned.table, part, &at, &digest, &value);) {
-            struct pl_owned *k = *(struct pl_owned **)value;
-            PL_TRY(explain_digests(h, k));
-            if (k->is.state != PL_STATE_DELETED || k->is.lagging)
-                h->owned.key[h->owned.keys++] = k;
-        }
+        for (size_t at = 0; pl_map_next(h->owned.table, part, &at, &digest, &value);)
+            h->owned.key[n++] = *(struct pl_owned **)value;
+    find_rivals(h->owned.key, n);
+    for (size_t i = 0; i < n; i++) {
+        struct pl_owned *k = h->owned.key[i];
+        PL_TRY(explain_digests(h, k));
+        if (k->is.state != PL_STATE_DELETED || k->is.lagging)
+            h->owned.key[h->owned.keys++] = k;
+    }
     qsort((void *)h->owned.key, h->owned.keys, sizeof(struct pl_owned *), by_state);
     return PL_OK;
 }

@@ -24,9 +24,15 @@ struct pl_owned_state {
     } terms;
     uint64_t state;            /* of the newest grant, as an enum pl_state */
     uint64_t current, lagging; /* copies with that grant, and with another */
+    uint64_t rivals;           /* vaults that have another key from the same grant */
     uint64_t recoverable, backed_up;
     uint64_t unconfirmed, distrusted; /* frozen by a restore, and by a change of configuration */
 };
+
+static inline uint64_t pl_owned_holders(const struct pl_owned_state *is)
+{
+    return (is->current | is->lagging) & ~is->rivals;
+}
 
 struct pl_owned {
     struct pl_owned_state is;

@@ -304,13 +304,29 @@ static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const cha
                           key->name, date, *detail ? "; otherwise: " : "", detail);
 }
 
+/* No report names a data owner's key, and its name may also be that of one of the team's. */
+static pl_err explain_owned(pl_err e, const struct pl_hsm_key *key, const char *detail)
+{
+    if (pl_err_code(e) != PL_E_DENIED || !has_lost_its_vaults(key, false))
+        return e;
+    if (pl_hsm_awaits_restore(key->hsm))
+        return explain_awaited(e, key, detail);
+    return pl_hsm_explain(
+        e,
+        "the key's first vaults have left the team, and either it was lost with them or this "
+        "caller is refused; `pleiad grant apply` tells whether a copy remains (%.600s)",
+        detail);
+}
+
 pl_err pl_losses_explain_key(pl_err e, const struct pl_hsm_key *key)
 {
     const enum pl_code code = pl_err_code(e);
     char detail[PL_DETAIL_SIZE];
-    if (e == PL_OK || key->grant || !roster_of(key->hsm))
+    if (e == PL_OK || !roster_of(key->hsm))
         return e;
     (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (key->grant)
+        return explain_owned(e, key, detail);
     if (code == PL_E_KEY_VERSION || code == PL_E_BLOB_CONTEXT || code == PL_E_SIGNATURE) {
         const struct pl_losses *l = pl_losses_confirmed(key->hsm);
         const struct pl_api_loss_item *item = find(l, key->name, false, 0);

@@ -3,9 +3,9 @@
  * Every caller tries the vaults in the same order, and each vault takes one key from a grant. */
 #include "client/custody/data_owner.h"
 #include "client/custody/first_replicas.h"
+#include "pleiad/restore.h"
 #include "pleiad/sdk.h"
 
-#include <stdio.h>
 #include <string.h>
 
 struct creation {
@@ -103,20 +103,26 @@ static pl_err make_key(struct creation *c)
     return e == PL_OK ? add_replicas(c) : e;
 }
 
-/* Vaults log a search that finds nothing as a refusal, so the search comes second. */
-static pl_err make_or_find(struct creation *c)
+static pl_err complete_found(struct creation *c)
 {
-    char detail[PL_DETAIL_SIZE];
-    const pl_err e = make_key(c);
-    if (e == PL_OK)
-        return e;
-    (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    PL_TRY(pl_owned_find(&c->holders, &c->vaults, &c->key));
-    if (!c->holders)
-        return pl_hsm_explain(e, "%s", detail);
     c->source = (size_t)__builtin_ctzll(c->holders);
     c->untried = c->vaults.ready & ~c->holders;
     return add_replicas(c);
+}
+
+static pl_err find_or_make(struct creation *c)
+{
+    PL_TRY(pl_owned_find(&c->holders, &c->vaults, &c->key, c->wanted));
+    if (c->holders)
+        return complete_found(c);
+    if (pl_hsm_awaits_restore(c->vaults.hsm))
+        return pl_hsm_explain(PL_FAIL(RESTORE_AWAITED), "a backup may have this owner's key");
+    const pl_err e = make_key(c);
+    if (!exists_already(e))
+        return e;
+    /* Another machine was faster. */
+    PL_TRY(pl_owned_find(&c->holders, &c->vaults, &c->key, c->wanted));
+    return c->holders ? complete_found(c) : e;
 }
 
 static pl_err write_descriptor(struct pl_wr *out, const struct creation *c)
@@ -143,7 +149,7 @@ static pl_err create(struct pl_wr *out_descriptor, struct pl_hsm *hsm, struct pl
         pl_hsm_refresh_urgently(hsm);
         PL_TRY(ask_vaults(&c, hsm));
     }
-    PL_TRY(make_or_find(&c));
+    PL_TRY(find_or_make(&c));
     pl_hsm_enter();
     return write_descriptor(out_descriptor, &c);
 }

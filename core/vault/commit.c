@@ -286,6 +286,7 @@ static pl_err judge(struct pl_vault *v, struct pl_turn *t, uint64_t *index, uint
     if (t->answered)
         return decide_again(v, t, *index);
     PL_TRY(t->misfit);
+    PL_TRY(pl_owned_check_destroyed(v, t));
     if (is_done(t)) {
         t->answered = true;
         *index = done_by(t);

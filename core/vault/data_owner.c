@@ -128,6 +128,55 @@ pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env, const struc
     return pl_sha256(env->crypto, t->change.birth.sponsor, application, 2);
 }
 
+/* ---- Deletions ------------------------------------------------------------------------------- */
+
+/* A deletion spends all earlier grants of the key for ever. Its entry in v->spent ends at INT64_MAX
+ * less its serial. */
+void pl_owned_spend(struct pl_vault *v, const struct record *r)
+{
+    const struct pl_data_owner *grant = pl_record_grant(r);
+    if (grant && grant->state == PL_STATE_DELETED)
+        *(int64_t *)pl_map_put(&v->spent, grant->key_id) = INT64_MAX - (int64_t)grant->serial;
+}
+
+/* The serial of the last grant that deleted the key here, or 0. */
+static uint64_t deleted_by(const struct pl_vault *v, const uint8_t key_id[static 32])
+{
+    const int64_t *ends_s = pl_map_get(&v->spent, key_id);
+    return ends_s && *ends_s >= INT64_MAX - (int64_t)PL_U53_MAX ? (uint64_t)(INT64_MAX - *ends_s)
+                                                                : 0;
+}
+
+static pl_err refuse_deleted(struct pl_turn *t)
+{
+    return pl_turn_refuse(t, PL_FAIL(GRANT_OUTDATED),
+                          "its owner has deleted the key with a later grant, which `pleiad grant "
+                          "apply` brings to any remaining copy");
+}
+
+static void called_id(uint8_t out[static 2 * PL_HANDLE_BYTES], const struct pl_call *call)
+{
+    memcpy(out, call->owner, PL_HANDLE_BYTES);
+    memcpy(out + PL_HANDLE_BYTES, call->handle, PL_HANDLE_BYTES);
+}
+
+/* The serial is not verified, since it only chooses between two refusals. */
+pl_err pl_owned_check_destroyed(const struct pl_vault *v, struct pl_turn *t)
+{
+    uint8_t key_id[2 * PL_HANDLE_BYTES];
+    uint64_t serial;
+    if (t->record || t->call.op != PL_OP_UPDATE_POLICY || !t->call.has_owner)
+        return PL_OK;
+    called_id(key_id, &t->call);
+    const uint64_t deletion = deleted_by(v, key_id);
+    if (!deletion)
+        return PL_OK;
+    const struct pl_span terms =
+        pl_json_member(pl_json_member(t->call.body, "policy"), "data_owner");
+    PL_REQUIRE(pl_undecimal(&serial, pl_json_member(terms, "serial")) == PL_OK, DENIED);
+    return serial < deletion ? refuse_deleted(t) : PL_OK;
+}
+
 /* ---- One key for each grant ------------------------------------------------------------------ */
 
 void pl_owned_remember(struct pl_vault *v, const struct record *r)
@@ -150,22 +199,21 @@ void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call)
     uint8_t key_id[2 * PL_HANDLE_BYTES];
     if (!call->has_owner)
         return;
-    memcpy(key_id, call->owner, PL_HANDLE_BYTES);
-    memcpy(key_id + PL_HANDLE_BYTES, call->handle, PL_HANDLE_BYTES);
+    called_id(key_id, call);
     const uint8_t *handle = pl_map_get(&v->owned, key_id);
     if (handle)
         memcpy(call->handle, handle, PL_HANDLE_BYTES);
 }
 
-/* A vault that was cut off during a creation may have a key that nobody uses. That one must not
- * keep a repair from bringing the real one. */
-pl_err pl_owned_check_unique(const struct pl_vault *v, const struct pl_turn *t)
+/* A second key under one id would be hidden from a grant that is relayed by that id. */
+pl_err pl_owned_check_unique(const struct pl_vault *v, struct pl_turn *t)
 {
     const struct pl_data_owner *grant = pl_policy_data_owner(t->policy->policy);
     const bool creates = t->asked == PL_OP_CREATE || t->asked == PL_OP_ACTIVATE;
-    const bool repairs = t->received && !t->facts.profile_is;
-    PL_REQUIRE(!grant || !creates || repairs || !pl_map_get(&v->owned, grant->key_id), GRANT_USED);
-    return PL_OK;
+    if (!grant || !creates)
+        return PL_OK;
+    PL_REQUIRE(!pl_map_get(&v->owned, grant->key_id), GRANT_USED);
+    return grant->serial < deleted_by(v, grant->key_id) ? refuse_deleted(t) : PL_OK;
 }
 
 /* ---- Later grants ---------------------------------------------------------------------------- */
@@ -211,7 +259,8 @@ pl_err pl_decide_relayed(struct pl_turn *t)
 {
     const struct record *r = t->record;
     const struct pl_data_owner *next = pl_policy_data_owner(t->next->policy);
-    PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
+    if (pl_record_lapsed(r, t->change.now))
+        return next->serial < pl_record_grant(r)->serial ? refuse_deleted(t) : PL_FAIL(DENIED);
     if (!t->answered && next->serial <= pl_record_grant(r)->serial)
         return refuse_outdated(t);
     t->decision = (struct pl_decision){PL_ALLOW, PL_TRUE, PL_BASIS_RULE,

@@ -1,5 +1,6 @@
 /* Listing: what the caller may see, at most a page at a time while the mutex is held. */
 #include "policy/change.h"
+#include "vault/data_owner.h"
 #include "vault/member/member.h"
 
 static bool allows(const struct record *r, struct pl_facts *f, enum pl_op op)
@@ -27,6 +28,8 @@ static void consider(struct pl_turn *t, const struct pl_env *env, size_t i)
     struct pl_caller who = pl_turn_caller(t, env);
     if (r->state == PL_STATE_PREPARED || pl_record_lapsed(r, env->now))
         return;
+    if (pl_record_grant(r) && !t->call.holdings && !t->call.details)
+        return; /* data owners' keys would crowd out the team's own */
     pl_policy_facts(&f, r->policy->policy, &who);
     if (t->call.holdings ? !consider_holding(t, &f, i) : !allows(r, &f, PL_OP_LIST))
         return;

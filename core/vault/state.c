@@ -116,6 +116,8 @@ pl_err pl_vault_reserve(struct pl_vault *v, const struct change *ch, const struc
 {
     for (unsigned i = 0; i < ch->spends; i++)
         PL_TRY(pl_map_reserve(&v->spent, ch->spent[i].sha256, ch->spends));
+    if (pl_record_grant(fresh))
+        PL_TRY(pl_map_reserve(&v->spent, pl_record_grant(fresh)->key_id, ch->spends));
     if (ch->has_grant)
         PL_TRY(pl_map_reserve(&v->grants, ch->grant, 0));
     if (ch->page.n)
@@ -368,6 +370,7 @@ void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
                     struct record *fresh)
 {
     spend(v, ch, index);
+    pl_owned_spend(v, fresh);
     pl_uses_apply(v, ch, index);
     count_wrap(v, ch);
     pl_note_approved_export(v, ch);

@@ -268,6 +268,8 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
         explain(t, &told);
     if (t->principal || (birth && t->peer.has_key) || (about_the_request(code) && !shows))
         return told;
+    if (code == PL_E_GRANT_OUTDATED) /* the caller knows the key's whole id */
+        return told;
     /* Those who repair a team's keys must not take one that excludes them for one that is gone. */
     const char *detail =
         t->record && pl_team_manages(t) ? "the key's policy does not name you" : "";

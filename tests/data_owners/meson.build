@@ -1,5 +1,5 @@
 # Keys that the users of an application own.
-foreach name : ['sealed', 'guards', 'trust', 'unlockable']
+foreach name : ['sealed', 'guards', 'leftovers', 'trust', 'unlockable']
   test('data_owners_' + name, find_program('owners.py'), args: name, env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : ['long']), protocol: 'tap', timeout: 600)
 endforeach

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Each user of an application owns a key. The argument names one part."""
+import glob
 import json
 import os
 import shutil
@@ -150,10 +151,7 @@ def one_key(team):
     jo.enrol()
     team.does('ann', 'dev', 'up')
     ok("the vault that was down at a key's creation does not replace that key", created_handle(jo) == jo.handle)
-    ann = team.courier()
-    ok('its abandoned key does not block a repair', jo.copy(ann, jo.holders[0], jo.spare(ann)) == 'active')
-    ok('or hide that copy from a freeze', 'all 5 copies' in jo.amend('--state', 'frozen').relay().stdout and
-       ann.state(jo.spare(ann), jo.handle) == 'frozen')
+    ok('or get a second one', 'all 3 copies' in jo.relay().stdout)
 
 
 def forgeries(team, alice, bob):
@@ -228,6 +226,65 @@ def guards():
             bob.parcel, team.courier(), bob.holders[0], other)
 
 
+def stray(team):
+    """A key with one replica stands for what an interrupted creation leaves."""
+    template = json.loads(read(team.first))
+    single = team.file({**template, 'lifecycle': {**template['lifecycle'], 'replicas': 1}})
+    team.approve(single)
+    jo = User(team, 'jo', single).enrol()
+    other, (first,) = jo.handle, jo.holders
+    os.remove(jo.descriptor)
+    team.approve(team.first)
+    constellation.stop(first)
+    fails('no key is created while silent vaults could have all its replicas', jo.create(), 'may exist')
+    jo.amend('--policy', team.first).enrol()
+    team.does('ann', 'dev', 'up')
+    ok('an abandoned key does not replace the one in use', created_handle(jo) == jo.handle != other)
+    ann = team.courier()
+    refused('no vault takes both', 'grant-used', jo.copy, ann, jo.holders[0], first)
+    team.does('ann', 'repair', '--all')
+    done = team.at('ann', 'grant', 'apply', jo.amend('--state', 'frozen').grant, '--descriptor',
+                   team.file({**jo.about, 'handle': other}))
+    ok("a freeze with the abandoned key's descriptor reaches both", 'all 4 copies' in done.stdout and not jo.readable(),
+       said(done))
+    ann.call(first, jo.route.replace(jo.handle, other) + '/policy',
+             {'policy': json.loads(read(jo.amend('--state', 'deleted').grant))}, 'PUT')
+    team.does('ann', 'repair', '--all')
+    ok('a repair brings the grant of one to the other', ann.state(jo.holders[0], jo.handle) == 'deleted')
+
+
+def missed_deletion(team):
+    kim = PasskeyUser(team, 'kim').enrol()
+    first = kim.grant
+    ok("a list of keys leaves the owners' out", kim.handle not in team.does('ann', 'key', 'list', '--json'))
+    constellation.stop(kim.holders[0])
+    last = kim.amend(state='deleted').grant
+    kim.relay()
+    kim.grant = first
+    fails('an earlier grant creates no second key', kim.create(descriptor='second'), 'GRANT_OUTDATED')
+    team.does('ann', 'dev', 'down')
+    os.environ['FAKETIME'] = '+8d'
+    team.does('ann', 'dev', 'up')
+    fails('nor does it after the destruction', kim.create(descriptor='second'), 'has deleted the key')
+    done = team.at('ann', 'repair', '--all')
+    ok('the copy that missed the deletion is not replicated', done.returncode and 'has deleted the key' in said(done),
+       said(done))
+    team.does('ann', 'dev', 'down')
+    os.environ['FAKETIME'] = '+9d'
+    team.does('ann', 'dev', 'up')
+    fails('the vaults remember that after a restart', kim.relay(), 'has deleted the key')
+    ok('and the last grant still deletes it', kim.relay(last).returncode == 0 and not kim.readable())
+
+
+def leftovers():
+    # The simulator measures a preloaded library, so it must be there from the start.
+    os.environ.update(LD_PRELOAD=glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0], FAKETIME='+0d',
+                      DONT_FAKE_MONOTONIC='1')
+    team = Provider('--sealed')
+    stray(team)
+    missed_deletion(team)
+
+
 def reconfigure(team, *options):
     team.does('ann', 'constellation', 'set', '--yes', *options, *team.quorum())
 
@@ -267,6 +324,7 @@ def unlockable():
     consent(team, alice, bob)
     bob.amend(state='frozen').relay()
     team.does('ann', 'constellation', 'backup', 'backups')
+    late = User(team, 'late', team.template(V1, V2)).enrol()
     for vault in constellation.vaults():
         constellation.stop(vault)
     team.does('ann', 'dev', 'up', *[f'--replace={number}' for number in range(1, 5)])
@@ -276,8 +334,11 @@ def unlockable():
     team.does('ann', 'identity', 'anchor', '--out', 'new.anchor')
     shutil.copy('new.anchor', team.folder(V1) + '/anchor.json')
     fails('a restored key waits for the quorum', alice.read(), 'restored from a backup')
+    fails('no key is created meanwhile', late.create(descriptor='second'), 'RESTORE_AWAITED')
     team.does('ann', 'constellation', 'confirm', *team.quorum())
     ok('and then works without its owner', alice.readable(), said(alice.read()))
+    fails('the application is told that a newer key may be lost', late.read(), 'lost with them')
+    fails('and a relay confirms that', late.relay(), 'it is lost')
     fails('one that its owner had frozen stays frozen', bob.read(), 'frozen by its owner')
     reconfigure(team, '--pin-witnesses')
     ok('a change of trust needs no owner here', alice.readable())
