@@ -109,7 +109,10 @@ static pl_err check_received(struct pl_turn *t, const struct pl_env *env,
     pl_arrival_vouched(t, voucher.vault_id);
     t->arrival.attested = true;
     memcpy(t->arrival.source_key, source.pleiad.generation.key, sizeof(t->arrival.source_key));
-    return pl_voucher_verify(t, env, &voucher, m->parcel);
+    const pl_err e = pl_voucher_verify(t, env, &voucher, m->parcel);
+    return e == PL_OK
+               ? e
+               : pl_turn_refuse(t, e, "its source has not vouched for it under this configuration");
 }
 
 pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env, const struct pl_api_create *m)

@@ -100,12 +100,17 @@ bool pl_roster_claim_holds(struct pl_crypto *c, const uint8_t claim[static PL_RO
 static const char voucher_label[] = "pleiad parcel voucher 1"; /* signed with its NUL */
 enum { VOUCHED_BYTES = sizeof(voucher_label) + 32 };
 
-static pl_err vouched_text(uint8_t out[static VOUCHED_BYTES], struct pl_crypto *c,
-                           struct pl_span parcel, const struct pl_api_voucher *m)
+/* A data owner's key must not pass from one configuration of sealed vaults to another. */
+static pl_err vouched_text(uint8_t out[static VOUCHED_BYTES], const struct pl_turn *t,
+                           struct pl_crypto *c, struct pl_span parcel,
+                           const struct pl_api_voucher *m)
 {
-    const struct pl_span parts[] = {parcel, PL_ARR(m->provenance)};
+    const struct pl_data_owner *grant =
+        t->received ? pl_policy_data_owner(t->policy->policy) : pl_record_grant(t->record);
+    const struct pl_span parts[] = {parcel, m->has_provenance ? PL_ARR(m->provenance) : PL_LIT(""),
+                                    grant && grant->sealed ? PL_ARR(t->config->root) : PL_LIT("")};
     memcpy(out, voucher_label, sizeof(voucher_label));
-    return pl_sha256(c, out + sizeof(voucher_label), parts, m->has_provenance ? 2 : 1);
+    return pl_sha256(c, out + sizeof(voucher_label), parts, 3);
 }
 
 /* NULL: vouchers are signed by attestation keys, since the vaults do not follow each other's lines.
@@ -156,7 +161,7 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     m.has_provenance = r && t->ceremony && r->birth.provenance.by;
     if (m.has_provenance)
         memcpy(m.provenance, &r->birth.provenance, sizeof(m.provenance));
-    PL_TRY(vouched_text(text, env->crypto, parcel, &m));
+    PL_TRY(vouched_text(text, t, env->crypto, parcel, &m));
     const struct pl_own_generation *g = vouching(t, env);
     PL_TRY(pl_priv_sign(env->crypto, m.signature, g ? &g->key : &env->keys->use[PL_USE_ATTESTATION],
                         PL_ARR(text)));
@@ -169,7 +174,7 @@ pl_err pl_voucher_verify(const struct pl_turn *t, const struct pl_env *env,
     struct pl_pub key;
     uint8_t vouched[VOUCHED_BYTES];
     PL_TRY(voucher_key(&key, t, env, voucher));
-    PL_TRY(vouched_text(vouched, env->crypto, text, voucher));
+    PL_TRY(vouched_text(vouched, t, env->crypto, text, voucher));
     PL_REQUIRE(pl_pub_verify(env->crypto, &key, PL_ARR(vouched), voucher->signature) == PL_OK,
                PARCEL);
     return PL_OK;

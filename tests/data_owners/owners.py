@@ -298,10 +298,13 @@ def trust():
        bob.copy(ann, source, new) == 'active' and bob.readable(first=new))
     earlier = {'offer': ann.call(bob.spare(ann), 'import-key'), 'vault_id': bob.spare(ann)}
     create = json.loads(read(HOME + '/config.json'))['config']['create']
+    kept = bob.parcel(ann, source, bob.spare(ann))
     reconfigure(team, '--with', team.file({'create': {**create, 'keys_per_owner': 1}}))
     fails("the owners' keys count against their application", User(team, 'alice').create(), 'OWNER_KEYS')
     refused('a vault with another configuration gets no parcel', 'different configurations',
             ann.call, source, bob.route + '/replicate', earlier)
+    refused('a parcel from the earlier configuration has no valid voucher', 'not vouched for', ann.deliver,
+            bob.spare(ann), {**kept, 'source': ann.call(source, 'import-key')})
     reconfigure(team, '--pin-witnesses')
     fails('a change of trust freezes the key', bob.read(), 'trust settings changed')
     fails('a grant from before that change does not accept it', bob.amend().relay(), 'KEY_ACCEPT')
