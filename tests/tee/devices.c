@@ -55,7 +55,7 @@ static enum device_kind owner_of(const char *path)
         return tsm ? device.kind : DEVICE_TDX;
     if (starts(path, "/dev/attestation/"))
         return DEVICE_GRAMINE;
-    if (starts(path, "/dev/tdx_guest") || strcmp(path, RTMR3) == 0)
+    if (starts(path, "/dev/tdx_guest") || starts(path, RTMR3))
         return DEVICE_TDX;
     if (starts(path, "/dev/sev-guest"))
         return DEVICE_SNP;
