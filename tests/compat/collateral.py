@@ -50,7 +50,7 @@ def test():
     f.new_anchor()
     ok("the owner recovers the secret", f.must("key", "recover", "--key", "secret").stdout == b"secret")
     done = f.run(*f.app("key", "status", *f.key("home/keys/secret", as_owner=False)))
-    ok("both vaults refuse the revoked machine", done.stderr.count(b"PCK_REVOKED") == 2, done.stderr)
+    ok("both vaults refuse the revoked machine", b"all 2 vaults: Intel revoked" in done.stderr, done.stderr)
 
 
 if sys.argv[1:] == ["--write"]:

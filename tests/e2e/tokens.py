@@ -71,9 +71,9 @@ def recover(*who):
     return run("key", "recover", "--anchor", "anchor.json", "--descriptor", "key", "--linger", "3000", *who)
 
 
-def named(done, code):
-    """How many vaults gave this reason."""
-    return done.stderr.decode().count("[" + code + "]")
+def all_say(done, code):
+    """Whether all four vaults gave this reason."""
+    return any("all 4 vaults: " in line and f"[{code}]" in line for line in done.stderr.decode().splitlines())
 
 
 # ---- signing in as an approval --------------------------------------------------------------------
@@ -143,7 +143,7 @@ def approvals(issuer, foreign, asker):
     got = recover("--identity", asker.key, "--approval", "alice.json")
     ok("alice signed in: the secret", got.returncode == 0 and got.stdout == b"s3cret", got.stderr)
     got = recover("--identity", asker.key, "--approval", "alice.json")
-    ok("once, as each of four vaults says", got.returncode == 1 and not got.stdout and named(got, "STATEMENT_SPENT") == 4, got.stderr)
+    ok("once, as each of four vaults says", got.returncode == 1 and not got.stdout and all_say(got, "STATEMENT_SPENT"), got.stderr)
 
 
 # ---- tokens as callers ----------------------------------------------------------------------------
@@ -167,7 +167,7 @@ def held(issuer, asker):
     got = recover("--identity", bob, "--token", "bob.jwt")
     ok("bob's tokens, one for each vault: the secret", got.returncode == 0 and got.stdout == b"s3cret", got.stderr)
     got = recover("--identity", eve, "--token", "bob.jwt")
-    ok("over another certificate they are good for nothing", got.returncode == 1 and not got.stdout and named(got, "DENIED") == 4, got.stderr)
+    ok("over another certificate they are good for nothing", got.returncode == 1 and not got.stdout and all_say(got, "DENIED"), got.stderr)
     key, holder = certified(asker)
     save("one.jwt", issuer.token(sub="bob", aud=vaults[0], cnf=holder))
     got = run("key", "status", "--identity", key, "--token", "one.jwt", "--anchor", "anchor.json", "--descriptor", "key")

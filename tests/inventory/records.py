@@ -73,11 +73,11 @@ def invented(team):
     vault = {**key['vaults'][0], 'statement': {}}
     for i in range(17):
         key['vaults'] = [{**vault, 'vault_id': os.urandom(32).hex()} for _ in range(64)]
-        payload = bytes(32) + vec(b'tracked') + vec(b'invented') + vec(json.dumps(key).encode())
+        payload = bytes(32) + vec(b'tracked') + vec(b'invented%d' % i) + vec(json.dumps(key).encode())
         overwrite(f'tracked-{i}', payload, folder)
     found = items(team)
     ok('it can be discarded, and neither a path that is no text nor 1,088 vaults hide the rest', 'junk' not in found
-       and [found[name][0] for name in ('secret/?', 'invented', 'release')] == ['lost', 'lost', 'ok'], found)
+       and [found[name][0] for name in ('secret/?', 'invented0', 'release')] == ['lost', 'lost', 'ok'], found)
 
 
 def test():

@@ -52,7 +52,7 @@ def test():
     guarded = json.loads(pleiad('policy', 'new', 'signing', '--approver', 'lea=lea.pem.pub'))
     done = create('guarded', guarded)
     ok('a generated policy with approvers accepts updates', done.returncode == 0, said(done))
-    del guarded['lifecycle']['unlock']
+    del guarded['lifecycle']['unlock'], guarded['mutability']['transfer']
     refused("naming the team's builds is not enough where a hand-over needs approval", create('approved', guarded),
             'UNLOCK_POLICY')
     done = create('consenting', {**pinned, 'lifecycle': {'unlock': {'team': team}}})
