@@ -1,5 +1,5 @@
 # A team's rosters and keys, with the real programs.
-foreach name, suites : {'access': ['plain'], 'rosters': [], 'keys': ['plain'], 'leaver': ['plain'],
+foreach name, suites : {'access': ['plain'], 'rosters': [], 'keys': ['plain'], 'leaver': ['plain', 'long'],
     'threshold': ['plain', 'long']}
   test('team_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e'] + suites,
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 600)
