@@ -31,7 +31,7 @@ foreach name, run : {
 endforeach
 foreach name, args : {'threshold_epochs': [], 'threshold_epochs_long': ['--long'], 'threshold_last_version': ['--last']}
   test(name, find_program('epochs.py'), args: args, env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + (args.length() > 0 ? ['long'] : []), protocol: 'tap', timeout: 900)
+    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 900)
 endforeach
 test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs)
