@@ -81,6 +81,18 @@ static void read_outcome(struct number *out, unsigned outcome)
                       UINT64_C(1) << (outcome >> CAUSE_BITS & CAUSE_MASK);
 }
 
+/* Where only the container is wrong, its digest identifies the caller. Zeros stand for none. */
+static const uint8_t *caller_digest(const struct pl_peer *peer, unsigned outcome)
+{
+    static const uint8_t none[PART];
+    if (!peer->claims)
+        return peer->spki_sha256;
+    if (outcome != (MISMATCH | (unsigned)PL_E_PROFILE_IMAGE))
+        return pl_claims_measurement(peer->claims).p;
+    const struct pl_span image = pl_claim_get(peer->claims, PL_CLAIM_IMAGE);
+    return image.n ? image.p : none;
+}
+
 /* u32 time, 0: not known; u16 outcome; u8 operation and who; 3 caller; 3 handle; 3 random */
 pl_err pl_turn_number(uint8_t out[static PL_NUMBER_BYTES], const struct pl_turn *t,
                       const struct pl_env *env, pl_err why)
@@ -90,11 +102,12 @@ pl_err pl_turn_number(uint8_t out[static PL_NUMBER_BYTES], const struct pl_turn 
     const struct pl_claims *code = t->peer.claims;
     const enum who attested = code && code->tee != PL_TEE_SGX ? VM_CODE : CODE;
     const enum who who = code ? attested : t->peer.has_key ? CLIENT : NOBODY;
+    const unsigned outcome = outcome_of(t, env->now, why);
     _Static_assert(PL_OP_COUNT << WHO_BITS <= UINT8_MAX + 1, "both fit");
     pl_wr_be32(&w, about(env->now));
-    pl_wr_be16(&w, (uint16_t)outcome_of(t, env->now, why));
+    pl_wr_be16(&w, (uint16_t)outcome);
     pl_wr_u8(&w, (uint8_t)((unsigned)t->call.op << WHO_BITS | who));
-    pl_wr_bytes(&w, pl_span(code ? pl_claims_measurement(code).p : t->peer.spki_sha256, PART));
+    pl_wr_bytes(&w, pl_span(caller_digest(&t->peer, outcome), PART));
     pl_wr_bytes(&w, pl_span(t->call.handle, PART));
     pl_wr_bytes(&w, pl_span(env->entropy + sizeof(env->entropy) - PART, PART));
     PL_TRY(pl_wr_end(&w));
@@ -121,22 +134,33 @@ pl_err pl_number_open(struct number *out, const struct pl_env *env,
     return PL_OK;
 }
 
+static void say_caller(struct pl_wr *w, const struct number *n)
+{
+    char digest[2 * PART + 1];
+    const bool by_image = n->mismatch == PL_E_PROFILE_IMAGE;
+    if (by_image && pl_span_zero(PL_ARR(n->caller))) {
+        pl_wr_str(w, "attested code without a container image");
+        return;
+    }
+    pl_hex(digest, PL_ARR(n->caller));
+    pl_wr_str(w, by_image ? "attested code with the container image sha256:" : callers[n->who].was);
+    pl_wr_str(w, n->who == NOBODY ? "" : digest);
+    pl_wr_str(w, n->who == NOBODY ? "" : "...");
+}
+
 pl_err pl_number_said(struct pl_wr *out, const struct number *n)
 {
-    char code[PL_CODE_TEXT], at[PL_TIME_LEN + 1], caller[2 * PART + 1], text[160];
+    char code[PL_CODE_TEXT], at[PL_TIME_LEN + 1], text[160];
     struct pl_wr w = pl_wr_fixed(text, sizeof(text));
     char causes[PL_DENIAL_TEXT];
     const bool bare = n->code == PL_E_DENIED && !n->denial && !n->mismatch;
     pl_denial_text(causes, n->denial);
     pl_api_code(code, n->code);
     pl_time_format(at, n->at_s);
-    pl_hex(caller, PL_ARR(n->caller));
     pl_wr_str(&w, "asked ");
     pl_wr_str(&w, n->at_s ? at : "when the vault did not know the time");
     pl_wr_str(&w, " by ");
-    pl_wr_str(&w, callers[n->who].was);
-    pl_wr_str(&w, n->who == NOBODY ? "" : caller);
-    pl_wr_str(&w, n->who == NOBODY ? "" : "...");
+    say_caller(&w, n);
     pl_wr_u8(&w, 0);
     const struct pl_api_reason reasons[] = {
         {.effect = PL_API_EFFECT_PART,

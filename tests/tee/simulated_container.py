@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """A policy that names a container's digest, on the reference deployment."""
+import re
+
 from reference import ANCHOR, APP, HOME, PLEIAD, Reference, end, ok, play, write
 
 V1, V2 = 'sha256:' + '01' * 32, 'registry.example.com/billing@sha256:' + '02' * 32
@@ -21,6 +23,10 @@ def try_on(team, tee):
     ok(f'{tee}: the named container gets the secret', named.stdout == 'secret', split, named)
     ok(f'{tee}: the same machine with another container, or with none, does not',
        all(done.returncode == 1 and 'DENIED' in done.stderr for done in (other, none)), other, none)
+    for done, words in (other, 'image sha256:020202'), (none, 'without a container image'):
+        number = re.search(r'(?:request id |--refused[ =])([\w-]{22})', done.stderr)[1]
+        cause = team.at('ann', 'policy', 'explain', '--key', tee + '.key', '--refused=' + number)
+        ok(f'{tee}: an administrator is told "{words}"', words in cause.stdout, cause)
 
 
 def test():
