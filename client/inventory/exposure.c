@@ -75,11 +75,12 @@ static void warn_of_templates(struct pl_health *h, const struct pl_roster *roste
     for (size_t i = 0; i < roster->m.policies.n; i++)
         if (h->retired_build[i])
             warn(arg, roster->m.policies.v[i].name,
-                 pl_health_text(h,
-                                "its template admits the retired build %s, which can still get new "
-                                "keys; approve the template that `pleiad profile retire` drafted "
-                                "with `pleiad team add --policy FILE NAME`",
-                                h->retired_build[i]));
+                 pl_health_text(
+                     h,
+                     "its template admits the retired build %s, which can still get new "
+                     "keys; approve the template that `pleiad profile retire` drafted "
+                     "with `pleiad team add --policy FILE NAME`, and then retire the build again",
+                     h->retired_build[i]));
 }
 
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg)

@@ -149,9 +149,8 @@ void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
     else
         put_joined(&w, code, d.words);
     if (code == PL_E_DENIED && !d.words.n && d.request.n)
-        say(&w,
-            ": a vault gives no reason to a caller that the key's policy does not name; the "
-            "key's owner can see why with `pleiad policy explain --refused` and the request id");
+        say(&w, ": a vault gives no reason to a caller that the key's policy does not name; the "
+                "key's owner can see why with `pleiad policy explain --refused ID --key KEY`");
     if (d.vault.n) {
         say(&w, " (");
         put(&w, d.vault);

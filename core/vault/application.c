@@ -64,7 +64,9 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
     const struct pl_policy *p = t->policy->policy;
     const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
     if (!approved)
-        return PL_UNAPPROVED;
+        return t->peer.claims ? "the team has not approved this policy, or has replaced it; ask an "
+                                "administrator for the application's present template"
+                              : PL_UNAPPROVED;
     if (is_user(p, &t->facts))
         return NULL;
     if (!member || !member->admin_bit || !pl_policy_group(p, PL_GROUP_APPS))

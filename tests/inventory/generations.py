@@ -78,7 +78,7 @@ def leftovers(team):
     ok('the status then advises their deletion', team.advises("--key '*@*'"))
     succeeds('which leaves the disk alone', team.by_quorum('key', 'delete', '--key', '*@*'), team.opens('b.img'))
     team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--name', 'b', '--size', '17', 'twin.img')
-    fails('a name that fits two disks selects neither', team.at('ann', 'key', 'freeze', '--key', 'disk/b'), 'disk/b')
+    fails('a name that fits two disks selects neither', team.at('ann', 'key', 'freeze', '--key', 'disk/b'), 'disk/b-')
     team.format('c')
     team.does(APP, 'luks', 'reshare', 'c.img')
     fails('a deletion through a snapshot only freezes the later shares',
@@ -97,9 +97,24 @@ def templates(team):
     succeeds('--all includes disks', team.at('ann', 'profile', 'retire', '--all', '--yes', 'billing-v1'),
              not team.opens('d.img'), not team.opens('twin.img'), team.advises('retired build'))
     fails('the retired build cannot reshare', team.at(APP, 'luks', 'reshare', 'd.img'), 'denied')
-    team.does('ann', 'team', 'add', '--policy', HOME + '/disk.template', 'disk', *team.quorum())
+    done = team.at('ann', 'team', 'add', '--policy', HOME + '/disk.template', 'disk', *team.quorum())
+    succeeds('a new template calls for another retirement', done, "profile retire --key 'disk/*'" in done.stderr,
+             team.at('ann', 'profile', 'retire', '--key', 'disk/*', '--yes', 'billing-v1').returncode == 0)
+    fails('the earlier template is refused as replaced',
+          team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'x.img'), 'present template')
     team.format('e', V2, HOME + '/disk.template')
     ok('the drafted template admits only the new build', not team.opens('e.img') and not team.advises('retired build'))
+
+
+def late(team):
+    team.format('late1')
+    team.promote('disk/late1')
+    team.format('late2')
+    again = team.at('ann', 'profile', 'promote', '--key', 'disk/late*', '--reviewed', 'review', V2)
+    ok('a promotion names a disk that is newer than its review', 'warning: disk/late2-' in again.stderr, said(again))
+    for name, is_last in ('late1', False), ('late2', True):
+        done = team.at('ann', 'profile', 'retire', '--key', f'disk/{name}*', '--yes', 'billing-v1')
+        succeeds(f'a retirement warns only of a last build: {name}', done, ('last build' in said(done)) == is_last)
 
 
 def secrets(team):

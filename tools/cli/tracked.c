@@ -29,17 +29,26 @@ static bool abbreviates(const char *name, const char *label)
            strspn(label + n + 1, "0123456789abcdef") == ID_DIGITS;
 }
 
-const struct pl_key_health *tool_tracked_find(const struct pl_health *h, const char *name)
+static bool fits(const struct pl_key_health *item, const char *name)
+{
+    return item->descriptor.n &&
+           (strcmp(item->name, name) == 0 || (!item->former && abbreviates(name, item->name)));
+}
+
+const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
+                                              const char *name)
 {
     const struct pl_key_health *item, *found = NULL;
     size_t fitting = 0;
     for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
-        if (!item->descriptor.n ||
-            (strcmp(item->name, name) != 0 && (item->former || !abbreviates(name, item->name))))
+        if (!fits(item, name))
             continue;
         found = item;
         fitting++;
     }
+    for (size_t i = 0; fitting > 1 && (item = pl_health_key(h, i)); i++)
+        if (fits(item, name))
+            tool_note(t, "%s is ambiguous; one full name is %s", name, item->name);
     return fitting == 1 ? found : NULL;
 }
 
@@ -69,7 +78,7 @@ pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct tool *t, const
     PL_TRY(pl_hsm_open(
         &hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1)));
     PL_TRY(pl_inventory_of_keys(&h, hsm, 0));
-    const struct pl_key_health *item = tool_tracked_find(h, name);
+    const struct pl_key_health *item = tool_tracked_find(t, h, name);
     PL_REQUIRE(item, NAME_UNKNOWN);
     return tool_tracked_store(out, t, item, item->former);
 }

@@ -11,7 +11,8 @@
 bool tool_takes_tracked(const struct tool *t);
 /* The tracked item of this name, or NULL. The name may omit the id that an application's own record
  * appends, if no other item then fits. */
-const struct pl_key_health *tool_tracked_find(const struct pl_health *h, const char *name);
+const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
+                                              const char *name);
 /* Stores its descriptor in the folder. That of a former generation reaches only its own shares. */
 PL_CHECKED pl_err tool_tracked_store(char out[static PATH_MAX], const struct tool *t,
                                      const struct pl_key_health *item, bool former);

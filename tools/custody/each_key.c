@@ -126,7 +126,7 @@ static void fetch_named(struct tool_each *e)
         pl_err failed = pl_hsm_key_find(path, &named, e->use.hsm, name);
         if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && tool_takes_tracked(e->t) &&
             read_tracked(e) == PL_OK)
-            failed = store_tracked(e, &e->key[i], tool_tracked_find(e->tracked, name));
+            failed = store_tracked(e, &e->key[i], tool_tracked_find(e->t, e->tracked, name));
         if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && may_be_gone(e->t))
             tool_each_set(e, &e->key[i], TOOL_KEY_SKIPPED, "no such key exists any longer");
         failed = failed == PL_OK && named ? pl_hsm_sync(e->use.hsm, name) : PL_OK;

@@ -328,6 +328,33 @@ static void take_pin(void *arg, const char *name, const struct tool_each_key *pi
     }
 }
 
+/* An application may have created a key since the review. Other keys still get the build. */
+static pl_err warn_if_left_out(struct tool_each *e, struct tool_each_key *key,
+                               struct pl_admin *admin, void *arg)
+{
+    (void)arg;
+    if (pl_admin_read_policy(admin) != PL_OK || !count_vaults(admin, key, e->t->args[0]).having)
+        tool_note(e->t,
+                  "warning: %s is not in the review, so it does not get this build; stage, "
+                  "review and promote again before you retire its present one",
+                  key->health->name);
+    return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
+}
+
+/* Leaves open the unreviewed keys of applications that the review or a pattern includes. */
+static void skip_unrelated(struct tool_each *e)
+{
+    for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
+        const char *name = key->health->name, *slash = strchr(name, '/');
+        bool stays = key->outcome != TOOL_KEY_OPEN || (slash && e->items.has_pattern);
+        for (size_t i = 0; !stays && slash && i < e->keys; i++)
+            stays = e->key[i].outcome == TOOL_KEY_PLANNED &&
+                    strncmp(e->key[i].health->name, name, (size_t)(slash - name) + 1) == 0;
+        if (!stays)
+            tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
+    }
+}
+
 int tool_profile_promote_all(struct tool *t)
 {
     struct tool_each e PL_CLEANUP(tool_each_end) = {0};
@@ -346,6 +373,8 @@ int tool_profile_promote_all(struct tool *t)
         tool_each_run(&e, "reviewing", TOOL_KEY_OPEN, review, NULL);
     if (code >= 0)
         return code;
+    skip_unrelated(&e);
+    tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, warn_if_left_out, NULL);
     const size_t concerned = tool_each_count(&e, TOOL_KEY_PLANNED) +
                              tool_each_count(&e, TOOL_KEY_ALREADY) +
                              tool_each_count(&e, TOOL_KEY_FAILED);
@@ -361,6 +390,16 @@ int tool_profile_promote_all(struct tool *t)
 
 /* ---- retire ---------------------------------------------------------------------------------- */
 
+/* A vault shows a policy in canonical form. */
+static const char *effect_of_retiring(struct pl_span policy, const char *build)
+{
+    const size_t alone = strlen("{\"\":}") + strlen(build) + member_at(policy, "profiles", build).n;
+    return pl_json_member(policy, "profiles").n == alone
+               ? "That build can no longer use them. WARNING: it is their last build, so no "
+                 "application can until another is promoted."
+               : "That build can no longer use them.";
+}
+
 static pl_err find_profile(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                            void *arg)
 {
@@ -369,7 +408,8 @@ static pl_err find_profile(struct tool_each *e, struct tool_each_key *key, struc
     const struct pl_admin_vault *v;
     for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
         if (v->policy.n && member_at(tool_span(v->policy), "profiles", e->t->args[0]).n)
-            return tool_each_set(e, key, TOOL_KEY_PLANNED, "That build can no longer use them.");
+            return tool_each_set(e, key, TOOL_KEY_PLANNED,
+                                 effect_of_retiring(tool_span(v->policy), e->t->args[0]));
     if (count_vaults(admin, key, e->t->args[0]).having)
         return tool_each_set(e, key, TOOL_KEY_PLANNED,
                              "They can no longer be moved or replicated to such vaults.");

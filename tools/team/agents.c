@@ -14,7 +14,7 @@
 enum { NAME_SIZE = 128, POLICY_MAX = 256 * 1024 };
 
 /* The entry with this name in one of the roster's lists, or an empty span. */
-static struct pl_span find_named(const struct tool_team *team, const char *list, const char *name)
+struct pl_span tool_team_find(const struct tool_team *team, const char *list, const char *name)
 {
     char quoted[NAME_SIZE + 2];
     struct pl_json in;
@@ -31,7 +31,7 @@ static struct pl_span find_named(const struct tool_team *team, const char *list,
 static bool is_agent(const struct tool_team *team, const char *name)
 {
     char quoted[NAME_SIZE + 2];
-    const struct pl_span group = find_named(team, "groups", PL_GROUP_AGENTS);
+    const struct pl_span group = tool_team_find(team, "groups", PL_GROUP_AGENTS);
     snprintf(quoted, sizeof(quoted), "\"%s\"", name);
     return group.n && pl_text_from(pl_json_member(group, "members"), quoted).n;
 }
@@ -84,7 +84,7 @@ static int add_policy(struct tool *t, struct tool_team *team, const char *kind, 
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char path[PATH_MAX];
-    if (find_named(team, "policies", kind).n) {
+    if (tool_team_find(team, "policies", kind).n) {
         tool_note(t, "the approved policy %s stays as it is", kind);
         return -1;
     }
@@ -109,7 +109,7 @@ int tool_team_agents(struct tool *t)
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
-    if (code < 0 && !find_named(&team, "policies", "pleiad.annex").n)
+    if (code < 0 && !tool_team_find(&team, "policies", "pleiad.annex").n)
         return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
                               "agents can share keys only in a team with vaults of this release; "
                               "add the vaults first, or run `pleiad team upgrade`");

@@ -144,6 +144,12 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
     if (!path)
         return add_member(t, team, argument);
     const int code = read_document(t, &policy, path);
+    if (code < 0 && tool_team_find(team, "policies", argument).n)
+        tool_note(
+            t,
+            "warning: this replaces the policy %s, but existing keys keep theirs; if it drops "
+            "a build, run `pleiad profile retire --key '%s/*' BUILD` once it is in force",
+            argument, argument);
     return code >= 0
                ? code
                : change(t, team, path,

@@ -83,6 +83,8 @@ int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_P
 int tool_team_print(const struct tool *t, const struct tool_team *team, bool whole);
 /* "member" or "group" if the roster has that name, and otherwise NULL. */
 const char *tool_team_kind(const struct tool_team *team, const char *name);
+/* The item with this name in one of the roster's lists; empty if there is none. */
+struct pl_span tool_team_find(const struct tool_team *team, const char *list, const char *name);
 
 #define TOOL_SIGN_WITH_OPT                                                                         \
     {                                                                                              \

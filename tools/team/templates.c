@@ -45,7 +45,8 @@ int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
         if (save(path, t, tool_home_name(t), d) < 0)
             tool_note(t,
                       "the template of %s still decides which builds get new keys; change it too "
-                      "with `pleiad team add --policy %s %s`, and give the application that file",
+                      "with `pleiad team add --policy %s %s`, and give the application that file; "
+                      "then repeat this for the keys that it has created meanwhile",
                       d->name, path, d->name);
     return -1;
 }
