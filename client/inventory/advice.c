@@ -197,7 +197,11 @@ static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
-    if (c)
+    if (e->key.outside && frozen_by(e, "request") && pl_tally(e).active)
+        say(p, "",
+            "a freeze or unfreeze has missed a vault; repeat that command, since no repair "
+            "finishes it");
+    else if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)

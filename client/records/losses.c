@@ -279,7 +279,7 @@ static bool may_be_newer(const struct pl_hsm_key *key, int64_t backup_s)
 /* A vault that lacks a key answers as it does to a caller without rights. */
 static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const char *detail)
 {
-    char date[PL_TIME_LEN + 1];
+    char date[PL_TIME_LEN + 1], shown[PL_HSM_NAME_MAX + 1];
     if (pl_hsm_awaits_restore(key->hsm))
         return explain_awaited(e, key, detail);
     const struct pl_losses *l = pl_losses_confirmed(key->hsm);
@@ -301,7 +301,8 @@ static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const cha
         may_be_newer(key, l->m.backup))
         e = PL_FAIL(RESTORE_LOST);
     return pl_hsm_explain(e, "%s was lost if it is newer than the restored backup of %s%s%.600s",
-                          key->name, date, *detail ? "; otherwise: " : "", detail);
+                          pl_team_key_name(shown, key->name), date, *detail ? "; otherwise: " : "",
+                          detail);
 }
 
 /* No report names a data owner's key, and its name may also be that of one of the team's. */

@@ -12,6 +12,7 @@ import sys
 import time
 
 from reference import ANCHOR, APP, HOME, PLEIAD, Build, Reference, end, ok, play, policy, read, said, write
+from constellation import vaults
 from world import must
 
 V2 = Build('v2')
@@ -115,6 +116,15 @@ def late(team):
     for name, is_last in ('late1', False), ('late2', True):
         done = team.at('ann', 'profile', 'retire', '--key', f'disk/{name}*', '--yes', 'billing-v1')
         succeeds(f'a retirement warns only of a last build: {name}', done, ('last build' in said(done)) == is_last)
+
+
+def missed_vault(team):
+    team.format('half')
+    pid = next(iter(vaults().values()))['vault_pid']
+    os.kill(pid, signal.SIGSTOP)
+    team.at('ann', 'key', 'freeze', '--key', 'half.img', '--deadline=2000')
+    os.kill(pid, signal.SIGCONT)
+    ok('the status reports a freeze that has missed a vault', team.advises('has missed a vault'), team.status()['advice'])
 
 
 def secrets(team):
