@@ -181,6 +181,36 @@ static pl_err deliver_file(struct pl_hsm_result **out, const struct pl_api_impor
     return pl_result_of(out, &text, 0);
 }
 
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+/* Finds, before the offline ceremony, a policy under which the vaults will refuse this member's
+ * import. Only a vault can tell whether a token or certificate makes them a client. */
+static pl_err check_importer(struct pl_app *app, const struct pl_anchor *anchor,
+                             struct pl_span policy)
+{
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    struct pl_facts facts;
+    if (!anchor->team)
+        return PL_OK;
+    PL_TRY(pl_policy_load(&p, app->crypto, policy, NULL));
+    pl_policy_facts(&facts, p,
+                    &(struct pl_caller){.client_spki_sha256 = app->spki_sha256,
+                                        .roster = roster,
+                                        .now = pl_app_now()});
+    const uint64_t owner = pl_policy_team_owner(p, roster->team);
+    const uint64_t users = pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS);
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        facts.is |= (uint64_t)(who->kind != PL_KIND_TEE && who->kind != PL_KIND_TEAM) << i;
+    }
+    if (!owner || (facts.is & (owner | users)) || pl_policy_is_teams_alone(p, roster->team))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(TEAM_CONSENT),
+                          "the policy must name you as a client; or import without --policy, and "
+                          "then have the quorum run `pleiad policy set`");
+}
+
 static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app,
                           const struct pl_priv *signer, const struct target *t)
 {
@@ -240,7 +270,8 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
     PL_TRY(choose_offline_custody(&t.spec, hsm));
     PL_TRY(find_target(&t, hsm));
     struct pl_app *app = pl_hsm_lock(hsm);
-    return pl_hsm_unlock(hsm, write_offer(out, app, signer, &t));
+    const pl_err e = check_importer(app, hsm->anchor, pl_wr_span(&t.placement.policy));
+    return pl_hsm_unlock(hsm, e == PL_OK ? write_offer(out, app, signer, &t) : e);
 }
 
 /* An import file that the anchor's owner signed, or a creator of its team. */

@@ -59,6 +59,12 @@ def test():
         ok(f'the offer of {who} is sealed, and names them', f'Prepared by          {who}\n' in done.stdout, said(done))
 
     team.set_up()
+    template = write('app.json', team.does('ann', 'policy', 'new', 'signing', '--app', HOME + '/app/billing.profile'))
+    refused("an application's policy is refused before anything is sealed",
+            team.at('ben', 'import', 'prepare', '--type=p256', '--name=app', '--policy', template), 'as a client')
+    own = write('own.json', team.does('ann', 'policy', 'new', 'signing', '--client=dee', '--client=cy'))
+    done = team.at('dee', 'import', 'prepare', '--type=p256', '--name=own', '--policy', own)
+    ok('one that names the member is taken', done.returncode == 0, done.stderr)
     refused('a colleague is told who must load it', team.at('cy', 'import', 'load', 'ca.sealed'), 'ben prepared')
     for who, name in ('ben', 'ca'), ('dee', 'release'):
         done = team.at(who, 'import', 'load', name + '.sealed')
