@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 struct job {
     struct tool_seats s;
@@ -101,9 +102,87 @@ static int name_refusal(struct tool *t, struct job *j)
     return -1;
 }
 
+/* ---- a data owner's key ---- */
+
+static bool read_owned_handle(uint8_t out[static 16], struct tool *t)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_json j;
+    const char *path = tool_text(t, "descriptor");
+    struct stat about; /* a pipe could not be read again */
+    if (!path || stat(path, &about) != 0 || !S_ISREG(about.st_mode) ||
+        tool_read(&file, path, TOOL_FILE_MAX) != PL_OK)
+        return false;
+    pl_json_init(&j, pl_json_member(pl_wr_span(&file), "handle"));
+    return pl_span_is(pl_json_member(pl_wr_span(&file), "typ"), "\"pleiad-owned-key-1\"") &&
+           pl_json_b64u_exact(&j, out, 16);
+}
+
+static pl_err print_only(struct tool *t, const char *endpoint, struct pl_span text)
+{
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(text.n + 2);
+    PL_TRY(explain_one(t, endpoint, text));
+    pl_wr_u8(&out, '[');
+    pl_wr_bytes(&out, text);
+    pl_wr_u8(&out, ']');
+    PL_TRY(pl_wr_end(&out));
+    return t->json ? tool_json(t, pl_wr_span(&out)) : PL_OK;
+}
+
+/* Any listed vault may have the key, and only the one that refused can decode the number. */
+static pl_err ask_listed(struct tool *t, struct tool_job *j, const uint8_t handle[static 16])
+{
+    static struct pl_place place[PL_VAULTS_MAX];
+    char name[PL_B64U_LEN(16) + 1], path[64], body[64];
+    size_t places;
+    pl_err result = PL_FAIL(DENIED);
+    PL_TRY(pl_hsm_folder_vaults(place, &places, j->h.dir));
+    pl_b64u(name, pl_span(handle, 16));
+    (void)snprintf(path, sizeof(path), "/v1/keys/%s/policy/explain", name);
+    (void)snprintf(body, sizeof(body), "{\"refused\":\"%s\"}", tool_text(t, "refused"));
+    for (size_t i = 0; i < places; i++) {
+        struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
+        const struct pl_call_order order = {.place = &place[i],
+                                            .anchor = j->anchor,
+                                            .method = "POST",
+                                            .path = path,
+                                            .body = body,
+                                            .body_bytes = strlen(body),
+                                            .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
+        const pl_err e = pl_vault_call(j->app, &order, &answer, NULL);
+        if (e == PL_OK)
+            return print_only(t, place[i].endpoint, pl_span(answer.body, answer.n));
+        result = pl_err_code(e) == PL_E_DENIED ? result : e;
+    }
+    return result;
+}
+
+static int explain_owned(struct tool *t, struct job *job, const uint8_t handle[static 16])
+{
+    struct tool_job *j = &job->s.j;
+    if (!tool_text(t, "refused"))
+        return tool_usage(
+            t, "a data owner's key takes only --refused; `pleiad grant show` prints its policy");
+    j->identity = tool_text(t, "identity");
+    int code = name_refusal(t, job);
+    if (code < 0)
+        code = tool_job_begin(t, j, tool_job_who(t, TOOL_OWNER));
+    if (code >= 0)
+        return code;
+    const pl_err e = ask_listed(t, j, handle);
+    if (e == PL_OK)
+        tool_note(
+            t,
+            "only the key's owner can agree to another build, with `pleiad grant amend --policy`");
+    return tool_job_done(t, j, tool_text(t, "descriptor"), e);
+}
+
 int tool_policy_explain_run(struct tool *t)
 {
     struct job j PL_CLEANUP(job_end) = {.s = {.name = tool_text(t, "name")}};
+    uint8_t handle[16];
+    if (read_owned_handle(handle, t))
+        return explain_owned(t, &j, handle);
     int code = tool_seats_begin(t, &j.s);
     if (code < 0)
         code = tool_text(t, "refused") ? name_refusal(t, &j) : name_request(t, &j);

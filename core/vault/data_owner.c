@@ -36,12 +36,14 @@ const char *pl_owned_explain_state(const struct record *r)
 
 /* ---- Creation and copies --------------------------------------------------------------------- */
 
-static pl_err check_template(const struct pl_turn *t, struct pl_crypto *c)
+static pl_err check_template(struct pl_turn *t, struct pl_crypto *c)
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_TRY(pl_data_owner_template_sha256(c, digest, t->policy->policy));
-    PL_REQUIRE(pl_roster_template(t->roster, digest), GRANT_TEMPLATE);
-    return PL_OK;
+    if (pl_roster_template(t->roster, digest))
+        return PL_OK;
+    return pl_turn_refuse(t, PL_FAIL(GRANT_TEMPLATE),
+                          "if it was replaced, approving it again would readmit retired builds");
 }
 
 static pl_err check_generated(struct pl_turn *t, const struct pl_env *env,

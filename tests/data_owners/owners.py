@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import re
 import shutil
 import sys
 import time
@@ -124,7 +125,12 @@ def creations(team, bob):
     refused('the template alone creates none', 'grant-owner', ann.call, vault, 'keys',
             {**request, 'policy': json.loads(read(team.first))})
     fails('nor does another build', User(team, 'carol').create(V2), 'GRANT_PROFILE')
-    fails('nor an unapproved template', User(team, 'dave', team.template(V2)).create(V2), 'GRANT_TEMPLATE')
+    fails('nor an unapproved template', User(team, 'dave', team.template(V2)).create(V2), 'GRANT_TEMPLATE',
+          'readmit retired builds')
+    number = re.search(r'(?:request id |--refused[ =])([\w-]{22})', bob.read(V2).stderr)[1]
+    done = team.at('ann', 'policy', 'explain', '--key', bob.descriptor, '--refused=' + number)
+    ok('an administrator learns why a build is refused', "does not list this program's measurement" in done.stdout,
+       said(done))
     fails('nor a late grant', PasskeyUser(team, 'eve', create_until='2020-01-02T00:00:00Z').create(),
           'STATEMENT_EXPIRED')
     fails('nor one that deletes', PasskeyUser(team, 'fay', state='deleted').create(), 'freezes or deletes')
