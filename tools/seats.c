@@ -133,11 +133,16 @@ int tool_seats_finish(struct tool *t, struct tool_seats *s, pl_err e)
     return tool_seats_done(t, &s->j, e);
 }
 
+pl_err tool_all_answered(const struct pl_report *report)
+{
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
+        PL_REQUIRE(!v->why || strcmp(v->state, PL_ADMIN_VACANT) == 0, KEYS_SOME);
+    return PL_OK;
+}
+
 int tool_seats_done(struct tool *t, const struct tool_job *as, pl_err e)
 {
-    for (size_t i = 0; e == PL_OK && i < as->report.vaults; i++)
-        if (as->report.vault[i].why && strcmp(as->report.vault[i].state, PL_ADMIN_VACANT) != 0)
-            e = PL_FAIL(KEYS_SOME);
+    e = e == PL_OK ? tool_all_answered(&as->report) : e;
     return tool_job_done(t, as, tool_text(t, "descriptor"), e);
 }
 

@@ -33,6 +33,8 @@ PL_CHECKED pl_err tool_seats_load(struct tool_seats *s);
 bool tool_seats_answered(const struct tool_seats *s);
 /* Where a vault refused because its policy is no longer the one in s->at, shows what changed. */
 void tool_seats_overtaken(struct tool *t, struct tool_seats *s);
+/* KEYS_SOME if a vault has failed, apart from a successor that has no copy yet. */
+PL_CHECKED pl_err tool_all_answered(const struct pl_report *report);
 /* tool_seats_done() with the handle's report. */
 int tool_seats_finish(struct tool *t, struct tool_seats *s, pl_err e);
 /* Vaults that stayed behind are named, and the exit code says so. */

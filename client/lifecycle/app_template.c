@@ -6,6 +6,7 @@
 #include "client/vault_list/team.h"
 #include "policy/change.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct approved {
@@ -115,17 +116,38 @@ static const char *differing_build(const struct pl_policy *p, const struct pl_po
     return NULL;
 }
 
+/* Whether this change or an earlier one has retired a build of the template. A promotion undoes
+ * that. */
+static bool is_retired(const struct approved *t, size_t build)
+{
+    char list[PL_TRACKED_LABEL_MAX + 3], name[PL_POLICY_NAME + 3];
+    const struct pl_span profile = profile_of(t->policy, build);
+    const bool admitted = admits(t->seat->was, profile);
+    if (profile.n && admitted != admits(t->seat->next, profile))
+        return admitted;
+    if (!t->memo.retired.n)
+        return false;
+    (void)snprintf(list, sizeof(list), ",%.*s,", (int)t->memo.retired.n,
+                   (const char *)t->memo.retired.p);
+    (void)snprintf(name, sizeof(name), ",%s,", pl_policy_profile_name(t->policy, build));
+    return strstr(list, name) != NULL;
+}
+
 pl_err pl_admin_note_template(struct pl_admin *a)
 {
     struct approved t PL_CLEANUP(approved_free) = {0};
     PL_TRY(find(&t, a));
     if (!t.policy)
         return PL_OK;
-    const char *retired = differing_build(t.policy, t.seat->was, t.seat->next);
-    if (retired)
-        t.memo.retired = pl_span_str(retired);
-    else if (differing_build(t.policy, t.seat->next, t.seat->was))
-        t.memo.retired = (struct pl_span){0}; /* it is promoted again */
+    char names[PL_TRACKED_LABEL_MAX];
+    struct pl_wr retired = pl_wr_fixed(names, sizeof(names));
+    for (size_t i = 0; i < pl_policy_profiles(t.policy); i++)
+        if (is_retired(&t, i)) {
+            pl_wr_str(&retired, retired.n ? "," : "");
+            pl_wr_str(&retired, pl_policy_profile_name(t.policy, i));
+        }
+    PL_TRY(pl_wr_end(&retired));
+    t.memo.retired = pl_wr_span(&retired);
     return pl_template_memo_write(&t.reg, &t.cell, t.memo);
 }
 
@@ -133,6 +155,25 @@ static bool lacks_change(const struct pl_policy *p, const struct pl_update_seat 
 {
     return differing_build(p, s->was, s->next) ||
            (differing_build(s->next, s->next, s->was) && !differing_build(p, s->next, s->was));
+}
+
+/* The quorum may not have approved the draft of an earlier retirement yet. */
+static pl_err omit_retired(struct approved *t)
+{
+    for (size_t i = 0; i < pl_policy_profiles(t->policy); i++) {
+        char document[sizeof("{\"profile\":\"\"}") + PL_POLICY_NAME];
+        struct pl_act act = {.op = PL_OP_RETIRE};
+        struct pl_policy *without = NULL;
+        struct pl_refusal why;
+        if (!is_retired(t, i) || !admits(t->next, profile_of(t->policy, i)))
+            continue;
+        (void)snprintf(document, sizeof(document), "{\"profile\":\"%s\"}",
+                       pl_policy_profile_name(t->policy, i));
+        PL_TRY(pl_change_next(&without, t->reg.crypto, &act, pl_span_str(document), t->next, &why));
+        pl_policy_free(t->next);
+        t->next = without;
+    }
+    return PL_OK;
 }
 
 /* Rights that only this key has are not to spread to new keys. Its own policy serves only if the
@@ -144,7 +185,7 @@ static const struct pl_policy *changed(struct approved *t, const struct pl_admin
     if (t->policy &&
         pl_change_next(&t->next, t->reg.crypto, &act, a->update.document, t->policy, &why) ==
             PL_OK &&
-        pl_policy_profiles(t->next) && !lacks_change(t->next, t->seat))
+        omit_retired(t) == PL_OK && pl_policy_profiles(t->next) && !lacks_change(t->next, t->seat))
         return t->next;
     return t->seat->next;
 }

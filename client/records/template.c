@@ -17,7 +17,7 @@ bool pl_template_memo_parse(struct pl_template_memo *out, struct pl_span payload
     struct pl_rd r = pl_rd(payload);
     const bool marked = pl_memo_begins(&r, KIND);
     out->policy = pl_rd_vec(&r, PL_POLICY_BYTES);
-    out->retired = pl_rd_vec(&r, PL_POLICY_NAME);
+    out->retired = pl_rd_vec(&r, PL_TRACKED_LABEL_MAX);
     return marked && pl_rd_end(&r) == PL_OK &&
            (!out->retired.n || pl_tracked_is_label(out->retired));
 }

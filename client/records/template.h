@@ -2,7 +2,7 @@
  * memo `template-` and the start of that digest keeps its text, once a key's policy departs from
  * it:
  *
- *     32 zeros, vec "template", vec policy, vec the name of a retired profile or nothing
+ *     32 zeros, vec "template", vec policy, vec the names of retired profiles, with commas between
  */
 #ifndef PL_CLIENT_RECORDS_TEMPLATE_H
 #define PL_CLIENT_RECORDS_TEMPLATE_H

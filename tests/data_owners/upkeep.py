@@ -152,6 +152,15 @@ def restore():
        '1 of these keys' in done.stderr and 'updating' not in done.stderr and 'updating' in forced.stderr, done, forced)
 
 
+def sealed_successors():
+    team = Operated('--sealed')
+    User(team, 'alice').enrol()
+    for number in '1', '2':
+        team.does('ann', 'dev', 'up', '--replace', number)
+        team.does('ann', 'repair', '--all')
+    ok('`dev up --replace` keeps the vaults sealed', team.counts() == {'ok': 1}, team.counts())
+
+
 def sealed():
     team = Operated('--sealed')
     alice, bob = User(team, 'alice').enrol(), User(team, 'bob').enrol()

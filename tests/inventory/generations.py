@@ -4,6 +4,7 @@
 usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0, which then plays the application.
 """
 import glob
+import glob
 import os
 import shutil
 import signal
@@ -105,6 +106,15 @@ def templates(team):
           team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'x.img'), 'present template')
     team.format('e', V2, HOME + '/disk.template')
     ok('the drafted template admits only the new build', not team.opens('e.img') and not team.advises('retired build'))
+
+
+def compromised(team):
+    team.format('first')
+    team.does('ann', 'profile', 'retire', '--key', 'disk/*', '--yes', 'billing-v1')
+    succeeds('a build is promoted while the template still admits a retired one', team.promote('disk/*'))
+    template = glob.glob('*/disk.template')[0]
+    team.format('second', V2, template)
+    ok('the new template omits the retired build', team.opens('second.img', V2) and not team.opens('second.img'))
 
 
 def late(team):

@@ -6,7 +6,8 @@ foreach name, suites : {'status': [], 'records': ['long']}
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record])
 endforeach
-foreach parts : [['restrictions'], ['leftovers', 'templates'], ['races', 'overtaken', 'late'], ['interrupted_reshares', 'interrupted'],
+foreach parts : [['restrictions'], ['compromised'],
+                 ['leftovers', 'templates'], ['races', 'overtaken', 'late'], ['interrupted_reshares', 'interrupted'],
                  ['secrets', 'unrecorded', 'false_successor', 'missed_vault']]
   test('inventory_' + parts[0], find_program('generations.py'), args: parts, protocol: 'tap', timeout: 300,
     suite: parts[0] == 'restrictions' ? 'e2e' : ['e2e', 'long', 'plain'], env: reference_env, depends: reference_programs)

@@ -162,9 +162,7 @@ static struct census count_vaults(const struct pl_admin *admin, const struct too
 
 static pl_err all_answered(const struct pl_admin *admin)
 {
-    for (size_t i = 0; i < pl_admin_report(admin)->vaults; i++)
-        PL_REQUIRE(!pl_admin_report(admin)->vault[i].why, KEYS_SOME);
-    return PL_OK;
+    return tool_all_answered(pl_admin_report(admin));
 }
 
 static pl_err settle(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin)

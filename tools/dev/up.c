@@ -172,7 +172,14 @@ static pl_err registry(struct dev *d)
 static pl_err find_operator(struct dev *d)
 {
     PL_TRY(tool_operator(d->operator_id, &d->h, NULL, d->failed));
-    const bool sealed = !d->team || (tool_takes(d->t, "sealed") && tool_flag(d->t, "sealed"));
+    /* In a reference deployment that was founded with sealed vaults, successors are sealed too. */
+    char marker[PATH_MAX];
+    tool_path(marker, &d->h, "sealed");
+    const bool asked = tool_takes(d->t, "sealed") && tool_flag(d->t, "sealed");
+    if (asked && tool_flag(d->t, "team"))
+        PL_TRY(pl_file_write(marker, PL_LIT("\n"), 0644, PL_FILE_REPLACE));
+    const bool sealed =
+        !d->team || asked || (tool_nth_if_taken(d->t, "replace", 0) && tool_exists(marker));
     return sealed ? PL_OK : tool_operator_unlockable(d->operator_id);
 }
 
