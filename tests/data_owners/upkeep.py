@@ -199,4 +199,4 @@ def sealed():
     ok('and copies it once they agree', team.counts() == {'ok': 2} and alice.readable() and bob.readable())
 
 
-play({story.__name__: story for story in (acceptance, hosts, restore, sealed)}[sys.argv[1]], end)
+play({story.__name__: story for story in (acceptance, hosts, restore, sealed, sealed_successors)}[sys.argv[1]], end)
