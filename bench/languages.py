@@ -14,7 +14,7 @@ from report import Row
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../ci/rules'))
 from bindings import Toolchains  # noqa: E402
 
-CALLERS = 64
+CALLERS, SERIES = 64, 4
 COMMANDS = ['bench_languages', 'sdk/*/examples/load']
 
 
@@ -48,7 +48,9 @@ def rates(b: Any) -> Row:
     row = Row('sdk-rates', 'The bindings with 64 callers, on the reference deployment', COMMANDS,
               "Go and Rust reach 0.9 of C's rate")
     with programs(b) as started:
-        got = b.samples(row.key, {name: partial(rate, p, 1000 if b.quick else 50000) for name, p in started.items()})
+        turns = {name: partial(rate, p, 1000 if b.quick else 20000) for name, p in started.items()}
+        series = [b.samples(row.key, turns) for _ in range(SERIES)]
+    got = {name: [sample for one in series for sample in one[name]] for name in turns}
     for name in 'Go', 'Rust', 'Python':
         row.put(f'wraps from {name}', 'pleiad', '1/s', got[name])
         row.put(f'wraps from {name}', 'floor, from C', '1/s', got['C'])

@@ -253,15 +253,15 @@ pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_
 
 /* ---- Finding a key by its id ----------------------------------------------------------------- */
 
-/* An interrupted creation may have left a second key, which never had all its replicas. */
+/* An interrupted creation may have left a second key, which has a single copy. */
 static pl_err choose_key(uint64_t *out_holders, struct pl_owned_key *key, const struct pl_round *r,
-                         uint64_t vaults, size_t replicas)
+                         uint64_t vaults)
 {
     struct pl_owned_key found = *key;
     size_t candidates = 0;
     for (uint64_t left = vaults; left;) {
         const uint64_t holders = take_handle(&found, r, &left);
-        if (holders == vaults || (size_t)__builtin_popcountll(holders) >= replicas) {
+        if (holders == vaults || __builtin_popcountll(holders) > 1) {
             *out_holders = holders;
             *key = found;
             candidates++;
@@ -286,11 +286,11 @@ pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
     PL_TRY(first_objection(&q->round));
     const uint64_t holders = ended_with(&q->round, PL_E_OK);
     if (holders & v->ready)
-        return choose_key(out_holders, key, &q->round, holders & v->ready, replicas);
+        return choose_key(out_holders, key, &q->round, holders & v->ready);
     PL_TRY(pl_owned_first_error(&v->offers, holders));
     const size_t silent =
         v->places - (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_DENIED));
-    if (silent < replicas)
+    if (silent < replicas && silent <= 1) /* the key may have lost a replica already */
         return PL_OK;
     return pl_hsm_explain(
         PL_FAIL(REPLICA_FEW),

@@ -29,8 +29,8 @@ PL_CHECKED pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults 
                                 const struct pl_owned_key *key, size_t source, uint64_t targets);
 
 /* Relays v->grant, and sets the handle of the key with key->id and its ready holders. There are
- * none if it does not exist. Fails if a copy has a newer grant, or if silent vaults could have all
- * its replicas. */
+ * none if it does not exist. Fails if a copy has a newer grant, or if silent vaults could have
+ * what is left of it. */
 PL_CHECKED pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
                                 struct pl_owned_key *key, size_t replicas);
 

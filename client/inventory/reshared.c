@@ -65,7 +65,7 @@ static bool is_of_same_application(const struct pl_health *h, const struct pl_he
         return true;
     const struct pl_origin own = origin_of(h, e);
     if (!*own.approved_policy)
-        return true;
+        return own.described;
     const struct pl_origin other = origin_of(h, later);
     return strcmp(own.approved_policy, other.approved_policy) == 0 &&
            other.generation == later->lineage.generation;
@@ -101,7 +101,8 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
     e->key.former = true;
     e->superseded = e->reshared && t.suspended && !t.active;
     /* Whoever may write its record can call the present shares abandoned. */
-    e->key.deletable = e->superseded && e->history.stage != PL_SPLIT_ABANDONED && !e->awaits_backup;
+    e->key.deletable =
+        e->superseded && e->replaced && e->history.stage != PL_SPLIT_ABANDONED && !e->awaits_backup;
     e->key.not_backed_up &= !e->superseded;
     pl_entry_conclude(h, e);
 }

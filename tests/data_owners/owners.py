@@ -289,6 +289,10 @@ def leftovers():
     team = Provider('--sealed')
     stray(team)
     missed_deletion(team)
+    team.does('ann', 'dev', 'up', '--add', '3', '--sealed')
+    for vault in list(constellation.vaults())[:2]:
+        constellation.stop(vault)
+    fails('two silent vaults of seven could have what is left of a key', User(team, 'lou').create(), 'may exist')
 
 
 def reconfigure(team, *options):
