@@ -4,7 +4,6 @@
 usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0, which then plays the application.
 """
 import glob
-import glob
 import os
 import shutil
 import signal
@@ -134,7 +133,8 @@ def missed_vault(team):
     os.kill(pid, signal.SIGSTOP)
     team.at('ann', 'key', 'freeze', '--key', 'half.img', '--deadline=2000')
     os.kill(pid, signal.SIGCONT)
-    ok('the status reports a freeze that has missed a vault', team.advises('has missed a vault'), team.status()['advice'])
+    ok('the status reports a freeze that has missed a vault',
+       team.advises('has missed a vault'), team.status()['advice'])
 
 
 def secrets(team):
@@ -237,7 +237,8 @@ def interrupted_reshares(team):
         team.does(APP, 'key', 'split', '--grant', policy('secret'), '--name', name, input='text')
         kill_at(team, file + '.next' + '.new' * (name == 'resumed'), 'key', 'reshare', '--key', name)
         write(name + '.next', read(file + '.next' * os.path.exists(file + '.next')))
-    succeeds('a reshare that was killed before the activation is repeated', team.at(APP, 'key', 'reshare', '--key=resumed'),
+    succeeds('a reshare that was killed before the activation is repeated',
+             team.at(APP, 'key', 'reshare', '--key=resumed'),
              team.does(APP, 'key', 'recover', '--key=resumed') == 'text', not glob.glob(file + '.claimed-*'))
     time.sleep(LEASE_S)
     for name, command in restrictions.items():
