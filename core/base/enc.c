@@ -169,21 +169,45 @@ static bool b64_clean(const struct b64_state *s)
 
 enum { BLOCK_DIGITS = 16, BLOCK_BYTES = 12 };
 
+/* between() for operands below 128, so that one vector holds sixteen of them. */
+static inline uint8_t byte_between(uint8_t c, uint8_t low, uint8_t high)
+{
+    const uint8_t inside = (uint8_t)(c + 128 - low) & (uint8_t)(high + 128 - c);
+    return (uint8_t)(0 - (inside >> 7));
+}
+
+/* Six bytes from the values of eight digits. */
+static inline void pack_digits(uint8_t *out, const uint8_t *d)
+{
+    uint64_t v = (uint64_t)d[0] << 56 | (uint64_t)d[1] << 48 | (uint64_t)d[2] << 40 |
+                 (uint64_t)d[3] << 32 | (uint64_t)d[4] << 24 | (uint64_t)d[5] << 16 |
+                 (uint64_t)d[6] << 8 | d[7];
+    v = (v & UINT64_C(0x3f003f003f003f00)) >> 2 | (v & UINT64_C(0x003f003f003f003f));
+    v = (v & UINT64_C(0x0fff00000fff0000)) >> 4 | (v & UINT64_C(0x00000fff00000fff));
+    v = v >> 32 << 24 | (v & 0xffffff);
+#pragma GCC unroll 6
+    for (unsigned i = 0; i < 6; i++)
+        out[i] = (uint8_t)(v >> (40 - 8 * i));
+}
+
 /* The fixed length lets the compiler use vector instructions. Bit 31 of the result marks an error.
  */
 static uint32_t unb64_block(uint8_t *out, const uint8_t *in, const char ends[static 2])
 {
-    uint32_t d[BLOCK_DIGITS], bad = 0;
+    const uint8_t e0 = (uint8_t)ends[0], e1 = (uint8_t)ends[1];
+    uint8_t d[BLOCK_DIGITS], bad = 0;
     for (size_t i = 0; i < BLOCK_DIGITS; i++) {
-        d[i] = unb64_digit(in[i], ends);
-        bad |= d[i];
+        const uint8_t c = in[i];
+        d[i] = (uint8_t)(((byte_between(c, 'A', 'Z') & (c - 'A' + 1)) |
+                          (byte_between(c, 'a', 'z') & (c - 'a' + 27)) |
+                          (byte_between(c, '0', '9') & (c - '0' + 53)) |
+                          (byte_between(c, e0, e0) & 63) | (byte_between(c, e1, e1) & 64)) -
+                         1);
+        bad |= d[i] | c;
     }
-    for (size_t i = 0; i < BLOCK_DIGITS; i += 4) {
-        *out++ = (uint8_t)(d[i] << 2 | d[i + 1] >> 4);
-        *out++ = (uint8_t)(d[i + 1] << 4 | d[i + 2] >> 2);
-        *out++ = (uint8_t)(d[i + 2] << 6 | d[i + 3]);
-    }
-    return bad;
+    pack_digits(out, d);
+    pack_digits(out + BLOCK_BYTES / 2, d + BLOCK_DIGITS / 2);
+    return (uint32_t)bad << 24;
 }
 
 static pl_err unb64(uint8_t *out, size_t cap, size_t *out_n, struct pl_span in,

@@ -149,6 +149,28 @@ static uint64_t special_bytes(uint64_t word)
     return (word | ~(printable & not_quote & not_backslash)) & each * 0x80;
 }
 
+enum { RUN_BYTES = 128 };
+
+/* How many bytes p begins with in whole runs of ordinary characters. The fixed length lets the
+ * compiler use vector instructions. */
+static size_t ordinary_runs(const uint8_t *p, size_t n)
+{
+    size_t at = 0;
+    for (; n - at >= RUN_BYTES; at += RUN_BYTES) {
+        uint8_t special = 0;
+        for (size_t i = 0; i < RUN_BYTES; i++) {
+            const uint8_t c = p[at + i];
+            special |=
+                c | (uint8_t)(c - ' ') | (uint8_t)((c ^ '"') - 1) | (uint8_t)((c ^ '\\') - 1);
+        }
+        special &= 0x80;
+        pl_ct_declassify(&special, sizeof(special));
+        if (special)
+            break;
+    }
+    return at;
+}
+
 /* How many ordinary characters of a string p begins with. Shares are read so: what a character is
  * otherwise takes no branch, and that it is ordinary is no secret. */
 static size_t ordinary(const uint8_t *p, size_t n)
@@ -162,6 +184,8 @@ static size_t ordinary(const uint8_t *p, size_t n)
             return at + (size_t)__builtin_ctzll(word) / 8;
         if (word)
             break;
+        if (at + sizeof(word) == RUN_BYTES)
+            at += ordinary_runs(p + RUN_BYTES, n - RUN_BYTES);
     }
     for (; at < n; at++) {
         const uint8_t c = p[at];

@@ -263,10 +263,12 @@ TEST(keys_are_bounded_in_number_and_length)
 
 TEST(every_byte_of_a_string_is_checked_at_every_offset)
 {
-    for (size_t at = 1; at < 20; at++)
+    char text[406]; /* words, then two runs, then words and single bytes */
+    for (size_t at = 1; at < sizeof(text) - 2; at++)
         for (unsigned byte = 0; byte < 256; byte++) {
-            char text[] = "\"xxxxxxxxxxxxxxxxxxx\"";
             struct pl_json j;
+            memset(text, 'x', sizeof(text));
+            text[0] = text[sizeof(text) - 2] = '"';
             text[at] = (char)byte;
             pl_json_init(&j, pl_span(text, sizeof(text) - 1));
             const bool read = pl_json_skip(&j) && pl_json_end(&j) == PL_OK;
