@@ -29,10 +29,13 @@ static void refusals(struct vaultd *vd)
     vd->refusals_at_ms = pl_clock_mono_ms() + REFUSALS_MS;
 }
 
+enum { SNAPSHOT_BYTES = 16 << 20 };
+
 struct snapshot_job {
     struct vaultd *vd;
     struct pl_frozen *state;
     struct pl_store_mark mark;
+    uint64_t bytes; /* written so far, and afterwards of the last snapshot */
 };
 static struct snapshot_job job; /* one at a time: that of snapshot_thread */
 
@@ -54,6 +57,7 @@ static pl_err pull(void *ctx, uint8_t *out, size_t cap, size_t *out_n)
             break;
     }
     *out_n += n;
+    job.bytes += *out_n;
     return PL_OK;
 }
 
@@ -61,6 +65,7 @@ static void *write_snapshot(void *arg)
 {
     struct vaultd *vd = arg;
     const int64_t began_ms = pl_clock_mono_ms();
+    job.bytes = 0;
     pl_err e = pl_store_snapshot(vd->store, &job.mark, pull, vd);
     pthread_mutex_lock(&vd->mutex);
     if (e == PL_OK)
@@ -91,8 +96,9 @@ static bool snapshot_due(struct vaultd *vd)
     pthread_mutex_lock(&vd->mutex);
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
-    return durable >= s.snapshot + every * (1 + s.keys / SNAPSHOT_KEYS +
-                                            s.remembered / SNAPSHOT_REMEMBERED) ||
+    const uint64_t by_count = s.keys / SNAPSHOT_KEYS + s.remembered / SNAPSHOT_REMEMBERED;
+    const uint64_t by_size = job.bytes / SNAPSHOT_BYTES; /* records can outweigh the keys */
+    return durable >= s.snapshot + every * (1 + (by_size > by_count ? by_size : by_count)) ||
            pl_clock_mono_ms() >= vd->snapshot_at_ms;
 }
 
