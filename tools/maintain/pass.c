@@ -8,6 +8,7 @@
 
 enum {
     REST_FACTOR = 9, /* so each chore takes at most a tenth of the time */
+    BACKUP_REST_MS = 20 * 1000,
     RETRY_MAX_MS = 15 * 60 * 1000,
     PROMPT_REPAIRS = 4, /* attempts that do not rest, since keys may be lacking copies */
     CLOCK_SKEW_S = 300,
@@ -18,6 +19,14 @@ bool maintain_is_older(int64_t then_s, int64_t seconds)
 {
     const int64_t age_s = time(NULL) - then_s;
     return age_s >= seconds || age_s < -CLOCK_SKEW_S;
+}
+
+/* New keys wait for the next backup, so backups may take up to half of the time. */
+static int64_t rest_ms(const struct maintainer *m, const struct chore *c, int64_t worked_ms)
+{
+    if (c != &m->backup || c->failures || REST_FACTOR * worked_ms < BACKUP_REST_MS)
+        return REST_FACTOR * worked_ms;
+    return worked_ms > BACKUP_REST_MS ? worked_ms : BACKUP_REST_MS;
 }
 
 /* Does the work if it is wanted or `period_s` has passed, unless it has to pause. */
@@ -34,7 +43,7 @@ static bool attend(struct maintainer *m, struct chore *c, int64_t period_s,
     const int64_t pause_ms = m->interval_ms << (c->failures < 10 ? c->failures : 10) >> 1;
     c->failures = c->wanted ? c->failures + 1 : 0;
     c->done_s = time(NULL);
-    c->rested_ms = ended_ms + REST_FACTOR * (ended_ms - began_ms);
+    c->rested_ms = ended_ms + rest_ms(m, c, ended_ms - began_ms);
     c->retry_ms = c->wanted ? ended_ms + (pause_ms < RETRY_MAX_MS ? pause_ms : RETRY_MAX_MS) : 0;
     return true;
 }
