@@ -10,6 +10,7 @@
 #ifndef PL_CLIENT_CUSTODY_CUSTODY_H
 #define PL_CLIENT_CUSTODY_CUSTODY_H
 
+#include "client/base/workers.h"
 #include "client/custody/plan.h"
 #include "client/inventory/survey.h"
 #include "client/records/sync.h"
@@ -62,8 +63,6 @@ struct pl_each_key {
     size_t total; /* set before the first job */
 };
 PL_CHECKED pl_err pl_each_key_run(struct pl_each_key *each);
-/* Runs `worker` in this thread and in further ones, for a number of jobs that the above accepts. */
-void pl_run_workers(unsigned jobs, size_t total, void *(*worker)(void *arg), void *arg);
 
 /* ---- record.c: one key ----------------------------------------------------------------------- */
 

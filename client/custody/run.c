@@ -9,8 +9,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { JOBS = 32, JOBS_MAX = 256 };
-
 void pl_run_begin(struct pl_run *out, struct pl_hsm *hsm)
 {
     pl_hsm_refresh(hsm);
@@ -181,24 +179,11 @@ static void *work(void *arg)
     return NULL;
 }
 
-void pl_run_workers(unsigned jobs, size_t total, void *(*worker)(void *arg), void *arg)
-{
-    pthread_t thread[JOBS_MAX];
-    size_t started = 0;
-    PL_ASSERT(jobs <= JOBS_MAX);
-    while (started + 1 < (jobs ? jobs : JOBS) && started + 1 < total &&
-           pthread_create(&thread[started], NULL, worker, arg) == 0)
-        started++;
-    worker(arg);
-    while (started > 0)
-        pthread_join(thread[--started], NULL);
-}
-
 static pl_err run_batch(struct batch *b)
 {
-    if (!b->each->run->hsm->folder || b->each->jobs > JOBS_MAX)
+    if (!b->each->run->hsm->folder || b->each->jobs > PL_WORKERS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "this needs a folder, and at most %d jobs",
-                              JOBS_MAX);
+                              PL_WORKERS_MAX);
     PL_TRY(open_spool(b));
     PL_TRY(list_names(b));
     pl_run_workers(b->each->jobs, b->each->total, work, b);

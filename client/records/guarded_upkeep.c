@@ -32,14 +32,18 @@ static bool is_spread(const struct pass *s, const struct pl_listed *listed)
 
 /* ---- Filling --------------------------------------------------------------------------------- */
 
+static bool needs_copy(void *arg, size_t item)
+{
+    const struct pass *s = arg;
+    return !is_spread(s, s->l->name[item]);
+}
+
 static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
 {
     struct pass *s = arg;
     reg->accept_loss = s->accept_loss;
     struct pl_listed *listed = s->l->name[item];
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    if (is_spread(s, listed))
-        return PL_OK;
     memcpy(cell.name, listed->name, sizeof(cell.name));
     for (size_t i = 0; listed->promised < PL_ROUND_DROPPED && i < reg->n; i++)
         cell.promised[i] = listed->promised;
@@ -63,7 +67,7 @@ pl_err pl_guarded_spread(struct pl_filled *out, uint64_t *complete, const struct
         return PL_OK;
     struct pass s = {.l = l,
                      .accept_loss = reg->accept_loss || (roster && roster->m.lost.n > 0),
-                     .work = {.visit = spread_one, .items = l->names},
+                     .work = {.visit = spread_one, .is_due = needs_copy, .items = l->names},
                      .complete = l->vaults};
     const pl_err e = run_pass(&s, reg);
     *complete &= s.complete;

@@ -10,6 +10,8 @@
 struct pl_parallel {
     /* Is called once for each number below `items`, with the thread's own copy of the register. */
     pl_err (*visit)(void *arg, struct pl_register *reg, size_t item);
+    /* Whether an item needs a visit; NULL: all do. */
+    bool (*is_due)(void *arg, size_t item);
     void *arg;
     size_t items;
     /* The visits count what they have written in `done`, and the calling thread reports that. */

@@ -2,6 +2,7 @@
 #include "client/records/bundle.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
+#include "policy/backup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -83,6 +84,8 @@ static struct pl_span first_public_key(const struct pl_descriptor *d, size_t ent
 static bool adds_first_public_key(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
     for (size_t j = 0; j < b->m.vaults.n; j++) {
+        if (j < a->m.vaults.n && pl_span_eq(a->m.vaults.v[j].statement, b->m.vaults.v[j].statement))
+            continue;
         const struct pl_span key = first_public_key(b, j);
         bool known = !key.n;
         for (size_t i = 0; !known && i < a->m.vaults.n; i++)
@@ -95,13 +98,20 @@ static bool adds_first_public_key(const struct pl_descriptor *a, const struct pl
 
 static bool has_same_public_keys(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
-    if (adds_first_public_key(a, b))
+    struct pl_span version[PL_VAULTS_MAX], key[PL_VAULTS_MAX];
+    if (b->m.vaults.n > PL_VAULTS_MAX || adds_first_public_key(a, b))
         return false;
-    for (size_t i = 0; i < a->m.vaults.n; i++)
+    for (size_t j = 0; j < b->m.vaults.n; j++) {
+        version[j] = stated(b, j, "version");
+        key[j] = stated(b, j, "public_key");
+    }
+    for (size_t i = 0; i < a->m.vaults.n; i++) {
+        const struct pl_span own_version = stated(a, i, "version");
+        const struct pl_span own_key = stated(a, i, "public_key");
         for (size_t j = 0; j < b->m.vaults.n; j++)
-            if (pl_span_eq(stated(a, i, "version"), stated(b, j, "version")) &&
-                !pl_span_eq(stated(a, i, "public_key"), stated(b, j, "public_key")))
+            if (pl_span_eq(own_version, version[j]) && !pl_span_eq(own_key, key[j]))
                 return false;
+    }
     return true;
 }
 
@@ -116,6 +126,7 @@ static bool has_same_signers(const struct pl_descriptor *a, const struct pl_desc
     for (size_t i = 0; i < a->m.vaults.n; i++)
         for (size_t j = 0; j < b->m.vaults.n; j++)
             if (memcmp(a->m.vaults.v[i].vault_id, b->m.vaults.v[j].vault_id, PL_ID_BYTES) == 0 &&
+                !pl_span_eq(a->m.vaults.v[i].statement, b->m.vaults.v[j].statement) &&
                 !pl_span_eq(signer_of(&a->m.vaults.v[i]), signer_of(&b->m.vaults.v[j])))
                 return false;
     return true;
@@ -153,10 +164,13 @@ static void locate(struct pl_pin_order *out, const struct pl_register *reg,
         const struct pl_api_descriptor_vault *holder = &d->m.vaults.v[entry];
         struct pl_place successor;
         const bool moved = reg->anchor && pl_anchor_locate(&successor, reg->anchor, d, entry);
+        const bool awaits = moved && d->type != PL_KEY_RAW_SHARE &&
+                            !pl_roster_restored(pl_anchor_roster(reg->anchor), successor.vault_id);
         for (size_t i = 0; i < reg->n; i++)
             if (memcmp(reg->vault_id[i], holder->vault_id, PL_ID_BYTES) == 0 ||
                 (moved && memcmp(reg->vault_id[i], successor.vault_id, PL_ID_BYTES) == 0)) {
                 out->vaults |= UINT64_C(1) << i;
+                out->awaiting |= (uint64_t)awaits << i;
                 memcpy(out->handle[i], holder->handle, HANDLE_BYTES);
             }
     }
@@ -167,7 +181,7 @@ void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_span text = pl_payload_file(payload, PL_STORE_KEY);
-    out->vaults = 0;
+    out->vaults = out->awaiting = 0;
     if (text.n && pl_transit_is_complete(payload) && pl_descriptor_read(&d, NULL, text) == PL_OK)
         locate(out, reg, &d);
 }

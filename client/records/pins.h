@@ -24,6 +24,9 @@ struct pl_shown_pin {
 /* The copy that each vault should have of a value's key. */
 struct pl_pin_order {
     uint64_t vaults;
+    /* Of those, the successors that can get their copy only from a repair. That writes the record
+     * again, so no write is needed for their pins. */
+    uint64_t awaiting;
     uint8_t handle[PL_VAULTS_MAX][16];
     bool lifts;
 };

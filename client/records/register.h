@@ -173,6 +173,11 @@ struct pl_listed {
     uint8_t descriptor[32]; /* the SHA-256 of the files that pins protect, or of a guarded body */
     bool restoring;         /* it cannot be pinned yet; see transit.h */
     bool doubted;           /* a pin is not of its vault's value */
+    struct pl_pin_verdict {
+        uint8_t inputs[32];  /* a digest of the pin and value that were judged last */
+        uint64_t holders;    /* that the value names */
+        bool protects, same; /* as from pl_pin_protects() */
+    } pin;
 };
 
 struct pl_listing {

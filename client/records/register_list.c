@@ -91,11 +91,25 @@ static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *re
 
 static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
 
-static bool is_holder(const struct pl_register *reg, size_t vault, const struct pl_value *value)
+/* The holders of a key usually show the same pin and value, so the last judgement is kept. */
+static pl_err judge_pin(struct pl_pin_verdict *last, const struct pl_register *reg,
+                        const struct pl_shown_pin *pin, const struct pl_value *value)
 {
-    struct pl_pin_order holders;
-    pl_pin_order_of(&holders, reg, value->payload);
-    return holders.vaults >> vault & 1;
+    const uint64_t numbers[] = {pin->threshold, pin->lifted_n, pin->value.payload.n,
+                                value->removed};
+    const struct pl_span inputs[] = {PL_ARR(numbers), PL_ARR(pin->handle),
+                                     pl_span(pin->lifted, pin->lifted_n), pin->value.payload,
+                                     value->payload};
+    uint8_t digest[sizeof(last->inputs)];
+    struct pl_pin_order order;
+    PL_TRY(pl_sha256(reg->crypto, digest, inputs, sizeof(inputs) / sizeof(*inputs)));
+    if (memcmp(digest, last->inputs, sizeof(digest)) == 0)
+        return PL_OK;
+    memcpy(last->inputs, digest, sizeof(digest));
+    last->protects = pl_pin_protects(&last->same, pin, value);
+    pl_pin_order_of(&order, reg, value->payload);
+    last->holders = order.vaults;
+    return PL_OK;
 }
 
 /* A pin keeps its name listed even if the value, which is then NULL, is unreadable or dropped. */
@@ -109,10 +123,11 @@ static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size
     if (!pin.live || !pl_pins_apply(reg, name))
         return PL_OK;
     PL_TRY(find_or_add(&listed, l, name));
-    bool same = false;
-    const bool protects = value && pl_pin_protects(&same, &pin, value);
+    const struct pl_pin_verdict *verdict = &listed->pin;
+    PL_TRY(value ? judge_pin(&listed->pin, reg, &pin, value) : PL_OK);
+    const bool protects = value && verdict->protects;
     listed->pinned |= (uint64_t)protects << vault;
-    listed->doubted |= !protects || !same || !is_holder(reg, vault, value);
+    listed->doubted |= !protects || !verdict->same || !(verdict->holders >> vault & 1);
     return PL_OK;
 }
 
@@ -123,7 +138,7 @@ static void take_newer(struct pl_listing *l, struct pl_listed *listed,
     listed->restoring = pl_pins_apply(reg, v->name) && !pl_transit_is_complete(v->payload);
     if (l->fenced && pl_pins_apply(reg, v->name)) {
         pl_pin_order_of(&order, reg, v->payload);
-        listed->to_pin = order.vaults;
+        listed->to_pin = order.vaults & ~order.awaiting;
     }
     if (l->newer)
         l->newer(l->arg, v);
@@ -355,13 +370,15 @@ struct fill {
     } first;
 };
 
-static bool is_spread(const struct fill *f, const struct pl_listed *listed)
+static bool needs_copy(void *arg, size_t item)
 {
+    const struct fill *f = arg;
+    const struct pl_listed *listed = f->l->name[item];
     const struct pl_listed *converted = pl_listing_find(f->guarded, listed->name);
     if (converted && *converted->policy)
-        return true;
+        return false;
     /* Without holders it has only a pin, from which it is written again afterwards. */
-    return !listed->holders || (!listed->joint && (listed->holders & f->l->vaults) == f->l->vaults);
+    return listed->holders && (listed->joint || (f->l->vaults & ~listed->holders));
 }
 
 static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
@@ -387,8 +404,6 @@ static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
 {
     struct fill *f = arg;
     const struct pl_listed *listed = f->l->name[item];
-    if (is_spread(f, listed))
-        return PL_OK;
     const pl_err e = spread(f, reg, listed);
     f->work.done += e == PL_OK;
     return pl_hsm_explain(e, "key %.128s: %.100s", listed->name, pl_hsm_detail());
@@ -397,6 +412,7 @@ static pl_err spread_one(void *arg, struct pl_register *reg, size_t item)
 static pl_err spread_all(struct fill *f)
 {
     f->work = (struct pl_parallel){.visit = spread_one,
+                                   .is_due = needs_copy,
                                    .arg = f,
                                    .items = f->l->names,
                                    .steps = f->l->steps,

@@ -343,8 +343,8 @@ static pl_err check_lifted(struct pl_sync *r)
 static pl_err check_transit(struct pl_sync *r, struct pl_span payload)
 {
     const struct pl_pins *pins = &r->cell.pins;
-    if (pins->state == PL_PINS_NONE || leaves_pinned_key(r, payload) ||
-        pl_transit_is_kept(pins->key->payload, payload))
+    if (pins->state == PL_PINS_NONE || pl_transit_is_kept(pins->key->payload, payload) ||
+        leaves_pinned_key(r, payload))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
                           "keys/%s.transit differs from the pinned file in the versions from Vault "
@@ -525,7 +525,7 @@ bool pl_sync_needs_pins(const struct pl_sync *r)
         is_being_removed(r->cell.value.payload))
         return r->overruled;
     pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
-    return (order.vaults & r->cell.pins.vacant) != 0;
+    return (order.vaults & ~order.awaiting & r->cell.pins.vacant) != 0;
 }
 
 pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)

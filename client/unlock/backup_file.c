@@ -113,12 +113,12 @@ static pl_err fault(const struct pl_backup_reader *r, pl_err e, const char *text
 /* r->line is empty at the end of the file. */
 static pl_err read_line(struct pl_backup_reader *r)
 {
-    size_t n = 0;
-    int c;
+    /* The positions give the length, since a damaged line may contain a NUL. */
+    const off_t from = ftello(r->file);
+    const size_t n =
+        fgets(r->buffer, LINE_BYTES + 1, r->file) ? (size_t)(ftello(r->file) - from) : 0;
     r->lines++;
-    while ((c = getc_unlocked(r->file)) != EOF && c != '\n' && n < LINE_BYTES)
-        r->buffer[n++] = (char)c;
-    if (ferror(r->file))
+    if (from < 0 || n > LINE_BYTES || ferror(r->file))
         return pl_hsm_explain(pl_file_err(errno), "%s", r->path);
     r->line = pl_trimmed(pl_span(r->buffer, n));
     return n < LINE_BYTES ? PL_OK : fault(r, PL_FAIL(BACKUP_DAMAGED), "it is too long");
@@ -135,7 +135,7 @@ pl_err pl_backup_reader_open(struct pl_backup_reader *out, const struct pl_backu
 {
     const struct pl_parts *parts = &out->parts;
     out->set = set;
-    out->buffer = malloc(LINE_BYTES);
+    out->buffer = malloc(LINE_BYTES + 1);
     PL_REQUIRE(out->buffer, NO_MEMORY);
     PL_TRY(pl_backup_vault_path(out->path, set->path, vault_id));
     out->file = fopen(out->path, "re");
