@@ -1,8 +1,11 @@
 """The set-ups that rows claim, and the check that the running vaults have them."""
+import collections
 import contextlib
+import fnmatch
 import json
 import os
 import shutil
+import sys
 import tempfile
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -17,6 +20,13 @@ class Setup(NamedTuple):
     custodians: int = 0
 
 
+class Custody(NamedTuple):
+    """So many vaults hold the key, and `threshold` of them can use it. With a threshold of 1, each has it whole."""
+    threshold: int
+    vaults: int
+
+
+SINGLE, REPLICATED, THRESHOLD = Custody(1, 1), Custody(1, 3), Custody(2, 4)
 WITNESSED = Setup(vaults=4, witnesses=3)
 REFERENCE = Setup(vaults=4, witnesses=3, administrators=3, quorum=2, custodians=3)
 
@@ -32,6 +42,27 @@ def require(w: Any, home: str, claimed: Setup) -> None:
                    len(roster.get('custodians', []))) for line in lines}
     if found != {claimed}:
         raise RuntimeError(f'the row claims {claimed}, but the vaults of {home} report {found}')
+    print(f'  {claimed}', file=sys.stderr)
+
+
+def require_custody(w: Any, folder: str, pattern: str, claimed: Custody) -> None:
+    """Asks the vaults for their copies, and fails the row unless each key with such a name has the claimed custody."""
+    copies = json.loads(w.run(['pleiad', 'key', 'list', '--json', '--dir', folder]))
+    keys = collections.Counter((copy['name'], copy.get('threshold', 1)) for copy in copies
+                               if fnmatch.fnmatch(copy.get('name', ''), pattern) and copy['state'] == 'active')
+    found = {Custody(threshold, vaults) for (_, threshold), vaults in keys.items()}
+    if found != {claimed}:
+        raise RuntimeError(f'the row claims {claimed} for {pattern}, but the vaults report {found or "no such key"}')
+    print(f'  {pattern}: {claimed}', file=sys.stderr)
+
+
+def require_kv_custody(w: Any, folder: str, claimed: Custody) -> None:
+    """The same for the threshold key that protects the team's secrets, which `key list` leaves out."""
+    items = json.loads(w.run(['pleiad', 'status', '--json', '--dir', folder]))['items']
+    found = [(item['custody'], item['spare']) for item in items if item['name'].startswith('pleiad.kv.')]
+    if found != [('threshold', claimed.vaults - claimed.threshold)]:
+        raise RuntimeError(f'the row claims {claimed} for the KV key, but its custody and spare vaults are {found}')
+    print(f'  the KV key: {claimed}', file=sys.stderr)
 
 
 @contextlib.contextmanager

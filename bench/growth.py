@@ -5,22 +5,23 @@ import os
 import time
 from typing import Any
 
+from deployment import SINGLE
+from kv import cpu_s, largest_mib
 from report import Row
-from typed import BATCH, BATCH_CONNECTIONS, CONNECTIONS, Servers, servers
-from world import WAIT_S, memory_kib
+from servers import LOAD_CPU, Servers
+from typed import BATCH, BATCH_CONNECTIONS, CONNECTIONS
+from world import WAIT_S
 
 MIB = 1 << 20
 # The formula of docs/guides/deployment.md for one day, during which nothing is archived.
 FIXED_BYTES, USE_BYTES = 10**9 + 2 * 3 * 10**6, 270 + 64
 
 
-def resident_mib(pid: int) -> float:
-    return float(memory_kib(pid)) / 1024  # type: ignore[no-untyped-call]
-
-
 def wrap(s: Servers, uses: int, batch: int = 1, connections: int = 1) -> int:
-    """Returns how many were made, which may be a few more."""
-    return int(json.loads(s.client('repeat', s.home, 'wrap', batch, connections, -(-uses // batch)))['operations'])
+    """Uses a key that only the first vault has. Returns how many uses were made, which may be a few more."""
+    printed = s.w.run(['env', 'BENCH_KEY=' + s.key('wrap', SINGLE), 'bench_typed', 'repeat', s.folder, 'wrap',
+                       *map(str, (batch, connections, -(-uses // batch)))], cpu=s.b.cpu(LOAD_CPU))
+    return int(json.loads(printed)['operations'])
 
 
 def disk_bytes(s: Servers, *patterns: str) -> int:
@@ -36,62 +37,66 @@ def disk_bytes(s: Servers, *patterns: str) -> int:
 def restart(s: Servers) -> tuple[float, float]:
     """The MiB that the first vault reads to start, and the milliseconds of its processor time."""
     s.pleiad('dev', 'down')
-    s.up()
-    ms = time.clock_gettime(~s.pid << 3 | 2) * 1000  # the clock that clock_getcpuclockid(3) returns
-    with open(f'/proc/{s.pid}/io') as f:
+    s.pleiad('dev', 'up', '--team', '--no-maintainer')
+    s.find_processes()
+    ms = cpu_s(s.vaults[0]) * 1000
+    with open(f'/proc/{s.vaults[0]}/io') as f:
         return int(f.read().split()[1]) / MIB, ms
 
 
 def memory(bench: Any) -> Row:
-    row = Row('growth-memory', 'Memory of a vault with typed keys, with witnesses',
-              ['bench_typed fill FOLDER KEYS'], '15 MiB idle, and 100 MiB with 100,000 keys')
-    with servers(bench) as s:
-        row.put('idle', 'pleiad', 'MiB', [resident_mib(s.pid)])
-        if s.peer:
-            row.put('idle', s.peer.name, 'MiB', [resident_mib(s.peer.pid)])
-        for _ in range(4):  # in parts, since each program has a time limit
-            s.client('fill', s.home, bench.keys // 4, pinned=False)
-        row.put(f'{bench.keys:,} keys', 'pleiad', 'MiB', [resident_mib(s.pid)])
+    row = Row('growth-memory', 'Memory of a vault with typed keys, on the reference deployment',
+              ['bench_typed fill FOLDER KEYS'], '100 MiB with 100,000 keys')
+    with Servers(bench) as s:
+        with s.scratch({}) as start:
+            for _ in range(4):  # in parts, since each program has a time limit
+                s.w.run([*start, 'bench_typed', 'fill', s.home, str(bench.keys // 4)])
+        row.put(f'{bench.keys:,} keys', 'pleiad', 'MiB', [largest_mib(s.vaults)])
     return row
 
 
 def log(bench: Any) -> Row:
-    row = Row('growth-log', 'Disk for one use, with witnesses',
-              ['bench_typed repeat FOLDER wrap 1 1 USES'], '300 bytes')
-    with servers(bench) as s:
+    row = Row('growth-log', 'Idle memory, and disk for one use, on the reference deployment',
+              ['bench_typed repeat FOLDER wrap 1 1 USES'], '15 MiB, and 198 bytes')
+    with Servers(bench) as s:
+        row.put('idle', 'pleiad', 'MiB', [largest_mib(s.vaults)])
+        s.key('wrap', SINGLE)
+        restart(s)
+        before = disk_bytes(s, 'log.*-*', 'tree.*')
         uses = wrap(s, 300 if bench.quick else 20000)
         restart(s)
-        row.put('a use', 'pleiad', 'bytes', [disk_bytes(s, 'log.*-*', 'tree.*') / uses])
+        row.put('a use', 'pleiad', 'bytes', [(disk_bytes(s, 'log.*-*', 'tree.*') - before) / uses])
         if s.peer:
+            row.put('idle', s.peer.name, 'MiB', [largest_mib(s.peer.client().pids)])
             row.put('a use', s.peer.name, 'bytes', [s.peer.audit_bytes_of_use()])
     return row
 
 
 def start(bench: Any) -> Row:
-    row = Row('growth-start', 'A start after many uses, with witnesses',
+    row = Row('growth-start', 'A start after many uses, on the reference deployment',
               [f'bench_typed repeat FOLDER wrap {BATCH} {BATCH_CONNECTIONS} REQUESTS', 'pleiad dev up'],
               '1.3 times the time and bytes after ten times as many uses')
-    with servers(bench, with_peer=False) as s:
+    with Servers(bench) as s:
         uses = 0
         for total in (1000, 10000) if bench.quick else (100000, 1000000):
             uses += wrap(s, max(total - uses, 1), BATCH, BATCH_CONNECTIONS)
-            starts = [restart(s) for _ in range(bench.rounds)]
+            starts = [restart(s) for _ in range(s.rounds)]
             row.put(f'after {total:,} uses: read', 'pleiad', 'MiB', [mib for mib, _ in starts])
             row.put(f'after {total:,} uses: processor time', 'pleiad', 'ms', [ms for _, ms in starts])
     return row
 
 
 def endurance(bench: Any) -> Row:
-    row = Row('growth-endurance', 'Ten million operations, with witnesses',
+    row = Row('growth-endurance', 'Ten million operations, on the reference deployment',
               [f'bench_typed repeat FOLDER wrap 1|{BATCH} {CONNECTIONS}|{BATCH_CONNECTIONS} REQUESTS'],
               'flat memory, and a disk within the sizing formula')
     step, uses = 2000 if bench.quick else 1000000, 0
-    with servers(bench, with_peer=False) as s:
+    with Servers(bench) as s:
         for steps in range(1, 11):
             uses += wrap(s, step // 20, 1, 4 if bench.quick else CONNECTIONS)
             uses += wrap(s, max(steps * step - uses, 1), BATCH, BATCH_CONNECTIONS)
             if steps in (1, 5, 10):
-                row.put(f'memory after {steps * step:,}', 'pleiad', 'MiB', [resident_mib(s.pid)])
+                row.put(f'memory after {steps * step:,}', 'pleiad', 'MiB', [largest_mib(s.vaults)])
         row.put('disk at the end', 'pleiad', 'MiB', [disk_bytes(s, '*') / MIB])
         row.put('disk at the end', 'the sizing formula', 'MiB', [(FIXED_BYTES + USE_BYTES * uses) / MIB])
     return row

@@ -1,11 +1,11 @@
 #include "bench/kit.h"
 
-#include <dirent.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 enum { LEAF_BACK_S = 600, PEM_MAX = 16 * 1024 };
 
@@ -144,22 +144,11 @@ void kit_quote(struct kit *k, struct pl_wr *out, struct pl_batch *batch, const s
 
 uint64_t kit_cpu_ns(int pid)
 {
-    char path[320];
-    uint64_t sum = 0;
-    snprintf(path, sizeof(path), "/proc/%d/task", pid);
-    DIR *d = opendir(path);
-    kit_need(d != NULL, path);
-    for (struct dirent *e; (e = readdir(d));) {
-        unsigned long long ns = 0;
-        snprintf(path, sizeof(path), "/proc/%d/task/%s/schedstat", pid, e->d_name);
-        FILE *f = e->d_name[0] != '.' ? fopen(path, "r") : NULL;
-        if (f && fscanf(f, "%llu", &ns) == 1)
-            sum += ns;
-        if (f)
-            fclose(f);
-    }
-    closedir(d);
-    return sum;
+    clockid_t clock;
+    struct timespec t = {0};
+    kit_need(clock_getcpuclockid(pid, &clock) == 0 && clock_gettime(clock, &t) == 0,
+             "the processor time of a server");
+    return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
 }
 
 unsigned kit_number(const char *text)

@@ -34,7 +34,7 @@ void kit_quote(struct kit *k, struct pl_wr *out, struct pl_batch *batch,
 struct pl_interval kit_now(void *arg);
 /* A floor for bench_run: so many (unsigned) P-256 signatures verified by the library alone. */
 void kit_verify(void *times);
-/* Nanoseconds of processor time of all threads of a process. */
+/* Nanoseconds of processor time of all threads of a process, including those that have ended. */
 uint64_t kit_cpu_ns(int pid);
 unsigned kit_number(const char *text);
 

@@ -13,15 +13,12 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import deployment
-import profiles
-import transit
 from report import Row
 from world import memory_kib
 
 CONNECTIONS, LARGE, FILLERS = 16, 32, 2
 MANY, CHURN = int(os.environ.get('BENCH_SECRETS', 100000)), int(os.environ.get('BENCH_CHURN', 20000))
 FEW, READS, ROUNDS, PATIENT_REPEATS = 100, 400, 3, 10
-POLICY = 'path "secret/*" { capabilities = ["create", "update", "read", "list"] }'
 
 
 def cpu_s(pid: int) -> float:
@@ -76,23 +73,28 @@ class Server:
         return self.rate(self.read, (random.randrange(secrets) for _ in range(reads)))
 
 
+def certificate(w: Any) -> str:
+    """The file of every server's certificate. Its key is kv.key."""
+    if not os.path.exists(w.path('kv.crt')):
+        w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
+               '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', 'kv.key', '-out', 'kv.crt'])
+    return str(w.path('kv.crt'))
+
+
 @contextlib.contextmanager
 def agent(w: Any, home: str, connections: int = CONNECTIONS, name: str = 'kv-agent',
           member: str = 'agent1', options: Iterable[str] = ()) -> Iterator[Server]:
     """An agent of the reference deployment in `home`. Its process is the first of the server's `pids`."""
-    if not os.path.exists(w.path('kv.crt')):
-        w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
-               '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', 'kv.key', '-out', 'kv.crt'])
     with open(w.path(name + '.log'), 'w') as log:
         process = w.start(['pleiad-agent', '--dir', f'{home}/{member}', '--socket-dir', f'{home}/{name}', '--json',
                            '--policy', f'{home}/policies/transit.json', '--kv', 'secret', '--kv-policy',
-                           f'{home}/policies/kv.json', '--listen', '127.0.0.1:0', '--tls-cert', 'kv.crt',
+                           f'{home}/policies/kv.json', '--listen', '127.0.0.1:0', '--tls-cert', certificate(w),
                            '--tls-key', 'kv.key', *options], stdout=subprocess.PIPE, stderr=log)
     address = json.loads(process.stdout.readline())['VAULT_ADDR'].removeprefix('https://')
     status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))
     pids = [process.pid, *(vault['vault_pid'] for vault in status['vaults'])]
     with open(f'{home}/{name}/token') as token:
-        server = Server(address, w.path('kv.crt'), token.read().strip(), pids, connections)
+        server = Server(address, certificate(w), token.read().strip(), pids, connections)
     yield server
     w.stop(process)
 
@@ -101,60 +103,6 @@ def fill(w: Any, home: str, numbers: range) -> None:
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(FILLERS) as pool:
         servers = [stack.enter_context(agent(w, home, name=f'kv-filler-{i}', member='agent2')) for i in range(FILLERS)]
         list(pool.map(lambda i: servers[i].rate(servers[i].write, numbers[i::FILLERS]), range(FILLERS)))
-
-
-def start_vault(w: Any) -> tuple[Server, transit.Transit]:
-    vault = transit.Transit(w, None)
-    vault.call('sys/mounts/secret', {'type': 'kv', 'options': {'version': '2'}})
-    vault.wait_for('secret/config')
-    vault.call('sys/policies/acl/kv', {'policy': POLICY})
-    token = vault.call('auth/token/create', {'policies': ['kv'], 'no_default_policy': True})['auth']['client_token']
-    return Server(vault.address, os.path.join(vault.dir, 'cert.pem'), token, [vault.pid]), vault
-
-
-def profile_reads(w: Any, row: Row, server: Server, secrets: int) -> None:
-    def load(ms: int, started: str) -> None:
-        def read(i: int, _: int) -> None:
-            end = time.monotonic() + ms / 1000
-            open(started, 'w').close()
-            while time.monotonic() < end:
-                server.read(i, random.randrange(secrets))
-        server.rate(read, range(CONNECTIONS))
-    roles = {str(pid): 'the vaults' if i else 'the agent' for i, pid in enumerate(server.pids)}
-    profiles.take(w, row, 'read', roles, load)
-
-
-def compare(b: Any, row: Row, ours: Server) -> None:
-    few, reads = (10, 20) if b.quick else (FEW, READS)
-    servers, vault = {'pleiad': ours}, None
-    if b.quick or transit.why_not():
-        print('  without Vault: ' + (transit.why_not() or 'this is a quick run'), file=sys.stderr)
-    else:
-        theirs, vault = start_vault(b.w)
-        servers[vault.name] = theirs
-    writes: dict[str, list[float]] = {name: [] for name in servers}
-    got: dict[str, list[float]] = {name: [] for name in servers}
-    for server in servers.values():
-        server.rate(server.write, range(few))
-    for n in range(1, 2 if b.quick else 1 + ROUNDS):
-        for name, server in servers.items():
-            got[name].append(server.read_rate(few, reads))
-            writes[name].append(server.rate(server.write, range(n * few, (n + 1) * few)))
-    for name in servers:
-        row.put('read', name, '1/cpu-s', got[name])
-        row.put('write a new secret', name, '1/cpu-s', writes[name])
-    if not b.quick:
-        profile_reads(b.w, row, ours, few)
-    if vault:
-        vault.close()
-
-
-def against_vault(b: Any) -> Row:
-    row = Row('kv-requests', 'KV secrets through the agent, on the reference deployment', ['pleiad-agent --kv secret'],
-              'at least as many reads as Vault for each CPU-second of the agent and its vaults together')
-    with deployment.reference(b.w) as home, agent(b.w, home) as server:
-        compare(b, row, server)
-    return row
 
 
 def large_requests(b: Any) -> Row:
@@ -217,4 +165,4 @@ def churn(b: Any) -> Row:
     return row
 
 
-ROWS = {'kv-requests': against_vault, 'kv-memory': large_requests, 'kv-many': many_secrets, 'kv-churn': churn}
+ROWS = {'kv-memory': large_requests, 'kv-many': many_secrets, 'kv-churn': churn}

@@ -21,11 +21,11 @@ bench_programs = [
 foreach name, sources : {
   'load': ['load.c', 'caller.c'],
   'floor': ['floor.c', 'floor_parts.c', 'typed_bare.c'],
-  'typed': ['typed.c', 'typed_bare.c', 'typed_pkcs11.c', 'typed_sdk.c', 'typed_transit.c', 'caller.c',
-            'floor_parts.c'],
+  'typed': ['typed.c', 'typed_bare.c', 'typed_pkcs11.c', 'typed_sdk.c', 'typed_transit.c', 'caller.c'],
   'custody': ['custody.c'],
   'floor_cold': ['floor_cold.c', 'floor_parts.c'],
   'owners': ['owners.c'],
+  'relay': ['relay.c'],
   'quote': ['quote.c'],
   'verifiers': ['verifiers.c', '../tools/attest/evidence_files.c'],
 }

@@ -8,6 +8,8 @@ import statistics
 import subprocess
 import textwrap
 
+import summaries
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TSV, MARKDOWN, NOTES = (os.path.join(HERE, n) for n in ('results.tsv', '../docs/BENCHMARKS.md', 'methods.md'))
 PACKAGES = ('libssl3', 'libsodium23', 'libnghttp2-14', 'libgfshare2', 'libgfshare-bin', 'ssss', 'clevis', 'tang')
@@ -43,21 +45,16 @@ LABELS = {
 }
 # The page opens with these, and their rows leave them out: (row, workload, what to call it there).
 MAIN = [
-    ('typed-operations', 'Ed25519 sign', 'Ed25519 signatures'),
-    ('typed-operations', 'P-256 sign', 'P-256 signatures'),
-    ('typed-operations', 'AES-256-GCM wrap', 'AES-256-GCM wraps'),
-    ('typed-operations', 'HMAC-SHA-256', 'HMAC-SHA-256 tags'),
-    ('typed-batches', 'AES-256-GCM wrap', 'Wraps in batches of 256'),
-    ('agent-busy', 'encryptions', 'Encryptions through one agent'),
-    ('typed-creation', 'Ed25519 keys', "A sole owner's new Ed25519 keys"),
-    ('growth-memory', '100,000 keys', 'Memory with 100,000 keys'),
+    *summaries.HEADLINES,
+    ('growth-log', 'idle', 'Memory of an idle vault'),
     ('growth-log', 'a use', 'Disk for one use'),
-    ('cold-start', "recover, the vaults cosign each other's logs", 'A new process recovers a disk key'),
+    ('cold-start', 'recover', 'A new process recovers a disk key'),
 ]
 # The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.
 SECTIONS = {
     'Using keys': r'typed-|sdk-',
     'The agent': r'agent-|kv-',
+    'Between distant sites': r'distance|round-trips',
     'Memory, disk and starts': r'growth-|share-memory|scale',
     'Maintenance and the console': r'hand-over|repair|update|status|generation|console-',
     'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
@@ -66,7 +63,6 @@ SECTIONS = {
 }
 # Workloads and variants that are only in results.tsv.
 DETAILS = {
-    'cold-start': r'is only started|quote takes|^recover (?!,)|hardware (?!,)',
     'evidence': r'event|collateral loaded|platform|seen before',
     'hostile-peers': r'^(?!.*(own requests|sign for nothing|bursts|slow disk|idle conn|one address))',
     'refusal-timing': r'^mean|neither is there',
@@ -156,9 +152,13 @@ def figure(value):
     return number(median) + (f' ({number(least)}–{number(most)})' if least != most else '')
 
 
+def ratio(ours, other):
+    return f'×{ours[3] / other[3]:.{2 if ours[3] < other[3] else 3}g}'
+
+
 def comparison(ours, others):
     """The other contenders' figures, each with the ratio of ours to it."""
-    return '<br>'.join(f'{v[1].removeprefix("floor: ")}: {number(v[3])} (×{ours[3] / v[3]:.{2 if ours[3] < v[3] else 3}g})'
+    return '<br>'.join(f'{v[1].removeprefix("floor: ")}: {number(v[3])}' + (f' ({ratio(ours, v)})' if v[3] else '')
                        for v in others)
 
 
@@ -195,11 +195,10 @@ def section_of(key: str) -> str:
 def main_table(rows):
     lines = []
     for key, workload, name in MAIN:
-        facts, values = rows.get(key, ({}, []))
+        _, values = rows.get(key, ({}, []))
         for line in lines_of([v for v in values if v[0] == workload and not is_detail(key, v)]):
             anchor = re.sub(r'[^\w -]', '', section_of(key).lower()).replace(' ', '-')
-            alone = '' if 'with witnesses' in facts['title'][0] or 'cosign' in workload else ', without witnesses'
-            lines.append([f'[{name}](#{anchor}){alone}', *line[1:]])
+            lines.append([f'[{name}](#{anchor})', *line[1:]])
     return layout(lines)
 
 
@@ -246,6 +245,7 @@ def write(measured, order, compiler):
         rows[row.key] = facts_of(row, compiler), row.values
     rows = {key: rows[key] for key in order if key in rows}
     save(rows)
+    summaries.write({(key, v[0], v[1].split()[0]): v[3] for key, (_, values) in rows.items() for v in values})
     machines = list(dict.fromkeys(tuple(facts['machine']) for facts, _ in rows.values()))
     text = ['# Benchmarks', '<!-- Written by bench/run from bench/results.tsv and bench/methods.md. -->',
             main_table(rows), methods['introduction']]

@@ -8,9 +8,11 @@ import statistics
 import subprocess
 import time
 
+import agents
 import console
 import custody
 import deployment
+import distance
 import generations
 import growth
 import items
@@ -32,8 +34,6 @@ DEADLINE_MS = 5000
 PEER_PATIENCE_S = 20
 FULL_S = 300  # for a vault with a million shares to start, or to end
 MEASURING, ALONE = ' is only started and measured', ' is only started'
-OPTIONS_OF_P1 = {'': ('home', []), ', a quote takes 10 ms': ('home', ['--quote-ms', '10']),
-                 ', the vaults cosign each other\'s logs': ('seen', [])}
 
 
 class Bench:
@@ -145,7 +145,7 @@ class Bench:
             return
         home = ['--dir', w.path(self.home)]
         try:
-            self.up(3, *(['--witnesses'] if self.home == 'seen' else []))
+            self.up(3)
             with open(at('anchor.json'), 'w') as f:
                 f.write(w.run(['pleiad', 'identity', 'anchor', *home]))
             with open(at('cold.profile'), 'w') as f:
@@ -164,34 +164,24 @@ class Bench:
         return ['pleiad', 'sim', 'run', '--as', 'cold', '--measured', self.w.path(self.home, 'anchor.json'),
                 '--socket', self.w.path(self.home, 'machine-0/simd.sock'), '--']
 
-    def recover(self, key='cold.key'):
+    def recover(self):
         return [*self.cold_app(), 'pleiad', 'key', 'recover', '--anchor', self.w.path(self.home, 'anchor.json'),
-                '--descriptor', self.w.path(self.home, key), '--dir', self.w.path(self.home)]
+                '--descriptor', self.w.path(self.home, 'cold.key'), '--dir', self.w.path(self.home)]
 
     def endpoints(self):
         return [line.split('@')[1].strip() for line in open(self.w.path(self.home, 'vaults')) if '@' in line]
 
-    def cold_world(self, options, home='home'):
-        """Machines and vaults of the constellation, and beside each vault a floor server."""
-        self.home = home
-        w, procs, floors = self.w, [], []
+    def cold_world(self):
+        """Machines and vaults of the constellation."""
+        home = self.home = 'home'
         self.constellation()
-        for i in range(4):
-            procs.append(w.machine(f'{home}/machine-{i}', *options))
-        trust = [w.path(home, 'authority/collateral'), w.path(home, 'authority/root.pem')]
-        vaults = [w.vault_begin(f'{home}/machine-{i}', f'{home}/vault-{i}', '--workers', '1', listen=endpoint)
+        procs = [self.w.machine(f'{home}/machine-{i}') for i in range(4)]
+        procs += [self.w.vault(f'{home}/machine-{i}', f'{home}/vault-{i}', '--workers', '1', listen=endpoint)[0]
                   for i, endpoint in enumerate(self.endpoints(), 1)]
-        for i, begun in enumerate(vaults, 1):  # those that cosign each other come up together
-            procs.append(w.vault_ready(*begun)[0])
-            floors.append(w.floor('bench_floor_cold', 'serve', *trust,
-                                  before=w.attested(f'{home}/machine-{i}', 'floor')))
-        deployment.require(w, w.path(home), deployment.Setup(vaults=3, witnesses=2 if home == 'seen' else 0))
-        get = [*w.attested(f'{home}/machine-0', 'floor'), 'bench_floor_cold', 'get', *trust]
-        return procs, floors, get + [f'127.0.0.1:{port}' for _, port in floors]
+        deployment.require(self.w, self.w.path(home), deployment.Setup(vaults=3))
+        return procs
 
-    def cold_end(self, procs, floors):
-        for p, _ in floors:
-            self.w.floor_end(p)
+    def cold_end(self, procs):
         for p in reversed(procs):
             self.w.stop(p)
 
@@ -260,31 +250,38 @@ def after_sim(args):
 
 
 def p1(b):
-    row = Row('cold-start', 'A new process recovers a secret from 2 of 3 vaults', [
-        'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
+    row = Row('cold-start', 'A new process recovers a secret from 2 of 4 vaults, on the reference deployment', [
+        'pleiad sim run --as billing --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
         'pleiad sim run --as floor -- bench_floor_cold get COLLATERAL ROOT HOST:PORT...',
         'clevis decrypt < tang.jwe'])
-    tang = b.tang()
-    for name, (home, options) in OPTIONS_OF_P1.items():
-        procs, floors, get = b.cold_world(options, home)
-        measured = [*b.w.attested(f'{home}/machine-0', 'floor'), 'bench_floor_cold', 'measured']
-        contenders = {'pleiad': lambda: b.timed(b.recover()), 'floor': lambda: b.timed(get),
-                      'pleiad' + MEASURING: lambda: b.timed(b.recover('none.key'), fails=True),
-                      'floor' + MEASURING: lambda: b.timed(measured),
-                      'pleiad' + ALONE: lambda: b.timed(after_sim(b.recover('none.key')), fails=True),
-                      'floor' + ALONE: lambda: b.timed(after_sim(measured), fails=True)}
-        if tang and not options:
-            contenders['clevis, 3 tang'] = b.clevis
-        got = b.samples(f'{row.key} recover{name}', contenders)
-        for who, ms in got.items():
-            if ALONE not in who:
-                row.put('recover' + name, who, 'ms', ms)
-        for who in [w for w in got if ALONE not in w]:
-            none = [0] * len(got[who])
-            net = [ms - sim + real for ms, sim, real in
-                   zip(got[who], got.get(who + MEASURING, none), got.get(who + ALONE, none))]
-            row.put('the same without simulated hardware' + name, who, 'ms', net)
-        b.cold_end(procs, floors)
+    w, tang = b.w, b.tang()
+    with deployment.reference(w) as home:
+        def app(command, descriptor, *options):
+            anchor = f'{home}/anchor.json'
+            return ['pleiad', 'sim', 'run', '--as', 'billing', '--measured', anchor, '--socket',
+                    f'{home}/machine-0/simd.sock', '--', 'pleiad', 'key', command, '--anchor', anchor, '--descriptor',
+                    f'{home}/{descriptor}', '--dir', f'{home}/app', *options]
+        w.run(app('split', 'cold.key', '--name', 'cold', '--generate', '32', '-k', '2', '-n', '4', '--grant',
+                  f'{home}/policies/disk.json'))
+        trust = [f'{home}/authority/collateral', f'{home}/authority/root.pem']
+        floors = [w.floor('bench_floor_cold', 'serve', *trust, before=w.attested(f'{home}/machine-{i}', 'floor'))
+                  for i in (1, 2, 3)]
+        floor = [*w.attested(f'{home}/machine-0', 'floor'), 'bench_floor_cold']
+        got = b.samples(row.key, {
+            'pleiad': lambda: b.timed(app('recover', 'cold.key')),
+            'floor': lambda: b.timed([*floor, 'get', *trust, *(f'127.0.0.1:{port}' for _, port in floors)]),
+            'pleiad' + MEASURING: lambda: b.timed(app('recover', 'none.key'), fails=True),
+            'floor' + MEASURING: lambda: b.timed([*floor, 'measured']),
+            'pleiad' + ALONE: lambda: b.timed(after_sim(app('recover', 'none.key')), fails=True),
+            'floor' + ALONE: lambda: b.timed(after_sim([*floor, 'measured']), fails=True),
+            **({'clevis, 3 tang': b.clevis} if tang else {})})
+        for process, _ in floors:
+            w.floor_end(process)
+    for who in [name for name in got if ALONE not in name]:
+        none = [0] * len(got[who])
+        row.put('recover', who, 'ms', got[who])
+        row.put('the same without simulated hardware', who, 'ms', [
+            ms - sim + real for ms, sim, real in zip(got[who], got.get(who + MEASURING, none), got.get(who + ALONE, none))])
     for server, _ in tang or []:
         b.w.stop(server)
     return row
@@ -294,7 +291,7 @@ def p2(b):
     row = Row('one-silent-vault', 'Recovery while one of three vaults is silent', [
         'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
         'clevis decrypt < tang.jwe'])
-    procs, floors, _ = b.cold_world([])
+    procs = b.cold_world()
     tang = b.tang()
     contenders = {'pleiad': lambda: b.timed(b.recover())}
     if tang:
@@ -303,7 +300,7 @@ def p2(b):
     silent = b.silence(procs, 1) + b.silent_tang(tang, 1)
     b.turns(row, 'one is silent', 'ms', contenders)
     b.silence_end(silent, tang)
-    b.cold_end(procs, floors)
+    b.cold_end(procs)
     return row
 
 
@@ -324,7 +321,7 @@ def p3(b):
     row = Row('two-silent-vaults', 'Time to an error while two of three vaults are silent', [
         'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
         'clevis decrypt < tang.jwe'])
-    procs, floors, _ = b.cold_world([])
+    procs = b.cold_world()
     tang = b.tang()
     silent = b.silence(procs, 2) + b.silent_tang(tang, 2)
 
@@ -339,7 +336,7 @@ def p3(b):
     b.turns(row, 'two are silent', 'ms', {'pleiad': ours, **({'clevis, 3 tang': lambda: patience(b)} if tang else {})})
     b.rounds = rounds
     b.silence_end(silent, tang)
-    b.cold_end(procs, floors)
+    b.cold_end(procs)
     return row
 
 
@@ -662,6 +659,8 @@ def locksmith(b):
 # In the order of the page.
 ROWS = {
     **typed.ROWS,
+    **agents.ROWS,
+    **distance.ROWS,
     **languages.ROWS,
     **growth.ROWS,
     **custody.ROWS,
@@ -695,4 +694,6 @@ ROWS = {
     'locksmith': locksmith,
     'registry-etcd': registry.measure,
 }
+HEADLINE = ['typed-threshold-sign', 'typed-threshold-wrap', 'agent-busy', 'kv-requests', 'agent-creation', 'round-trips',
+            'typed-operations', 'typed-batches', 'growth-log', 'cold-start', 'distance']
 NOT_QUICK = {'registry-etcd', 'two-silent-vaults', 'hostile-peers', 'refusal-timing', 'durable-writes'}

@@ -1,4 +1,4 @@
-"""HashiCorp Vault's Transit engine as a peer: one raft node, TLS, a file audit device, and a token
+"""HashiCorp Vault's Transit and KV engines as a peer: Raft storage, TLS, a file audit device, and a token
 without the default policy. Vault is optional and never shipped.
 
 Its binary looks for cloud metadata services, so it runs only in a network namespace that has nothing
@@ -15,12 +15,16 @@ import subprocess
 import time
 from typing import Any
 
+import kv
+from links import Links, free_port, wait_until
+
 CLONE_NEWNET = 0x40000000
 QUIET = ['SNOWFLAKE_DISABLE_PLATFORM_DETECTION=true', 'CHECKPOINT_DISABLE=1', 'AWS_EC2_METADATA_DISABLED=true',
          'SOPS_DISABLE_VERSION_CHECK=1']
 KEYS = {'ed25519': {'type': 'ed25519'}, 'p256': {'type': 'ecdsa-p256'}, 'wrap': {'type': 'aes256-gcm96'},
         'mac': {'type': 'hmac', 'key_size': 32}, 'rsa2048': {'type': 'rsa-2048'}, 'rsa3072': {'type': 'rsa-3072'}}
-POLICY = 'path "transit/*" { capabilities = ["create", "update"] }'
+POLICY = '''path "transit/*" { capabilities = ["create", "update"] }
+path "secret/*" { capabilities = ["create", "update", "read", "list"] }'''
 WAIT_S = 60
 
 
@@ -39,43 +43,32 @@ def why_not() -> str:
     return ''
 
 
-def free_port() -> int:
-    with socket.socket() as s:
-        s.bind(('127.0.0.1', 0))
-        return int(s.getsockname()[1])
+class Node:
+    """One server. With `links`, clients and other nodes reach it through relays."""
 
-
-class Transit:
-    """A new, unsealed server with one key for each operation."""
-
-    def __init__(self, world: Any, cpu: int | None) -> None:
-        if why_not():
-            raise RuntimeError('Vault must not run: ' + why_not())
-        self.w, self.dir, self.port, self.token = world, world.path('transit'), free_port(), ''
-        self.address = f'127.0.0.1:{self.port}'
-        os.makedirs(f'{self.dir}/raft')
-        self.write_config()
-        with open(f'{self.dir}/server.log', 'w') as log:
-            self.process = world.start(['env', '-i', f'HOME={self.dir}', *QUIET, shutil.which('vault'), 'server',
-                                        f'-config={self.dir}/config.json'], cpu=cpu, stdout=log, stderr=log)
-        self.pid = self.process.pid
-        self.name = 'Vault ' + self.wait_for('sys/seal-status')['version']
-        self.set_up()
-
-    def write_config(self) -> None:
-        self.w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes',
-                    '-subj', '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1',
-                    '-keyout', f'{self.dir}/key.pem', '-out', f'{self.dir}/cert.pem'])
-        cluster = f'127.0.0.1:{free_port()}'
-        listener = {'address': self.address, 'cluster_address': cluster, 'tls_cert_file': f'{self.dir}/cert.pem',
-                    'tls_key_file': f'{self.dir}/key.pem'}
-        with open(f'{self.dir}/config.json', 'w') as f:
-            json.dump({'storage': {'raft': {'path': f'{self.dir}/raft', 'performance_multiplier': '1'}},
+    def __init__(self, world: Any, folder: str, cpu: int | None, links: Links | None) -> None:
+        self.w, self.dir, self.cpu, self.token = world, folder, cpu, ''
+        self.port, cluster_port = free_port(), free_port()
+        self.address, cluster = (f'127.0.0.1:{links.add(p) if links else p}' for p in (self.port, cluster_port))
+        os.makedirs(f'{folder}/raft')
+        listener = {'address': f'127.0.0.1:{self.port}', 'cluster_address': f'127.0.0.1:{cluster_port}',
+                    'tls_cert_file': kv.certificate(world), 'tls_key_file': world.path('kv.key')}
+        with open(f'{folder}/config.json', 'w') as f:
+            json.dump({'storage': {'raft': {'path': f'{folder}/raft', 'performance_multiplier': '1'}},
                        'listener': {'tcp': listener}, 'api_addr': f'https://{self.address}',
                        'cluster_addr': f'https://{cluster}', 'disable_mlock': True}, f)
+        self.start()
+
+    def start(self) -> None:
+        if why_not():
+            raise RuntimeError('Vault must not run: ' + why_not())
+        with open(f'{self.dir}/server.log', 'w') as log:
+            self.process = self.w.start(['env', '-i', f'HOME={self.dir}', *QUIET, shutil.which('vault'), 'server',
+                                         f'-config={self.dir}/config.json'], cpu=self.cpu, stdout=log, stderr=log)
+        self.version = self.wait_for('sys/seal-status')['version']
 
     def call(self, path: str, body: Any = None) -> Any:
-        context = ssl.create_default_context(cafile=f'{self.dir}/cert.pem')
+        context = ssl.create_default_context(cafile=kv.certificate(self.w))
         connection = http.client.HTTPSConnection('127.0.0.1', self.port, context=context, timeout=WAIT_S)
         try:
             connection.request('GET' if body is None else 'POST', '/v1/' + path,
@@ -98,28 +91,65 @@ class Transit:
         with open(f'{self.dir}/server.log') as log:
             raise RuntimeError('Vault did not start: ' + log.read()[-2000:])
 
-    def set_up(self) -> None:
-        secrets = self.call('sys/init', {'secret_shares': 1, 'secret_threshold': 1})
-        self.call('sys/unseal', {'key': secrets['keys'][0]})
-        self.token = secrets['root_token']
-        self.wait_for('sys/mounts')
-        self.call('sys/audit/file', {'type': 'file', 'options': {'file_path': f'{self.dir}/audit.log'}})
-        self.call('sys/mounts/transit', {'type': 'transit'})
+
+class Transit:
+    """A new, unsealed cluster with a KV mount, and one key for each operation. The first of `nodes` is active."""
+
+    def __init__(self, world: Any, cpu: int | None, nodes: int = 1, links: Links | None = None) -> None:
+        self.w, self.dir = world, world.path('transit')
+        self.nodes = [Node(world, f'{self.dir}/{i}', cpu, links) for i in range(nodes)]
+        first = self.nodes[0]
+        self.name = f'Vault {first.version}'
+        secrets = first.call('sys/init', {'secret_shares': 1, 'secret_threshold': 1})
+        self.unseal = {'key': secrets['keys'][0]}
+        for node in self.nodes:
+            if node is not first:
+                with open(kv.certificate(world)) as f:
+                    node.call('sys/storage/raft/join',
+                              {'leader_api_addr': f'https://{first.address}', 'leader_ca_cert': f.read()})
+            node.call('sys/unseal', self.unseal)
+            node.token = secrets['root_token']
+            first.wait_for('sys/mounts')
+        self.set_up(first)
+        self.recover()
+
+    def set_up(self, node: Node) -> None:
+        node.call('sys/audit/file', {'type': 'file', 'options': {'file_path': f'{self.dir}/audit.log'}})
+        node.call('sys/mounts/transit', {'type': 'transit'})
+        node.call('sys/mounts/secret', {'type': 'kv', 'options': {'version': '2'}})
         for name, options in KEYS.items():
-            self.call('transit/keys/' + name, options)
-        self.call('sys/policies/acl/bench', {'policy': POLICY})
-        token = self.call('auth/token/create', {'policies': ['bench'], 'no_default_policy': True})
-        with open(self.w.path('transit.token'), 'w') as f:
-            f.write(token['auth']['client_token'])
-        with open(self.w.path('transit.ciphertext'), 'w') as f:
-            f.write(self.call('transit/encrypt/wrap', {'plaintext': 'A' * 43 + '='})['data']['ciphertext'])
+            node.call('transit/keys/' + name, options)
+        node.wait_for('secret/config')
+        node.call('sys/policies/acl/bench', {'policy': POLICY})
+        token = node.call('auth/token/create', {'policies': ['bench'], 'no_default_policy': True})
+        self.token = token['auth']['client_token']
+
+    def recover(self) -> None:
+        """Starts the nodes that were killed, and waits until all of them vote and have caught up."""
+        def voters() -> int:
+            servers = self.nodes[0].wait_for('sys/storage/raft/configuration')['data']['config']['servers']
+            return sum(server['voter'] for server in servers)
+
+        def applied(node: Node) -> int:
+            return int(node.wait_for('sys/leader').get('raft_applied_index', 0))
+        for node in self.nodes:
+            if node.process.poll() is not None:
+                node.start()
+                node.call('sys/unseal', self.unseal)
+        wait_until(lambda: voters() == len(self.nodes) and len(set(map(applied, self.nodes))) == 1, "Vault's cluster")
+        self.nodes.sort(key=lambda node: not node.call('sys/leader')['is_self'])
+
+    def client(self) -> kv.Server:
+        return kv.Server(self.nodes[0].address, kv.certificate(self.w), self.token,
+                         [node.process.pid for node in self.nodes])
 
     def audit_bytes_of_use(self, uses: int = 100) -> float:
         before = os.path.getsize(f'{self.dir}/audit.log')
         for _ in range(uses):
-            self.call('transit/encrypt/wrap', {'plaintext': 'aGk='})
+            self.nodes[0].call('transit/encrypt/wrap', {'plaintext': 'aGk='})
         return (os.path.getsize(f'{self.dir}/audit.log') - before) / uses
 
     def close(self) -> None:
-        self.w.stop(self.process, patience=2)
+        for node in self.nodes:
+            self.w.stop(node.process, patience=0)
         shutil.rmtree(self.dir)

@@ -3,18 +3,21 @@
  *     bench_typed sdk     FOLDER  OP BATCH CONNECTIONS MS PID   a vault, through <pleiad/key.h>
  *     bench_typed threads FOLDER  OP BATCH CONNECTIONS MS PID   threads that sign on one pl_hsm
  *     bench_typed floor   ADDRESS OP BATCH CONNECTIONS MS PID   bench_floor h2; BATCH is 1
- *     bench_typed transit ADDRESS OP BATCH CONNECTIONS MS PID   Vault's Transit engine
- *     bench_typed transit SOCKET  OP BATCH CONNECTIONS MS PID   the agent's; SOCKET starts with /
+ *     bench_typed transit ADDRESS OP BATCH CONNECTIONS MS PID   Vault or the agent, over TLS
  *     bench_typed pkcs11  MODULE  OP BATCH CONNECTIONS MS PID   $PLEIAD_AGENT; p256, BATCH is 1
  *     bench_typed bare OP MS                                    the library alone, in this process
  *     bench_typed repeat FOLDER OP BATCH CONNECTIONS REQUESTS   at least so many, as for sdk
  *     bench_typed fill FOLDER KEYS                              creates keys, and prints nothing
  *
- * OP is ed25519, p256, rsa2048, rsa3072, wrap, unwrap, mac or create, and for bare also frost. The
- * SDK uses the key $BENCH_KEY, or else the one named like OP. PID is the server, whose processor
- * time is read around the MS milliseconds that are counted; PID+PID adds up several, and 0 is this
- * process. The file $BENCH_STARTED is created when they begin. Any failed request ends the program
- * with an error. */
+ * OP is ed25519, p256, rsa2048, rsa3072, wrap, unwrap or mac; for transit also create, kv-read or
+ * kv-write; and for bare also frost. The key is $BENCH_KEY, or else the one named like OP. PID is
+ * the server, whose processor time is read around the MS milliseconds that are counted; PID+PID
+ * adds up several, and 0 is this process. The file $BENCH_STARTED is created when they begin. Any
+ * failed request ends the program with an error.
+ *
+ * With $BENCH_RATE, transit is an open loop: so many requests are due each second, latency counts
+ * from the time at which a request was due, and failures are counted. A connection that breaks
+ * moves to the next of several addresses, which commas separate. */
 #include "bench/typed.h"
 #include "bench/load.h"
 
@@ -27,10 +30,46 @@
 #include <unistd.h>
 
 enum { LATENCIES = 1 << 20, WARM_MS = 200, PATIENCE_MS = 60000, NS_PER_MS = 1000000 };
+/* Responses can come in bursts, so a slow server's round goes on until there are this many for each
+ * connection, or it is this many times as long. */
+enum { RESPONSES_MIN = 8, STRETCH_MAX = 4 };
 
-static atomic_uint connected, requests;
+static atomic_uint connected, requests, failures;
 static atomic_bool counting;
 static _Atomic uint32_t latency_us[LATENCIES];
+static struct {
+    unsigned rate, total; /* 0: a closed loop */
+    atomic_uint taken;
+    int64_t began_ns; /* valid once `counting` is set */
+} schedule;
+
+static void pause_ns(int64_t ns)
+{
+    if (ns > 0)
+        nanosleep(&(struct timespec){ns / 1000 / NS_PER_MS, ns % (1000L * NS_PER_MS)}, NULL);
+}
+
+static void pause_ms(unsigned ms) { pause_ns((int64_t)ms * NS_PER_MS); }
+
+int64_t typed_next(void)
+{
+    if (!schedule.rate)
+        return pl_clock_mono_ns();
+    const unsigned i = schedule.taken++;
+    while (!counting || i >= schedule.total)
+        pause_ms(WARM_MS / 4);
+    const int64_t due_ns = schedule.began_ns + (int64_t)i * 1000 * NS_PER_MS / schedule.rate;
+    pause_ns(due_ns - pl_clock_mono_ns());
+    return due_ns;
+}
+
+void typed_failed(const char *why)
+{
+    if (failures++ == 0)
+        fprintf(stderr, "bench_typed: %.600s\n", why);
+    if (!schedule.rate || !counting)
+        _exit(1);
+}
 
 void typed_connected(void) { connected++; }
 
@@ -89,11 +128,6 @@ static void start_floor(const struct typed_load *load)
 
 /* ---- Measuring ------------------------------------------------------------------------------- */
 
-static void pause_ms(unsigned ms)
-{
-    nanosleep(&(struct timespec){ms / 1000, (long)(ms % 1000) * NS_PER_MS}, NULL);
-}
-
 static int ascending(const void *a, const void *b)
 {
     const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
@@ -111,6 +145,18 @@ static uint64_t servers_cpu_ns(const char *pids)
     return sum;
 }
 
+static void wait_for_responses(const struct typed_load *load, unsigned ms)
+{
+    const unsigned wanted = schedule.rate ? schedule.total : RESPONSES_MIN * load->connections;
+    const int64_t began_ms = pl_clock_mono_ms();
+    for (pause_ms(ms); requests + failures < wanted; pause_ms(10)) {
+        const int64_t waited_ms = pl_clock_mono_ms() - began_ms;
+        if (!schedule.rate && requests && waited_ms >= (int64_t)ms * STRETCH_MAX)
+            return;
+        kit_need(waited_ms < ms + PATIENCE_MS, "the responses did not come");
+    }
+}
+
 static void measure(const struct typed_load *load, unsigned ms, const char *pids)
 {
     static uint32_t sorted[LATENCIES];
@@ -123,8 +169,10 @@ static void measure(const struct typed_load *load, unsigned ms, const char *pids
         MUST(pl_file_write(getenv("BENCH_STARTED"), PL_LIT(""), 0600, PL_FILE_REPLACE));
     const uint64_t cpu_before_ns = servers_cpu_ns(pids);
     const int64_t began_ns = pl_clock_mono_ns();
+    schedule.began_ns =
+        began_ns + (int64_t)WARM_MS / 2 * NS_PER_MS; /* all threads are awake then */
     counting = true;
-    pause_ms(ms);
+    wait_for_responses(load, ms);
     counting = false;
     const double seconds = (double)(pl_clock_mono_ns() - began_ns) / 1e9;
     const double cpu_seconds = (double)(servers_cpu_ns(pids) - cpu_before_ns) / 1e9;
@@ -133,9 +181,10 @@ static void measure(const struct typed_load *load, unsigned ms, const char *pids
     for (size_t i = 0; i < n; i++)
         sorted[i] = latency_us[i];
     qsort(sorted, n, sizeof(*sorted), ascending);
-    printf(
-        "{\"operations\":%zu,\"seconds\":%.3f,\"cpu_seconds\":%.4f,\"p50_us\":%u,\"p99_us\":%u}\n",
-        total * load->batch, seconds, cpu_seconds, sorted[n / 2], sorted[n * 99 / 100]);
+    printf("{\"operations\":%zu,\"seconds\":%.3f,\"cpu_seconds\":%.4f,\"p50_us\":%u,\"p99_us\":%u,"
+           "\"failed\":%u}\n",
+           total * load->batch, seconds, cpu_seconds, sorted[n / 2], sorted[n * 99 / 100],
+           (unsigned)failures);
 }
 
 static void measure_bare(enum typed_op op, unsigned ms)
@@ -156,11 +205,27 @@ static bool is_bare(enum typed_op op)
     return op < TYPED_CREATE || (op >= TYPED_FROST && op < TYPED_OPS);
 }
 
+static unsigned setting(const char *name)
+{
+    const char *text = getenv(name);
+    return text ? kit_number(text) : 0;
+}
+
+static struct typed_load load_of(char **argv)
+{
+    const char *key = getenv("BENCH_KEY");
+    return (struct typed_load){.target = argv[2],
+                               .op = typed_op_of(argv[3]),
+                               .batch = kit_number(argv[4]),
+                               .connections = kit_number(argv[5]),
+                               .key = key ? key : argv[3],
+                               .warm_up = setting("BENCH_WARM_UP")};
+}
+
 static void repeat(char **argv)
 {
     static struct typed_load load;
-    load = (struct typed_load){argv[2], typed_op_of(argv[3]), kit_number(argv[4]),
-                               kit_number(argv[5])};
+    load = load_of(argv);
     kit_need(load.op < TYPED_FROST && load.connections <= TYPED_CONNECTIONS_MAX, "the arguments");
     counting = true;
     typed_start_sdk(&load);
@@ -180,10 +245,11 @@ static bool run_load(char **argv)
                    {"transit", typed_start_transit},
                    {"pkcs11", typed_start_pkcs11}};
     static struct typed_load load;
-    load = (struct typed_load){argv[2], typed_op_of(argv[3]), kit_number(argv[4]),
-                               kit_number(argv[5])};
+    load = load_of(argv);
     if (load.op >= TYPED_FROST || !load.batch || load.connections > TYPED_CONNECTIONS_MAX)
         return false;
+    schedule.rate = setting("BENCH_RATE");
+    schedule.total = (unsigned)((uint64_t)schedule.rate * kit_number(argv[6]) / 1000);
     for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
         if (strcmp(argv[1], drivers[i].word) == 0) {
             drivers[i].start(&load);

@@ -16,6 +16,8 @@ enum typed_op {
     TYPED_RSA3072,
     TYPED_UNWRAP,
     TYPED_AGREE,
+    TYPED_KV_READ,
+    TYPED_KV_WRITE,
     /* The rest are only for typed_bare(). */
     TYPED_FROST,           /* one signer's two rounds */
     TYPED_FROST_COMBINE,   /* the client's work, given the group commitment */
@@ -36,6 +38,9 @@ struct typed_load {
     enum typed_op op;
     unsigned batch; /* operations in a request; 1 uses the route for a single one */
     unsigned connections;
+    const char *key;
+    unsigned
+        warm_up; /* further responses that each client of the SDK needs to count as connected */
 };
 
 /* Each starts the load in threads of its own, which run until the process ends. */
@@ -46,6 +51,10 @@ void typed_start_transit(const struct typed_load *load);
 /* Creates so many Ed25519 keys with the default policy, as the owner, in the first vault. */
 void typed_fill(const char *folder, unsigned keys);
 
+/* Waits until the next request is due, and returns the time at which it was. Any thread. */
+int64_t typed_next(void);
+/* Counts a failed request of an open loop. Any other failure ends the program with this text. */
+void typed_failed(const char *why);
 /* Counts a successful request that began at this time of pl_clock_mono_ns(). Any thread. */
 void typed_count(int64_t began_ns);
 /* Says that one more connection has had its first response. */

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,20 +14,21 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FILLERS = 64 };
+enum { FILLERS = 64, CONNECTING = 4 };
 
 struct client {
     const struct typed_load *load;
     struct pl_hsm *hsm;
     struct pl_hsm_key *key;
     int64_t began_ns;
-    bool connected;
+    unsigned responses;
 };
 
 static struct client clients[TYPED_CONNECTIONS_MAX];
 static struct pl_hsm_call calls[PL_HSM_BATCH_MAX];
 static char first_vault[2 * PL_ID_BYTES + 1];
 static atomic_uint keys_begun, keys_wanted, threads_done;
+static sem_t may_connect; /* a few clients at a time, before the load begins */
 
 /* Gives each connection a loopback address of its own, as clients on separate hosts would have, so
  * that the vault's limit for one address is not what is measured. The SDK is linked statically, and
@@ -55,33 +57,42 @@ static void require(pl_err e, const char *detail)
 
 static void finished(struct client *c)
 {
-    if (!c->connected)
+    if (c->responses++ == c->load->warm_up)
         typed_connected();
-    c->connected = true;
     typed_count(c->began_ns);
 }
 
 /* ---- Operations ------------------------------------------------------------------------------ */
 
-static pl_hsm_done on_result;
-
-static void start(struct client *c)
+static void start(struct client *c, pl_hsm_done *done)
 {
     c->began_ns = pl_clock_mono_ns();
     const pl_err e = c->load->batch > 1
-                         ? pl_hsm_batch_start(c->key, calls, c->load->batch, on_result, c)
-                         : pl_hsm_start(c->key, calls, on_result, c);
+                         ? pl_hsm_batch_start(c->key, calls, c->load->batch, done, c)
+                         : pl_hsm_start(c->key, calls, done, c);
     require(e, pl_hsm_detail());
 }
 
-static void on_result(void *arg, struct pl_hsm_result *r)
+static void require_result(struct pl_hsm_result *r)
 {
     require(pl_hsm_result_error(r), pl_hsm_result_detail(r));
     for (size_t i = 0; i < pl_hsm_result_count(r); i++)
         require(pl_hsm_result_error(pl_hsm_result_item(r, i)), "an item of a batch");
     pl_hsm_result_free(r);
+}
+
+static void on_result(void *arg, struct pl_hsm_result *r)
+{
+    require_result(r);
     finished(arg);
-    start(arg);
+    start(arg, on_result);
+}
+
+static void on_first_result(void *arg, struct pl_hsm_result *r)
+{
+    (void)arg;
+    require_result(r);
+    sem_post(&may_connect);
 }
 
 /* ---- Creation -------------------------------------------------------------------------------- */
@@ -94,7 +105,6 @@ static void *create_keys(void *arg)
         struct pl_hsm_key *key = NULL;
         char name[64];
         snprintf(name, sizeof(name), "key-%d-%u", (int)getpid(), i);
-        c->began_ns = pl_clock_mono_ns();
         const pl_err e =
             pl_hsm_key_create(&key, c->hsm,
                               &PL_HSM_KEY_SPEC(.name = name, .type = "ed25519", .descriptor = name,
@@ -102,7 +112,6 @@ static void *create_keys(void *arg)
         require(e, pl_hsm_detail());
         pl_hsm_key_close(key);
         unlink(name);
-        finished(c);
     }
     threads_done++;
     return NULL;
@@ -138,24 +147,25 @@ void typed_start_sdk(const struct typed_load *load)
         PL_HSM_SIGN, PL_HSM_SIGN,   PL_HSM_WRAP, PL_HSM_MAC, [TYPED_RSA2048] = PL_HSM_SIGN,
         PL_HSM_SIGN, PL_HSM_UNWRAP, PL_HSM_AGREE};
     static const uint8_t data[TYPED_DATA_BYTES] = {9}; /* also a valid X25519 public key */
+    kit_need(load->op != TYPED_CREATE && load->op <= TYPED_AGREE, "a use of a key");
     for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
         calls[i] = (struct pl_hsm_call){.op = ops[load->op], .data = {data, sizeof(data)}};
-    const char *name = getenv("BENCH_KEY");
-    keys_wanted = UINT32_MAX;
     open_clients(&PL_HSM_CONFIG(.folder = load->target, .as_owner = true, .connections = 1),
                  load->connections);
+    sem_init(&may_connect, 0, CONNECTING);
     for (struct client *c = clients; c < clients + load->connections; c++) {
         c->load = load;
-        if (load->op == TYPED_CREATE) {
-            typed_thread(create_keys, c);
-            continue;
-        }
-        const pl_err e = pl_hsm_key_open(&c->key, c->hsm, name ? name : typed_op_word(load->op));
+        const pl_err e = pl_hsm_key_open(&c->key, c->hsm, load->key);
         require(e, pl_hsm_detail());
         if (load->op == TYPED_UNWRAP && c == clients)
             wrap_data(c->key);
-        start(c);
+        sem_wait(&may_connect);
+        start(c, on_first_result);
     }
+    for (unsigned i = 0; i < CONNECTING; i++)
+        sem_wait(&may_connect);
+    for (unsigned i = 0; i < load->connections; i++)
+        start(&clients[i], on_result);
 }
 
 static void *sign_forever(void *arg)
@@ -174,7 +184,7 @@ static void *sign_forever(void *arg)
 void typed_start_threads(const struct typed_load *load)
 {
     open_clients(&PL_HSM_CONFIG(.folder = load->target, .as_owner = true), 1);
-    const pl_err e = pl_hsm_key_open(&clients[0].key, clients[0].hsm, typed_op_word(load->op));
+    const pl_err e = pl_hsm_key_open(&clients[0].key, clients[0].hsm, load->key);
     require(e, pl_hsm_detail());
     for (unsigned i = 0; i < load->connections; i++)
         typed_thread(sign_forever, &clients[i]);

@@ -1,66 +1,100 @@
-/* The load on the Transit engine of HashiCorp Vault: HTTP/1.1 over TLS 1.3, with a thread for each
- * connection. The token is read from the file transit.token, and what to unwrap from
- * transit.ciphertext. The agent gets the same requests on
- * its Unix socket, which has neither TLS nor a token. */
-#include "bench/floor.h"
+/* The load on the Transit and KV engines, of HashiCorp Vault or of the agent: HTTP/1.1 over TLS
+ * 1.3, with a thread for each connection. The token is read from the file transit.token, and what
+ * to unwrap from transit.ciphertext. */
 #include "bench/typed.h"
 
+#include <openssl/ssl.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-enum { MESSAGE_MAX = 256 * 1024, TOKEN_MAX = 512 };
+enum { MESSAGE_MAX = 256 * 1024, FILE_MAX = 4096, ADDRESSES_MAX = 8 };
+enum { SECRETS = 100 }; /* that reads choose from, as Server.write() of kv.py stores them */
+
+struct connection {
+    BIO *stream;      /* NULL: closed */
+    unsigned address; /* the one to use, until it fails */
+    char expected[64], buffer[MESSAGE_MAX];
+};
+
+static const struct {
+    const char *route, *member, *expected;
+} requests[TYPED_OPS] = {
+    [TYPED_ED25519] = {"sign", "input", "\"signature\""},
+    [TYPED_P256] = {"sign", "input", "\"signature\""},
+    [TYPED_RSA2048] = {"sign", "input", "\"signature\""},
+    [TYPED_RSA3072] = {"sign", "input", "\"signature\""},
+    [TYPED_WRAP] = {"encrypt", "plaintext", "\"ciphertext\""},
+    [TYPED_UNWRAP] = {"decrypt", "ciphertext", "\"plaintext\""},
+    [TYPED_MAC] = {"hmac", "input", "\"hmac\""},
+    [TYPED_CREATE] = {.expected = "\"public_key\""},
+    [TYPED_KV_READ] = {.expected = ""},
+    [TYPED_KV_WRITE] = {.expected = "\"version\""},
+};
 
 static const struct typed_load *load;
 static SSL_CTX *tls;
 static struct pl_wr token, body;
+static char *address[ADDRESSES_MAX];
+static unsigned addresses;
+
+static void write_items(void)
+{
+    struct pl_wr data PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    if (load->op == TYPED_UNWRAP)
+        MUST(pl_file_read(&data, "transit.ciphertext", FILE_MAX));
+    else
+        pl_wr_str(&data, "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=");
+    pl_wr_str(&body, load->batch > 1 ? "{\"batch_input\":[" : "");
+    for (unsigned i = 0; i < load->batch; i++) {
+        pl_wr_str(&body, i ? ",{\"" : "{\"");
+        pl_wr_str(&body, requests[load->op].member);
+        pl_wr_str(&body, "\":\"");
+        pl_wr_bytes(&body, pl_wr_span(&data));
+        pl_wr_str(&body, "\"}");
+    }
+    pl_wr_str(&body, load->batch > 1 ? "]}" : "");
+}
 
 static void write_body(void)
 {
-    const char *member = load->op == TYPED_WRAP ? "{\"plaintext\":" : "{\"input\":";
     body = pl_wr_heap(MESSAGE_MAX);
-    if (load->op == TYPED_CREATE) {
+    if (load->op == TYPED_CREATE)
         pl_wr_str(&body, "{\"type\":\"ed25519\"}");
-        return;
-    }
-    if (load->op == TYPED_UNWRAP) {
-        kit_need(load->batch == 1, "no batch");
-        struct pl_wr ciphertext PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOKEN_MAX);
-        MUST(pl_file_read(&ciphertext, "transit.ciphertext", TOKEN_MAX));
-        pl_wr_str(&body, "{\"ciphertext\":\"");
-        pl_wr_bytes(&body, pl_wr_span(&ciphertext));
-        pl_wr_str(&body, "\"}");
-        return;
-    }
-    pl_wr_str(&body, load->batch > 1 ? "{\"batch_input\":[" : "");
-    for (unsigned i = 0; i < load->batch; i++) {
-        pl_wr_str(&body, i ? "," : "");
-        pl_wr_str(&body, member);
-        pl_wr_str(&body, "\"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=\"}");
-    }
-    pl_wr_str(&body, load->batch > 1 ? "]}" : "");
+    else if (load->op == TYPED_KV_WRITE)
+        pl_wr_str(&body, "{\"data\":{\"password\":\"00000000000000000000000000000000\"}}");
+    else if (load->op != TYPED_KV_READ)
+        write_items();
+    pl_wr_u8(&body, 0);
     MUST(pl_wr_end(&body));
 }
 
-static void send_request(BIO *stream, char *buffer)
+static bool send_request(struct connection *c)
 {
-    static const char *const paths[TYPED_OPS] = {"sign/ed25519", "sign/p256",   "encrypt/wrap",
-                                                 "hmac/mac",     "keys/",       "sign/rsa2048",
-                                                 "sign/rsa3072", "decrypt/wrap"};
-    static atomic_uint created;
-    char name[64] = "";
-    if (load->op == TYPED_CREATE)
-        snprintf(name, sizeof(name), "key-%d-%u", (int)getpid(), created++);
-    const int n = snprintf(buffer, MESSAGE_MAX,
-                           "POST /v1/transit/%s%s HTTP/1.1\r\nHost: localhost\r\n"
-                           "X-Vault-Token: %.*s\r\nContent-Length: %zu\r\n\r\n%.*s",
-                           paths[load->op], name, (int)token.n, (const char *)token.p, body.n,
-                           (int)body.n, (const char *)body.p);
-    kit_need(n < MESSAGE_MAX && BIO_write(stream, buffer, n) == n, "sending");
+    static atomic_uint sent;
+    const unsigned i = sent++;
+    char line[256];
+    snprintf(c->expected, sizeof(c->expected), "%s", requests[load->op].expected);
+    if (load->op == TYPED_KV_READ) {
+        snprintf(line, sizeof(line), "GET /v1/secret/data/%u/%u", i % SECRETS, i % SECRETS);
+        snprintf(c->expected, sizeof(c->expected), "\"%032u\"", i % SECRETS);
+    } else if (load->op == TYPED_KV_WRITE) {
+        snprintf(line, sizeof(line), "POST /v1/secret/data/new-%d/%u", (int)getpid(), i);
+    } else if (load->op == TYPED_CREATE) {
+        snprintf(line, sizeof(line), "POST /v1/transit/keys/new-%d-%u", (int)getpid(), i);
+    } else {
+        snprintf(line, sizeof(line), "POST /v1/transit/%s/%s", requests[load->op].route, load->key);
+    }
+    const int n =
+        snprintf(c->buffer, MESSAGE_MAX,
+                 "%s HTTP/1.1\r\nHost: localhost\r\nX-Vault-Token: %.*s\r\n"
+                 "Content-Length: %zu\r\n\r\n%s",
+                 line, (int)token.n, (const char *)token.p, body.n - 1, (const char *)body.p);
+    kit_need(n < MESSAGE_MAX, "a shorter request");
+    return BIO_write(c->stream, c->buffer, n) == n;
 }
 
 static bool is_complete(const char *response, size_t n)
@@ -74,48 +108,49 @@ static bool is_complete(const char *response, size_t n)
     return n >= (size_t)(end + 4 - response) + strtoul(length + strlen(length_header), NULL, 10);
 }
 
-static void receive_response(BIO *stream, char *buffer)
+static bool receive_response(struct connection *c)
 {
     size_t n = 0;
     do {
-        const int got = BIO_read(stream, buffer + n, (int)(MESSAGE_MAX - 1 - n));
-        kit_need(got > 0, "receiving");
+        const int got = BIO_read(c->stream, c->buffer + n, (int)(MESSAGE_MAX - 1 - n));
+        if (got <= 0)
+            return false;
         n += (size_t)got;
-        buffer[n] = '\0';
-    } while (!is_complete(buffer, n));
-    if (strncmp(buffer, "HTTP/1.1 200", strlen("HTTP/1.1 200")) == 0 && !strstr(buffer, "\"error"))
-        return;
-    fprintf(stderr, "bench_typed: %.600s\n", buffer);
-    _exit(1);
+        c->buffer[n] = '\0';
+    } while (!is_complete(c->buffer, n));
+    return true;
 }
 
-static BIO *connect_vault(void)
+static bool open_stream(struct connection *c)
 {
-    BIO *stream = BIO_push(BIO_new_ssl(tls, 1), BIO_new_socket(floor_connect(load->target), 0));
-    kit_need(stream && BIO_do_handshake(stream) == 1, "connecting to Vault");
-    return stream;
+    c->stream = BIO_new_ssl_connect(tls);
+    return c->stream && BIO_set_conn_hostname(c->stream, address[c->address]) == 1 &&
+           BIO_set_conn_mode(c->stream, BIO_SOCK_NODELAY) == 1 && BIO_do_handshake(c->stream) == 1;
 }
 
-static BIO *connect_agent(void)
+/* Makes one request, and never repeats it. After a failure, the buffer says why. */
+static bool call(struct connection *c)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
-    snprintf(address.sun_path, sizeof(address.sun_path), "%s", load->target);
-    kit_need(fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0,
-             load->target);
-    return BIO_new_socket(fd, 0);
+    if ((c->stream || open_stream(c)) && send_request(c) && receive_response(c))
+        return strncmp(c->buffer, "HTTP/1.1 200", strlen("HTTP/1.1 200")) == 0 &&
+               strstr(c->buffer, c->expected) && !strstr(c->buffer, "\"error");
+    snprintf(c->buffer, MESSAGE_MAX, "the connection to %s failed", address[c->address]);
+    BIO_free_all(c->stream);
+    c->stream = NULL;
+    c->address = (c->address + 1) % addresses;
+    return false;
 }
 
 static void *run_connection(void *arg)
 {
-    static _Thread_local char buffer[MESSAGE_MAX];
-    BIO *stream = tls ? connect_vault() : connect_agent();
-    (void)arg;
+    struct connection *c = arg;
+    kit_need(open_stream(c), "connecting");
     for (bool first = true;; first = false) {
-        const int64_t began_ns = pl_clock_mono_ns();
-        send_request(stream, buffer);
-        receive_response(stream, buffer);
-        typed_count(began_ns);
+        const int64_t began_ns = first ? pl_clock_mono_ns() : typed_next();
+        if (call(c))
+            typed_count(began_ns);
+        else
+            typed_failed(c->buffer);
         if (first)
             typed_connected();
     }
@@ -124,16 +159,16 @@ static void *run_connection(void *arg)
 
 void typed_start_transit(const struct typed_load *wanted)
 {
+    static struct connection connections[TYPED_CONNECTIONS_MAX];
     load = wanted;
-    token = pl_wr_heap(TOKEN_MAX);
-    if (load->target[0] == '/') {
-        pl_wr_str(&token, "unused");
-    } else {
-        tls = SSL_CTX_new(TLS_client_method());
-        kit_need(tls && SSL_CTX_set_min_proto_version(tls, TLS1_3_VERSION) == 1, "TLS");
-        MUST(pl_file_read(&token, "transit.token", TOKEN_MAX));
-    }
+    kit_need(requests[load->op].expected && signal(SIGPIPE, SIG_IGN) != SIG_ERR, "the operation");
+    for (char *rest = strdup(load->target); rest && addresses < ADDRESSES_MAX;)
+        address[addresses++] = strsep(&rest, ",");
+    token = pl_wr_heap(FILE_MAX);
+    tls = SSL_CTX_new(TLS_client_method());
+    kit_need(tls && SSL_CTX_set_min_proto_version(tls, TLS1_3_VERSION) == 1, "TLS");
+    MUST(pl_file_read(&token, "transit.token", FILE_MAX));
     write_body();
     for (unsigned i = 0; i < load->connections; i++)
-        typed_thread(run_connection, NULL);
+        typed_thread(run_connection, &connections[i]);
 }

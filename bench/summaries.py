@@ -1,0 +1,63 @@
+"""The tables of the README and the deployment guide, which are computed from the measured figures."""
+import math
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+MARK = '<!-- bench/run --page writes this table. -->\n\n'
+# (row, workload, what to call it). BENCHMARKS.md opens with the same.
+HEADLINES = [
+    ('typed-threshold-sign', 'signatures', 'Threshold key: Ed25519 signatures'),
+    ('typed-threshold-wrap', 'wrap', 'Threshold key: encryptions'),
+    ('agent-busy', 'wrap', 'Threshold key: encryptions through an agent, 256 at once'),
+    ('typed-operations', 'Ed25519 sign', 'Replicas: Ed25519 signatures'),
+    ('typed-operations', 'AES-256-GCM wrap', 'Replicas: encryptions'),
+    ('typed-batches', 'AES-256-GCM wrap', 'Replicas: encryptions in batches of 256'),
+    ('agent-creation', 'Ed25519 keys', 'Replicas: new keys, 16 at once'),
+    ('kv-requests', 'read, 16 in flight', 'KV: reads, 16 at once'),
+    ('kv-requests', 'read, 256 in flight', 'KV: reads, 256 at once'),
+    ('kv-requests', 'write a new secret, 16 in flight', 'KV: writes, 16 at once'),
+    ('kv-requests', 'write a new secret, 256 in flight', 'KV: writes, 256 at once'),
+]
+RATES, UTILISATION, DAY_S = (100, 10000, 100000), 0.5, 86400
+Medians = dict[tuple[str, str, str], float]  # by row, workload and the first word of the contender
+
+
+def rounded(x: float, digits: int) -> str:
+    return f'{float(f"{x:.{digits}g}"):,.10g}'
+
+
+def headlines(medians: Medians) -> list[list[str]]:
+    lines = [['Operations per CPU-second', 'Pleiad', 'HashiCorp Vault', 'Ratio']]
+    for row, workload, name in HEADLINES:
+        ours, theirs = medians[row, workload, 'pleiad'], medians[row, workload, 'Vault']
+        lines.append([name, rounded(ours, 3), rounded(theirs, 3), rounded(ours / theirs, 2)])
+    return lines
+
+
+def sizing(medians: Medians) -> list[list[str]]:
+    """An asterisk marks a rate that is beyond the one core on which the servers were measured."""
+    def cores(load: float) -> str:
+        return rounded(math.ceil(load / UTILISATION), 2) + ('\\*' if load > 1 else '')
+    lines = [['Operations a second', *(f'{rate:,}' for rate in RATES)],
+             ['**Cores of all servers together**', *('' for _ in RATES)]]
+    lines += [[name, *(cores(rate / medians[row, workload, 'pleiad']) for rate in RATES)]
+              for row, workload, name in HEADLINES if '16 at once' not in name]
+    for whose in 'a vault', 'the agent':
+        mib = medians['agent-busy', f'memory of {whose}', 'pleiad']
+        lines.append([f'**Memory of {whose}**', *(f'{rounded(mib, 2)} MiB' for _ in RATES)])
+    daily_gb = medians['growth-log', 'a use', 'pleiad'] * DAY_S / 1e9
+    return lines + [["**A vault's log for a day of uses**", *(f'{rounded(rate * daily_gb, 2)} GB' for rate in RATES)]]
+
+
+def write(medians: Medians) -> None:
+    for name, compute in ('README.md', headlines), ('docs/guides/deployment.md', sizing):
+        try:
+            head, *body = compute(medians)
+        except KeyError as missing:
+            print(f'{name} keeps its table, because this figure has not been measured: {missing}')
+            continue
+        lines = [head, ['---', *('--:' for _ in head[1:])], *body]
+        before, after = (ROOT / name).read_text().split(MARK)
+        (ROOT / name).write_text(before + MARK + ''.join(f'| {" | ".join(line)} |\n' for line in lines) +
+                                 re.sub(r'\A(\|.*\n)*', '', after))
