@@ -13,12 +13,10 @@ static bool fetch(struct pl_crypto *c)
     c->sha512 = EVP_MD_fetch(NULL, "SHA2-512", NULL);
     c->gcm = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
     c->block = EVP_CIPHER_fetch(NULL, "AES-256-ECB", NULL);
-    c->group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
     c->md = EVP_MD_CTX_new();
     c->cipher = EVP_CIPHER_CTX_new();
     c->bn = BN_CTX_secure_new();
-    return c->sha256 && c->sha384 && c->sha512 && c->gcm && c->block && c->group && c->md &&
-           c->cipher && c->bn;
+    return c->sha256 && c->sha384 && c->sha512 && c->gcm && c->block && c->md && c->cipher && c->bn;
 }
 
 void pl_crypto_skip_exit_cleanup(void)

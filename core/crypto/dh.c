@@ -27,7 +27,7 @@ pl_err pl_ecdh(struct pl_crypto *c, uint8_t *out, struct pl_span priv, const uin
 {
     uint8_t encoded[1 + PL_P384_PUB_BYTES] = {POINT_CONVERSION_UNCOMPRESSED};
     PL_ASSERT(priv.n == PL_P256_PRIV_BYTES || priv.n == PL_P384_PRIV_BYTES);
-    const EC_GROUP *group = priv.n == PL_P256_PRIV_BYTES ? c->group : pl_p384_group(c);
+    const EC_GROUP *group = priv.n == PL_P256_PRIV_BYTES ? pl_p256_group(c) : pl_p384_group(c);
     EC_POINT *point PL_CLEANUP(free_point) = group ? EC_POINT_new(group) : NULL;
     EC_KEY *key PL_CLEANUP(free_key) = EC_KEY_new();
     BIGNUM *d PL_CLEANUP(free_bn) = BN_secure_new();

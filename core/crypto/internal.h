@@ -24,7 +24,7 @@ struct pl_kept_signature {
 struct pl_crypto {
     EVP_MD *sha256, *sha384, *sha512;
     EVP_CIPHER *gcm, *block;
-    EC_GROUP *group, *p384; /* P-256, and P-384 once it has been used */
+    EC_GROUP *group, *p384; /* P-256 and P-384, once they have been used */
     EVP_MD_CTX *md;
     EVP_CIPHER_CTX *cipher;
     const uint8_t *held_key; /* see pl_gcm_hold() */
@@ -62,6 +62,8 @@ static inline void pl_kept_blinding_free(struct pl_kept_blinding *kept)
     *kept = (struct pl_kept_blinding){0};
 }
 
-const EC_GROUP *pl_p384_group(struct pl_crypto *c); /* NULL without memory */
+/* NULL without memory. */
+const EC_GROUP *pl_p256_group(struct pl_crypto *c);
+const EC_GROUP *pl_p384_group(struct pl_crypto *c);
 
 #endif

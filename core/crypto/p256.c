@@ -10,6 +10,15 @@ static void free_point(EC_POINT **p) { EC_POINT_free(*p); }
 static void free_key(EC_KEY **k) { EC_KEY_free(*k); }
 static void free_sig(ECDSA_SIG **s) { ECDSA_SIG_free(*s); }
 
+/* Making the group costs more than the rest of a context, and many contexts only hash or encrypt.
+ */
+const EC_GROUP *pl_p256_group(struct pl_crypto *c)
+{
+    if (!c->group)
+        c->group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
+    return c->group;
+}
+
 static pl_err public_of(struct pl_crypto *c, uint8_t *out_pub, const BIGNUM *d)
 {
     uint8_t point[1 + PL_P256_PUB_BYTES];
@@ -27,6 +36,7 @@ pl_err pl_p256_make(struct pl_crypto *c, uint8_t out_priv[static PL_P256_PRIV_BY
                     uint8_t out_pub[static PL_P256_PUB_BYTES],
                     const uint8_t seed[static PL_P256_SEED_BYTES])
 {
+    PL_REQUIRE(pl_p256_group(c), NO_MEMORY);
     BIGNUM *d PL_CLEANUP(free_bn) = BN_secure_new();
     BIGNUM *wide PL_CLEANUP(free_bn) = BN_secure_new();
     BIGNUM *limit PL_CLEANUP(free_bn) = BN_dup(EC_GROUP_get0_order(c->group));
@@ -45,7 +55,7 @@ pl_err pl_p256_make(struct pl_crypto *c, uint8_t out_priv[static PL_P256_PRIV_BY
 /* A private scalar is in [1, n - 1]. */
 static pl_err scalar(struct pl_crypto *c, BIGNUM *d, const uint8_t *priv)
 {
-    PL_REQUIRE(d && BN_bin2bn(priv, PL_P256_PRIV_BYTES, d), NO_MEMORY);
+    PL_REQUIRE(pl_p256_group(c) && d && BN_bin2bn(priv, PL_P256_PRIV_BYTES, d), NO_MEMORY);
     BN_set_flags(d, BN_FLG_CONSTTIME);
     PL_REQUIRE(!BN_is_zero(d) && BN_cmp(d, EC_GROUP_get0_order(c->group)) < 0, KEY_FORMAT);
     return PL_OK;
@@ -142,7 +152,7 @@ static EC_KEY *public_key(struct pl_crypto *c, const uint8_t *pub)
     uint8_t point[1 + PL_P256_PUB_BYTES] = {POINT_CONVERSION_UNCOMPRESSED};
     memcpy(point + 1, pub, PL_P256_PUB_BYTES);
     EC_KEY *k = EC_KEY_new();
-    if (k && EC_KEY_set_group(k, c->group) == 1 &&
+    if (k && pl_p256_group(c) && EC_KEY_set_group(k, c->group) == 1 &&
         EC_KEY_oct2key(k, point, sizeof(point), c->bn) == 1)
         return k;
     EC_KEY_free(k);
