@@ -1,4 +1,5 @@
 #include "ledger/rounds.h"
+#include "ledger/internal.h"
 
 #include <string.h>
 
@@ -86,6 +87,19 @@ static pl_err take_cosignature(struct pl_rounds *r, unsigned i, struct pl_span l
     PL_TRY(read_lines(r, &note, lines));
     PL_TRY(pl_note_verify(&r->by[i], &note, s->key, 1));
     PL_REQUIRE(r->by[i].valid, NOTE_SIGNATURE);
+    s->knows_no_more = true;
+    return PL_OK;
+}
+
+pl_err pl_rounds_take_authentic(struct pl_rounds *r, unsigned i, struct pl_span line)
+{
+    struct pl_seat *s = &r->seat[i];
+    const uint64_t time_s = pl_cosignature_time(line);
+    PL_REQUIRE(time_s > 0 && time_s <= INT64_MAX, NOTE_FORM);
+    s->size = s->asked;
+    if (s->asked != r->head.size)
+        return PL_OK;
+    r->by[i] = (struct pl_signed){.valid = true, .time_s = time_s};
     s->knows_no_more = true;
     return PL_OK;
 }

@@ -87,7 +87,10 @@ PL_CHECKED pl_err pl_rounds_ask(struct pl_rounds *r, unsigned i,
                                 char out_path[static PL_WITNESS_PATH + 1], struct pl_wr *body);
 /* PL_OK: it cosigned, or has another question to answer. */
 PL_CHECKED pl_err pl_rounds_take(struct pl_rounds *r, unsigned i, int status, struct pl_span body);
-/* After an error of the last two, or one of the network. It may be asked again. */
+/* The same for a cosignature that the caller has authenticated as this witness's answer to the last
+ * question. Only its time is kept, so the round's cosignatures cannot be published. NOTE_FORM. */
+PL_CHECKED pl_err pl_rounds_take_authentic(struct pl_rounds *r, unsigned i, struct pl_span line);
+/* After an error of the last three, or one of the network. It may be asked again. */
 void pl_rounds_give_up(struct pl_rounds *r, unsigned i, pl_err why);
 /* After answers. True: a quorum cosigned the head, and there are more cosignatures than before. */
 bool pl_rounds_settle(struct pl_rounds *r);

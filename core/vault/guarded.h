@@ -120,10 +120,24 @@ struct pl_guarded_rights {
     bool copies; /* its promises prove that its value is the newest */
 };
 
+/* The policies that one thread has loaded last, since each write brings its own. Zero it at first.
+ */
+enum { PL_WRITER_POLICIES = 4 };
+struct pl_writer_policies {
+    struct pl_writer_policy {
+        struct pl_policy *policy; /* NULL: this slot is unused */
+        struct pl_wr text;        /* as the request had it */
+        uint8_t digest[32];       /* by which a roster approves it */
+    } ring[PL_WRITER_POLICIES];
+    size_t added;
+};
+void pl_writer_policies_free(struct pl_writer_policies *loaded);
+
 /* Sets call->rights from the request's policy, if it has one. The names borrow from the roster.
  * RECORD_WRITER. */
 PL_CHECKED pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *c,
-                                          const struct pl_roster *roster);
+                                          const struct pl_roster *roster,
+                                          struct pl_writer_policies *loaded);
 
 /* Finds the key with which a vault of the roster signs its promises. */
 struct pl_promise_keys {

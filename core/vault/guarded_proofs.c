@@ -6,20 +6,49 @@
 
 #include <string.h>
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+static void unload(struct pl_writer_policy *w)
+{
+    pl_policy_free(w->policy);
+    w->policy = NULL;
+    pl_wr_free(&w->text);
+}
+
+void pl_writer_policies_free(struct pl_writer_policies *loaded)
+{
+    for (size_t i = 0; i < PL_WRITER_POLICIES; i++)
+        unload(&loaded->ring[i]);
+}
+
+static pl_err load(const struct pl_writer_policy **out, struct pl_writer_policies *loaded,
+                   struct pl_crypto *c, struct pl_span text)
+{
+    for (*out = loaded->ring; *out < loaded->ring + PL_WRITER_POLICIES; ++*out)
+        if ((*out)->policy && pl_span_eq(pl_wr_span(&(*out)->text), text))
+            return PL_OK;
+    struct pl_writer_policy next PL_CLEANUP(unload) = {.text = pl_wr_heap(text.n)};
+    PL_REQUIRE(pl_policy_load(&next.policy, c, text, NULL) == PL_OK, RECORD_WRITER);
+    PL_TRY(pl_policy_common(c, next.digest, pl_policy_text(next.policy)));
+    pl_wr_bytes(&next.text, text);
+    PL_TRY(pl_wr_end(&next.text));
+    struct pl_writer_policy *slot = &loaded->ring[loaded->added++ % PL_WRITER_POLICIES];
+    unload(slot);
+    *slot = next;
+    next = (struct pl_writer_policy){0};
+    *out = slot;
+    return PL_OK;
+}
 
 pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *c,
-                               const struct pl_roster *roster)
+                               const struct pl_roster *roster, struct pl_writer_policies *loaded)
 {
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    const struct pl_writer_policy *w;
     struct pl_guarded_rights *rights = &call->rights;
     struct pl_facts facts;
-    uint8_t digest[32];
     if (!call->m.has_policy)
         return PL_OK;
-    PL_REQUIRE(call->by.creator && pl_policy_load(&p, c, call->m.policy, NULL) == PL_OK,
-               RECORD_WRITER);
-    PL_TRY(pl_policy_common(c, digest, pl_policy_text(p)));
+    PL_REQUIRE(call->by.creator, RECORD_WRITER);
+    PL_TRY(load(&w, loaded, c, call->m.policy));
+    const struct pl_policy *p = w->policy;
     pl_policy_facts(&facts, p,
                     &(struct pl_caller){.client_spki_sha256 = call->peer->spki_sha256,
                                         .certified = call->peer->certified,
@@ -29,7 +58,7 @@ pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *
     PL_REQUIRE(!call->by.maintainer && (facts.is & pl_policy_group(p, PL_GROUP_CLIENTS)),
                RECORD_WRITER);
     for (size_t i = 0; i < roster->m.policies.n && i < PL_APPROVED_MAX; i++)
-        if (memcmp(roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0)
+        if (memcmp(roster->m.policies.v[i].sha256, w->digest, sizeof(w->digest)) == 0)
             rights->policy[rights->policies++] = roster->m.policies.v[i].name;
     PL_REQUIRE(rights->policies > 0, RECORD_WRITER);
     return PL_OK;

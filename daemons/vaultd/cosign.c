@@ -12,7 +12,8 @@ struct asked {
     struct worker *w;
     struct pl_conn *c;
     struct pl_cosign x;
-    struct parked *p; /* the answer */
+    struct pairing pairing; /* zero unless the request has a MAC */
+    struct parked *p;       /* the answer */
 };
 
 static void read_page(struct worker *w, const uint8_t id[static 32], struct pl_wr *out,
@@ -59,7 +60,10 @@ static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
                                    .knows = witnesses_know(vd),
                                    .now_s = vaultd_clock_s()};
     PL_TRY(pl_cosign_read(&a->x, c, vd->config, by.key, body));
-    if (team_differs(a->w, query, &a->x, a->p)) {
+    if (paired_is_asked(query)) {
+        a->pairing = (struct pairing){.vd = a->w->vd, .c = c, .peer = a->x.log.keys};
+        PL_TRY(paired_check(&a->pairing, query, body));
+    } else if (team_differs(a->w, query, &a->x, a->p)) {
         pl_conn_budget(a->c, 1);
         return pl_wr_end(&a->p->body);
     }
@@ -89,6 +93,8 @@ static pl_err route(struct asked *a, struct pl_conn *c, const struct pl_request 
     PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
     struct pl_span query = pl_span_sub(path, n, path.n - n);
     const pl_err e = add ? cosign(a, query, r->body) : show(a, pl_span(path.p, n));
+    if (a->pairing.peer)
+        return e == PL_OK ? paired_answer(&a->p->body, &a->pairing) : e;
     const bool counts = e == PL_OK ? a->p->status == 200 : pl_err_code(e) == PL_E_WITNESS_STARTS;
     if (!counts || !countersign_asked(&query))
         return e;

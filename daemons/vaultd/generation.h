@@ -1,5 +1,5 @@
 /* The daemon's side of policy/generation.h: generation.c begins this vault's generations, lines.c
- * follows those of the others, and countersign.c ties a witness's answers to them. */
+ * follows those of the others, and countersign.c and paired.c tie a witness's answers to them. */
 #ifndef PL_DAEMONS_VAULTD_GENERATION_H
 #define PL_DAEMONS_VAULTD_GENERATION_H
 
@@ -63,5 +63,32 @@ PL_CHECKED pl_err countersign(struct worker *w, struct pl_wr *answer);
 /* Removes that line, and returns whether the witness's verified generation has signed the rest. */
 bool countersigned(struct vaultd *vd, struct pl_crypto *c, const struct pl_note_key *witness,
                    struct pl_span *answer);
+
+/* ---- paired.c -------------------------------------------------------------------------------- */
+
+enum { PAIRED_MAC_BYTES = 32, PAIRED_QUERY_SIZE = 64 };
+
+/* One request for a cosignature, at either end. The caller sets the first three members, and zeroes
+ * the rest. Any thread may call these functions, without the state's mutex. They fail with
+ * GENERATION_AWAITED, after which the requester asks again with signatures. */
+struct pairing {
+    struct vaultd *vd;
+    struct pl_crypto *c;
+    const struct pl_note_key *peer; /* the other vault's log */
+    uint64_t tag;                   /* at the witness: of the generation that the query names */
+    uint8_t question[PAIRED_MAC_BYTES];
+};
+PL_CHECKED pl_err paired_start(struct vaultd *vd);
+/* Writes a query that authenticates the body and this vault's roster. */
+PL_CHECKED pl_err paired_ask(char out_query[static PAIRED_QUERY_SIZE], struct pairing *p,
+                             struct pl_span body);
+bool paired_is_asked(struct pl_span query);
+/* For such a query: the peer's verified generation has sent the body, and has this vault's roster.
+ */
+PL_CHECKED pl_err paired_check(struct pairing *p, struct pl_span query, struct pl_span body);
+/* Appends a MAC that binds a cosignature to that question. */
+PL_CHECKED pl_err paired_answer(struct pl_wr *answer, const struct pairing *p);
+/* Removes that MAC, and returns whether it is right. */
+bool paired_answered(const struct pairing *p, struct pl_span *answer);
 
 #endif

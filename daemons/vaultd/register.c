@@ -111,7 +111,7 @@ static pl_err check_rights(struct request *q)
     for (size_t i = 0; i < q->roster->m.vaults.n; i++)
         memcpy(q->vault_id[i], q->roster->m.vaults.v[i].vault_id, sizeof(*q->vault_id));
     call->voters = (struct pl_voters){q->roster->m.vaults.n, (const uint8_t(*)[32])q->vault_id};
-    PL_TRY(pl_guarded_check_writer(call, w->env.crypto, q->roster));
+    PL_TRY(pl_guarded_check_writer(call, w->env.crypto, q->roster, &w->writer_policies));
     return pl_guarded_check_copy(call, w->env.crypto, &(struct pl_promise_keys){find_key, &w->env});
 }
 

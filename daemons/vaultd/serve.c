@@ -727,6 +727,7 @@ static void worker_free(struct worker *w)
     for (; w->hidden.first; unpark(w, &w->hidden))
         ;
     pl_turn_free(w->turn);
+    pl_writer_policies_free(&w->writer_policies);
     pl_locked_unmap(&w->locked);
     free(w);
 }

@@ -20,8 +20,7 @@ static bool skip(struct pl_span *text, const char *prefix)
     return true;
 }
 
-/* Returns the serial, or 0. */
-static uint64_t newest(struct vaultd *vd, uint8_t out_sha256[static 32])
+uint64_t team_newest(struct vaultd *vd, uint8_t out_sha256[static 32])
 {
     pthread_mutex_lock(&vd->mutex);
     const struct pl_roster *r = pl_chain_head(pl_vault_rosters(vd->vault));
@@ -46,7 +45,7 @@ static void put_next(struct pl_wr *out, struct vaultd *vd, uint64_t serial)
 void team_start(struct vaultd *vd)
 {
     uint8_t digest[32];
-    atomic_store(&vd->roster_serial, newest(vd, digest));
+    atomic_store(&vd->roster_serial, team_newest(vd, digest));
 }
 
 /* *out_wait entries make it durable. */
@@ -164,7 +163,7 @@ pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *cla
 {
     uint8_t digest[32], signature[PL_ROSTER_CLAIM_BYTES];
     char text[PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES) + 1];
-    const uint64_t serial = team_configures(vd) ? newest(vd, digest) : 0;
+    const uint64_t serial = team_configures(vd) ? team_newest(vd, digest) : 0;
     if (serial == claim->serial && head->size == claim->size)
         return PL_OK;
     claim->query[0] = '\0';
@@ -214,7 +213,7 @@ bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign
     uint64_t theirs = 0;
     if (!team_configures(w->vd))
         return false;
-    const uint64_t ours = newest(w->vd, digest);
+    const uint64_t ours = team_newest(w->vd, digest);
     if (!skip(&query, query_name) || query.n < digits + 2 ||
         pl_undecimal(&theirs, pl_span(query.p, query.n - digits - 1)) != PL_OK ||
         pl_unb64u_exact(claim, sizeof(claim), pl_span_sub(query, query.n - digits, digits)) !=

@@ -49,7 +49,7 @@ enum {
     QUOTE_TIMEOUT_MS = 10000,
     VERDICTS = 1024,
     VAULT_VERDICTS = 16,
-    ROOT_ARENA_BYTES = 96 * 1024 + PL_SHARE_MAX,
+    ROOT_ARENA_BYTES = 104 * 1024 + PL_SHARE_MAX,
     WORKER_ARENA_BYTES = PL_TURN_SECRETS + 4096, /* and a struct pl_generation */
     UPKEEP_MS = 1000,
     LAPSE_MS = 10000,
@@ -205,6 +205,7 @@ struct vaultd {
     pthread_mutex_t tee_mutex;    /* taken before quote_mutex, and never with the state's */
     struct pl_lineage *lineage;   /* in locked memory */
     struct lines *lines;          /* NULL unless it is a team's vault */
+    struct pairs *_Atomic pairs;  /* in locked memory; NULL without witnesses */
     pthread_mutex_t roster_mutex; /* over the adoption of a roster; taken before all others */
     sem_t files; /* held while a snapshot or root.parts is written, or the root changes */
     atomic_int_fast64_t sealed_s; /* when the newest log secret was generated */
@@ -384,6 +385,7 @@ struct worker {
     uint8_t chance[16 * PL_TURN_ENTROPY]; /* of the next turns; 0 used: to be drawn */
     size_t chance_used;
     struct pl_chain_cache chains;
+    struct pl_writer_policies writer_policies;
     /* For the log; for witnesses too; strangers' refusals, for the tick; to be decided. */
     struct parked_list waiting, witnessed, hidden, held;
     size_t parked_bytes;              /* of their bodies */
@@ -489,7 +491,10 @@ bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked
 /* team.c */
 #define TEAM_ROSTER_PATH "/v1/team/roster"
 bool team_configures(const struct vaultd *vd); /* now, or under the next configuration */
-void team_start(struct vaultd *vd);            /* once the log is replayed */
+void team_start(struct vaultd *vd);
+/* Returns the newest roster's serial, or 0. */
+uint64_t team_newest(struct vaultd *vd,
+                     uint8_t out_sha256[static 32]); /* once the log is replayed */
 /* False: it is no request for a team's documents. Otherwise *out, and on success *p, is the answer;
  * the caller frees its body. */
 bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);

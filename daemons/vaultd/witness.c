@@ -42,7 +42,9 @@ struct seat {
     int64_t awaited_ms;  /* the same, while one of the two does not know the other's generation */
     struct pl_wr roster; /* that it lacks, and is sent before the next question */
     bool delivering;     /* that is on its way */
-    enum pl_code told;   /* what the log says of it */
+    bool paired;         /* its generation has cosigned, so questions have MACs until one fails */
+    struct pairing pairing;
+    enum pl_code told; /* what the log says of it */
 };
 
 struct round {
@@ -81,15 +83,17 @@ static pl_err deliver_roster(struct seat *s)
 static pl_err ask(struct seat *s)
 {
     struct round *r = s->round;
-    char path[PL_WITNESS_PATH + 1], whole[3 * PL_CONFIG_URL_MAX];
+    char path[PL_WITNESS_PATH + 1], query[PAIRED_QUERY_SIZE] = "", whole[3 * PL_CONFIG_URL_MAX];
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROUND_QUESTION_MAX);
     uint32_t stream;
     if (s->roster.n)
         return deliver_roster(s);
-    PL_TRY(team_claim(r->vd, r->c, &r->claim, &r->of.head));
     PL_TRY(pl_rounds_ask(&r->of, number(s), path, &body));
+    s->paired = s->paired && body.n && paired_ask(query, &s->pairing, pl_wr_span(&body)) == PL_OK;
+    const bool claims = !s->paired && body.n && s->w->log.kind;
+    PL_TRY(claims ? team_claim(r->vd, r->c, &r->claim, &r->of.head) : PL_OK);
     int n = snprintf(whole, sizeof(whole), "%s%s%s", s->at->path, path,
-                     body.n && s->w->log.kind ? r->claim.query : "");
+                     claims ? r->claim.query : query);
     const struct pl_own_generation *g = s->w->log.kind ? pl_generation_newest(r->vd->keys) : NULL;
     if (g)
         n += snprintf(whole + n, sizeof(whole) - (size_t)n, "%c" GENERATION_QUERY "%llu",
@@ -151,8 +155,11 @@ static pl_err take_countersigned(struct seat *s, const struct pl_response *a)
     struct pl_span body = a->body;
     PL_REQUIRE(!pl_span_is(body, pl_code_name(PL_E_GENERATION_AWAITED)), GENERATION_AWAITED);
     if (countersigned(r->vd, r->c, &s->w->log, &body)) {
+        const bool cosigns = !seat->page && a->status == 200;
         s->awaited_ms = 0;
-        return pl_rounds_take(&r->of, number(s), a->status, body);
+        PL_TRY(pl_rounds_take(&r->of, number(s), a->status, body));
+        s->paired = cosigns;
+        return PL_OK;
     }
     PL_REQUIRE(seat->page || (a->status != 200 && body.n == a->body.n), GENERATION_AWAITED);
     PL_REQUIRE(a->status != 503 && a->status != 429, WITNESS_STARTS);
@@ -161,11 +168,26 @@ static pl_err take_countersigned(struct seat *s, const struct pl_response *a)
     return e;
 }
 
+/* Whatever is in the way, the signed question that follows finds it out. */
+static pl_err take_paired(struct seat *s, const struct pl_response *a)
+{
+    struct round *r = s->round;
+    struct pl_span body = a->body;
+    s->paired = a->status == 200 && paired_answered(&s->pairing, &body);
+    if (s->paired)
+        return r->public ? pl_rounds_take(&r->of, number(s), a->status, body)
+                         : pl_rounds_take_authentic(&r->of, number(s), body);
+    r->of.seat[number(s)].asks = 0;
+    return PL_OK;
+}
+
 static pl_err take(struct seat *s, const struct pl_response *a)
 {
     struct round *r = s->round;
     if (s->delivering)
         return a->status == 200 ? PL_OK : PL_FAIL(ROSTER_FORK);
+    if (s->paired)
+        return take_paired(s, a);
     if (s->w->log.kind && !team_is_answer(a) && pl_generation_newest(r->vd->keys))
         return take_countersigned(s, a);
     if (!s->w->log.kind || !team_is_answer(a))
@@ -239,8 +261,9 @@ static pl_err next_head(struct round *r, bool *out_made)
         return PL_OK;
     heads_cut(vd, public ? PL_CUT_PUBLIC : PL_CUT_BARE);
     PL_TRY(pl_store_wait_shown(vd->store, wanted > size ? wanted : size + 1));
+    PL_TRY(pl_store_view(vd->store, &r->view, r->c));
     r->public = public;
-    return pl_store_view(vd->store, &r->view, r->c);
+    return PL_OK;
 }
 
 /* A round costs every vault signatures and a durable write, however few requests it serves. With
@@ -443,6 +466,7 @@ static void seats(struct round *r)
         if (w == own)
             continue;
         *s = (struct seat){.w = w, .round = r, .told = PL_E_BUG};
+        s->pairing = (struct pairing){.vd = r->vd, .c = r->c, .peer = &w->log};
         r->of.seat[number(s)].key = &w->key;
         r->of.seat[number(s)].external = !w->log.kind;
         set_places(s, r->vd->next);
@@ -461,8 +485,9 @@ static pl_err prepare(struct round *r)
      * it does not know the time until they have answered. */
     const struct pl_tls_config cfg = {.insecure_any_server = true};
     r->note = pl_wr_heap(HEAD_NOTE_BYTES);
-    seats(r);
     PL_TRY(pl_crypto_new(&r->c));
+    PL_TRY(paired_start(r->vd));
+    seats(r);
     r->of.c = r->c;
     r->of.sign = sign_earlier;
     r->of.arg = r->vd;
