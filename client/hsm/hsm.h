@@ -93,6 +93,7 @@ struct pl_hsm_key {
     _Atomic uint64_t lagging;       /* the replicas that have sent an old version or a wrong part */
     uint32_t excluded;              /* members that calls do not ask; only a drill sets it */
     struct pl_spread *spread;       /* one for each operation; NULL until it is used */
+    struct pl_busy_use *busy_use;   /* likewise, for a threshold key */
     _Atomic uint32_t newest_version;   /* that this handle has seen; 0: none */
     _Atomic bool incomplete;           /* its creation has not made all its replicas */
     _Atomic int64_t complete_after_ms; /* when that is tried again */

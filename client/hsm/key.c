@@ -20,6 +20,7 @@ static void key_free(struct pl_hsm_key *key)
     free(key->replica);
     free(key->known);
     free(key->spread);
+    free(key->busy_use);
     free(key);
 }
 

@@ -1,4 +1,4 @@
-/* X25519 with a threshold key. Every member is asked once, and the first k parts with valid proofs
+/* X25519 with a threshold key. A member is asked once, and the first k parts with valid proofs
  * give the shared secret, which no vault sees. */
 #include "threshold/agree.h"
 #include "client/threshold/sharing.h"

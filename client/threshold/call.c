@@ -57,7 +57,7 @@ static void forget_members(struct joint *j)
     }
     free(j->member);
     j->member = NULL;
-    j->faulty = 0;
+    j->faulty = j->fastest = 0;
 }
 
 /* A straggler keeps the call alive, but not its secrets. */
@@ -66,8 +66,10 @@ static void forget_secrets(struct joint *j)
     for (struct item *item = j->item; item < j->item + j->items; item++) {
         for (size_t m = 0; m < PL_MEMBERS_MAX; m++)
             set_answer(item, m, NULL);
-        free_secret(item->job, sizeof(*item->job));
-        free(item->blob);
+        if (!j->shared) {
+            free_secret(item->job, sizeof(*item->job));
+            free(item->blob);
+        }
         item->job = NULL;
         item->blob = NULL;
     }
@@ -226,6 +228,8 @@ static void on_answer(struct pl_exchange *x, pl_err e, struct pl_api_in *in, con
         e = take_response(j, m, in);
     if (e != PL_OK)
         note_failure(member, e, detail);
+    else if (pl_members_count(j->fastest) < j->needed)
+        j->fastest |= pl_bit(m) & ~(pl_member_set)j->located->lagging;
     if (e != PL_OK && x->deadline_ms < j->deadline_ms && pl_now_ms() >= x->deadline_ms)
         j->located->lagging |= pl_bit(m);
     advance(j);
@@ -314,6 +318,12 @@ static void ask(struct joint *j, pl_member_set members)
             pl_joint_send(j, m, ERRAND_ASK);
 }
 
+void pl_joint_ask_others(struct joint *j)
+{
+    ask(j, j->unasked);
+    j->unasked = 0;
+}
+
 /* ---- The course of a call ------------------------------------------------------------------- */
 
 static void fail_open_items(struct joint *j, pl_err e)
@@ -363,6 +373,7 @@ static void deliver(struct joint *j)
     pl_hsm_done *const done = j->done;
     void *const arg = j->arg;
     fail_open_items(j, NULL);
+    pl_busy_end(j);
     struct pl_hsm_result *result = take_result(j);
     j->done = NULL;
     forget_secrets(j);
@@ -377,8 +388,7 @@ static bool try_again(struct joint *j)
     struct pl_hsm_key *newest =
         j->request.options.approvals ? j->located : pl_hsm_key_follow(j->key, true);
     const bool moved = newest != j->located && locate(j, newest) == PL_OK;
-    const pl_member_set again =
-        moved ? pl_members_all((unsigned)newest->replicas) : pl_joint_worth_asking(j);
+    const pl_member_set again = moved ? pl_joint_all(j) : pl_joint_worth_asking(j);
     if (!moved)
         pl_hsm_key_doubt(j->key);
     ask(j, again);
@@ -409,6 +419,17 @@ static bool was_refused_by_formers(const struct joint *j)
            pl_hsm_key_follow(j->key, true) != j->located;
 }
 
+/* Every member is to count a use, and no item fails before all have been asked. */
+static bool needs_others(const struct joint *j)
+{
+    bool stuck = !j->busy, open = false;
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        stuck |= j->member[m].error != NULL;
+    for (const struct item *item = j->item; item < j->item + j->items; item++)
+        open |= !item->result;
+    return j->lingers || (open && stuck);
+}
+
 static void advance(struct joint *j)
 {
     if (!j->done) {
@@ -419,6 +440,8 @@ static void advance(struct joint *j)
     bool decided = is_decided(j);
     while (!decided && j->kind->proceed && j->kind->proceed(j) && !j->busy)
         decided = is_decided(j);
+    if (j->unasked && needs_others(j))
+        pl_joint_ask_others(j);
     if ((!decided || was_refused_by_formers(j)) && (j->busy || pause_and_retry(j)))
         return;
     for (size_t m = 0; m < pl_joint_members(j); m++)
@@ -426,6 +449,42 @@ static void advance(struct joint *j)
     /* Every member that answers at all is to count the use, and to spend its approvals. */
     if (!j->lingers || !j->busy)
         deliver(j);
+}
+
+void pl_joint_run(struct joint *j, pl_member_set members)
+{
+    j->unasked = pl_joint_all(j) & ~members;
+    ask(j, members);
+    advance(j);
+}
+
+struct joint *pl_joint_batch_of(struct joint *first, pl_hsm_done *done)
+{
+    struct joint *j = malloc(sizeof(*j) + first->gathered * sizeof(*j->item));
+    if (!j)
+        return NULL;
+    *j = (struct joint){
+        .key = first->key,
+        .crypto = first->crypto,
+        .kind = first->kind,
+        .request = {.op = first->request.op, .batch = true, .items = first->gathered},
+        .begun_ms = first->begun_ms,
+        .deadline_ms = first->deadline_ms,
+        .done = done,
+        .arg = first,
+        .attempts = ATTEMPTS_MAX, /* each call makes its own further attempts */
+        .shared = true};
+    memcpy(j->on_behalf_of, first->on_behalf_of, sizeof(j->on_behalf_of));
+    for (const struct joint *call = first; call; call = call->next_in_batch) {
+        j->item[j->items++] = *call->item;
+        if (call->deadline_ms < j->deadline_ms)
+            j->deadline_ms = call->deadline_ms;
+    }
+    j->key->references++;
+    if (locate(j, first->located) == PL_OK)
+        return j;
+    joint_free(j);
+    return NULL;
 }
 
 /* Whether a newer descriptor may name a successor, or fill a vacancy. The latter is unlikely while
@@ -456,8 +515,9 @@ static void on_start(struct pl_exchange *x, pl_err e, struct pl_api_in *in, cons
     if (may_have_new_member(j->located))
         pl_hsm_key_doubt(j->key);
     if (open)
-        ask(j, pl_members_all((unsigned)pl_joint_members(j)));
-    advance(j);
+        pl_busy_begin(j);
+    else
+        pl_joint_run(j, 0);
 }
 
 /* ---- Starting, in the caller's thread ------------------------------------------------------- */

@@ -1,4 +1,4 @@
-/* A use of a threshold key: one request to every member, and a result from the first that suffice.
+/* A use of a threshold key: requests to its members, and a result from the first that suffice.
  * Only the I/O thread touches a call once it has started. */
 #ifndef PL_CLIENT_THRESHOLD_CALL_H
 #define PL_CLIENT_THRESHOLD_CALL_H
@@ -60,9 +60,20 @@ struct joint {
     pl_hsm_done *done; /* NULL once the result is delivered */
     void *arg;
     unsigned needed, attempts;
-    pl_member_set busy, faulty;
+    pl_member_set busy, faulty, unasked;
+    pl_member_set fastest; /* the first `needed` to answer */
+    bool shared;           /* its items borrow their input, job and blob from other calls */
     bool lingers;          /* the result waits for every member that answers */
     struct member *member; /* one for each vault of `located` */
+
+    /* For busy.c. */
+    int64_t begun_ms;
+    bool narrowed; /* it began with only some members */
+    struct alarm *alarm;
+    struct joint *next_in_batch;
+    struct joint *next_gathering, *last_in_batch; /* these three are set in a batch's first call */
+    size_t gathered;
+
     size_t items;
     struct item item[];
 };
@@ -85,6 +96,12 @@ extern const struct joint_kind pl_joint_sign, pl_joint_sign_rsa, pl_joint_wrap, 
 
 /* ---- call.c --------------------------------------------------------------------------------- */
 
+/* Asks these members first, and takes the call to its end. It may be freed on return. */
+void pl_joint_run(struct joint *j, pl_member_set members);
+void pl_joint_ask_others(struct joint *j);
+/* A call with the items of the calls that `first` has gathered, which must outlast its result.
+ * `done` gets `first` as its argument. NULL without memory. */
+struct joint *pl_joint_batch_of(struct joint *first, pl_hsm_done *done);
 void pl_joint_send(struct joint *j, size_t member, enum errand errand);
 /* The member's answer, or NULL if it has none that counts. */
 const struct answer *pl_joint_answer(const struct joint *j, const struct item *item, size_t member);
@@ -92,6 +109,18 @@ const struct answer *pl_joint_answer(const struct joint *j, const struct item *i
 void pl_joint_blame(struct joint *j, pl_member_set faulty);
 static inline size_t pl_joint_members(const struct joint *j) { return j->located->replicas; }
 static inline pl_member_set pl_bit(size_t member) { return (pl_member_set)1 << member; }
+static inline pl_member_set pl_joint_all(const struct joint *j)
+{
+    return pl_members_all((unsigned)pl_joint_members(j));
+}
+
+/* ---- busy.c --------------------------------------------------------------------------------- */
+
+/* Runs a call whose items have begun, alone or in a batch with others. It may be freed on return.
+ */
+void pl_busy_begin(struct joint *j);
+/* Learns from a call whose items all have their results. */
+void pl_busy_end(struct joint *j);
 
 /* ---- outcome.c ------------------------------------------------------------------------------ */
 

@@ -1,1 +1,2 @@
-client_sources += files('agree.c', 'call.c', 'ceremony.c', 'import.c', 'outcome.c', 'rsa.c', 'sharing.c', 'sign.c', 'wrap.c')
+client_sources += files('agree.c', 'busy.c', 'call.c', 'ceremony.c', 'import.c', 'outcome.c', 'rsa.c', 'sharing.c',
+  'sign.c', 'wrap.c')

@@ -1,4 +1,4 @@
-/* The coordinator of FROST. Every member commits to a nonce, and the first k that agree on the
+/* The coordinator of FROST. The members commit to nonces, and the first k that agree on the
  * sharing sign. If one of them fails, the others' tickets get new nonces, which spends no further
  * quota or approval. */
 #include "client/threshold/sharing.h"

@@ -65,3 +65,7 @@ test('threshold_faulty_long', find_program('faulty.py'), args: '--long',
 test('threshold_faulty_rsa', find_program('faulty.py'), args: '--rsa',
   env: custody_env + {'LYING': vaultd_lying.full_path()}, depends: typed_programs + [vaultd_lying],
   suite: ['e2e', 'long'], protocol: 'tap', timeout: 240)
+test_busy = executable('threshold_busy', 'test_busy.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: [lib_test] + core_libs, link_args: '-Wl,--wrap=pl_link_request')
+test('threshold_busy', find_program('busy.py'), args: test_busy, env: reference_env, depends: reference_programs,
+  suite: 'e2e', protocol: 'tap', timeout: 240)

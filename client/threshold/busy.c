@@ -1,0 +1,201 @@
+/* Two savings for a key that is used many times a second. Both apply only for a short time after a
+ * call has succeeded without counting towards a quota.
+ *
+ * Calls ask only the members that were fastest when all were last asked. They ask the others as
+ * soon as anything is amiss, and then end as if they had asked all from the start.
+ *
+ * Single calls that reach the I/O thread together share one batch. No call waits for others to
+ * arrive. A call that fails in the batch is repeated alone, so its error is always its own. */
+#include "client/threshold/call.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    CHOICE_MS = 1000, /* for which the first members to answer stay chosen */
+    DOUBT_MS = 250,   /* for which none are chosen after they did not suffice */
+    SLOWDOWN = 3,     /* they may take this many times as long as when they were chosen */
+    PATIENCE_MIN_MS = 25,
+    PATIENCE_MAX_MS = 250,
+    DEADLINE_MIN_MS = 1000, /* a call with less time left asks all members, alone */
+    SHARING_MS = 1000,      /* after a success */
+    SHARED_CALLS_MAX = 64,
+    SHARED_INPUT_MAX = 1024, /* bytes of one call, so that any batch fits into a request */
+};
+
+/* For one operation of a key. Only the I/O thread uses it. */
+struct pl_busy_use {
+    pl_member_set chosen; /* 0: none */
+    int64_t until_ms, patience_ms;
+    int64_t shares_until_ms;
+    struct joint *gathering; /* the first call of each batch that is about to be sent */
+};
+
+/* It outlives a call that ends in time, which is cheaper than cancelling it. */
+struct alarm {
+    struct pl_exchange timer; /* first */
+    struct joint *call;       /* NULL once that has ended */
+};
+
+/* NULL if the call must ask all members in any case, and without memory. */
+static struct pl_busy_use *use_of(const struct joint *j)
+{
+    struct pl_hsm_key *key = j->located;
+    const enum pl_hsm_op op = j->request.op;
+    if (op == PL_HSM_VERIFY || op == PL_HSM_DESCRIBE || j->request.options.approvals ||
+        j->key->excluded || key->hsm->borrowed)
+        return NULL;
+    if (!key->busy_use)
+        key->busy_use = calloc(PL_HSM_OPS, sizeof(*key->busy_use));
+    return key->busy_use ? &key->busy_use[op] : NULL;
+}
+
+static bool has_time(const struct joint *j)
+{
+    return j->deadline_ms - j->begun_ms >= DEADLINE_MIN_MS;
+}
+
+static bool has_choice(const struct pl_busy_use *use, const struct joint *j)
+{
+    return use && use->chosen && !(use->chosen & j->located->lagging) &&
+           j->begun_ms < use->until_ms && has_time(j);
+}
+
+/* ---- Asking fewer members ------------------------------------------------------------------- */
+
+static void doubt_choice(struct pl_busy_use *use)
+{
+    use->chosen = 0;
+    use->until_ms = pl_now_ms() + DOUBT_MS;
+}
+
+static void on_alarm(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
+{
+    struct joint *j = ((struct alarm *)(void *)x)->call;
+    (void)e, (void)in, (void)detail;
+    free(x);
+    if (!j)
+        return;
+    j->alarm = NULL;
+    if (!j->unasked)
+        return;
+    doubt_choice(use_of(j));
+    pl_joint_ask_others(j);
+}
+
+static bool set_alarm(struct joint *j, int64_t due_ms)
+{
+    struct alarm *alarm = malloc(sizeof(*alarm));
+    if (!alarm)
+        return false;
+    *alarm = (struct alarm){{.due_ms = due_ms, .done = on_alarm}, j};
+    if (pl_engine_submit(j->key->hsm->engine, &alarm->timer) == PL_OK)
+        j->alarm = alarm;
+    else
+        free(alarm);
+    return j->alarm != NULL;
+}
+
+static void run_with_chosen(struct joint *j)
+{
+    const struct pl_busy_use *use = use_of(j);
+    j->narrowed = has_choice(use, j) && use->chosen != pl_joint_all(j) &&
+                  set_alarm(j, pl_now_ms() + use->patience_ms);
+    pl_joint_run(j, j->narrowed ? use->chosen : pl_joint_all(j));
+}
+
+void pl_busy_end(struct joint *j)
+{
+    struct pl_busy_use *use = use_of(j);
+    const int64_t now_ms = pl_now_ms();
+    bool succeeded = true;
+    if (j->alarm)
+        j->alarm->call = NULL;
+    if (!use || j->unasked == pl_joint_all(j)) /* it has made no request of its own */
+        return;
+    for (const struct item *item = j->item; item < j->item + j->items; item++)
+        succeeded &= item->result->error == PL_OK;
+    if (succeeded || j->lingers)
+        use->shares_until_ms = j->lingers ? 0 : now_ms + SHARING_MS;
+    /* If the other members could not help either, the input was probably wrong. */
+    if (j->lingers || (j->narrowed && !j->unasked && succeeded)) {
+        doubt_choice(use);
+    } else if (succeeded && !j->narrowed && now_ms >= use->until_ms &&
+               pl_members_count(j->fastest) == j->needed) {
+        const int64_t patience_ms = PATIENCE_MIN_MS + SLOWDOWN * (now_ms - j->begun_ms);
+        use->chosen = j->fastest;
+        use->until_ms = now_ms + CHOICE_MS;
+        use->patience_ms = patience_ms < PATIENCE_MAX_MS ? patience_ms : PATIENCE_MAX_MS;
+    }
+}
+
+/* ---- Sharing a batch ------------------------------------------------------------------------ */
+
+/* Takes over `all`, which is NULL or has no items if the batch has failed as a whole. */
+static void on_batch_done(void *first, struct pl_hsm_result *all)
+{
+    size_t i = 0;
+    for (struct joint *j = first, *next; j; j = next, i++) {
+        next = j->next_in_batch;
+        if (all && i < all->items && all->item[i]->error == PL_OK) {
+            j->item->result = all->item[i];
+            all->item[i] = NULL;
+        }
+        pl_joint_run(j, j->item->result ? 0 : pl_joint_all(j));
+    }
+    pl_hsm_result_free(all);
+}
+
+static void on_gathered(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
+{
+    struct joint *first = (struct joint *)(void *)x, **link = &use_of(first)->gathering;
+    (void)e, (void)in, (void)detail; /* if the engine is stopping, the requests fail */
+    while (*link != first)
+        link = &(*link)->next_gathering;
+    *link = first->next_gathering;
+    struct joint *j = first->next_in_batch ? pl_joint_batch_of(first, on_batch_done) : first;
+    if (j)
+        run_with_chosen(j);
+    else
+        on_batch_done(first, NULL);
+}
+
+/* A request names one party on whose behalf it is made, which the vaults log for each item. */
+static bool may_join(const struct joint *first, const struct joint *j)
+{
+    return first->gathered < SHARED_CALLS_MAX && strcmp(first->on_behalf_of, j->on_behalf_of) == 0;
+}
+
+/* The timer of a batch's first call fires after the calls that the engine has already queued. */
+static bool gather(struct pl_busy_use *use, struct joint *j)
+{
+    struct joint *first = use->gathering;
+    while (first && !may_join(first, j))
+        first = first->next_gathering;
+    if (first) {
+        first->last_in_batch->next_in_batch = j;
+    } else {
+        j->timer = (struct pl_exchange){.done = on_gathered};
+        if (pl_engine_submit(j->key->hsm->engine, &j->timer) != PL_OK)
+            return false;
+        j->next_gathering = use->gathering;
+        first = use->gathering = j;
+    }
+    first->last_in_batch = j;
+    first->gathered++;
+    return true;
+}
+
+static bool may_share(const struct pl_busy_use *use, const struct joint *j)
+{
+    return use && j->begun_ms < use->shares_until_ms && !j->request.batch &&
+           j->kind != &pl_joint_sign_rsa && j->input.n <= SHARED_INPUT_MAX && has_time(j);
+}
+
+void pl_busy_begin(struct joint *j)
+{
+    struct pl_busy_use *use = use_of(j);
+    j->begun_ms = pl_now_ms();
+    if (!may_share(use, j) || !gather(use, j))
+        run_with_chosen(j);
+}
