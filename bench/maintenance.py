@@ -62,21 +62,26 @@ def measure(b: Any, row: Row, home: str, column: str, victim: int) -> None:
     began = time.monotonic()
     w.run(['pleiad', 'dev', 'up', '--replace', str(victim), '--dir', home], timeout=4 * HOUR_S)
     row.put('replacement, which copies the records', column, 's', [time.monotonic() - began])
-    costs = {'repair after a replacement': cost(w, home, 'repair', '--all'),
-             'backup': cost(w, home, 'constellation', 'backup', backups),
-             'rehearsal': cost(w, home, 'constellation', 'backup', '--rehearse', backups)}
-    for name, (elapsed, own, vaults) in costs.items():
-        row.put(name, column, 's', [elapsed])
-        row.put(name + ', processor time', column, 's', [own + vaults])
-    hourly = cost(w, home, 'status')[1] + cost(w, home, 'constellation', 'backup', '--verify', backups)[1]
-    daily = costs['backup'][1] + costs['rehearsal'][1]
+
+    def put(name: str, *args: str, rounds: int = 1) -> float:
+        """Returns the command's own processor time."""
+        costs = [cost(w, home, *args) for _ in range(rounds)]
+        row.put(name, column, 's', [elapsed for elapsed, _, _ in costs])
+        row.put(name + ', processor time', column, 's', [own + vaults for _, own, vaults in costs])
+        return costs[0][1]
+    put('repair after a replacement', 'repair', '--all')
+    put('repair with nothing to do', 'repair', '--all')
+    daily = put('backup', 'constellation', 'backup', backups, '--keep', '1', rounds=1 if b.quick else 3)
+    daily += put('rehearsal', 'constellation', 'backup', '--rehearse', backups)
+    hourly = put('status', 'status') + cost(w, home, 'constellation', 'backup', '--verify', backups)[1]
     share = idle_share(w, home, 1 if b.quick else IDLE_S) + hourly / HOUR_S + daily / DAY_S
     row.put('idle service, of one core', column, '%', [100 * share])
 
 
 def growth(b: Any) -> Row:
     row = Row('maintain', 'The maintainer, with ten KV secrets for each key', ['pleiad maintain'],
-              'idle under 2% of a core; ten times the items take at most 12 times as long')
+              'idle under 2% of a core; ten times the items take at most 12 times as long; status, or a repair with '
+              'nothing to do, takes 0.05 of a full repair')
     few, many = (1, 3) if b.quick else (KEYS // 10, KEYS)
     with deployment.reference(b.w) as home:
         for victim, keys, prefix in (1, range(few), ''), (2, range(few, many), 'pleiad, '):
