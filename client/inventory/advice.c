@@ -5,6 +5,7 @@
 #include "client/vault_list/team.h"
 #include "platform/name.h"
 #include "policy/backup.h"
+#include "policy/unlock.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -575,6 +576,20 @@ static void advise_on_shares(struct advisor *a)
                 add(a, a->report->entry[i]->key.name, p);
 }
 
+/* A backup counts only if every vault is in it. */
+static void advise_on_backups(struct advisor *a)
+{
+    const struct pl_health *h = a->report;
+    struct pl_problem p = {.status = PL_HEALTH_OK};
+    say(&p, "pleiad constellation backup FOLDER", "AT RISK, in no backup");
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (h->vault[i]->vendor && !pl_operator_unlocks(h->vault[i]->operator_id))
+            say(&p, "", "AT RISK, in no complete backup, because sealed vaults take none");
+    for (size_t i = 0; i < h->entries; i++)
+        if (h->entry[i]->key.not_backed_up)
+            add(a, h->entry[i]->key.name, p);
+}
+
 static void advise_on_leftovers(struct advisor *a)
 {
     const struct pl_inventory_summary *s = &a->report->summary;
@@ -593,10 +608,7 @@ static void advise_on_leftovers(struct advisor *a)
                    "key hand-over --destroy-source`",
                    "pleiad key delete --key NAME --out FOLDER");
     }
-    for (size_t i = 0; i < a->report->entries; i++)
-        if (a->report->entry[i]->key.not_backed_up)
-            advise(a, PL_HEALTH_OK, a->report->entry[i]->key.name, "AT RISK, in no backup",
-                   "pleiad constellation backup FOLDER");
+    advise_on_backups(a);
 }
 
 static pl_err publish(const struct pl_advice **out, struct pl_health *h, const struct group *g)

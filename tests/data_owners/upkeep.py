@@ -159,6 +159,10 @@ def sealed_successors():
         team.does('ann', 'dev', 'up', '--replace', number)
         team.does('ann', 'repair', '--all')
     ok('`dev up --replace` keeps the vaults sealed', team.counts() == {'ok': 1}, team.counts())
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'own')
+    status = team.at('ann', 'status').stdout
+    ok('the status advises no backup that they would refuse',
+       'sealed vaults take none' in status and 'constellation backup' not in status, status)
 
 
 def sealed():
