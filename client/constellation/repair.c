@@ -395,6 +395,7 @@ static bool repair_records(struct repair *r)
     struct pl_steps steps = {.progress = r->order.progress, .arg = r->order.arg};
     struct pl_sync_order order = {
         .fills = true,
+        .before_repair = !awaits_restore(r),
         .steps = &steps,
         .accept_loss = r->order.accept_loss,
         .dry_run = r->order.dry_run,

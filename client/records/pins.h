@@ -24,8 +24,8 @@ struct pl_shown_pin {
 /* The copy that each vault should have of a value's key. */
 struct pl_pin_order {
     uint64_t vaults;
-    /* Of those, the successors that can get their copy only from a repair. That writes the record
-     * again, so no write is needed for their pins. */
+    /* Of those, the successors without a confirmed restore. The repair that gives them a copy of a
+     * typed key also writes the record, and so pins it. */
     uint64_t awaiting;
     uint8_t handle[PL_VAULTS_MAX][16];
     bool lifts;

@@ -224,6 +224,7 @@ struct pl_listing {
     pl_err error[PL_VAULTS_MAX]; /* of each vault */
     char detail[PL_DETAIL_SIZE];
     void *tree;
+    bool before_repair; /* set by the caller, as in struct pl_sync_order */
 };
 /* Fails only if no vault can be listed. A further call adds what has changed since. Free *l in any
  * case. */

@@ -138,7 +138,7 @@ static void take_newer(struct pl_listing *l, struct pl_listed *listed,
     listed->restoring = pl_pins_apply(reg, v->name) && !pl_transit_is_complete(v->payload);
     if (l->fenced && pl_pins_apply(reg, v->name)) {
         pl_pin_order_of(&order, reg, v->payload);
-        listed->to_pin = order.vaults & ~order.awaiting;
+        listed->to_pin = order.vaults & ~(l->before_repair ? order.awaiting : 0);
     }
     if (l->newer)
         l->newer(l->arg, v);

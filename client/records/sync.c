@@ -525,7 +525,7 @@ bool pl_sync_needs_pins(const struct pl_sync *r)
         is_being_removed(r->cell.value.payload))
         return r->overruled;
     pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
-    return (order.vaults & ~order.awaiting & r->cell.pins.vacant) != 0;
+    return (order.vaults & r->cell.pins.vacant) != 0;
 }
 
 pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)

@@ -86,6 +86,9 @@ struct pl_sync_order {
     struct pl_steps *steps; /* may be NULL */
     struct pl_filled filled;
     size_t pinned; /* with `fills`: the names that got pins, or their pinned key again */
+    /* Set by the caller: no record is written only to pin it at a successor that awaits its copy.
+     */
+    bool before_repair;
 };
 /* Pulls the records that have changed, and uploads the files that have. It goes on after a key has
  * failed, and returns the first error. */

@@ -262,6 +262,7 @@ static pl_err list(struct pass *s)
     s->listing.agreed = take_agreed;
     s->listing.arg = s;
     s->listing.steps = s->order->steps;
+    s->listing.before_repair = s->order->before_repair;
     s->listing.fenced = s->order->fills;
     const pl_err e = pl_register_list(&s->reg, &s->listing);
     if (e == PL_OK || !s->order->fills)
