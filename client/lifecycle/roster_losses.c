@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+static const char *plural(uint64_t n) { return n == 1 ? "" : "s"; }
+
 void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item)
 {
     const struct pl_loss_versions versions = pl_loss_versions(item);
@@ -21,12 +23,16 @@ void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item)
                         "RENAMED   %s: a newer key has this name, and the backup's key is tracked "
                         "as %s" PL_RENAMED_SUFFIX,
                         item->name, item->name);
+    else if (strcmp(item->kind, PL_LOSS_OWNERS) == 0)
+        pl_display_line(
+            w,
+            "OWNERS    %s: %u key%s found; have the application apply every owner's newest grant "
+            "again, which repeats lost freezes and deletions, and fails for each lost key",
+            item->name, (unsigned)item->last, plural(item->last));
     else
         pl_display_line(w, "LOST      %s%s%s", item->name, item->first ? ": " : "",
                         item->first ? versions.text : "");
 }
-
-static const char *plural(uint64_t n) { return n == 1 ? "" : "s"; }
 
 pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items)
 {

@@ -180,6 +180,19 @@ static pl_err add_inventory(struct pl_loss_list *list, const struct pl_health *h
     return PL_OK;
 }
 
+/* Only an application knows which data owners it had, so it needs the number that remain. */
+static pl_err add_owners(struct pl_loss_list *list, const struct pl_health *h)
+{
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_owners_keys keys = pl_inventory_owners(&h->entry[i]->key);
+        uint64_t found = 0;
+        for (size_t verdict = 0; keys.count && verdict < PL_VERDICTS; verdict++)
+            found += keys.count[verdict];
+        PL_TRY(found ? add(list, h->entry[i], PL_LOSS_OWNERS, 0, found) : PL_OK);
+    }
+    return PL_OK;
+}
+
 /* What the restored backup has, and the team has not, was normally removed on purpose. Only a
  * person can tell. */
 static pl_err add_index(struct pl_loss_list *list, const struct pl_health *h,
@@ -212,7 +225,7 @@ static void summarise(struct pl_api_loss_report *m, const struct pl_health *h,
     uint64_t remain[PL_ITEM_CLASSES] = {0};
     for (size_t i = 0; i < h->entries; i++)
         remain[h->entry[i]->key.item_class] +=
-            !was_removed(h->entry[i]) && !is_all_lost(h->entry[i]);
+            !h->entry[i]->cohort && !was_removed(h->entry[i]) && !is_all_lost(h->entry[i]);
     m->keys = remain[PL_ITEM_KEY];
     m->secrets = remain[PL_ITEM_SECRET];
     m->disks = remain[PL_ITEM_DISK];
@@ -261,6 +274,7 @@ pl_err pl_loss_list_finish(struct pl_wr *out, struct pl_loss_list *list, struct 
     m.renumber = h->summary.awaiting_restore ? m.date : list->renumber_s;
     m.has_renumber = m.renumber > 0;
     PL_TRY(add_inventory(list, h));
+    PL_TRY(add_owners(list, h));
     PL_TRY(index ? add_index(list, h, index, index->date_s <= m.backup) : PL_OK);
     condense(list);
     PL_TRY(write_report(out, &m, list));

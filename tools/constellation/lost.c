@@ -123,10 +123,6 @@ const char *lost_warn(const struct constellation *c)
                   "%zu survive and agree with each other, which would not show if all of them ran "
                   "from older copies of their disks",
                   survivors);
-    if (tool_roster_field(&c->team, "policies").n > strlen("[]"))
-        tool_note(c->t,
-                  "data owners' keys have no records, so no report can name the lost ones; an "
-                  "application finds them by applying every owner's newest grant again");
     return "A lost vault never serves again, even if its host returns; erase such a host. Declare "
            "the replaced vaults lost?";
 }
