@@ -1,6 +1,9 @@
 #include "client/custody/data_owner.h"
 #include "client/custody/first_replicas.h"
+#include "client/vault_list/team.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -133,28 +136,44 @@ pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults *v,
 
 /* ---- Relaying -------------------------------------------------------------------------------- */
 
-static struct pl_owned_key without_handle(const uint8_t id[static 32])
+/* The keys that the vaults have from one grant. There is normally one. */
+struct found {
+    size_t keys, copies;
+    struct pl_owned_key key[PL_VAULTS_MAX];
+    uint64_t holders[PL_VAULTS_MAX];
+};
+
+static struct pl_owned_key without_handle(const uint8_t id[static 32], uint32_t slot)
 {
     struct pl_owned_key key;
     memcpy(key.id, id, sizeof(key.id));
-    memcpy(key.handle, id + sizeof(key.handle), sizeof(key.handle));
+    memcpy(key.handle, pl_owned_slot(id, slot).id + sizeof(key.handle), sizeof(key.handle));
     return key;
 }
 
-/* Reads the handle that the first of *vaults has answered with. Takes all that gave the same one
- * out of that set, and returns them, or 0 if it is malformed. */
-static uint64_t take_handle(struct pl_owned_key *key, const struct pl_round *r, uint64_t *vaults)
+/* f->keys if it is not among them. */
+static size_t index_of(const struct found *f, const struct pl_owned_key *key)
 {
-    const size_t first = (size_t)__builtin_ctzll(*vaults);
-    const struct pl_span handle = pl_json_member(answer_of(r, first), "handle");
+    size_t i = 0;
+    while (i < f->keys && memcmp(&f->key[i], key, sizeof(*key)) != 0)
+        i++;
+    return i;
+}
+
+static pl_err add_copy(struct found *f, const uint8_t id[static 32], const struct pl_round *r,
+                       size_t vault)
+{
+    struct pl_owned_key key = without_handle(id, 0);
     struct pl_json j;
-    uint64_t same = 0;
-    for (size_t i = first; i < PL_VAULTS_MAX; i++)
-        if (*vaults >> i & 1 && pl_span_eq(pl_json_member(answer_of(r, i), "handle"), handle))
-            same |= UINT64_C(1) << i;
-    *vaults &= ~same;
-    pl_json_init(&j, handle);
-    return pl_json_b64u_exact(&j, key->handle, sizeof(key->handle)) ? same : 0;
+    pl_json_init(&j, pl_json_member(answer_of(r, vault), "handle"));
+    PL_REQUIRE(pl_json_b64u_exact(&j, key.handle, sizeof(key.handle)), VAULT_ANSWER);
+    const size_t i = index_of(f, &key);
+    PL_REQUIRE(i < PL_VAULTS_MAX && !(f->holders[i] >> vault & 1), VAULT_ANSWER);
+    f->key[i] = key;
+    f->holders[i] |= UINT64_C(1) << vault;
+    f->keys += i == f->keys;
+    f->copies++;
+    return PL_OK;
 }
 
 static pl_err first_objection(const struct pl_round *r)
@@ -164,74 +183,97 @@ static pl_err first_objection(const struct pl_round *r)
 }
 
 /* A vault without the key denies the request. */
-static pl_err judge_relay(size_t *out_copies, const struct pl_round *r)
+static pl_err judge_relay(const struct pl_round *r, size_t copies)
 {
-    *out_copies = (size_t)__builtin_popcountll(ended_with(r, PL_E_OK));
     PL_TRY(first_objection(r));
     const pl_err e = pl_owned_first_error(r, ~ended_with(r, PL_E_DENIED));
     if (e != PL_OK)
-        return pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu copies have the grant; %s: %s", *out_copies,
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu copies have the grant; %s: %s", copies,
                               pl_hsm_detail(), pl_code_text(pl_err_code(e)));
-    return *out_copies ? PL_OK
-                       : pl_hsm_explain(PL_FAIL(DENIED),
-                                        "no listed vault has this key; if it was created and not "
-                                        "deleted, it is lost unless a backup has it");
+    return copies ? PL_OK
+                  : pl_hsm_explain(PL_FAIL(DENIED),
+                                   "no listed vault has this key; if it was created and not "
+                                   "deleted, it is lost unless a backup has it");
 }
 
-/* A grant is public, and must also reach the vaults that it no longer accepts. With `asked`, it
- * skips those that were silent then. */
-static pl_err send_grant(struct requests **out, struct pl_hsm *hsm, const struct pl_owned_key *key,
-                         struct pl_span grant, const struct pl_owned_vaults *asked)
+/* Those of `place` to which a grant goes. It is public, and must also reach the vaults that it no
+ * longer accepts. */
+struct recipients {
+    struct pl_hsm *hsm;
+    const struct pl_place *place;
+    uint64_t vaults;
+};
+
+static pl_err send_grant(struct requests **out, struct recipients to, struct pl_owned_key key,
+                         struct pl_span grant)
 {
-    const size_t places = asked ? asked->places : hsm->places;
-    const struct pl_place *place = asked ? asked->place : hsm->place;
     struct requests *q = *out = requests_new("PUT", "/policy");
     PL_REQUIRE(q, NO_MEMORY);
     q->body[0] = pl_wr_heap(PL_NET_REQUEST_MAX);
     PL_TRY(pl_api_write_update(&q->body[0], &(struct pl_api_update){.policy = grant}));
     q->round.body = pl_wr_span(&q->body[0]);
-    for (size_t i = 0; i < places; i++)
-        add_request(q, i, pl_owned_replica(key, &place[i]));
-    if (asked)
-        q->round.vaults = asked->ready | ended_with(&asked->offers, PL_E_GRANT_VAULT);
-    return pl_round_run(&q->round, hsm);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+        if (to.vaults >> i & 1)
+            add_request(q, i, pl_owned_replica(&key, &to.place[i]));
+    return pl_round_run(&q->round, to.hsm);
+}
+
+/* Sends the grant to each vault's keys with this id in turn. *out has each vault's last answer,
+ * which is a denial once all have the grant. */
+static pl_err relay_by_id(struct requests **out, struct found *found, struct recipients to,
+                          const uint8_t id[static 32], struct pl_span grant)
+{
+    PL_TRY(send_grant(out, to, without_handle(id, 0), grant));
+    struct pl_round *r = &(*out)->round;
+    for (uint32_t slot = 1; (r->vaults = ended_with(r, PL_E_OK)); slot++) {
+        const struct pl_owned_key next = without_handle(id, slot);
+        for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+            if (!(r->vaults >> i & 1))
+                continue;
+            PL_TRY(add_copy(found, id, r, i));
+            (*out)->replica[i] = pl_owned_replica(&next, &to.place[i]);
+        }
+        PL_TRY(pl_round_run(r, to.hsm));
+    }
+    return PL_OK;
 }
 
 /* A repair may have copied the key before its source got the grant, so the vaults that lacked it
  * are asked again until no further copy appears. Adds to *copies. */
-static pl_err relay_by_handle(size_t *copies, struct pl_hsm *hsm, const struct pl_owned_key *key,
+static pl_err relay_by_handle(size_t *copies, struct recipients to, struct pl_owned_key key,
                               struct pl_span grant)
 {
     struct requests *q PL_CLEANUP(requests_free) = NULL;
-    size_t reached;
-    PL_TRY(send_grant(&q, hsm, key, grant, NULL));
+    PL_TRY(send_grant(&q, to, key, grant));
     while (q->round.vaults != ended_with(&q->round, PL_E_DENIED)) {
         q->round.vaults = ended_with(&q->round, PL_E_DENIED);
-        PL_TRY(pl_round_run(&q->round, hsm));
+        PL_TRY(pl_round_run(&q->round, to.hsm));
     }
-    const pl_err e = judge_relay(&reached, &q->round);
+    const size_t reached = (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_OK));
     *copies += reached;
-    return e;
+    return judge_relay(&q->round, reached);
 }
 
-/* The caller's handle is not trusted. Each vault resolves the id to a handle, and the grant then
+/* The caller's handle is not trusted. Each vault resolves the id to handles, and the grant then
  * goes to every copy of each. */
 pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm, const struct pl_owned_key *key,
                       struct pl_span grant)
 {
     struct requests *q PL_CLEANUP(requests_free) = NULL;
-    struct pl_owned_key found = without_handle(key->id);
-    bool reached = memcmp(&found, key, sizeof(found)) == 0;
+    const size_t places = hsm->places;
+    const struct recipients all = {hsm, hsm->place, pl_first_vaults(places)};
+    const struct pl_owned_key unnamed = without_handle(key->id, 0);
+    struct found found = {0};
+    const pl_err e = relay_by_id(&q, &found, all, key->id, grant);
+    *out_copies = found.copies;
+    PL_TRY(e);
+    PL_TRY(judge_relay(&q->round, found.copies));
     *out_copies = 0;
-    PL_TRY(send_grant(&q, hsm, &found, grant, NULL));
-    PL_TRY(judge_relay(out_copies, &q->round));
-    *out_copies = 0;
-    for (uint64_t left = ended_with(&q->round, PL_E_OK); left;) {
-        PL_REQUIRE(take_handle(&found, &q->round, &left), VAULT_ANSWER);
-        PL_TRY(relay_by_handle(out_copies, hsm, &found, grant));
-        reached |= memcmp(&found, key, sizeof(found)) == 0;
-    }
-    return reached ? PL_OK : relay_by_handle(out_copies, hsm, key, grant);
+    for (size_t i = 0; i < found.keys; i++)
+        PL_TRY(relay_by_handle(out_copies, all, found.key[i], grant));
+    const bool reached =
+        memcmp(key, &unnamed, sizeof(*key)) == 0 || index_of(&found, key) < found.keys;
+    return reached ? PL_OK : relay_by_handle(out_copies, all, *key, grant);
 }
 
 pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_bytes descriptor,
@@ -245,7 +287,7 @@ pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_
     PL_TRY(pl_data_grant_check_team(&g, hsm));
     pl_hsm_refresh_urgently(hsm);
     pl_hsm_enter();
-    struct pl_owned_key key = without_handle(g.terms->key_id);
+    struct pl_owned_key key = without_handle(g.terms->key_id, 0);
     if (descriptor.n)
         PL_TRY(pl_owned_descriptor_read(&key, NULL, &g, pl_span_of(descriptor), NULL, 0));
     return pl_owned_relay(out_copies, hsm, &key, pl_policy_text(g.policy));
@@ -253,25 +295,57 @@ pl_err pl_data_grant_apply(struct pl_hsm *hsm, struct pl_bytes grant, struct pl_
 
 /* ---- Finding a key by its id ----------------------------------------------------------------- */
 
-/* An interrupted creation may have left a second key, which has a single copy. */
-static pl_err choose_key(uint64_t *out_holders, struct pl_owned_key *key, const struct pl_round *r,
-                         uint64_t vaults)
+/* Sends a grant that has only a serial, which is too short to count against the address's work. A
+ * vault that has the key finds it invalid. Any other answers as it would to the whole grant. */
+static pl_err probe(struct requests **out, struct recipients to, const uint8_t id[static 32],
+                    uint64_t serial)
 {
-    struct pl_owned_key found = *key;
+    char grant[64];
+    (void)snprintf(grant, sizeof(grant), "{\"data_owner\":{\"serial\":%" PRIu64 "}}", serial);
+    return send_grant(out, to, without_handle(id, 0), pl_span_str(grant));
+}
+
+pl_err pl_owned_check_undeleted(const struct pl_owned_vaults *v, uint64_t vaults,
+                                const struct pl_owned_key *key, uint64_t serial)
+{
+    struct requests *q PL_CLEANUP(requests_free) = NULL;
+    PL_TRY(probe(&q, (struct recipients){v->hsm, v->place, vaults}, key->id, serial));
+    for (size_t i = 0; i < v->places; i++)
+        if (vaults >> i & 1 && pl_err_class(q->round.answer[i]->error) == PL_C_INVALID)
+            vaults &= ~(UINT64_C(1) << i);
+    return pl_owned_first_error(&q->round, vaults & ~ended_with(&q->round, PL_E_DENIED));
+}
+
+/* The number of copies does not tell which key protects data. Only the single copy that the caller
+ * has just generated is known to protect none. */
+static pl_err choose_key(uint64_t *out_holders, struct pl_owned_key *key, const struct found *found,
+                         const struct pl_owned_vaults *v)
+{
+    const size_t own = index_of(found, key);
     size_t candidates = 0;
-    for (uint64_t left = vaults; left;) {
-        const uint64_t holders = take_handle(&found, r, &left);
-        if (holders == vaults || __builtin_popcountll(holders) > 1) {
-            *out_holders = holders;
-            *key = found;
-            candidates++;
-        }
+    for (size_t i = 0; i < found->keys; i++) {
+        const bool unused =
+            i == own && found->keys > 1 && __builtin_popcountll(found->holders[i]) == 1;
+        if (unused || !(found->holders[i] & v->ready))
+            continue;
+        *out_holders = found->holders[i] & v->ready;
+        *key = found->key[i];
+        candidates++;
     }
-    if (candidates == 1)
-        return PL_OK;
-    return pl_hsm_explain(PL_FAIL(GRANT_USED),
+    if (candidates == 0)
+        return pl_owned_first_error(&v->offers, UINT64_MAX);
+    return pl_hsm_explain(candidates == 1 ? PL_OK : PL_FAIL(GRANT_USED),
                           "the vaults have several keys from this grant, and only the stored "
                           "descriptor tells which one is in use");
+}
+
+/* A key loses copies when vaults leave, so it may be down to one if it can be older than the
+ * roster. Even a newer one may have lost a copy, since a roster is dated before it takes effect. */
+static size_t tolerated_silence(const struct pl_owned_vaults *v, size_t replicas)
+{
+    const struct pl_data_owner *terms = pl_policy_data_owner(v->grant);
+    return replicas > 1 && terms->serial == 1 &&
+           terms->accepted_s >= pl_anchor_roster(v->hsm->anchor)->m.date;
 }
 
 /* Unlike a request to describe the key, a relay is answered even if the owner has since retired
@@ -279,20 +353,25 @@ static pl_err choose_key(uint64_t *out_holders, struct pl_owned_key *key, const 
 pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
                      struct pl_owned_key *key, size_t replicas)
 {
+    struct requests *probed PL_CLEANUP(requests_free) = NULL;
     struct requests *q PL_CLEANUP(requests_free) = NULL;
-    const struct pl_owned_key sought = without_handle(key->id);
+    const struct recipients to = {v->hsm, v->place,
+                                  v->ready | ended_with(&v->offers, PL_E_GRANT_VAULT)};
+    struct found found = {0};
     *out_holders = 0;
-    PL_TRY(send_grant(&q, v->hsm, &sought, pl_policy_text(v->grant), v));
+    PL_TRY(probe(&probed, to, key->id, pl_policy_data_owner(v->grant)->serial));
+    if (ended_with(&probed->round, PL_E_DENIED) == pl_first_vaults(v->places))
+        return PL_OK;
+    PL_TRY(relay_by_id(&q, &found, to, key->id, pl_policy_text(v->grant)));
     PL_TRY(first_objection(&q->round));
-    const uint64_t holders = ended_with(&q->round, PL_E_OK);
-    if (holders & v->ready)
-        return choose_key(out_holders, key, &q->round, holders & v->ready);
-    PL_TRY(pl_owned_first_error(&v->offers, holders));
+    if (found.keys)
+        return choose_key(out_holders, key, &found, v);
     const size_t silent =
         v->places - (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_DENIED));
-    if (silent < replicas && silent <= 1) /* the key may have lost a replica already */
+    if (silent <= tolerated_silence(v, replicas))
         return PL_OK;
     return pl_hsm_explain(
         PL_FAIL(REPLICA_FEW),
-        "the key may exist in the %zu vaults that did not answer, so none was created", silent);
+        "the key may exist in the %zu vault%s that did not answer, so none was created", silent,
+        silent == 1 ? "" : "s");
 }

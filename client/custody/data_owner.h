@@ -29,10 +29,16 @@ PL_CHECKED pl_err pl_owned_copy(uint64_t *holders, const struct pl_owned_vaults 
                                 const struct pl_owned_key *key, size_t source, uint64_t targets);
 
 /* Relays v->grant, and sets the handle of the key with key->id and its ready holders. There are
- * none if it does not exist. Fails if a copy has a newer grant, or if silent vaults could have
- * what is left of it. */
+ * none if it does not exist. Fails if a copy has a newer grant, if there are several keys, or if
+ * silent vaults could have what is left of it. A handle that is already set is that of a key which
+ * the caller has just generated. */
 PL_CHECKED pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
                                 struct pl_owned_key *key, size_t replicas);
+
+/* GRANT_OUTDATED if one of `vaults` has destroyed the key for a grant after `serial`. Also fails if
+ * one is silent. */
+PL_CHECKED pl_err pl_owned_check_undeleted(const struct pl_owned_vaults *v, uint64_t vaults,
+                                           const struct pl_owned_key *key, uint64_t serial);
 
 /* pl_data_grant_apply() for this key, and for any other with its id. */
 PL_CHECKED pl_err pl_owned_relay(size_t *out_copies, struct pl_hsm *hsm,

@@ -28,9 +28,22 @@ static bool needs_copies(const struct batch *b, const struct pl_owned *k)
     return k->cohort->lacking && !b->order->only_grants;
 }
 
+/* A key's restored copies, or its last ones, may have missed its deletion. The vaults that have
+ * destroyed theirs no longer list it, but refuse its earlier grants. */
+static uint64_t may_have_destroyed(const struct batch *b, const struct pl_owned *k)
+{
+    const uint64_t holders = pl_owned_holders(&k->is);
+    if (b->order->survivors && k->is.unconfirmed && k->is.state != PL_STATE_DELETED)
+        return b->order->survivors & ~holders;
+    return needs_copies(b, k) && pl_count_vaults(k->is.current) <= k->cohort->lacking
+               ? b->vaults.ready & ~holders
+               : 0;
+}
+
 static bool is_due(const struct batch *b, const struct pl_owned *k)
 {
-    return k->cohort->totals == b->totals && (k->is.lagging || needs_copies(b, k));
+    return k->cohort->totals == b->totals &&
+           (k->is.lagging || needs_copies(b, k) || may_have_destroyed(b, k));
 }
 
 /* ---- One key --------------------------------------------------------------------------------- */
@@ -83,18 +96,14 @@ static pl_err copy(struct batch *b, const struct pl_owned *k)
     return pl_count_vaults(made) == c->lacking ? PL_OK : e;
 }
 
-/* The last copies of a key may have missed its deletion. The vaults that have destroyed theirs no
- * longer list it, but refuse its earlier grants. */
-static pl_err check_undeleted(const struct pl_health *h, const struct pl_owned *k)
-{
-    const pl_err e = pl_count_vaults(k->is.current) <= k->cohort->lacking ? relay(h, k) : PL_OK;
-    return pl_err_code(e) == PL_E_GRANT_OUTDATED ? e : PL_OK;
-}
-
 static pl_err repair(struct batch *b, const struct pl_owned *k)
 {
     pl_hsm_enter();
-    PL_TRY(k->is.lagging ? relay(b->inventory, k) : check_undeleted(b->inventory, k));
+    const uint64_t doubted = may_have_destroyed(b, k);
+    if (k->is.lagging)
+        PL_TRY(relay(b->inventory, k));
+    else if (doubted)
+        PL_TRY(pl_owned_check_undeleted(&b->vaults, doubted, &k->key, k->serial));
     return needs_copies(b, k) ? copy(b, k) : PL_OK;
 }
 
@@ -172,7 +181,7 @@ pl_err pl_owners_repair(struct pl_owners_repair *order, const struct pl_health *
         PL_EACH_IN_SET(i, h->owned.key[n]->is.current)
             b.load[i]++;
     }
-    if (b.totals->lacking && !order->only_grants && !order->dry_run)
+    if (b.left && !order->dry_run)
         PL_TRY(ask_vaults(&b));
     pl_run_workers(order->jobs, b.left, work, &b);
     return pl_hsm_explain(b.error, "%zu %s left, starting with %s", b.left,

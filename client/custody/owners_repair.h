@@ -5,7 +5,8 @@
 #include "client/inventory/owners.h"
 
 struct pl_owners_repair {
-    bool only_grants; /* make no copies */
+    bool only_grants;   /* make no copies */
+    uint64_t survivors; /* after a restore, the vaults that may remember later deletions */
     bool dry_run;
     unsigned jobs;
     void (*progress)(void *arg, const char *doing, uint64_t done); /* as in a repair's order */

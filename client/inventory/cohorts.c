@@ -7,15 +7,6 @@
 
 static unsigned least(unsigned a, unsigned b) { return a < b ? a : b; }
 
-/* A single copy beside a replicated rival is what an interrupted creation leaves. It is kept, but
- * further copies would take the vaults that the key in use needs. */
-static unsigned wanted_copies(const struct pl_owned_state *is, const struct pl_health *h)
-{
-    const bool abandoned =
-        pl_count_vaults(pl_owned_holders(is)) == 1 && pl_count_vaults(is->rivals) > 1;
-    return abandoned ? 1 : least(is->terms.replicas, h->summary.members);
-}
-
 /* A silent vault may have a missing copy, and a newer grant, so no copy is made in its place. */
 static void plan(struct pl_cohort *c, const struct pl_health *h, unsigned wanted)
 {
@@ -31,7 +22,7 @@ static void plan(struct pl_cohort *c, const struct pl_health *h, unsigned wanted
         return;
     c->unseen = unseen & ~holders;
     c->sources = holders & accepted & serving & ~is->unconfirmed & ~is->distrusted;
-    c->targets = accepted & serving & ~holders & ~is->rivals;
+    c->targets = accepted & serving & ~holders;
     c->unagreed = !((holders & accepted) | c->unseen) ||
                   pl_count_vaults(accepted & pl_first_vaults(h->summary.members)) < wanted;
     const unsigned missing =
@@ -78,7 +69,7 @@ pl_err pl_cohort_assess(struct pl_health_entry **out, struct pl_health *h, struc
     const struct pl_owned_state *is = &c->first->is;
     PL_TRY(pl_entry_new(out, h, pl_health_text(h, "%s (data owners)", is->terms.app)));
     struct pl_health_entry *e = *out;
-    pl_entry_set_kind(e, PL_KIND_REPLICAS, 1, wanted_copies(is, h));
+    pl_entry_set_kind(e, PL_KIND_REPLICAS, 1, least(is->terms.replicas, h->summary.members));
     plan(c, h, e->total);
     const uint64_t holders = is->current | is->lagging | c->unseen;
     c->totals = totals;
@@ -93,8 +84,6 @@ pl_err pl_cohort_assess(struct pl_health_entry **out, struct pl_health *h, struc
     e->key.repairable = is->lagging || c->lacking;
     if (is->lagging)
         pl_health_warn(h, e, "a copy lacks its owner's newest grant");
-    if (is->rivals)
-        pl_health_warn(h, e, "an interrupted creation has left a second key from one grant");
     pl_entry_conclude(h, e);
     if (is->state != PL_STATE_DELETED)
         pl_entry_check_backup(h, e);

@@ -57,6 +57,7 @@ static void take_grant(struct pl_owned *k, uint64_t vault, const struct pl_api_o
         3 * grant->serial + (state != PL_STATE_ACTIVE) + (state == PL_STATE_DELETED);
     if (rank > k->rank) {
         k->rank = rank;
+        k->serial = grant->serial;
         k->is.state = state;
         k->is.lagging |= k->is.current;
         k->is.current = 0;
@@ -127,9 +128,9 @@ static int by_id(const void *a, const void *b)
 /* A grant is for every key with its id, so a rival with an older one counts as a lagging copy. */
 static void note_rival(struct pl_owned *k, const struct pl_owned *rival)
 {
-    const uint64_t vaults = pl_owned_holders(&rival->is) & ~pl_owned_holders(&k->is);
-    k->is.rivals |= vaults;
-    k->is.lagging |= rival->rank < k->rank ? vaults : 0;
+    const uint64_t vaults = rival->rank < k->rank ? pl_owned_holders(&rival->is) : 0;
+    k->is.rivals |= vaults & ~pl_owned_holders(&k->is);
+    k->is.lagging |= vaults;
 }
 
 static void find_rivals(struct pl_owned **key, size_t n)

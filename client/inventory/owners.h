@@ -24,7 +24,7 @@ struct pl_owned_state {
     } terms;
     uint64_t state;            /* of the newest grant, as an enum pl_state */
     uint64_t current, lagging; /* copies with that grant, and with another */
-    uint64_t rivals;           /* vaults that have another key from the same grant */
+    uint64_t rivals;           /* those of `lagging` that have only another key with this id */
     uint64_t recoverable, backed_up;
     uint64_t unconfirmed, distrusted; /* frozen by a restore, and by a change of configuration */
 };
@@ -37,7 +37,7 @@ static inline uint64_t pl_owned_holders(const struct pl_owned_state *is)
 struct pl_owned {
     struct pl_owned_state is;
     struct pl_owned_key key;
-    uint64_t rank; /* of the newest grant */
+    uint64_t serial, rank; /* of the newest grant */
     const struct pl_cohort *cohort;
 };
 

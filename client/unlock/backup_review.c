@@ -491,17 +491,15 @@ static void warn_of_tracked(struct review *r)
 /* The confirmation gives a data owner's key the state of its grant, so that must be the newest. */
 static void review_owners(struct review *r)
 {
+    uint64_t survivors = 0;
+    for (size_t i = 0; i < r->inventory->summary.members; i++)
+        if (!pl_review_is_restored(&r->order, r->inventory->vault[i]->place.vault_id))
+            survivors |= UINT64_C(1) << i;
     for (size_t i = 0; i < r->inventory->entries; i++) {
         const struct pl_health_entry *e = r->inventory->entry[i];
-        struct pl_owners_repair order = {.only_grants = true};
-        if (!e->cohort)
-            continue;
-        note_failure(r, e->key.name, pl_owners_repair(&order, r->inventory, e));
-        report(r, e->key.name,
-               "lose each key, freeze and deletion that is newer than the backup and that no "
-               "survivor has; have the application apply every owner's newest grant again, which "
-               "also finds the lost keys",
-               PL_OK);
+        struct pl_owners_repair order = {.only_grants = true, .survivors = survivors};
+        if (e->cohort)
+            note_failure(r, e->key.name, pl_owners_repair(&order, r->inventory, e));
     }
 }
 

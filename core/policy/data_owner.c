@@ -30,6 +30,15 @@ struct pl_span pl_data_owner_proof(const struct pl_policy *p)
     return pl_json_member(terms_text(p), "proof");
 }
 
+struct pl_owned_slot pl_owned_slot(const uint8_t key_id[static 32], uint32_t n)
+{
+    struct pl_owned_slot slot;
+    memcpy(slot.id, key_id, sizeof(slot.id));
+    for (size_t i = sizeof(slot.id); n; n >>= 8)
+        slot.id[--i] ^= (uint8_t)n;
+    return slot;
+}
+
 /* ---- Writing --------------------------------------------------------------------------------- */
 
 /* What is left of a text around two of its values. */

@@ -68,4 +68,11 @@ PL_CHECKED pl_err pl_data_owner_accepts_vault(struct pl_crypto *c, const struct 
                                               const struct pl_claims *vault,
                                               struct pl_interval now);
 
+/* A vault may have several keys from one grant, which it numbers from 0 without gaps. A request
+ * without a handle names key n by this id: the key id, XOR n as a big-endian number. */
+struct pl_owned_slot {
+    uint8_t id[32];
+};
+struct pl_owned_slot pl_owned_slot(const uint8_t key_id[static 32], uint32_t n);
+
 #endif

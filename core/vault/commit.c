@@ -175,7 +175,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_REQUIRE(pl_vault_admits(v, (t->next ? t->next : t->policy)->policy), UNLOCK_POLICY);
     if (t->keeps)
         PL_TRY(pl_check_keep(t));
-    PL_TRY(pl_owned_check_unique(v, t));
+    PL_TRY(pl_owned_check_new(v, t));
     PL_TRY(t->unfit);
     if (t->call.op == PL_OP_WRAP && !t->record->birth.typed.threshold)
         PL_TRY(check_wraps(t));

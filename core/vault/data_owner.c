@@ -140,16 +140,23 @@ pl_err pl_owned_consent(struct pl_turn *t, const struct pl_env *env, const struc
 void pl_owned_spend(struct pl_vault *v, const struct record *r)
 {
     const struct pl_data_owner *grant = pl_record_grant(r);
-    if (grant && grant->state == PL_STATE_DELETED)
-        *(int64_t *)pl_map_put(&v->spent, grant->key_id) = INT64_MAX - (int64_t)grant->serial;
+    if (!grant || grant->state != PL_STATE_DELETED)
+        return;
+    int64_t *ends_s = pl_map_put(&v->spent, grant->key_id);
+    v->deletions += !pl_owned_is_deletion(*ends_s);
+    *ends_s = INT64_MAX - (int64_t)grant->serial;
+}
+
+bool pl_owned_is_deletion(int64_t ends_s)
+{
+    return ends_s >= INT64_MAX - (int64_t)PL_U53_MAX && ends_s < INT64_MAX;
 }
 
 /* The serial of the last grant that deleted the key here, or 0. */
 static uint64_t deleted_by(const struct pl_vault *v, const uint8_t key_id[static 32])
 {
     const int64_t *ends_s = pl_map_get(&v->spent, key_id);
-    return ends_s && *ends_s >= INT64_MAX - (int64_t)PL_U53_MAX ? (uint64_t)(INT64_MAX - *ends_s)
-                                                                : 0;
+    return ends_s && pl_owned_is_deletion(*ends_s) ? (uint64_t)(INT64_MAX - *ends_s) : 0;
 }
 
 static pl_err refuse_deleted(struct pl_turn *t)
@@ -182,21 +189,50 @@ pl_err pl_owned_check_destroyed(const struct pl_vault *v, struct pl_turn *t)
     return serial < deletion ? refuse_deleted(t) : PL_OK;
 }
 
-/* ---- One key for each grant ------------------------------------------------------------------ */
+/* ---- The keys of one grant ------------------------------------------------------------------- */
+
+static uint8_t *handle_at(const struct pl_vault *v, const struct record *r, uint32_t n)
+{
+    return pl_map_get(&v->owned, pl_owned_slot(pl_record_grant(r)->key_id, n).id);
+}
+
+/* The number of the key's slot, or else of the first free one. */
+static uint32_t slot_of(const struct pl_vault *v, const struct record *r)
+{
+    for (uint32_t n = 0;; n++) {
+        const uint8_t *handle = handle_at(v, r, n);
+        if (!handle || memcmp(handle, r->handle, sizeof(r->handle)) == 0)
+            return n;
+    }
+}
+
+pl_err pl_owned_reserve(struct pl_vault *v, const struct record *r)
+{
+    const struct pl_data_owner *grant = pl_record_grant(r);
+    return grant ? pl_map_reserve(&v->owned, pl_owned_slot(grant->key_id, slot_of(v, r)).id, 0)
+                 : PL_OK;
+}
 
 void pl_owned_remember(struct pl_vault *v, const struct record *r)
 {
     const struct pl_data_owner *grant = pl_record_grant(r);
-    if (grant && r->state != PL_STATE_PREPARED && !pl_map_get(&v->owned, grant->key_id))
-        memcpy(pl_map_put(&v->owned, grant->key_id), r->handle, sizeof(r->handle));
+    if (grant && r->state != PL_STATE_PREPARED)
+        memcpy(pl_map_put(&v->owned, pl_owned_slot(grant->key_id, slot_of(v, r)).id), r->handle,
+               sizeof(r->handle));
 }
 
 void pl_owned_forget(struct pl_vault *v, const struct record *r)
 {
     const struct pl_data_owner *grant = pl_record_grant(r);
-    const uint8_t *handle = grant ? pl_map_get(&v->owned, grant->key_id) : NULL;
-    if (handle && memcmp(handle, r->handle, sizeof(r->handle)) == 0)
-        pl_map_remove(&v->owned, grant->key_id);
+    if (!grant)
+        return;
+    uint32_t n = slot_of(v, r);
+    uint8_t *gap = handle_at(v, r, n);
+    if (!gap)
+        return;
+    for (uint8_t *next; (next = handle_at(v, r, n + 1)); gap = next, n++)
+        memcpy(gap, next, PL_HANDLE_BYTES);
+    pl_map_remove(&v->owned, pl_owned_slot(grant->key_id, n).id);
 }
 
 void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call)
@@ -210,15 +246,22 @@ void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call)
         memcpy(call->handle, handle, PL_HANDLE_BYTES);
 }
 
-/* A second key under one id would be hidden from a grant that is relayed by that id. */
-pl_err pl_owned_check_unique(const struct pl_vault *v, struct pl_turn *t)
+/* Neither a rival nor the quota stops a repair, since its key may already protect data. */
+pl_err pl_owned_check_new(const struct pl_vault *v, struct pl_turn *t)
 {
-    const struct pl_data_owner *grant = pl_policy_data_owner(t->policy->policy);
-    const bool creates = t->asked == PL_OP_CREATE || t->asked == PL_OP_ACTIVATE;
-    if (!grant || !creates)
+    const struct pl_policy *p = t->policy->policy;
+    const struct pl_data_owner *grant = pl_policy_data_owner(p);
+    if (!grant || (t->asked != PL_OP_CREATE && t->asked != PL_OP_ACTIVATE))
         return PL_OK;
-    PL_REQUIRE(!pl_map_get(&v->owned, grant->key_id), GRANT_USED);
-    return grant->serial < deleted_by(v, grant->key_id) ? refuse_deleted(t) : PL_OK;
+    const bool repairs = t->received && !(t->facts.is & pl_policy_group(p, PL_GROUP_APPS));
+    PL_REQUIRE(repairs || !pl_map_get(&v->owned, grant->key_id), GRANT_USED);
+    if (grant->serial < deleted_by(v, grant->key_id))
+        return refuse_deleted(t);
+    if (repairs || v->deletions < v->config->keys_max)
+        return PL_OK;
+    return pl_turn_refuse(t, PL_FAIL(VAULT_FULL),
+                          "it remembers as many deletions by data owners as `limits.keys` allows; "
+                          "raise that limit, or replace the vault");
 }
 
 /* ---- Later grants ---------------------------------------------------------------------------- */

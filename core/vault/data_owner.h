@@ -32,16 +32,20 @@ PL_CHECKED pl_err pl_owned_check_peer(struct pl_turn *t, const struct pl_env *en
 
 /* Under the mutex. Remembers a deletion beyond the key's destruction. Room was reserved. */
 void pl_owned_spend(struct pl_vault *v, const struct record *r);
+/* Whether an entry of v->spent that ends then is such a deletion. */
+bool pl_owned_is_deletion(int64_t ends_s);
 /* Under the mutex. GRANT_OUTDATED if a grant from before that deletion is relayed by its key id. */
 PL_CHECKED pl_err pl_owned_check_destroyed(const struct pl_vault *v, struct pl_turn *t);
 
-/* These four keep and use v->owned, under the mutex. Room was reserved for the first. */
+/* These five keep and use v->owned, under the mutex. */
+PL_CHECKED pl_err pl_owned_reserve(struct pl_vault *v, const struct record *r);
 void pl_owned_remember(struct pl_vault *v, const struct record *r);
 void pl_owned_forget(struct pl_vault *v, const struct record *r);
-/* A caller without a descriptor names the key id's second half as the handle. This replaces it. */
+/* A caller without a descriptor names a slot's second half as the handle. This replaces it. */
 void pl_owned_resolve(const struct pl_vault *v, struct pl_call *call);
-/* GRANT_USED for a second key from one grant, and GRANT_OUTDATED for one that was deleted. */
-PL_CHECKED pl_err pl_owned_check_unique(const struct pl_vault *v, struct pl_turn *t);
+/* GRANT_OUTDATED for a key that was deleted. An application also gets GRANT_USED for a second key
+ * from one grant, and VAULT_FULL if the vault remembers too many deletions. */
+PL_CHECKED pl_err pl_owned_check_new(const struct pl_vault *v, struct pl_turn *t);
 
 /* Whether the request is an update_policy that brings a grant, which anybody may do. */
 bool pl_turn_relays_grant(const struct pl_turn *t);

@@ -472,7 +472,8 @@ struct pl_vault {
     struct pl_map policies; /* digest -> struct policy_ref *, not counted */
     struct pl_map pages;    /* SHA-256 of a log's origin -> struct page */
     struct pl_map shares;   /* commitment -> the handle of the oldest share that has it */
-    struct pl_map owned;    /* a data owner's key id -> the first handle that was active under it */
+    struct pl_map owned;    /* pl_owned_slot() -> the handle of a data owner's key */
+    uint64_t deletions;     /* of such keys, among `spent` */
     struct pl_map rounds;   /* see member/rounds.c */
     size_t round_slots;
     struct searches searches;

@@ -2,6 +2,7 @@
  * while the state goes on changing. A step is short, and what it takes is of one moment; together
  * they hold all that was done when the first began, and some of what was done since, which replay
  * does again: every entry is applied at most once to what it changes. */
+#include "vault/data_owner.h"
 #include "vault/internal.h"
 
 #include <stdlib.h>
@@ -468,6 +469,7 @@ static pl_err load_table(struct pl_vault *v, enum tag tag, struct coder *k)
     PL_TRY(pl_map_reserve(table_of(v, tag), key, 0));
     void *value = pl_map_put(table_of(v, tag), key);
     tables[tag].code(k, value);
+    v->deletions += tag == TAG_SPENT && pl_owned_is_deletion(*(int64_t *)value);
     if (tag != TAG_IDEM)
         return PL_OK;
     const uint8_t *caller = ((struct idem_value *)value)->caller;

@@ -107,8 +107,7 @@ static pl_err reserve_record(struct pl_vault *v, const struct record *r)
     PL_TRY(pl_map_reserve(&v->owners, r->birth.sponsor, PL_POLICY_PRINCIPALS));
     if (pl_is_team_share(r))
         PL_TRY(pl_map_reserve(&v->shares, r->birth.commitment, 0));
-    if (pl_record_grant(r))
-        PL_TRY(pl_map_reserve(&v->owned, pl_record_grant(r)->key_id, 0));
+    PL_TRY(pl_owned_reserve(v, r));
     return pl_order_reserve(&v->order);
 }
 

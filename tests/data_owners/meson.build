@@ -1,9 +1,9 @@
 # Keys that the users of an application own.
-foreach name : ['sealed', 'guards', 'leftovers', 'trust', 'unlockable']
+foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable']
   test('data_owners_' + name, find_program('owners.py'), args: name, env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : ['long']), protocol: 'tap', timeout: 600)
 endforeach
-foreach name : ['acceptance', 'hosts', 'restore', 'sealed', 'sealed_successors']
+foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'sealed', 'sealed_successors']
   test('data_owners_upkeep_' + name, find_program('upkeep.py'), args: name, env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'] + (name == 'acceptance' ? [] : ['long']), protocol: 'tap', timeout: 600)
 endforeach

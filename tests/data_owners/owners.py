@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Each user of an application owns a key. The argument names one part."""
-import glob
 import json
 import os
 import re
@@ -9,9 +8,9 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from reference import CUSTODIANS, HOME, Failed, constellation, end, ok, play, read, said, write
+from reference import CUSTODIANS, HOME, Failed, constellation, end, ok, play, read, said, until, write
 from parcel import copies
-from users import V1, V2, PasskeyUser, Provider, User
+from users import V1, V2, PasskeyUser, Provider, User, use_fake_time
 from vault_host import program
 
 
@@ -232,31 +231,38 @@ def guards():
             bob.parcel, team.courier(), bob.holders[0], other)
 
 
-def stray(team):
-    """A key with one replica stands for what an interrupted creation leaves."""
-    template = json.loads(read(team.first))
-    single = team.file({**template, 'lifecycle': {**template['lifecycle'], 'replicas': 1}})
-    team.approve(single)
-    jo = User(team, 'jo', single).enrol()
-    other, (first,) = jo.handle, jo.holders
-    os.remove(jo.descriptor)
-    team.approve(team.first)
-    constellation.stop(first)
-    fails('no key is created while silent vaults could have all its replicas', jo.create(), 'may exist')
-    jo.amend('--policy', team.first).enrol()
+def rivals(team):
+    jo = PasskeyUser(team, 'jo').enrol()
+    for vault in jo.holders[1:]:
+        team.does('ann', 'dev', 'up', '--replace', str(constellation.vaults()[vault]['number']))
+    constellation.stop(jo.holders[0])
+    fails('a key that is down to one silent copy is not created again', jo.create(descriptor='again'), 'may exist')
+    second = jo.misdated().enrol()
     team.does('ann', 'dev', 'up')
-    ok('an abandoned key does not replace the one in use', created_handle(jo) == jo.handle != other)
-    ann = team.courier()
-    refused('no vault takes both', 'grant-used', jo.copy, ann, jo.holders[0], first)
+    jo.decides()
+    fails('a second key does not replace the first', jo.create(descriptor='again'), 'several keys')
     team.does('ann', 'repair', '--all')
-    done = team.at('ann', 'grant', 'apply', jo.amend('--state', 'frozen').grant, '--descriptor',
-                   team.file({**jo.about, 'handle': other}))
-    ok("a freeze with the abandoned key's descriptor reaches both", 'all 4 copies' in done.stdout and not jo.readable(),
-       said(done))
-    ann.call(first, jo.route.replace(jo.handle, other) + '/policy',
-             {'policy': json.loads(read(jo.amend('--state', 'deleted').grant))}, 'PUT')
+    ok('a repair replicates both', team.status()['data_owners']['notes']['ok'] == 2 and jo.readable() and second.readable())
+    fails('and neither hides the other', jo.create(descriptor='again'), 'several keys')
+    done = team.at('ann', 'grant', 'apply', jo.amend(state='frozen').grant, '--descriptor', second.descriptor)
+    ok("a freeze with one's descriptor reaches both", 'all 6 copies' in done.stdout and not jo.readable(), said(done))
+    ann, deletion = team.courier(), json.loads(read(jo.amend(state='deleted').grant))
+    for vault in second.holders:
+        ann.call(vault, second.route + '/policy', {'policy': deletion}, 'PUT')
     team.does('ann', 'repair', '--all')
     ok('a repair brings the grant of one to the other', ann.state(jo.holders[0], jo.handle) == 'deleted')
+
+
+def deletion_quota():
+    use_fake_time()
+    team = Provider()
+    reconfigure(team, '--with', team.file({'limits': {'keys': 1}}))
+    PasskeyUser(team, 'kim').enrol().decides(state='deleted')
+    for days in 8, 9:
+        team.restart_after(days)
+        until(lambda: 'remembers as many deletions' in PasskeyUser(team, team.new_name('user')).create().stderr)
+    reconfigure(team, '--with', team.file({'limits': {'keys': 3}}))
+    ok('remembered deletions stop enrolment until the limit is raised', PasskeyUser(team, 'lou').enrol().readable())
 
 
 def missed_deletion(team):
@@ -268,26 +274,20 @@ def missed_deletion(team):
     kim.relay()
     kim.grant = first
     fails('an earlier grant creates no second key', kim.create(descriptor='second'), 'GRANT_OUTDATED')
-    team.does('ann', 'dev', 'down')
-    os.environ['FAKETIME'] = '+8d'
-    team.does('ann', 'dev', 'up')
+    team.restart_after(8)
     fails('nor does it after the destruction', kim.create(descriptor='second'), 'has deleted the key')
     done = team.at('ann', 'repair', '--all')
     ok('the copy that missed the deletion is not replicated', done.returncode and 'has deleted the key' in said(done),
        said(done))
-    team.does('ann', 'dev', 'down')
-    os.environ['FAKETIME'] = '+9d'
-    team.does('ann', 'dev', 'up')
+    team.restart_after(9)
     fails('the vaults remember that after a restart', kim.relay(), 'has deleted the key')
     ok('and the last grant still deletes it', kim.relay(last).returncode == 0 and not kim.readable())
 
 
 def leftovers():
-    # The simulator measures a preloaded library, so it must be there from the start.
-    os.environ.update(LD_PRELOAD=glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0], FAKETIME='+0d',
-                      DONT_FAKE_MONOTONIC='1')
+    use_fake_time()
     team = Provider('--sealed')
-    stray(team)
+    rivals(team)
     missed_deletion(team)
     team.does('ann', 'dev', 'up', '--add', '3', '--sealed')
     for vault in list(constellation.vaults())[:2]:

@@ -7,7 +7,7 @@ import shutil
 import sys
 
 from reference import CUSTODIANS, PLEIAD, Host, constellation, end, ok, play, read, said, until, vault_host, write
-from users import V1, Provider, User
+from users import V1, PasskeyUser, Provider, User, use_fake_time
 
 
 class Operated(Provider):
@@ -43,12 +43,27 @@ class Operated(Provider):
         host.start()
         self.await_vaults()
 
-    def restore(self):
+    def recover(self):
         for who in CUSTODIANS[:2]:
             self.join(who)
             self.does(who, 'constellation', 'recover', '--backup', 'backups', '--yes')
-        self.does('ann', 'constellation', 'confirm', *self.quorum())
+
+    def confirm(self):
+        done = self.at('ann', 'constellation', 'confirm', *self.quorum())
         self.join(self.folder(V1))
+        return done
+
+    def restore(self):
+        self.recover()
+        done = self.confirm()
+        assert done.returncode == 0, said(done)
+        return said(done)
+
+    def lose(self, vaults):
+        numbers = [constellation.vaults()[vault]['number'] for vault in vaults]
+        for vault in vaults:
+            constellation.stop(vault)
+        self.does('ann', 'dev', 'up', *(f'--replace={number}' for number in numbers))
 
     def next_build(self):
         build = os.path.abspath(shutil.copy(vault_host.program('pleiad-vaultd-sim'), 'next-vaultd'))
@@ -137,8 +152,9 @@ def restore():
     for host in lost:
         host.kill()
     done = team.replace(lost, [team.new_host() for _ in lost])
-    ok('the loss comes with a warning', done.returncode == 0 and "data owners' keys" in done.stderr, said(done))
-    team.restore()
+    ok('an approved template alone causes no warning', done.returncode == 0 and 'data owners' not in done.stderr, said(done))
+    report = team.restore()
+    ok('the report counts the keys that remain', 'notes (data owners): 3 keys found' in report, report)
     ok('a restore brings the keys back', alice.readable() and team.counts() == {'ok': 1, 'suspended': 2},
        team.at('ann', 'status').stdout)
     for user, state in (bob, 'frozen'), (carol, 'deleted'), (dave, 'frozen'):
@@ -150,6 +166,40 @@ def restore():
     done, forced = team.at('ann', *update), team.at('ann', *update, '--force')
     ok('only a forced update strands an owner who has pinned the build',
        '1 of these keys' in done.stderr and 'updating' not in done.stderr and 'updating' in forced.stderr, done, forced)
+
+
+def destroyed():
+    use_fake_time()
+    team = Operated()
+    alice, bob = (PasskeyUser(team, name).enrol() for name in ('alice', 'bob'))
+    team.does('ann', 'constellation', 'backup', 'backups')
+    bob.decides(state='deleted')
+    team.restart_after(8)
+    until(lambda: 'has deleted the key' in bob.relay(team.file(bob.signed(serial=1))).stderr)
+    team.lose(set(constellation.vaults()) - {bob.holders[0]})
+    team.recover()
+    done = team.confirm()
+    ok('no restore is confirmed with a key that a survivor has destroyed',
+       done.returncode and 'has deleted the key' in said(done) and bob.handle in said(done), said(done))
+    bob.relay()
+    done = team.confirm()
+    ok('until the last grant is applied again', done.returncode == 0 and alice.readable() and not bob.readable(), said(done))
+
+
+def restored_rival():
+    team = Operated()
+    jo = PasskeyUser(team, 'jo').enrol()
+    team.does('ann', 'constellation', 'backup', 'backups')
+    for vault in jo.holders[1:]:
+        team.lose([vault])
+    constellation.stop(jo.holders[0])
+    second = jo.misdated().enrol()
+    team.does('ann', 'dev', 'up')
+    jo.decides()
+    team.restore()
+    done = jo.amend(state='frozen').relay()
+    ok('a freeze reaches a key that was restored beside another from its grant',
+       'all 6 copies' in done.stdout and team.counts() == {'suspended': 2} and not second.readable(), said(done))
 
 
 def sealed_successors():
@@ -203,4 +253,4 @@ def sealed():
     ok('and copies it once they agree', team.counts() == {'ok': 2} and alice.readable() and bob.readable())
 
 
-play({story.__name__: story for story in (acceptance, hosts, restore, sealed, sealed_successors)}[sys.argv[1]], end)
+play(globals()[sys.argv[1]], end)

@@ -1,5 +1,7 @@
 """An application on the reference deployment, and its users, who own their keys."""
 import base64
+import copy
+import glob
 import hashlib
 import json
 import os
@@ -22,6 +24,12 @@ def canonical(document):
     return json.dumps(document, sort_keys=True, separators=(',', ':')).encode()
 
 
+def use_fake_time():
+    """The simulator measures a preloaded library, so it must be there from the start."""
+    os.environ.update(LD_PRELOAD=glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0], FAKETIME='+0d',
+                      DONT_FAKE_MONOTONIC='1')
+
+
 class Provider(Reference):
     """The team, which has approved the template `self.first` for the build V1."""
 
@@ -42,6 +50,11 @@ class Provider(Reference):
 
     def approve(self, template):
         self.does('ann', 'team', 'add', '--policy', template, 'notes', *self.quorum())
+
+    def restart_after(self, days):
+        self.does('ann', 'dev', 'down')
+        os.environ['FAKETIME'] = f'+{days}d'
+        self.does('ann', 'dev', 'up')
 
     def courier(self, who='ann'):
         return Courier(self, who, {vault: about['endpoint'] for vault, about in constellation.vaults().items()})
@@ -84,8 +97,8 @@ class User:
         """As somebody who is no member and no build."""
         return self.team.at(self.team.folder(V1), 'grant', 'apply', grant or self.grant, '--anchor', ANCHOR)
 
-    def decides(self, *options):
-        done = self.amend(*options).relay()
+    def decides(self, *options, **terms):
+        done = self.amend(*options, **terms).relay()
         assert done.returncode == 0, done.stderr
 
     def parcel(self, courier, source, target):
@@ -132,3 +145,10 @@ class PasskeyUser(User):
         self.terms.update(terms, serial=self.terms['serial'] + 1)
         self.grant = self.team.file(self.signed(template))
         return self
+
+    def misdated(self):
+        """The same owner without a descriptor, and with a first grant from a clock that is ahead."""
+        twin = copy.copy(self)
+        twin.descriptor = self.team.new_name('descriptor')
+        twin.grant = self.team.file(self.signed(accepted='2100-01-01T00:00:00Z'))
+        return twin
