@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import shutil
 import sys
 import tempfile
 import time
@@ -48,7 +49,7 @@ class Run:
 
     @contextlib.contextmanager
     def step(self, name: str) -> Iterator[None]:
-        """The processor time that it prints lacks that of the vaults which end during the step."""
+        """The processor time lacks that of the vaults which end during the step."""
         before = {vault['vault_pid']: kv.cpu_s(vault['vault_pid']) for vault in self.vaults()}
         began, own = time.monotonic(), sum(os.times()[2:4])
         yield
@@ -57,6 +58,7 @@ class Run:
         print(f'  {self.owners:,} owners, {name}: {elapsed:.1f} s, {own:.1f} + {vaults:.1f} processor seconds',
               file=sys.stderr)
         self.row.put(name, self.column, 's', [elapsed])
+        self.row.put(name + ', processor time', self.column, 's', [own + vaults])
 
     def application(self, verb: str, *more: str) -> None:
         self.pleiad('sim', 'run', *self.build, verb, self.home + '/app', self.home + '/anchor.json',
@@ -77,6 +79,7 @@ class Run:
         if self.ask('team', 'show')['roster'] != roster:
             raise RuntimeError('the enrolment has changed the roster')
         largest = max(memory_kib(vault['vault_pid']) for vault in self.vaults())  # type: ignore[no-untyped-call]
+        print(f'  {self.owners:,} owners, largest vault: {largest / 1024:.0f} MiB', file=sys.stderr)
         self.row.put('memory of the largest vault', self.column, 'MiB', [largest / 1024])
 
     def restore(self) -> None:
@@ -114,7 +117,11 @@ def acceptance(b: Any) -> Row:
               'every key survives; ten times the owners take at most 12 times the time and memory')
     for owners, prefix in [(128, 'pleiad, ')] if b.quick else [(OWNERS // 10, ''), (OWNERS, 'pleiad, ')]:
         with deployment.reference(b.w) as home:
-            Run(b.w, home, row, f'{prefix}{owners:,} owners', owners).measure()
+            try:
+                Run(b.w, home, row, f'{prefix}{owners:,} owners', owners).measure()
+            except RuntimeError as e:
+                kept = shutil.copytree(home + '/log', b.w.dir + '-logs')
+                raise RuntimeError(f"{e}; the deployment's logs are in {kept}") from e
     return row
 
 
