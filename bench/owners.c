@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { CALLERS = 64, DEADLINE_MS = 120000, SPKI_PREFIX = 12 };
+enum { CALLERS = 256, ATTEMPTS = 10, DEADLINE_MS = 120000, SPKI_PREFIX = 12 };
 
 struct row {
     size_t grant_n, descriptor_n, ciphertext_n;
@@ -43,6 +43,20 @@ static void must(pl_err e)
 {
     if (!pl_ok(e))
         require(false, pl_error_message(e, pl_hsm_detail()));
+}
+
+/* Like any application, it repeats a call after a temporary error. */
+static bool repeats(pl_err e, unsigned attempt)
+{
+    const bool temporary = !pl_ok(e) && (strcmp(pl_error_class(e), "AGAIN") == 0 ||
+                                         strcmp(pl_error_class(e), "LOCKED") == 0);
+    if (!temporary || attempt == ATTEMPTS) {
+        must(e);
+        return false;
+    }
+    (void)printf("%s\n", pl_error_name(e));
+    sleep(attempt);
+    return true;
 }
 
 static struct pl_bytes bytes_of(const struct pl_hsm_result *r)
@@ -88,10 +102,14 @@ static struct pl_hsm_result *use(struct row *row, struct pl_hsm_call call)
     struct pl_hsm_key *key;
     struct pl_hsm_result *result;
     struct pl_bytes descriptor = {row->descriptor, row->descriptor_n};
-    must(pl_hsm_owner_key(&key, hsm, (struct pl_bytes){row->grant, row->grant_n}, descriptor));
+    const struct pl_bytes grant = {row->grant, row->grant_n};
+    unsigned attempt = 1;
+    while (repeats(pl_hsm_owner_key(&key, hsm, grant, descriptor), attempt))
+        attempt++;
     descriptor.p = pl_hsm_key_descriptor(key, &descriptor.n);
     row->descriptor_n = keep(row->descriptor, sizeof(row->descriptor), descriptor);
-    must(pl_hsm_run(key, &call, &result));
+    while (repeats(pl_hsm_run(key, &call, &result), attempt))
+        attempt++;
     pl_hsm_key_close(key);
     return result;
 }

@@ -1,4 +1,5 @@
 """Data owners enrol under one roster, go offline, and keep their keys through a lost host, an update and a restore."""
+import collections
 import contextlib
 import json
 import os
@@ -61,8 +62,18 @@ class Run:
         self.row.put(name + ', processor time', self.column, 's', [own + vaults])
 
     def application(self, verb: str, *more: str) -> None:
-        self.pleiad('sim', 'run', *self.build, verb, self.home + '/app', self.home + '/anchor.json',
-                    self.home + '/owners.db', str(self.owners), *more)
+        errors = self.pleiad('sim', 'run', *self.build, verb, self.home + '/app', self.home + '/anchor.json',
+                             self.home + '/owners.db', str(self.owners), *more)
+        with open(errors) as f:
+            for name, calls in collections.Counter(f.read().split()).items():
+                print(f'  {calls:,} calls were repeated after {name}', file=sys.stderr)
+
+    def repair(self) -> None:
+        try:
+            self.pleiad('repair', '--all', who='maintainer')
+        except RuntimeError as e:
+            print(f'  the repair is repeated once: {e}', file=sys.stderr)
+            self.pleiad('repair', '--all', who='maintainer')
 
     def require_healthy(self) -> None:
         status = self.ask('status')
@@ -98,7 +109,7 @@ class Run:
         with self.step('replacement of a lost host'):
             self.pleiad('dev', 'up', '--replace', '1')
         with self.step('repair'):
-            self.pleiad('repair', '--all', who='maintainer')
+            self.repair()
         with self.step('update of all hosts'):
             self.pleiad('constellation', 'update', '--build', self.pleiad('dev', 'build'), *self.quorum,
                         '--run', 'pleiad dev update $PLEIAD_ENDPOINT')

@@ -9,7 +9,7 @@
 #include <limits.h>
 #include <sys/types.h>
 
-enum { TOOL_READY_MS = 20000, TOOL_STOP_MS = 5000 };
+enum { TOOL_READY_MS = 120000, TOOL_STOP_MS = 5000 };
 
 struct tool_proc {
     pid_t pid;     /* 0: none */

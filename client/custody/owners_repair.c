@@ -7,6 +7,8 @@
 
 /* So many failures in a row have a common cause, and each further one might take a deadline. */
 enum { FAILURES_MAX = 256 };
+/* These keys need no files or records, and those in progress share the rounds of witnesses. */
+enum { JOBS = 128 };
 
 struct batch {
     struct pl_owners_repair *order;
@@ -183,7 +185,7 @@ pl_err pl_owners_repair(struct pl_owners_repair *order, const struct pl_health *
     }
     if (b.left && !order->dry_run)
         PL_TRY(ask_vaults(&b));
-    pl_run_workers(order->jobs, b.left, work, &b);
+    pl_run_workers(order->jobs ? order->jobs : JOBS, b.left, work, &b);
     return pl_hsm_explain(b.error, "%zu %s left, starting with %s", b.left,
                           b.left == 1 ? "key is" : "keys are", b.detail);
 }

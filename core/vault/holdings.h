@@ -14,4 +14,9 @@ PL_CHECKED static inline pl_err pl_holding_digest(struct pl_crypto *c, uint8_t o
     return pl_sha256(c, out, parts, 2);
 }
 
+struct pl_turn;
+/* Whether one who looks after the team's keys reads a page of an inventory. Its cost is not charged
+ * to their address, whose budget would otherwise pace a large inventory. */
+bool pl_turn_is_inventory(const struct pl_turn *t);
+
 #endif

@@ -1,6 +1,7 @@
 /* Listing: what the caller may see, at most a page at a time while the mutex is held. */
 #include "policy/change.h"
 #include "vault/data_owner.h"
+#include "vault/holdings.h"
 #include "vault/member/member.h"
 
 static bool allows(const struct record *r, struct pl_facts *f, enum pl_op op)
@@ -55,6 +56,12 @@ void pl_begin_list(struct pl_vault *v, struct pl_turn *t)
         pl_record_get(t->look[i]);
     if (t->looked && pl_order_from(&v->order, &next, 1, t->look[t->looked - 1]->born + 1))
         t->next_page = next->born;
+}
+
+bool pl_turn_is_inventory(const struct pl_turn *t)
+{
+    return t->call.op == PL_OP_LIST && !t->call.history && (t->call.holdings || t->call.details) &&
+           pl_team_manages(t);
 }
 
 pl_err pl_prepare_list(struct pl_turn *t, const struct pl_env *env)

@@ -4,6 +4,7 @@
 
 #include "api/api.h"
 #include "daemons/common/service.h"
+#include "vault/holdings.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -343,8 +344,8 @@ static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call 
 {
     if (shown && (pl_op_is_use(call->op) || call->op == PL_OP_EXPORT || pl_turn_made(w->turn)))
         pl_conn_allowed(c);
-    if (shown && pl_op_is_use(call->op)) /* the work that the vault is there for */
-        return;
+    if (shown && (pl_op_is_use(call->op) || pl_turn_is_inventory(w->turn)))
+        return; /* the work that the vault is there for */
     const bool timed = shown ? !pl_turn_made(w->turn) : pl_turn_known(w->turn);
     const unsigned sent = shown && !call->explain ? 0 : work_sent(call);
     struct client *cl = pl_conn_user(c);

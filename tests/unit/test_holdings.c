@@ -280,6 +280,24 @@ TEST(an_operator_sees_them_only_if_their_signature_is_enough)
     world_close(&w);
 }
 
+static bool is_inventory(const struct pl_peer *who, struct pl_call call)
+{
+    pl_turn_begin(w.vault, w.turn, &call, who);
+    const bool is = pl_turn_is_inventory(w.turn);
+    pl_turn_end(w.vault, w.turn);
+    return is;
+}
+
+TEST(only_those_who_manage_keys_take_an_uncharged_inventory)
+{
+    const struct pl_call holdings = {.op = PL_OP_LIST, .holdings = true};
+    open_team();
+    CHECK(is_inventory(&ann, holdings));
+    CHECK(!is_inventory(&ben, holdings) && !is_inventory(&outsider, holdings));
+    CHECK(!is_inventory(&ann, (struct pl_call){.op = PL_OP_LIST}));
+    world_close(&w);
+}
+
 TEST(only_live_copies_are_held)
 {
     open_team();

@@ -8,7 +8,7 @@
 
 #define NEXT_PROFILE "vaults-next.profile"
 
-enum { PROFILE_BYTES = 64 * 1024, WAIT_S = 60 };
+enum { PROFILE_BYTES = 64 * 1024, WAIT_S = 180 };
 
 struct change {
     struct dev *d;
