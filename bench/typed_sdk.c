@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FILLERS = 64, CONNECTING = 4 };
+enum { FILLERS = 64, CONNECTING = 4, DEADLINE_MS = 60000 };
 
 struct client {
     const struct typed_load *load;
@@ -67,9 +67,8 @@ static void finished(struct client *c)
 static void start(struct client *c, pl_hsm_done *done)
 {
     c->began_ns = pl_clock_mono_ns();
-    const pl_err e = c->load->batch > 1
-                         ? pl_hsm_batch_start(c->key, calls, c->load->batch, done, c)
-                         : pl_hsm_start(c->key, calls, done, c);
+    const pl_err e = c->load->batch > 1 ? pl_hsm_batch_start(c->key, calls, c->load->batch, done, c)
+                                        : pl_hsm_start(c->key, calls, done, c);
     require(e, pl_hsm_detail());
 }
 
@@ -150,7 +149,8 @@ void typed_start_sdk(const struct typed_load *load)
     kit_need(load->op != TYPED_CREATE && load->op <= TYPED_AGREE, "a use of a key");
     for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
         calls[i] = (struct pl_hsm_call){.op = ops[load->op], .data = {data, sizeof(data)}};
-    open_clients(&PL_HSM_CONFIG(.folder = load->target, .as_owner = true, .connections = 1),
+    open_clients(&PL_HSM_CONFIG(.folder = load->target, .as_owner = true, .connections = 1,
+                                .deadline_ms = DEADLINE_MS),
                  load->connections);
     sem_init(&may_connect, 0, CONNECTING);
     for (struct client *c = clients; c < clients + load->connections; c++) {

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { MESSAGE_MAX = 256 * 1024, FILE_MAX = 4096, ADDRESSES_MAX = 8 };
+enum { MESSAGE_MAX = 256 * 1024, FILE_MAX = 4096, ADDRESSES_MAX = 8, CONNECT_TRIES = 3 };
 enum { SECRETS = 100 }; /* that reads choose from, as Server.write() of kv.py stores them */
 
 struct connection {
@@ -144,15 +144,17 @@ static bool call(struct connection *c)
 static void *run_connection(void *arg)
 {
     struct connection *c = arg;
-    kit_need(open_stream(c), "connecting");
-    for (bool first = true;; first = false) {
-        const int64_t began_ns = first ? pl_clock_mono_ns() : typed_next();
+    /* All connections open at once, and a server that is slow may drop some of them. */
+    for (unsigned tries = 1; !call(c); tries++)
+        if (c->stream || tries == CONNECT_TRIES)
+            typed_failed(c->buffer);
+    typed_connected();
+    for (;;) {
+        const int64_t began_ns = typed_next();
         if (call(c))
             typed_count(began_ns);
         else
             typed_failed(c->buffer);
-        if (first)
-            typed_connected();
     }
     return NULL;
 }
