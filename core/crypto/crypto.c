@@ -83,17 +83,15 @@ static pl_err digest(struct pl_crypto *c, const EVP_MD *md, uint8_t *out,
     return PL_OK;
 }
 
-/* SHA-256 of `first` and the parts. For inputs of a few blocks, EVP's allocation and dispatch cost
- * more than the hash, and every log entry needs several. */
-static pl_err sha256_after(uint8_t *out, struct pl_span first, const struct pl_span *parts,
-                           size_t n)
+/* Hashes the parts into `state`, ends and wipes it. For inputs of a few blocks, EVP's allocation
+ * and dispatch cost more than the hash, and every log entry needs several. */
+static pl_err sha256_end(uint8_t *out, SHA256_CTX *state, const struct pl_span *parts, size_t n)
 {
-    SHA256_CTX state;
-    bool ok = SHA256_Init(&state) == 1 && SHA256_Update(&state, first.p, first.n) == 1;
+    bool ok = true;
     for (size_t i = 0; ok && i < n; i++)
-        ok = SHA256_Update(&state, parts[i].p, parts[i].n) == 1;
-    ok = ok && SHA256_Final(out, &state) == 1;
-    pl_wipe(&state, sizeof(state));
+        ok = SHA256_Update(state, parts[i].p, parts[i].n) == 1;
+    ok = ok && SHA256_Final(out, state) == 1;
+    pl_wipe(state, sizeof(*state));
     PL_REQUIRE(ok, CRYPTO_FAILED);
     return PL_OK;
 }
@@ -101,8 +99,10 @@ static pl_err sha256_after(uint8_t *out, struct pl_span first, const struct pl_s
 pl_err pl_sha256(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                  const struct pl_span *parts, size_t n)
 {
+    SHA256_CTX state;
     (void)c;
-    return sha256_after(out, (struct pl_span){0}, parts, n);
+    PL_REQUIRE(SHA256_Init(&state) == 1, CRYPTO_FAILED);
+    return sha256_end(out, &state, parts, n);
 }
 
 pl_err pl_sha384(struct pl_crypto *c, uint8_t out[static PL_SHA384_BYTES],
@@ -125,8 +125,7 @@ pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
 
 pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], struct pl_span in)
 {
-    (void)c;
-    return sha256_after(out, in, NULL, 0);
+    return pl_sha256(c, out, &in, 1);
 }
 
 pl_err pl_sha2(struct pl_crypto *c, uint8_t *out, size_t bytes, struct pl_span in)
@@ -137,32 +136,59 @@ pl_err pl_sha2(struct pl_crypto *c, uint8_t *out, size_t bytes, struct pl_span i
     return digest(c, bytes == PL_SHA384_BYTES ? c->sha384 : c->sha512, out, &in, 1);
 }
 
-/* RFC 2104. `pad` starts as zeros, and it and `inner` are left for the caller to wipe. */
-static pl_err hmac(uint8_t *out, uint8_t pad[static SHA256_CBLOCK], uint8_t *inner,
-                   struct pl_span key, const struct pl_span *parts, size_t n)
+static pl_err hash_pad(uint8_t *out_state, const uint8_t key[static SHA256_CBLOCK], uint8_t mask)
+{
+    SHA256_CTX state;
+    uint8_t pad[SHA256_CBLOCK];
+    _Static_assert(sizeof(struct pl_hmac_key) == 2 * sizeof(state), "it holds two states");
+    for (size_t i = 0; i < sizeof(pad); i++)
+        pad[i] = key[i] ^ mask;
+    const bool ok = SHA256_Init(&state) == 1 && SHA256_Update(&state, pad, sizeof(pad)) == 1;
+    memcpy(out_state, &state, sizeof(state));
+    pl_wipe(&state, sizeof(state));
+    pl_wipe(pad, sizeof(pad));
+    PL_REQUIRE(ok, CRYPTO_FAILED);
+    return PL_OK;
+}
+
+/* RFC 2104. */
+pl_err pl_hmac_prepare(struct pl_hmac_key *out, struct pl_span key)
 {
     enum { IPAD = 0x36, OPAD = 0x5c };
-    if (key.n > SHA256_CBLOCK)
-        PL_TRY(sha256_after(pad, key, NULL, 0));
+    uint8_t block[SHA256_CBLOCK] = {0};
+    if (key.n > sizeof(block))
+        PL_TRY(pl_sha256_one(NULL, block, key));
     else if (key.n)
-        memcpy(pad, key.p, key.n);
-    for (size_t i = 0; i < SHA256_CBLOCK; i++)
-        pad[i] ^= IPAD;
-    PL_TRY(sha256_after(inner, pl_span(pad, SHA256_CBLOCK), parts, n));
-    for (size_t i = 0; i < SHA256_CBLOCK; i++)
-        pad[i] ^= IPAD ^ OPAD;
-    return sha256_after(out, pl_span(pad, SHA256_CBLOCK), &(struct pl_span){inner, PL_SHA256_BYTES},
-                        1);
+        memcpy(block, key.p, key.n);
+    pl_err e = hash_pad(out->inner, block, IPAD);
+    if (e == PL_OK)
+        e = hash_pad(out->outer, block, OPAD);
+    pl_wipe(block, sizeof(block));
+    return e;
+}
+
+pl_err pl_hmac_with(const struct pl_hmac_key *key, uint8_t out[static PL_SHA256_BYTES],
+                    const struct pl_span *parts, size_t n)
+{
+    SHA256_CTX state;
+    uint8_t inner[PL_SHA256_BYTES];
+    memcpy(&state, key->inner, sizeof(state));
+    PL_TRY(sha256_end(inner, &state, parts, n));
+    memcpy(&state, key->outer, sizeof(state));
+    const pl_err e = sha256_end(out, &state, &(struct pl_span){inner, sizeof(inner)}, 1);
+    pl_wipe(inner, sizeof(inner));
+    return e;
 }
 
 pl_err pl_hmac(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], struct pl_span key,
                const struct pl_span *parts, size_t n)
 {
-    uint8_t pad[SHA256_CBLOCK] = {0}, inner[PL_SHA256_BYTES];
+    struct pl_hmac_key prepared;
     (void)c;
-    const pl_err e = hmac(out, pad, inner, key, parts, n);
-    pl_wipe(pad, sizeof(pad));
-    pl_wipe(inner, sizeof(inner));
+    pl_err e = pl_hmac_prepare(&prepared, key);
+    if (e == PL_OK)
+        e = pl_hmac_with(&prepared, out, parts, n);
+    pl_wipe(&prepared, sizeof(prepared));
     return e;
 }
 

@@ -24,6 +24,15 @@ PL_CHECKED pl_err pl_p256_signer_sign(struct pl_p256_signer *signer,
 void pl_p256_signer_free(struct pl_crypto *c, struct pl_p256_signer *signer); /* NULL allowed */
 bool pl_p256_on_curve(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES]);
 
+/* An HMAC-SHA-256 key whose two pads are hashed already, which halves the cost of a short message.
+ * It is as secret as the key. pl_hmac_with() gives the result of pl_hmac(). */
+struct pl_hmac_key {
+    uint8_t inner[112], outer[112];
+};
+PL_CHECKED pl_err pl_hmac_prepare(struct pl_hmac_key *out, struct pl_span key);
+PL_CHECKED pl_err pl_hmac_with(const struct pl_hmac_key *key, uint8_t out[static PL_SHA256_BYTES],
+                               const struct pl_span *parts, size_t n);
+
 /* Until pl_gcm_release() or the next pl_gcm_hold(), pl_gcm_encrypt() and pl_gcm_decrypt() keep
  * OpenSSL's schedule of the key at this address between calls. Its bytes must not change. */
 void pl_gcm_hold(struct pl_crypto *c, const uint8_t *key);

@@ -1,5 +1,12 @@
 /* hmac_sha256 (RFC 2104). */
+#include "crypto/signer.h"
 #include "key/internal.h"
+
+struct cache {
+    uint8_t ready;
+    struct pl_hmac_key key;
+    uint8_t expected[PL_MAC_BYTES]; /* a caller who may verify need not be allowed to MAC */
+};
 
 static pl_err import(struct pl_crypto *c, struct pl_key_material *out, struct pl_span raw)
 {
@@ -16,12 +23,16 @@ static pl_err generate(struct pl_crypto *c, struct pl_key_material *out, const u
 
 static pl_err mac(struct pl_open_key *k, uint8_t *out, struct pl_span message)
 {
-    return pl_hmac(k->crypto, out, k->secret, &message, 1);
+    struct cache *cache = PL_KEY_CACHE(struct cache, k);
+    if (!cache->ready)
+        PL_TRY(pl_hmac_prepare(&cache->key, k->secret));
+    cache->ready = 1;
+    return pl_hmac_with(&cache->key, out, &message, 1);
 }
 
 static pl_err mac_verify(struct pl_open_key *k, struct pl_span message, struct pl_span tag)
 {
-    uint8_t *expected = k->cache; /* secret: a caller who may verify need not be allowed to MAC */
+    uint8_t *expected = PL_KEY_CACHE(struct cache, k)->expected;
     PL_REQUIRE(tag.n >= PL_MAC_BYTES_MIN && tag.n <= PL_MAC_BYTES, MAC_SIZE);
     PL_TRY(mac(k, expected, message));
     PL_REQUIRE(pl_ct_eq(expected, tag.p, tag.n), MAC_MISMATCH);

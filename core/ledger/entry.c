@@ -35,15 +35,21 @@ pl_err pl_epoch_begin(struct pl_crypto *c, struct pl_epoch *out, const struct pl
     memcpy(out->salt, start->salt, sizeof(out->salt));
     memcpy(out->tag, start->end->tag, sizeof(out->tag));
     PL_TRY(derive(c, out->key, start->secret, out, "pleiad log frame 1"));
-    return derive(c, out->salt_key, start->secret, out, "pleiad log entry salt 1");
+    uint8_t salt_key[PL_SHA256_BYTES];
+    pl_err e = derive(c, salt_key, start->secret, out, "pleiad log entry salt 1");
+    if (e == PL_OK)
+        e = pl_hmac_prepare(&out->salt_key, PL_ARR(salt_key));
+    pl_wipe(salt_key, sizeof(salt_key));
+    return e;
 }
 
 pl_err pl_entry_salt(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                      const struct pl_epoch *e, uint64_t index)
 {
     uint8_t be[8];
+    (void)c;
     pl_put_be64(be, index);
-    return pl_hmac(c, out, PL_ARR(e->salt_key), &(struct pl_span){be, sizeof(be)}, 1);
+    return pl_hmac_with(&e->salt_key, out, &(struct pl_span){be, sizeof(be)}, 1);
 }
 
 pl_err pl_blanks_begin(struct pl_crypto *c, struct pl_blanks *out,

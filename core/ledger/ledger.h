@@ -44,6 +44,7 @@
 #ifndef PL_LEDGER_LEDGER_H
 #define PL_LEDGER_LEDGER_H
 
+#include "crypto/signer.h"
 #include "ledger/tree.h"
 
 enum {
@@ -84,12 +85,12 @@ struct pl_entry {
 struct pl_epoch {
     uint8_t vault_id[PL_VAULT_ID_BYTES];
     uint8_t salt[PL_EPOCH_SALT_BYTES];
-    uint64_t number;                   /* from 1 */
-    uint64_t sequence;                 /* of the next frame to seal or open */
-    uint64_t index;                    /* the next entry's, or less; opening: PL_INDEX_ANY */
-    uint8_t tag[PL_GCM_TAG_BYTES];     /* of the frame before it */
-    uint8_t key[PL_AES_KEY_BYTES];     /* secret */
-    uint8_t salt_key[PL_SHA256_BYTES]; /* secret */
+    uint64_t number;               /* from 1 */
+    uint64_t sequence;             /* of the next frame to seal or open */
+    uint64_t index;                /* the next entry's, or less; opening: PL_INDEX_ANY */
+    uint8_t tag[PL_GCM_TAG_BYTES]; /* of the frame before it */
+    uint8_t key[PL_AES_KEY_BYTES]; /* secret */
+    struct pl_hmac_key salt_key;   /* secret */
 };
 
 /* Where a log stands: what the next epoch begins from. Zeroed: the log is empty. */

@@ -411,6 +411,25 @@ static pl_err decide_item(const struct pl_vault *v, struct pl_turn *t)
     return t->decision.verdict == PL_ALLOW ? PL_OK : PL_FAIL(DENIED);
 }
 
+static bool is_logged_alike(const struct logged_use *a, const struct logged_use *b)
+{
+    return a->version == b->version && !a->has_input && !b->has_input && !a->has_operation &&
+           !b->has_operation;
+}
+
+/* Without quotas, wraps and MACs have the entry of the item before them, which is not encoded
+ * again. The first item's entry differs, because it spends the statements. */
+static pl_err perform_item(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
+                           size_t item)
+{
+    struct use_state *s = &t->use.state[item];
+    if (item == 1 || t->counted || !is_logged_alike(&s->logged, &t->change.use))
+        return perform(v, t, log, item, &s->index);
+    PL_TRY(append(t, log, &s->index));
+    pl_vault_apply(v, &t->change, s->index, NULL);
+    return PL_OK;
+}
+
 /* The first item of a use has been allowed and logged, and has spent the statements. Decides and
  * logs the others, until one is refused. Returns how many were allowed. */
 static size_t perform_items(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
@@ -424,7 +443,7 @@ static size_t perform_items(struct pl_vault *v, struct pl_turn *t, const struct 
     for (; n < t->use.items; n++) {
         t->use.refusal = decide_item(v, t);
         if (t->use.refusal == PL_OK)
-            t->use.refusal = perform(v, t, log, n, &t->use.state[n].index);
+            t->use.refusal = perform_item(v, t, log, n);
         if (t->use.refusal != PL_OK)
             break;
     }

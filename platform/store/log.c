@@ -153,7 +153,8 @@ uint64_t pl_store_append(struct pl_store *s, enum pl_entry_kind kind, struct pl_
     lock(s);
     uint64_t index = pl_frame_add(&s->open, kind, body);
     s->appended = index + 1;
-    PL_ASSERT(pthread_cond_signal(&s->work) == 0);
+    if (s->open.count == 1) /* the log thread waits only while the frame is empty */
+        PL_ASSERT(pthread_cond_signal(&s->work) == 0);
     unlock(s);
     return index;
 }

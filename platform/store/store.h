@@ -131,7 +131,7 @@ struct pl_store_report {
 
 struct pl_store_options {
     struct pl_store_dir *dir; /* kept */
-    struct pl_arena *secrets; /* for keys, about a kilobyte, taken in open and never given back */
+    struct pl_arena *secrets; /* for keys, a few kilobytes, taken in open and never given back */
     const struct pl_vault_root *root; /* kept: lives as long as the store */
     const uint8_t *vault_id;          /* PL_VAULT_ID_BYTES, copied */
     pl_store_entropy *entropy; /* kept; NULL: the system's. Called in open, by the log thread and
