@@ -4,6 +4,11 @@
 
 #include <sched.h>
 #include <stdlib.h>
+#include <time.h>
+
+/* A write costs more processor time than several requests, so a busy log waits for further entries:
+ * for GATHER_STEP_NS for each one in progress, until the frame has GATHER_ENTRIES. */
+enum { GATHER_STEP_NS = 50000, GATHER_MAX_NS = 1000000, GATHER_ENTRIES = 64 };
 
 static void lock(struct pl_store *s) { PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0); }
 static void unlock(struct pl_store *s) { PL_ASSERT(pthread_mutex_unlock(&s->mutex) == 0); }
@@ -153,7 +158,7 @@ uint64_t pl_store_append(struct pl_store *s, enum pl_entry_kind kind, struct pl_
     lock(s);
     uint64_t index = pl_frame_add(&s->open, kind, body);
     s->appended = index + 1;
-    if (s->open.count == 1) /* the log thread waits only while the frame is empty */
+    if (s->open.count == 1 || s->open.count == GATHER_ENTRIES) /* what the log thread waits for */
         PL_ASSERT(pthread_cond_signal(&s->work) == 0);
     unlock(s);
     return index;
@@ -382,12 +387,30 @@ static bool wait_for_work(struct pl_store *s)
     return more;
 }
 
+/* Follows the write of so many entries. The log is busy only if others have arrived meanwhile, so a
+ * lone caller does not wait. Neither does a checkpoint. */
+static void gather(struct pl_store *s, uint64_t written)
+{
+    enum { NS_PER_S = 1000000000 };
+    lock(s);
+    if (s->open.count > 0 && s->open.count < GATHER_ENTRIES && !s->cut_wanted && !s->stopping) {
+        const uint64_t wait_ns = (written + s->open.count) * GATHER_STEP_NS;
+        const int64_t due_ns =
+            pl_clock_mono_ns() + (wait_ns < GATHER_MAX_NS ? (int64_t)wait_ns : GATHER_MAX_NS);
+        (void)pthread_cond_clockwait(&s->work, &s->mutex, CLOCK_MONOTONIC,
+                                     &(struct timespec){due_ns / NS_PER_S, due_ns % NS_PER_S});
+    }
+    unlock(s);
+}
+
 static void *log_thread(void *arg)
 {
     struct pl_store *s = arg;
     while (wait_for_work(s)) {
         (void)sched_yield(); /* who woke this thread may be about to append more for this frame */
+        const uint64_t before = s->tree.f.size;
         pl_store_turn(s);
+        gather(s, s->tree.f.size - before);
     }
     return NULL;
 }
