@@ -1,6 +1,8 @@
 #include "base/json_internal.h"
 #include "base/enc.h"
 
+#include <string.h>
+
 static const int64_t INT53_MAX = ((int64_t)1 << 53) - 1;
 
 struct pl_jw pl_jw(struct pl_wr *w) { return (struct pl_jw){.w = w}; }
@@ -31,12 +33,26 @@ void pl_jw_close(struct pl_jw *j, char bracket)
     j->depth--;
 }
 
+static bool is_plain_ascii(struct pl_span s)
+{
+    for (size_t i = 0; i < s.n; i++)
+        if (s.p[i] < 0x20 || s.p[i] >= 0x80 || s.p[i] == '"' || s.p[i] == '\\')
+            return false;
+    return true;
+}
+
 /* What RFC 8785 (3.2.2.2) escapes, in the form it names. */
 static void quoted(struct pl_wr *w, struct pl_span s)
 {
     static const char digits[] = "0123456789abcdef";
     /* Indexed by the character from U+0008 to U+000D; '?' has no short form. */
     static const char letter[] = "btn?fr";
+    uint8_t *at = s.n && is_plain_ascii(s) ? pl_wr_take(w, s.n + 2) : NULL;
+    if (at) {
+        at[0] = at[s.n + 1] = '"';
+        memcpy(at + 1, s.p, s.n);
+        return;
+    }
     if (!pl_utf8_ok(s))
         w->bad = true;
     pl_wr_u8(w, '"');

@@ -11,7 +11,15 @@ bool pl_span_eq(struct pl_span a, struct pl_span b)
     return a.n == b.n && (a.n == 0 || memcmp(a.p, b.p, a.n) == 0);
 }
 
-bool pl_span_is(struct pl_span a, const char *s) { return pl_span_eq(a, pl_span_str(s)); }
+/* Tables of names and routes are searched with it, and most entries differ in an early byte. */
+bool pl_span_is(struct pl_span a, const char *s)
+{
+    size_t i = 0;
+    for (; s && s[i]; i++)
+        if (i == a.n || a.p[i] != (uint8_t)s[i])
+            return false;
+    return i == a.n;
+}
 
 bool pl_span_contains(struct pl_span a, const char *s)
 {
@@ -122,7 +130,7 @@ void pl_wr_free(struct pl_wr *w)
 }
 
 /* Grows by a fresh block, so that the old one can be wiped: realloc would leave a copy behind. */
-static bool wr_grow(struct pl_wr *w, size_t need)
+__attribute__((cold, noinline)) static bool wr_grow(struct pl_wr *w, size_t need)
 {
     if (!w->heap || need > w->max)
         return false;

@@ -69,7 +69,7 @@ void pl_crypto_free(struct pl_crypto *c)
 /* Not instrumented: AddressSanitizer would move the array off the real stack. */
 __attribute__((noinline, no_sanitize_address)) void pl_crypto_clear_stack(void)
 {
-    uint8_t below[16384];
+    uint8_t below[16384] __attribute__((uninitialized)); /* or the compiler clears it too */
     pl_wipe(below, sizeof(below));
 }
 

@@ -174,7 +174,8 @@ const struct pl_tls_peer *pl_tls_peer(const struct pl_tls *t) { return &t->peer;
 
 static void begin(struct pl_tls *t, struct pl_span *in, struct pl_wr *out)
 {
-    ERR_clear_error(); /* the queue is the thread's: another connection may have left something */
+    if (ERR_peek_error()) /* the queue is the thread's: another connection may have left this */
+        ERR_clear_error();
     t->in = in;
     t->out = out;
 }
