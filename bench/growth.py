@@ -8,7 +8,7 @@ from typing import Any
 from deployment import SINGLE
 from kv import cpu_s, largest_mib
 from report import Row
-from servers import LOAD_CPU, Servers
+from servers import Servers
 from typed import BATCH, BATCH_CONNECTIONS, CONNECTIONS
 from world import WAIT_S
 
@@ -20,7 +20,7 @@ FIXED_BYTES, USE_BYTES = 10**9 + 2 * 3 * 10**6, 270 + 64
 def wrap(s: Servers, uses: int, batch: int = 1, connections: int = 1) -> int:
     """Uses a key that only the first vault has. Returns how many uses were made, which may be a few more."""
     printed = s.w.run(['env', 'BENCH_KEY=' + s.key('wrap', SINGLE), 'bench_typed', 'repeat', s.folder, 'wrap',
-                       *map(str, (batch, connections, -(-uses // batch)))], cpu=s.b.cpu(LOAD_CPU))
+                       *map(str, (batch, connections, -(-uses // batch)))], cpu=s.load_cpu)
     return int(json.loads(printed)['operations'])
 
 

@@ -30,15 +30,15 @@ def wait_until(condition: Callable[[], object], what: str) -> None:
 class Links(contextlib.ExitStack):
     """Relays that all have the same round trip, which is zero at first."""
 
-    def __init__(self, w: Any, cpu: int | None = None) -> None:
+    def __init__(self, w: Any) -> None:
         super().__init__()
-        self.w, self.cpu, self.round_trip_s = w, cpu, 0.0
+        self.w, self.round_trip_s = w, 0.0
         self.relays: list[Any] = []
 
     def add(self, target: int, port: int = 0) -> int:
         """Returns the port that leads to the port `target`."""
         port = port or free_port()
-        relay = self.w.start(['bench_relay', str(port), str(target)], cpu=self.cpu, stdin=subprocess.PIPE,
+        relay = self.w.start(['bench_relay', str(port), str(target)], stdin=subprocess.PIPE,
                              stdout=subprocess.PIPE, text=True)
         self.callback(self.w.stop, relay)
         files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -58,8 +58,8 @@ class Links(contextlib.ExitStack):
 class DistantVaults:
     """Restarts each vault on another port, and puts a relay at the address that clients and witnesses know."""
 
-    def __init__(self, links: Links, home: str, cpu: int | None = None) -> None:
-        self.w, self.links, self.home, self.cpu = links.w, links, home, cpu
+    def __init__(self, links: Links, home: str) -> None:
+        self.w, self.links, self.home = links.w, links, home
         vaults = json.loads(self.w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))['vaults']
         self.processes = [self.move(vault) for vault in vaults]
         self.recover()
@@ -71,11 +71,11 @@ class DistantVaults:
         os.kill(pid, signal.SIGTERM)
         wait_until(lambda: not os.path.exists(f'/proc/{pid}/exe'), 'stopping a vault')
         self.links.add(port, int(vault['endpoint'].rsplit(':', 1)[1]))
-        return self.start([*self.w.attested(f'{self.home}/machine-{vault["number"]}', 'vault'), *command], self.cpu)
+        return self.start([*self.w.attested(f'{self.home}/machine-{vault["number"]}', 'vault'), *command])
 
-    def start(self, command: list[str], cpu: int | None = None) -> Any:
+    def start(self, command: list[str]) -> Any:
         with Path(self.home, 'distant.log').open('a') as log:
-            process = self.w.start(command, cpu=cpu, stderr=log)
+            process = self.w.start(command, stderr=log)
         self.links.callback(self.w.stop, process)
         return process
 

@@ -32,8 +32,8 @@ def take(world: Any, row: Row, workload: str, roles: dict[str, str], load: Calla
         running = pool.submit(load, LOAD_MS, started)
         while not os.path.exists(started) and not running.done():
             time.sleep(0.01)
-        perf = subprocess.run(['perf', 'record', '--no-buildid', '-o', data, '-p', ','.join(roles), '--', 'sleep',
-                               str(SAMPLE_S)], capture_output=True, text=True)
+        perf = subprocess.run(['perf', 'record', '--no-buildid', '--no-bpf-event', '-o', data, '-p', ','.join(roles),
+                               '--', 'sleep', str(SAMPLE_S)], capture_output=True, text=True)
         running.result()
     os.remove(started)
     if perf.returncode:

@@ -65,11 +65,12 @@ def settle(pids: list[int]) -> None:
 
 
 class Servers(contextlib.ExitStack):
-    """All servers share one core, and the load has the other. The client is the team's first agent."""
+    """If `pinned`, all servers share one core, and the load has the other. The client is the team's first agent."""
 
-    def __init__(self, bench: Any) -> None:
+    def __init__(self, bench: Any, pinned: bool = True) -> None:
         super().__init__()
         self.b, self.w = bench, bench.w
+        self.cpu, self.load_cpu = (bench.cpu(SERVER_CPU), bench.cpu(LOAD_CPU)) if pinned else (None, None)
         self.ms, self.rounds = (QUICK_MS, 1) if bench.quick else (ROUND_MS, ROUNDS)
         self.home = self.enter_context(deployment.reference(self.w))
         self.folder = f'{self.home}/agent1'
@@ -79,8 +80,8 @@ class Servers(contextlib.ExitStack):
         return str(self.w.run(['pleiad', *args, '--dir', self.home]))
 
     def pin(self, pid: int) -> None:
-        if self.b.cpu(SERVER_CPU) is not None:
-            self.w.run(['taskset', '--all-tasks', '--cpu-list', '--pid', str(SERVER_CPU), str(pid)])
+        if self.cpu is not None:
+            self.w.run(['taskset', '--all-tasks', '--cpu-list', '--pid', str(self.cpu), str(pid)])
 
     def find_processes(self) -> None:
         status = json.loads(self.pleiad('dev', 'status', '--json'))
@@ -121,7 +122,7 @@ class Servers(contextlib.ExitStack):
     def peer(self) -> transit.Transit | None:
         if not self.may_run_peer():
             return None
-        return self.enter_context(contextlib.closing(transit.Transit(self.w, self.b.cpu(SERVER_CPU))))
+        return self.enter_context(contextlib.closing(transit.Transit(self.w, self.cpu)))
 
     def sdk(self, op: str, connections: int, custody: Custody = REPLICATED, batch: int = 1) -> Load:
         spreads = custody == REPLICATED and not op.startswith('rsa') and not self.b.quick
@@ -135,7 +136,7 @@ class Servers(contextlib.ExitStack):
         return {self.peer.name: http_load(self.peer.client(), op, connections, op.removeprefix('un'), batch)}
 
     def floor(self, op: str, connections: int) -> Load:
-        process, port = self.w.floor('bench_floor', 'h2', self.w.dir, '1', cpu=self.b.cpu(SERVER_CPU))
+        process, port = self.w.floor('bench_floor', 'h2', self.w.dir, '1', cpu=self.cpu)
         self.callback(self.w.floor_end, process)
         return Load('floor', f'127.0.0.1:{port}', op, 1, connections, [process.pid])
 
@@ -152,7 +153,7 @@ class Servers(contextlib.ExitStack):
                 '+'.join(map(str, load.pids))]
         with self.scratch(load.files) as start:
             got: Result = json.loads(self.w.run([*start, *load.env, *env, 'bench_typed', *map(str, args)],
-                                                cpu=self.b.cpu(LOAD_CPU)))
+                                                cpu=self.load_cpu, start_new_session=True))
         settle(load.pids)
         return got
 

@@ -137,6 +137,7 @@ class Transit:
                 node.start()
                 node.call('sys/unseal', self.unseal)
         wait_until(lambda: voters() == len(self.nodes) and len(set(map(applied, self.nodes))) == 1, "Vault's cluster")
+        wait_until(lambda: any(node.call('sys/leader')['is_self'] for node in self.nodes), "Vault's election")
         self.nodes.sort(key=lambda node: not node.call('sys/leader')['is_self'])
 
     def client(self) -> kv.Server:
