@@ -58,6 +58,15 @@ static bool stays_in_vaults(const struct birth *b)
            !b->typed.exportable;
 }
 
+/* Whether the policy is for builds or for holders of certificates, who are no members. */
+static bool serves_outsiders(const struct pl_policy *p)
+{
+    for (uint64_t left = pl_policy_group(p, PL_GROUP_CLIENTS); left; left &= left - 1)
+        if (pl_policy_principal(p, (size_t)__builtin_ctzll(left))->kind == PL_KIND_CERTIFICATE)
+            return true;
+    return pl_policy_group(p, PL_GROUP_APPS) != 0;
+}
+
 /* The roster is public and the caller sent the policy, so these causes disclose nothing. */
 static const char *why_refused(const struct pl_turn *t, bool approved)
 {
@@ -69,7 +78,7 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
                               : PL_UNAPPROVED;
     if (is_user(p, &t->facts))
         return NULL;
-    if (!member || !member->admin_bit || !pl_policy_group(p, PL_GROUP_APPS))
+    if (!member || !member->admin_bit || !serves_outsiders(p))
         return PL_NOT_OF_TEMPLATE;
     if (stays_in_vaults(&t->change.birth))
         return NULL;

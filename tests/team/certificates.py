@@ -38,11 +38,16 @@ class Holder:
 def create_key(team, root):
     policy = json.loads(team.does('ann', 'policy', 'new', 'signing', '--client=ann'))
     spki = root.key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    policy['principals']['clients']['web'] = {
+    client, = policy['principals']['clients']
+    policy['principals']['clients'][client] = {
         'kind': 'key', 'ca_sha256': hashlib.sha256(spki).hexdigest(), 'san': 'dns:web.example'}
     file = write('policy.json', json.dumps(policy))
+    create = 'key', 'create', '--type=ed25519', '--name=tokens', '--policy', file
+    ok('a key for a certificate needs the quorum', 'TEAM_CONSENT' in team.at('ann', *create).stderr)
     team.does('ann', 'team', 'add', '--policy', file, 'web', *team.quorum())
-    team.does('ann', 'key', 'create', '--type=ed25519', '--name=tokens', '--policy', file)
+    ok('and must stay in the vaults', 'only unexportable' in team.at('ann', *create, '--exportable').stderr)
+    team.does('ann', *create)
+    ok('its creator cannot sign', 'DENIED' in team.at('ann', 'sign', '--key=tokens').stderr)
 
 
 def test():
