@@ -1,6 +1,7 @@
 /* pleiad luks: containers whose key is split over vaults. */
 #include "tools/cli/tracking.h"
 #include "tools/luks.h"
+#include "pleiad/restore.h"
 #include "tools/cli/failures.h"
 #include "tools/boot/root.h"
 #include "tools/custody/custody.h"
@@ -166,17 +167,33 @@ static pl_err tell_open(const struct tool *t, const char *mapper)
     return tool_json(t, pl_wr_span(&w));
 }
 
+/* A restored vault denies a share that is newer than its backup, as it denies a refused build. */
+static bool may_be_newer_than_backup(const struct tool_disk *d, struct pl_bytes descriptor)
+{
+    static struct pl_descriptor_info info;
+    return tool_was_refused(&d->j.report) && pl_anchor_has_losses(d->j.anchor) &&
+           pl_descriptor_info(&info, NULL, descriptor.p, descriptor.n) == PL_OK && info.generation;
+}
+
 static pl_err do_open(struct tool *t, struct tool_disk *d)
 {
     struct pl_recover_order o = tool_luks_recover_order(t, d);
     o.linger_ms = (unsigned)tool_number(t, "linger", 0);
+    struct pl_bytes descriptor = {0};
     unsigned token;
     PL_TRY(pl_luks_load(d->luks));
     if (pl_luks_find(d->luks, o.name, &token) == PL_OK) {
-        const struct pl_bytes descriptor = pl_luks_token_descriptor(d->luks, token);
+        descriptor = pl_luks_token_descriptor(d->luks, token);
         tool_job_threshold(&d->j, pl_span(descriptor.p, descriptor.n));
     }
-    PL_TRY(pl_luks_open(d->luks, &o, tool_text(t, "name"), 0, &d->j.report));
+    const pl_err e = pl_luks_open(d->luks, &o, tool_text(t, "name"), 0, &d->j.report);
+    if (e != PL_OK && descriptor.n && may_be_newer_than_backup(d, descriptor))
+        tool_note(t,
+                  "the vaults were restored from a backup; if this disk was reshared after that "
+                  "backup, run `pleiad luks set-descriptor %s FILE` with its earlier descriptor, "
+                  "which the reshare kept in a file *.retired-ID",
+                  t->args[0]);
+    PL_TRY(e);
     return tell_open(t, tool_text(t, "name"));
 }
 

@@ -46,6 +46,9 @@ pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items)
                     plural(m->keys), (unsigned long long)m->secrets, plural(m->secrets),
                     (unsigned long long)m->disks, plural(m->disks),
                     m->has_backup ? "as of" : "WITHOUT A BACKUP, at", date);
+    if (m->has_backup && m->disks)
+        pl_display_line(w, "          A disk that was reshared since then opens only after `pleiad "
+                           "luks set-descriptor`.");
     const size_t shown = items < m->items.n ? items : m->items.n;
     for (size_t i = 0; i < shown; i++)
         pl_display_loss(w, &m->items.v[i]);

@@ -144,7 +144,8 @@ def test():
     done = desks.at('ben', 'repair', '--all')
     ok('and a desk that knew the newer shares follows', done.returncode == 0 and
        read('.pleiad/ben/keys/reshared.key') == read('.pleiad/keys/reshared.key'), said(done))
-    refused('a disk that was reshared after the backup does not open', luks('open'))
+    refused('a disk that was reshared after the backup names the remedy', luks('open'), 'luks set-descriptor')
+    ok('and so does the restore', 'luks set-descriptor' in reviewed.stdout + reviewed.stderr, said(reviewed))
     refused("it takes no other secret's descriptor", luks('set-descriptor', '.pleiad/keys/secret.key'))
     done = [luks('set-descriptor', *glob.glob('disk.img.token0.retired-*')), luks('open')]
     ok('but opens with its retired one', not any(d.returncode for d in done), *map(said, done))
