@@ -2,6 +2,7 @@
  * are in use/keys.c. */
 #include "platform/platform.h"
 #include "pleiad/team.h"
+#include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
 #include "tools/access/access.h"
 #include "tools/custody/custody.h"
@@ -16,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { SECRET_MAX = 64 * 1024 };
@@ -238,6 +240,9 @@ static bool has_newer_shares(struct tool *t, struct job *j, struct pl_recover_or
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = tool_text(t, "descriptor");
+    struct stat file;
+    if (stat(path, &file) == 0 && !S_ISREG(file.st_mode)) /* a pipe cannot be read again */
+        return false;
     if (!tool_text(t, "key") || pl_descriptor_sync(j->j.app, j->j.anchor, path) != PL_OK ||
         tool_read(&text, path, TOOL_FILE_MAX) != PL_OK ||
         pl_span_eq(pl_wr_span(&text), pl_wr_span(&j->descriptor)))
@@ -338,8 +343,7 @@ static pl_err name_key(struct tool *t, const struct job *j, const struct pl_reco
     PL_REQUIRE(info, NO_MEMORY);
     pl_err e = pl_descriptor_verify(info, j->j.app, o);
     if (e == PL_OK)
-        tool_note(t, "the key is called %s",
-                  pl_team_key_name((char[PL_HSM_NAME_MAX + 1]){0}, info->name));
+        tool_note(t, "the key is called %s", TOOL_KEY_SHOWN(info->name));
     if (e == PL_OK && info->k > 1 &&
         strcmp(pl_hsm_descriptor_type(o->descriptor, o->descriptor_bytes), "raw_share") != 0)
         tool_note(t, "it is a %u-of-%zu threshold key; `pleiad drill` checks its members' shares",

@@ -1,5 +1,6 @@
 /* pleiad key list and describe: what vaults hold, as far as the caller may see it. */
 #include "api/api.h"
+#include "pleiad/team.h"
 #include "tools/key_rows.h"
 #include "tools/registry.h"
 
@@ -12,7 +13,8 @@ struct shown {
     struct pl_key_info *key;
     size_t n;
     struct tool_key_rows rows;
-    const char *name;        /* of the key of --descriptor */
+    const char *name; /* of the key of --descriptor */
+    char name_buffer[PL_HSM_NAME_MAX + 1];
     struct pl_answer answer; /* about one typed key, from the vault of key[0] */
     struct pl_api_key typed; /* borrows from the answer and from `scratch` */
     void *scratch;
@@ -247,7 +249,7 @@ static pl_err look(struct tool *t, struct tool_job *j, struct shown *s, bool des
     if (tool_text(t, "descriptor")) {
         PL_TRY(only(t, j, &text, &info));
         o.only = &info;
-        s->name = info.name;
+        s->name = pl_team_key_name(s->name_buffer, info.name);
     } else {
         o.place = places;
         PL_TRY(tool_places_all(t, j->app, &j->h, places, &o.places));
@@ -257,6 +259,8 @@ static pl_err look(struct tool *t, struct tool_job *j, struct shown *s, bool des
         PL_TRY(pl_keys_health(&s->rows.health, j->app, &o, &j->report, tool_home_name(t),
                               (struct pl_bytes){text.p, text.n}));
     PL_TRY(tool_key_rows(&s->rows, t, s->key, s->n));
+    if (!o.only && !j->identity && tool_job_who(t, TOOL_OWNER) == TOOL_OWNER)
+        PL_TRY(tool_key_rows_add_tracked(&s->rows, t));
     if (describe && o.only && s->n && strcmp(s->key->type, "raw_share") != 0)
         PL_TRY(read_versions(s, j));
     if (t->json)

@@ -13,7 +13,8 @@ struct tool_key_row {
 };
 
 struct tool_key_rows {
-    struct pl_health *health; /* NULL: no key has a name */
+    struct pl_health *health;  /* NULL: no key has a name */
+    struct pl_health *tracked; /* may be NULL */
     const struct pl_key_info *item;
     size_t items;
     size_t *row_of; /* for each item: 1 + the index of its row, or 0 when it has no name */
@@ -26,6 +27,8 @@ struct tool_key_rows {
  * read is reported and skipped. Free *r in any case. */
 PL_CHECKED pl_err tool_key_rows(struct tool_key_rows *r, const struct tool *t,
                                 const struct pl_key_info *item, size_t items);
+/* Then names the team's disks and other tracked items, if any item is left without a name. */
+PL_CHECKED pl_err tool_key_rows_add_tracked(struct tool_key_rows *r, const struct tool *t);
 void tool_key_rows_free(struct tool_key_rows *r);
 /* NULL: the item has no name. */
 const struct pl_key_health *tool_key_rows_find(const struct tool_key_rows *r, size_t item);

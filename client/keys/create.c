@@ -441,7 +441,8 @@ static pl_err generate_unless_recorded(struct pl_hsm_key **out, struct pl_hsm *h
     return spec->replicas > 1 ? generate_replicas(out, hsm, spec) : generate(out, hsm, spec, NULL);
 }
 
-/* A key that the folder did not know may be another desk's answer to the same request. */
+/* A key that the folder did not know may be another desk's answer to the same request. An
+ * application may repeat its own request too. */
 static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                 const struct pl_hsm_key_spec *spec)
 {
@@ -449,7 +450,7 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(spec->descriptor ? pl_hsm_join(path, spec->descriptor, "")
                             : pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
-    const bool known = pl_file_there(path);
+    const bool known = pl_file_there(path) && !pl_acting_now();
     PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
     pl_err e =
         record && seems_free(hsm, spec) ? generate(out, hsm, spec, record) : PL_FAIL(TURN_AGAIN);
@@ -467,14 +468,14 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
 /* An administrator may have generated the key under the application's name. The team's defaults may
  * have changed since a key was created, so they rule out only a single copy. */
 static pl_err check_custody(struct pl_hsm_key **key, const struct pl_hsm_key_spec *asked,
-                            const struct pl_hsm_key_spec *chosen)
+                            const struct pl_hsm_key_spec *chosen, bool had_file)
 {
     const bool is_weaker = asked->threshold > 1 && (*key)->threshold < asked->threshold;
     if (!is_weaker && ((*key)->replicas > 1 || (!chosen->threshold && chosen->replicas <= 1)))
         return PL_OK;
     pl_hsm_key_close(*key);
     *key = NULL;
-    PL_TRY(pl_remove_file(chosen->descriptor)); /* the record has it */
+    PL_TRY(had_file ? PL_OK : pl_remove_file(chosen->descriptor)); /* the record has it */
     return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "another client has created it, %s",
                           is_weaker ? "with a lower threshold or none; choose another name"
                                     : "with a single copy; an administrator adds more with "
@@ -496,9 +497,10 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_application_begin_key(&as, &recorded, hsm));
     if (pl_acting_now()) {
         PL_TRY(pl_hsm_choose_custody(&recorded, hsm, false));
+        const bool had_file = pl_file_there(recorded.descriptor);
         const pl_err e = generate_or_share(out, hsm, &recorded);
         if (e == PL_OK)
-            return check_custody(out, &s, &recorded);
+            return check_custody(out, &s, &recorded, had_file);
         PL_TRY(as.outdated ? PL_OK : e);
     }
     PL_TRY(pl_hsm_choose_custody(&s, hsm, false));

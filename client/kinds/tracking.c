@@ -126,6 +126,12 @@ static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *ord
     if (e == PL_OK)
         (void)!pl_tracking_record_file(&t, order->descriptor, PL_SPLIT_IN_USE);
     pl_hsm_close(t.hsm);
+    if (e == PL_OK && !order->bound)
+        (void)snprintf(
+            warning + strlen(warning), sizeof(warning) - strlen(warning),
+            "%sthis secret belongs to its descriptor file, so another machine that splits this "
+            "name gets another one; to share one, keep it in the folder, without --descriptor",
+            *warning ? "; " : "");
     pl_app_say(app, warning, "");
     return e;
 }

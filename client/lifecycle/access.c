@@ -150,6 +150,15 @@ static void put_members(struct view *v, size_t principal)
     pl_jw_close(&v->j, ']');
 }
 
+static void put_builds(struct view *v, uint32_t profiles)
+{
+    pl_jw_key(&v->j, "builds");
+    pl_jw_open(&v->j, '[');
+    for (; profiles; profiles &= profiles - 1)
+        pl_jw_text(&v->j, pl_policy_profile_name(v->p, (size_t)__builtin_ctz(profiles)));
+    pl_jw_close(&v->j, ']');
+}
+
 /* Opens the object of a right. */
 static void begin_right(struct view *v, size_t principal)
 {
@@ -163,6 +172,8 @@ static void begin_right(struct view *v, size_t principal)
     put_text(v, "principal");
     if (is_of(pr, v->roster))
         put_members(v, principal);
+    if (pr->kind == PL_KIND_TEE)
+        put_builds(v, pr->profiles);
 }
 
 static void put_rule(struct view *v, size_t i)

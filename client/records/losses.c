@@ -194,10 +194,11 @@ static pl_err say_lost(pl_err e, const struct pl_losses *l, const struct pl_api_
 
 static pl_err say_awaited(pl_err e, const char *name)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
     return pl_hsm_explain(e,
                           "the vaults of %s were lost, and a backup may have it; `pleiad status` "
                           "says how to restore that",
-                          name);
+                          pl_team_key_name(shown, name));
 }
 
 pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool skipped)

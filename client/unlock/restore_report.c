@@ -313,6 +313,8 @@ static pl_err add_to_stored(struct pl_loss_list *own, struct pl_hsm *hsm)
 
 static void show_change(void *lines, const char *key, const char *text, pl_err e)
 {
+    char shown[PL_HSM_NAME_MAX + 1];
+    key = pl_team_key_name(shown, key);
     if (e)
         pl_display_line(lines, "UNCHECKED %s: %s", key, pl_error_message(e, text));
     else

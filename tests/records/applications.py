@@ -61,6 +61,9 @@ def racing(team):
         ok(f'two machines that create {name} at once get one key with {copies} copies',
            all(len(key.get('vaults', ())) == copies and key['handle'] == made[0]['handle'] for key in made),
            list(map(said, done)))
+        again = create(team, 'one', name, kind, template)
+        ok('a repetition gets it too', json.loads(again.stdout or '{}').get('handle') == made[0]['handle'], said(again))
+    refused('unless it asks for another type', create(team, 'one', 'invoices', 'p384', 'signing'), 'NAME_TAKEN')
     ok('the team sees them by application', set(items(team)) == {'encryption/orders', 'signing/invoices'})
 
 
@@ -130,6 +133,18 @@ def namesakes(team):
             team.at(APP, 'key', 'public', '--key=invoices', '--dir', machine('new')), 'signing/invoices')
 
 
+def shown_names(team):
+    key = '--key=signing/invoices'
+    for command in (('key', 'list'), ('key', 'describe', key), ('key', 'status', key), ('key', 'access', key),
+                    ('key', 'public', key, '--json'), ('key', 'rotate', key), ('key', 'replicate', key, '-n', '3'),
+                    ('sign', key), ('drill', key), ('repair', key), ('policy', 'show', key), ('audit', 'read', key),
+                    ('audit', 'read', '--all'), ('key', 'delete', key, '--out=asked'), ('approval', 'show', 'asked'),
+                    ('key', 'delete', key), ('key', 'recover', key), ('constellation', 'backup', 'named')):
+        done = team.at('ann', *command)
+        ok(f'{" ".join(command[:2])} shows no stored name',
+           done.returncode != 2 and 'app.signing..' not in done.stdout + done.stderr, said(done))
+
+
 def second_name(team):
     team.does('ann', 'team', 'add', '--policy', policy('encryption'), 'second', *team.quorum())
     done = create(team, 'late', 'orders', 'aes256_gcm', 'encryption', '--descriptor=again.key')
@@ -193,7 +208,7 @@ def maintained(team):
 def test():
     team = Reference()
     racing(team)
-    long = library, maintained, administrators, separation, second_name, faulty_application, namesakes
+    long = library, shown_names, maintained, administrators, separation, second_name, faulty_application, namesakes
     for part in long if '--long' in sys.argv else (refusals,):
         part(team)
 

@@ -93,6 +93,10 @@ static void put_heading(struct pl_wr *w, struct pl_span right)
 {
     const struct pl_span members = pl_json_member(right, "members");
     put_member(w, right, "who", w->n ? "\n    " : "    ");
+    if (pl_span_is(pl_json_member(right, "builds"), "[]"))
+        pl_wr_str(w, " (no build)");
+    else
+        put_member(w, right, "builds", ", with the builds ");
     if (pl_span_is(members, "[]"))
         pl_wr_str(w, " (nobody in the roster)");
     else if (!pl_text_from(pl_json_member(right, "who"), "'s member ").n)

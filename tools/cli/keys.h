@@ -3,6 +3,7 @@
 #ifndef PL_TOOLS_CLI_KEYS_H
 #define PL_TOOLS_CLI_KEYS_H
 
+#include "pleiad/team.h"
 #include "tools/job.h"
 
 /* Whether the command line has the form for several keys: it gives several, a pattern, or a folder
@@ -37,5 +38,8 @@ int tool_is_request_file(const struct dirent *file);
 
 /* In a folder of requests: the one for a roster that goes with them. */
 #define TOOL_ROSTER_REQUEST "templates.json"
+
+/* A stored name as people see it, until the end of the enclosing block. */
+#define TOOL_KEY_SHOWN(stored) pl_team_key_name((char[PL_HSM_NAME_MAX + 1]){0}, stored)
 
 #endif

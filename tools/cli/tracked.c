@@ -70,14 +70,19 @@ pl_err tool_tracked_store(char out[static PATH_MAX], const struct tool *t,
                          PL_FILE_REPLACE);
 }
 
-pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct tool *t, const char *name)
+pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t, unsigned deadline_ms)
 {
     struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
-    struct pl_health *h PL_CLEANUP(free_health) = NULL;
-    PL_REQUIRE(tool_takes_tracked(t), NAME_UNKNOWN);
     PL_TRY(pl_hsm_open(
         &hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1)));
-    PL_TRY(pl_inventory_of_keys(&h, hsm, 0));
+    return pl_inventory_of_keys(out, hsm, deadline_ms);
+}
+
+pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct tool *t, const char *name)
+{
+    struct pl_health *h PL_CLEANUP(free_health) = NULL;
+    PL_REQUIRE(tool_takes_tracked(t), NAME_UNKNOWN);
+    PL_TRY(tool_tracked_inventory(&h, t, 0));
     const struct pl_key_health *item = tool_tracked_find(t, h, name);
     PL_REQUIRE(item, NAME_UNKNOWN);
     return tool_tracked_store(out, t, item, item->former);

@@ -21,5 +21,8 @@ PL_CHECKED pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct too
                                      const char *name);
 /* key/name.c. Gives --descriptor this path, which must stay valid. */
 void tool_replace_descriptor(struct tool *t, const char *path);
+/* pl_inventory_of_keys() as the member whose folder this is. */
+PL_CHECKED pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t,
+                                         unsigned deadline_ms);
 
 #endif

@@ -1,5 +1,6 @@
 /* pleiad constellation recover --backup, and pleiad constellation confirm. */
 #include "pleiad/restore.h"
+#include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
 #include "platform/platform.h"
 #include "tools/constellation/constellation.h"
@@ -109,9 +110,9 @@ static void on_key(void *arg, const char *key, const char *text, pl_err e)
 {
     struct confirmation *c = arg;
     if (e)
-        tool_fail_with(c->t, key, e, "%s", text);
+        tool_fail_with(c->t, TOOL_KEY_SHOWN(key), e, "%s", text);
     else
-        tool_note(c->t, "%s %s", key, text);
+        tool_note(c->t, "%s %s", TOOL_KEY_SHOWN(key), text);
 }
 
 static int propose(struct confirmation *c)

@@ -1,4 +1,5 @@
 #include "tools/key_rows.h"
+#include "tools/cli/tracked.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -6,6 +7,7 @@
 void tool_key_rows_free(struct tool_key_rows *r)
 {
     pl_health_free(r->health);
+    pl_health_free(r->tracked);
     free(r->row_of);
     free(r->sorted);
     free(r->row);
@@ -60,7 +62,7 @@ static size_t find(const struct tool_key_rows *r, const struct pl_holder_health 
 static void add_row(struct tool_key_rows *r, const struct pl_key_health *key)
 {
     struct tool_key_row *row = &r->row[r->rows++];
-    row->key = key;
+    *row = (struct tool_key_row){.key = key};
     for (size_t v = 0; v < key->holders; v++) {
         const size_t i = find(r, pl_health_holder(key, v));
         if (i == r->items)
@@ -94,6 +96,30 @@ pl_err tool_key_rows(struct tool_key_rows *r, const struct tool *t, const struct
             tool_note(t, "%s/keys/%s.key is skipped: %s", tool_home_name(t), key->name,
                       key->warning);
     }
+    return PL_OK;
+}
+
+pl_err tool_key_rows_add_tracked(struct tool_key_rows *r, const struct tool *t)
+{
+    const struct pl_key_health *key;
+    bool unnamed = false;
+    for (size_t i = 0; i < r->items; i++)
+        unnamed |= !r->row_of[i];
+    if (!unnamed || !tool_takes_tracked(t))
+        return PL_OK;
+    const pl_err e =
+        tool_tracked_inventory(&r->tracked, t, (unsigned)tool_number(t, "deadline", 0));
+    if (e != PL_OK) {
+        tool_note(t, "disks are shown without their names: %s", pl_error_text(e));
+        return PL_OK;
+    }
+    struct tool_key_row *more =
+        reallocarray(r->row, r->rows + pl_health_keys(r->tracked) + 1, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    r->row = more;
+    for (size_t i = 0; (key = pl_health_key(r->tracked, i)); i++)
+        if (key->outside && key->holders)
+            add_row(r, key);
     return PL_OK;
 }
 

@@ -1,5 +1,6 @@
 /* pleiad key replicate. */
 #include "pleiad/replicas.h"
+#include "tools/cli/keys.h"
 #include "tools/custody/custody.h"
 #include "tools/custody/each_change.h"
 #include "tools/use/use.h"
@@ -31,7 +32,7 @@ static pl_err print_json(const struct tool *t, const struct pl_hsm_key *key)
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "key");
-    pl_jw_text(&j, pl_hsm_key_name(key));
+    pl_jw_text(&j, TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
     pl_jw_key(&j, "vaults");
     tool_replicas_json(&j, key);
     pl_jw_close(&j, '}');
@@ -67,7 +68,7 @@ int tool_key_replicate(struct tool *t)
         e = print_json(t, u.key);
         return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
     }
-    tool_put(stdout, pl_hsm_key_name(u.key));
+    tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u.key)));
     fputs(" is in ", stdout);
     tool_put_replicas(u.key);
     putchar('\n');

@@ -1,4 +1,5 @@
 /* pleiad sign, verify, wrap, unwrap, mac, mac-verify, derive and agree. */
+#include "tools/cli/keys.h"
 #include "tools/console/send.h"
 #include "tools/use/use.h"
 
@@ -36,7 +37,7 @@ static int check(struct tool *t, enum pl_hsm_op op, const char *what)
     if (t->json)
         return tool_use_print(t, &u, "valid", TOOL_OUT_NOTHING);
     printf("valid %s by ", what);
-    tool_put(stdout, pl_hsm_key_name(u.key));
+    tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u.key)));
     printf(", version %u\n", (unsigned)pl_hsm_result_version(u.result));
     return TOOL_DONE;
 }

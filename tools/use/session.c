@@ -1,6 +1,7 @@
 /* Opening the constellation and the key, and printing results. */
 #include "platform/platform.h"
 #include "pleiad/restore.h"
+#include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
 #include "tools/use/use.h"
 
@@ -99,7 +100,7 @@ static void write_json(struct pl_wr *w, const struct tool_use *u, const char *fi
     struct pl_jw j = pl_jw(w);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "key");
-    pl_jw_text(&j, pl_hsm_key_name(u->key));
+    pl_jw_text(&j, TOOL_KEY_SHOWN(pl_hsm_key_name(u->key)));
     if (field)
         pl_jw_key(&j, field);
     if (how == TOOL_OUT_TEXT)
@@ -162,7 +163,8 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
                               descriptor ? descriptor : pl_hsm_key_name(key)));
     pl_hex(vault, PL_ARR(info.vault[0].place.vault_id));
     if (!t->json) {
-        printf("created the %s key %s ", pl_hsm_key_type(key), pl_hsm_key_name(key));
+        printf("created the %s key %s ", pl_hsm_key_type(key),
+               TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
         if (pl_hsm_key_threshold(key))
             printf("as a %u-of-%u threshold key ", info.k, info.n);
         fputs("in ", stdout);
@@ -178,7 +180,7 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
     pl_jw_key(&j, "handle");
     pl_jw_b64u(&j, PL_ARR(info.vault[0].handle));
     pl_jw_key(&j, "name");
-    pl_jw_text(&j, pl_hsm_key_name(key));
+    pl_jw_text(&j, TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
     if (pl_hsm_key_threshold(key)) {
         pl_jw_key(&j, "threshold");
         pl_jw_u64(&j, info.k);
@@ -215,5 +217,5 @@ int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
     const pl_err e = print_created(t, key, descriptor);
     print_custody(t, key, spec);
     tool_advise_tracking(t, descriptor);
-    return e == PL_OK ? TOOL_DONE : tool_fail(t, pl_hsm_key_name(key), e);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, TOOL_KEY_SHOWN(pl_hsm_key_name(key)), e);
 }
