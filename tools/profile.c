@@ -318,18 +318,18 @@ static void put_names(struct pl_wr *w, const struct pl_policy *policy, const cha
     }
 }
 
-/* It is no error, since the command may be repeated. */
-static void note_if_unknown(const struct tool *t, const struct tool_profiles *p)
+/* Returns whether it is unknown. */
+static bool note_if_unknown(const struct tool *t, const struct tool_profiles *p)
 {
     struct pl_wr names PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     const struct pl_policy *policy = NULL;
     for (size_t i = 0; i < p->s.vaults; i++) {
         if (p->s.at[i].was && pl_policy_has_profile(p->s.at[i].was, t->args[0]))
-            return;
+            return false;
         policy = policy ? policy : p->s.at[i].was;
     }
     if (!policy)
-        return;
+        return false;
     put_names(&names, policy, "profiles");
     put_names(&names, policy, "vault_profiles");
     const struct pl_span has = names.n ? pl_wr_span(&names) : PL_LIT("none");
@@ -337,6 +337,7 @@ static void note_if_unknown(const struct tool *t, const struct tool_profiles *p)
               "the key has no profile `%s` at any vault that answered, so nothing is retired; "
               "it has %.*s",
               t->args[0], (int)has.n, (const char *)has.p);
+    return true;
 }
 
 static int retire(struct tool *t)
@@ -346,8 +347,11 @@ static int retire(struct tool *t)
         is_for_many(t) ? tool_profile_retire_all(t) : plan(t, &p, pl_admin_plan_retire, t->args[0]);
     if (code >= 0)
         return code;
-    note_if_unknown(t, p);
-    return apply(t, p, false);
+    const bool unknown = note_if_unknown(t, p);
+    const int applied = apply(t, p, false); /* it also reaches the key's other generations */
+    const int mistyped =
+        unknown && applied == TOOL_DONE ? tool_profile_check_retired(t, p->s.admin) : -1;
+    return mistyped < 0 ? applied : mistyped;
 }
 
 /* ---- list, review ---- */

@@ -34,5 +34,7 @@ int tool_profile_review_all(struct tool *t);
 int tool_profile_promote_all(struct tool *t);
 int tool_profile_revoke_all(struct tool *t);
 int tool_profile_retire_all(struct tool *t);
+/* For a retirement that finds no such profile: fails unless it is a repetition. */
+int tool_profile_check_retired(const struct tool *t, struct pl_admin *admin);
 
 #endif

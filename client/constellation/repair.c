@@ -474,14 +474,16 @@ static void repair_tracked(struct repair *r, struct pl_health_entry *e)
     report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
-static void freeze_replaced(struct repair *r, struct pl_health_entry *e)
+static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
 {
     struct job j = {.repair = r, .event.key = e->key.name, .item = e};
     const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
     if (result == PL_OK)
         report(&j, PL_REPAIR_ACTION, "freeze", NULL,
-               "freeze the shares from before a reshare; after the next backup, `pleiad key delete "
-               "--key '*@*' --out FOLDER` requests their deletion",
+               !e->replaced ? "finish a freeze that has missed a vault"
+                            : "freeze the shares from before a reshare; after the next backup, "
+                              "`pleiad key delete "
+                              "--key '*@*' --out FOLDER` requests their deletion",
                NULL);
     else
         report_failure(&j, "", result);
@@ -495,8 +497,8 @@ static size_t repair_all_tracked(struct repair *r)
     size_t n = 0;
     for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
         struct pl_health_entry *e = r->inventory->entry[i];
-        if (e->replaced && pl_tally(e).active && r->is_admin)
-            freeze_replaced(r, e);
+        if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
+            freeze_tracked(r, e);
         else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
             repair_tracked(r, e);
         else

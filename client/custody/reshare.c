@@ -384,7 +384,8 @@ static pl_err check_entitled(struct pl_reshare *r)
     return refuse(
         r, PL_FAIL(TEAM_CONSENT), "the key's policy is not the one that the team approved",
         pl_roster_has_annex(pl_anchor_roster(r->o.anchor))
-            ? "no vault vouches for it; check that `pleiad team show` lists the application"
+            ? "no vault vouches for it; use a build that is not retired from any of the "
+              "application's keys, and check that `pleiad team show` lists the application"
             : "an administrator runs `pleiad team upgrade`, after which that is no obstacle");
 }
 

@@ -200,8 +200,8 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
     const struct pl_copy_health *c = find_failing(e);
     if (e->key.outside && frozen_by(e, "request") && pl_tally(e).active)
         say(p, "",
-            "a freeze or unfreeze has missed a vault; repeat that command, since no repair "
-            "finishes it");
+            "a freeze or unfreeze has missed a vault; repeat that command, since a repair "
+            "cannot tell which was meant");
     else if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
@@ -254,6 +254,8 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (e->undone)
         say(p, "", "%s", e->undone);
+    else if (pl_entry_missed_freeze(e) && e->key.maker)
+        say(p, REPAIR, "a freeze has missed a vault");
     else if (e->survivor_ahead && !pl_tally(e).suspended)
         say_survivor_ahead(p, e);
     else if (e->key.repairable || e->unfinished || e->lacks_copy)

@@ -1,6 +1,6 @@
 /* What a team's quorum does not protect, as far as an inventory can see it. A team may have chosen
  * each of these, so they are warnings, which do not change the status. */
-#include "client/inventory/health.h"
+#include "client/inventory/builds.h"
 #include "client/vault_list/team.h"
 
 #include <string.h>
@@ -69,26 +69,12 @@ static void warn_of_old_material(struct pl_health *h, pl_health_warning *warn, v
                             when));
 }
 
-static void warn_of_templates(struct pl_health *h, const struct pl_roster *roster,
-                              pl_health_warning *warn, void *arg)
-{
-    for (size_t i = 0; i < roster->m.policies.n; i++)
-        if (h->retired_build[i])
-            warn(arg, roster->m.policies.v[i].name,
-                 pl_health_text(
-                     h,
-                     "its template admits the retired build %s, which can still get new "
-                     "keys; approve the template that `pleiad profile retire` drafted "
-                     "with `pleiad team add --policy FILE NAME`, and then retire the build again",
-                     h->retired_build[i]));
-}
-
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     if (!roster || !roster->m.vaults.n)
         return;
-    warn_of_templates(h, roster, warn, arg);
+    pl_builds_warn(h, warn, arg);
     if (roster->m.quorum == 1)
         warn(arg, NULL,
              "the quorum is 1, so one administrator can change any key's policy; raise it with "

@@ -197,7 +197,7 @@ struct pl_health {
 
     /* Only in an inventory. */
     struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
-    const char *retired_build[64]; /* that each policy of the roster admits; NULL: none is known */
+    struct pl_build_memo *memos;      /* builds.c */
     struct pl_records_health records;
     struct {
         struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
@@ -325,6 +325,8 @@ struct pl_tally {
     bool affected;      /* as in struct pl_judgement */
 };
 struct pl_tally pl_tally(const struct pl_health_entry *e);
+/* Whether it is tracked, and most of its copies but not all were frozen on request. */
+bool pl_entry_missed_freeze(const struct pl_health_entry *e);
 bool pl_is_worse(struct pl_judgement a, struct pl_judgement b);
 
 /* ---- advice.c, summary.c, tracked.c ---------------------------------------------------------- */

@@ -110,3 +110,11 @@ struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct p
     }
     return all;
 }
+
+/* A tracked item has no wanted state. If fewer copies are frozen, an unfreeze may have missed them.
+ */
+bool pl_entry_missed_freeze(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return e->label && t.active && t.suspended > t.active;
+}

@@ -55,6 +55,13 @@ static struct pl_origin origin_of(const struct pl_health *h, const struct pl_hea
     return known ? o : (struct pl_origin){0};
 }
 
+/* Whether more than a label says that they are one secret. Any administrator can change a label. */
+static bool is_linked(const struct pl_health_entry *later, const struct pl_health_entry *e)
+{
+    return e->key.item_class == PL_ITEM_DISK || (pl_entry_origin(later) && pl_entry_origin(e)) ||
+           same_id(later->history.replaces, e->lineage.id);
+}
+
 /* An administrator can write any record, but cannot create shares in an application's name. */
 static bool is_of_same_application(const struct pl_health *h, const struct pl_health_entry *later,
                                    const struct pl_health_entry *e)
@@ -66,6 +73,8 @@ static bool is_of_same_application(const struct pl_health *h, const struct pl_he
     const struct pl_origin own = origin_of(h, e);
     if (!*own.approved_policy)
         return own.described;
+    if (t.active && !is_linked(later, e))
+        return false;
     const struct pl_origin other = origin_of(h, later);
     return strcmp(own.approved_policy, other.approved_policy) == 0 &&
            other.generation == later->lineage.generation;

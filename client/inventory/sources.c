@@ -1,9 +1,9 @@
 /* Reading descriptors from the team's records and from the folder. Whatever is damaged becomes an
  * item of unknown health. It then explains no copy, so its copies count as unaccounted. */
 #include "client/inventory/sources.h"
+#include "client/inventory/builds.h"
 #include "client/records/pins.h"
 #include "client/records/bundle.h"
-#include "client/records/template.h"
 #include "client/vault_list/team.h"
 
 #include <search.h>
@@ -289,25 +289,6 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     return PL_OK;
 }
 
-/* Returns whether the record is the memo of a template. */
-static bool take_template(struct pl_health *h, const struct pl_value *v)
-{
-    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
-    struct pl_template_memo memo;
-    char name[PL_HSM_NAME_MAX + 1];
-    if (!pl_template_memo_parse(&memo, v->payload))
-        return false;
-    for (size_t i = 0; i < roster->policies.n; i++) {
-        PL_ASSERT(i < sizeof(h->retired_build) / sizeof(*h->retired_build));
-        pl_template_memo_name(name, roster->policies.v[i].sha256);
-        if (strcmp(name, v->name) == 0)
-            h->retired_build[i] = memo.retired.n ? pl_health_text(h, "%.*s", (int)memo.retired.n,
-                                                                  (const char *)memo.retired.p)
-                                                 : NULL;
-    }
-    return true;
-}
-
 pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
 {
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
@@ -320,7 +301,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     named->recorded = NULL;
     named->path = NULL;
     named->removed = v->removed;
-    if (v->removed || take_template(s->report, v))
+    if (pl_builds_take(s->report, v) || v->removed)
         return PL_OK;
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
         return take_path(s, named, v);

@@ -1,10 +1,13 @@
 /* The template of the application that created a key: what a promotion or retirement would make of
  * it, and whether it still admits a retired build. */
+#include "client/inventory/builds.h"
 #include "client/inventory/origin.h"
 #include "client/lifecycle/lifecycle.h"
+#include "client/records/retirement.h"
 #include "client/records/template.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
+#include "vault/retired.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +18,7 @@ struct approved {
     struct pl_cell cell;
     const struct pl_update_seat *seat; /* a vault for which a change is planned */
     const char *name;                  /* NULL: the key has no template */
+    const uint8_t *digest;             /* of the template */
     struct pl_template_memo memo;
     struct pl_policy *policy, *next; /* NULL: the text is not known */
 };
@@ -48,8 +52,11 @@ static pl_err read_memo(struct approved *t, const uint8_t digest[static 32])
     return PL_OK;
 }
 
-static pl_err load(struct approved *t, const uint8_t digest[static 32])
+static pl_err load(struct approved *t)
 {
+    const uint8_t *digest = t->digest;
+    if (!digest)
+        return PL_OK;
     PL_TRY(read_memo(t, digest));
     if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest))
         t->memo.policy = pl_policy_text(t->seat->was);
@@ -71,21 +78,26 @@ static pl_err find(struct approved *t, struct pl_admin *a)
     struct pl_origin origin;
     for (size_t i = 0; i < a->update.vaults; i++)
         t->seat = is_changing(&a->update.at[i]) ? &a->update.at[i] : t->seat;
-    if (!t->seat || !pl_policy_group(t->seat->was, PL_GROUP_APPS) || !pl_roster_has_annex(roster) ||
-        !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
+    if (!t->seat ||
+        (!pl_policy_group(t->seat->was, PL_GROUP_APPS) && a->update.op != PL_OP_RETIRE) ||
+        !pl_roster_has_annex(roster) || !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
         return PL_OK;
     PL_TRY(a->hsm ? PL_OK : pl_hsm_borrow(&t->borrowed, a->app, a->key.anchor, NULL, 0));
     struct pl_hsm *hsm = a->hsm ? a->hsm : t->borrowed;
     PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
     PL_TRY(pl_origin_of(&origin, hsm, &d));
     PL_TRY(pl_register_open(&t->reg, hsm, 0));
+    if (!pl_policy_group(t->seat->was, PL_GROUP_APPS))
+        return PL_OK;
+    PL_REQUIRE(origin.described || origin.refused, RECOVER_FEW);
     for (size_t i = 0; i < roster->m.policies.n; i++) {
         const uint8_t *digest = roster->m.policies.v[i].sha256;
         if (origin.before_annex ? !has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest)
                                 : strcmp(roster->m.policies.v[i].name, origin.approved_policy) != 0)
             continue;
         t->name = roster->m.policies.v[i].name;
-        return load(t, digest);
+        t->digest = digest;
+        break;
     }
     return PL_OK;
 }
@@ -133,10 +145,51 @@ static bool is_retired(const struct approved *t, size_t build)
     return strstr(list, name) != NULL;
 }
 
+static pl_err set_retired(const struct approved *t, struct pl_span build,
+                          const uint8_t profile[static 32], bool retired)
+{
+    struct pl_retirement r;
+    (void)snprintf(r.application, sizeof(r.application), "%s",
+                   t->name ? t->name : PL_UNNAMED_APPLICATION);
+    (void)snprintf(r.build, sizeof(r.build), "%.*s", (int)build.n, (const char *)build.p);
+    memcpy(r.profile, profile, sizeof(r.profile));
+    return pl_retirement_set(&t->reg, &r, retired);
+}
+
+/* For each build that `with` admits and `without` does not. */
+static pl_err set_each_retired(const struct approved *t, const struct pl_policy *with,
+                               const struct pl_policy *without, bool retired)
+{
+    for (size_t i = 0; i < pl_policy_profiles(with); i++)
+        if (!admits(without, profile_of(with, i)))
+            PL_TRY(set_retired(t, pl_span_str(pl_policy_profile_name(with, i)),
+                               pl_policy_profile_sha256(with, i), retired));
+    return PL_OK;
+}
+
+/* A vault profile's memo has the digest of its name, and so bars nobody. It only tells a repeated
+ * retirement from a mistyped one. */
+static pl_err record_retirements(const struct approved *t, const struct pl_update *u)
+{
+    char name[PL_POLICY_NAME + 1];
+    uint8_t digest[PL_SHA256_BYTES];
+    struct pl_json j;
+    if (u->op != PL_OP_RETIRE || differing_build(t->seat->was, t->seat->was, t->seat->next)) {
+        PL_TRY(set_each_retired(t, t->seat->was, t->seat->next, true));
+        return set_each_retired(t, t->seat->next, t->seat->was, false);
+    }
+    pl_json_init(&j, pl_json_member(u->document, "profile"));
+    PL_REQUIRE(pl_json_str(&j, name, sizeof(name), 1, NULL), POLICY_NAME);
+    PL_TRY(pl_sha256_one(t->reg.crypto, digest, pl_span_str(name)));
+    return set_retired(t, pl_span_str(name), digest, true);
+}
+
 pl_err pl_admin_note_template(struct pl_admin *a)
 {
     struct approved t PL_CLEANUP(approved_free) = {0};
     PL_TRY(find(&t, a));
+    PL_TRY(t.reg.by.admin ? record_retirements(&t, &a->update) : PL_OK);
+    PL_TRY(load(&t));
     if (!t.policy)
         return PL_OK;
     char names[PL_TRACKED_LABEL_MAX];
@@ -195,6 +248,7 @@ static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct
     struct approved t PL_CLEANUP(approved_free) = {0};
     uint8_t digest[32];
     PL_TRY(find(&t, a));
+    PL_TRY(load(&t));
     if (!t.name || !lacks_change(t.policy ? t.policy : t.seat->was, t.seat))
         return PL_OK;
     const struct pl_span text = pl_policy_text(changed(&t, a));
@@ -213,4 +267,23 @@ pl_err pl_admin_next_template(struct pl_admin *admin, char out_name[32], struct 
     pl_hsm_enter();
     PL_REQUIRE(!admin->hsm || !pl_engine_is_current(admin->hsm->engine), CALL_BLOCKING);
     return draft(out, out_name, admin);
+}
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+
+pl_err pl_admin_check_retired(struct pl_admin *admin, const char *name)
+{
+    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_anchor *anchor = admin->key.anchor;
+    const struct pl_roster_member *caller = pl_anchor_member(anchor, admin->app);
+    struct pl_place place[PL_VAULTS_MAX];
+    pl_hsm_enter();
+    if (!pl_roster_has_annex(pl_anchor_roster(anchor)) || !caller || !caller->admin_bit)
+        return PL_OK;
+    if (!admin->hsm)
+        PL_TRY(pl_hsm_borrow(&hsm, admin->app, anchor, place, pl_anchor_places(anchor, place)));
+    PL_TRY(pl_inventory_of_keys(&h, hsm ? hsm : admin->hsm, 0));
+    PL_REQUIRE(pl_builds_knows_retired(h, name), POLICY_NAME);
+    return PL_OK;
 }

@@ -401,6 +401,9 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
+    /* A retirement is recorded first, because its repetition no longer finds the profile. */
+    const bool retires = admin->update.op == PL_OP_RETIRE;
+    bool noted = retires && pl_admin_note_template(admin) == PL_OK;
     PL_TRY(pl_admin_enter(admin));
     pl_err e = pl_admin_check_members(admin);
     e = e == PL_OK ? apply_leased(admin, &o) : e;
@@ -410,11 +413,17 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     }
     admin->apply = NULL;
     PL_TRY(pl_admin_leave(admin, e));
-    if (pl_admin_note_template(admin) != PL_OK) /* only a warning of the status depends on it */
+    noted = noted || pl_admin_note_template(admin) == PL_OK;
+    if (!noted)
         pl_hsm_enter();
     if (admin->update.op != PL_OP_UPDATE_POLICY && admin->update.op != PL_OP_RETIRE)
         return PL_OK;
     e = pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path, admin->widens);
+    if (e == PL_OK && retires && !noted)
+        e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                           "the build has lost this key, but its retirement may not be recorded, "
+                           "so it may still write the application's records; follow `pleiad "
+                           "status`, and then retire it from another key");
     if (e != PL_OK && !admin->hsm)
         pl_app_say(admin->app, pl_hsm_detail(), "");
     return e;

@@ -4,4 +4,4 @@ client_sources += files('kv_entry.c', 'kv_needs.c', 'register.c', 'register_inhe
   'lineage.c', 'losses.c', 'parallel.c', 'pins.c', 'refuted.c', 'transit.c', 'wanted.c')
 client_sources += files('guarded.c', 'guarded_edit.c', 'guarded_poll.c', 'guarded_upkeep.c', 'guarded_value.c')
 client_sources += files('application.c', 'application_trust.c')
-client_sources += files('template.c', 'tracked.c')
+client_sources += files('retirement.c', 'template.c', 'tracked.c')

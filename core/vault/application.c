@@ -24,7 +24,8 @@ static pl_err find_template(const char **out_name, uint8_t out_digest[static 32]
     return PL_OK;
 }
 
-pl_err pl_application_check_writer(struct pl_register_call *call, const struct pl_env *env,
+pl_err pl_application_check_writer(struct pl_retirements *out_barring,
+                                   struct pl_register_call *call, const struct pl_env *env,
                                    const struct pl_roster *roster)
 {
     struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
@@ -45,6 +46,7 @@ pl_err pl_application_check_writer(struct pl_register_call *call, const struct p
     if (call->m.has_voucher) {
         PL_TRY(pl_policy_voucher_check(&vouched, env, roster, p, &facts, call->m.voucher));
         name = vouched.application;
+        pl_retirements_for(out_barring, name, p, facts.profile_is);
     }
     PL_REQUIRE(name && is_user(p, &facts), TEAM_CONSENT);
     call->application = name;

@@ -4,14 +4,16 @@
 #ifndef PL_VAULT_APPLICATION_H
 #define PL_VAULT_APPLICATION_H
 
-#include "vault/register.h"
+#include "vault/retired.h"
 
 struct pl_env;
 struct pl_turn;
 
 /* For a plain record request with a policy: sets call->application, which borrows from the roster.
- * It needs no mutex. TEAM_CONSENT. */
-PL_CHECKED pl_err pl_application_check_writer(struct pl_register_call *call,
+ * It needs no mutex. Refuse the request if the vault has any of *out_barring, which starts zeroed.
+ * TEAM_CONSENT. */
+PL_CHECKED pl_err pl_application_check_writer(struct pl_retirements *out_barring,
+                                              struct pl_register_call *call,
                                               const struct pl_env *env,
                                               const struct pl_roster *roster);
 /* For a new key: the name of the template under which the caller may create it, and that

@@ -5,6 +5,7 @@
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 #include "vault/unlock.h"
+#include "vault/policy_voucher.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -529,5 +530,6 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         PL_REQUIRE(catch_up(t, pl_vault_find_called(v, &t->call)), TURN_AGAIN);
     if (pl_rebuild_tells_absence(t) && !pl_vault_find(v, t->call.handle))
         return pl_commit_absence(t, log, out_wait);
+    t->call.voucher = t->call.voucher && !pl_policy_voucher_is_barred(v, t);
     return commit_key(v, t, log, out_wait);
 }

@@ -1,7 +1,7 @@
 #include "vault/policy_voucher.h"
 #include "policy/change.h"
 #include "vault/internal.h"
-#include "vault/register.h"
+#include "vault/retired.h"
 #include "vault/signer.h"
 
 #include <string.h>
@@ -53,6 +53,17 @@ pl_err pl_policy_voucher_write(struct pl_wr *out, const struct pl_env *env,
     PL_TRY(signed_text(&text, env->crypto, policy, &m));
     PL_TRY(pl_priv_sign(env->crypto, m.signature, key, pl_wr_span(&text)));
     return pl_api_write_policy_voucher(out, &m);
+}
+
+bool pl_policy_voucher_is_barred(const struct pl_vault *v, const struct pl_turn *t)
+{
+    char name[sizeof(t->record->birth.provenance.policy) + 1] = "";
+    struct pl_retirements barring;
+    if (!t->record || !t->facts.profile_is)
+        return true;
+    memcpy(name, t->record->birth.provenance.policy, sizeof(name) - 1);
+    pl_retirements_for(&barring, name, t->policy->policy, t->facts.profile_is);
+    return pl_vault_has_retirement(v, &barring);
 }
 
 /* A frozen share may be a former one, whose policy still admits a retired build. */

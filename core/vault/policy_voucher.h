@@ -9,9 +9,6 @@
 #include "policy/roster.h"
 #include "vault/vault.h"
 
-/* Stands for the application of a share that the quorum created, or that predates the annex. */
-#define PL_UNNAMED_APPLICATION "pleiad.unnamed"
-
 struct pl_turn;
 
 struct pl_vouched {
@@ -19,6 +16,8 @@ struct pl_vouched {
     uint64_t generation;     /* of the share */
 };
 
+/* Under the mutex. Whether the caller is a retired build (retired.h), or no build of the key. */
+bool pl_policy_voucher_is_barred(const struct pl_vault *v, const struct pl_turn *t);
 /* Appends a voucher for the turn's key, or nothing if the caller gets none. */
 PL_CHECKED pl_err pl_policy_voucher_offer(struct pl_wr *out, const struct pl_turn *t,
                                           const struct pl_env *env);

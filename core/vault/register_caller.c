@@ -1,6 +1,6 @@
 /* Shared with the client, which must know how a vault will judge it. */
 #include "policy/roster.h"
-#include "vault/register.h"
+#include "vault/retired.h"
 
 #include <string.h>
 
@@ -78,4 +78,18 @@ pl_err pl_register_act_as(struct pl_register_caller *by, struct pl_crypto *c,
     by->admin = by->maintainer = false;
     memset(by->person, 0, sizeof(by->person));
     return pl_application_maker(by->maker, c, pl_span_str(application));
+}
+
+/* The quorum chooses the names, and a collision could only refuse a voucher, so FNV-1a suffices. */
+void pl_retirement_maker(uint8_t out[static PL_RECORD_MAKER], const char *application,
+                         const uint8_t profile_sha256[static 32])
+{
+    static const uint8_t tag[] = {0, 'o', 'l', 'd'};
+    struct pl_wr w = pl_wr_fixed(out, PL_RECORD_MAKER);
+    uint32_t hash = 0x811c9dc5;
+    for (const char *c = application; *c; c++)
+        hash = (uint32_t)((hash ^ (uint8_t)*c) * UINT64_C(0x01000193));
+    pl_wr_bytes(&w, PL_ARR(tag));
+    pl_wr_bytes(&w, pl_span(profile_sha256, PL_RETIRED_BUILD - sizeof(tag)));
+    pl_wr_be32(&w, hash);
 }

@@ -92,6 +92,20 @@ static pl_err sign_promise(struct request *q)
     return pl_promise_sign(&q->promise, &q->shown, env->crypto, key, &q->call.m, m);
 }
 
+static pl_err check_application(struct worker *w, struct pl_register_call *call,
+                                const struct pl_roster *roster)
+{
+    struct pl_retirements barring = {0};
+    PL_TRY(pl_application_check_writer(&barring, call, &w->env, roster));
+    if (!barring.n)
+        return PL_OK;
+    pthread_mutex_lock(&w->vd->mutex);
+    const bool retired = pl_vault_has_retirement(w->vd->vault, &barring);
+    pthread_mutex_unlock(&w->vd->mutex);
+    PL_REQUIRE(!retired, TEAM_CONSENT);
+    return PL_OK;
+}
+
 /* Checks the policy or the promises without the mutex. The request names its roster, so it is
  * refused later if that has changed meanwhile. */
 static pl_err check_rights(struct request *q)
@@ -107,7 +121,7 @@ static pl_err check_rights(struct request *q)
     PL_REQUIRE(memcmp(call->m.roster, q->roster->sha256, 32) == 0, RECORD_ROSTER);
     w->env.now = call->now;
     if (!call->m.has_id)
-        return pl_application_check_writer(call, &w->env, q->roster);
+        return check_application(w, call, q->roster);
     for (size_t i = 0; i < q->roster->m.vaults.n; i++)
         memcpy(q->vault_id[i], q->roster->m.vaults.v[i].vault_id, sizeof(*q->vault_id));
     call->voters = (struct pl_voters){q->roster->m.vaults.n, (const uint8_t(*)[32])q->vault_id};

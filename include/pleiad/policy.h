@@ -91,6 +91,10 @@ PL_API_CHECKED pl_err pl_admin_plan_drop(struct pl_admin *admin, const char *nam
 /* Plans to remove a promoted profile, which ends the access of that build, or else the vault
  * profile of that name. */
 PL_API_CHECKED pl_err pl_admin_plan_retire(struct pl_admin *admin, const char *name);
+/* Tells a repeated retirement from a mistyped one: POLICY_NAME if the team has no record of
+ * retiring this profile. It succeeds for anybody but an upgraded team's administrator. Blocks.
+ * RECORD_*. */
+PL_API_CHECKED pl_err pl_admin_check_retired(struct pl_admin *admin, const char *name);
 /* For a planned or applied promotion or retirement: if a team's application created the key, and
  * its template lacks that change, gives the application's name and the changed template for
  * pl_team_change(). Otherwise *out is NULL. Blocks. RECORD_*. */

@@ -3,6 +3,7 @@
  */
 #include "fuzz.h"
 
+#include "client/records/retirement.h"
 #include "client/records/template.h"
 #include "client/records/sync_internal.h"
 
@@ -29,7 +30,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
     struct pl_tracked tracked;
     struct pl_template_memo memo;
+    struct pl_retirement retirement;
     /* The loop must see no files in a memo. */
+    if (pl_retirement_parse(&retirement, pl_span(data, size)))
+        FUZZ_CHECK(b.n == 0 && pl_utf8_ok(pl_span_str(retirement.build)));
     if (pl_template_memo_parse(&memo, pl_span(data, size)))
         FUZZ_CHECK(b.n == 0 && pl_utf8_ok(memo.retired));
     if (pl_tracked_parse(&tracked, pl_span(data, size)))

@@ -5,6 +5,7 @@ usage: generations.py PART... | PLEIAD    PLEIAD is the command of release 0.2.0
 """
 import glob
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -30,14 +31,20 @@ class Team(Reference):
     def by_quorum(self, *command):
         return self.at('ann', *command, *self.approval('ann', *command))
 
-    def promote(self, keys):
-        write('v2.profile', self.does('ann', 'sim', 'measure', '--as', V2, '--measured', ANCHOR, '--', PLEIAD))
-        self.does('ann', 'profile', 'stage', '--key', keys, '--app', APP, '--name', V2, 'v2.profile')
-        self.does('ann', 'profile', 'review', '--key', keys, '--out', 'review', V2)
-        return self.by_quorum('profile', 'promote', '--key', keys, '--reviewed', 'review', V2)
+    def review(self, keys, build=V2):
+        write('next.profile', self.does('ann', 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD))
+        self.does('ann', 'profile', 'stage', '--key', keys, '--app', APP, '--name', build, 'next.profile')
+        self.does('ann', 'profile', 'review', '--key', keys, '--out', 'review', build)
+
+    def promote(self, keys, build=V2):
+        self.review(keys, build)
+        return self.by_quorum('profile', 'promote', '--key', keys, '--reviewed', 'review', build)
 
     def advises(self, text):
         return any(text in piece['text'] for piece in self.status()['advice'])
+
+    def advice_on(self, name):
+        return ' '.join(piece['text'] for piece in self.status()['advice'] if piece['text'].startswith(name))
 
     def command(self, program, *args):
         return [PLEIAD, 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', APP, '--measured', ANCHOR,
@@ -54,6 +61,7 @@ def succeeds(what, done, *more):
 
 def restrictions(team):
     team.format('a')
+    ok('the list of keys names a disk', 'disk/a-' in team.does('ann', 'key', 'list'))
     succeeds('a build is promoted for a disk that nobody has tracked', team.promote('disk/a'))
     succeeds('it reshares, although the template does not admit it', team.at(V2, 'luks', 'reshare', 'a.img'))
     retire = 'profile', 'retire', 'billing-v1', '--key'
@@ -121,10 +129,65 @@ def late(team):
     team.promote('disk/late1')
     team.format('late2')
     again = team.at('ann', 'profile', 'promote', '--key', 'disk/late*', '--reviewed', 'review', V2)
-    ok('a promotion names a disk that is newer than its review', 'warning: disk/late2-' in again.stderr, said(again))
+    fails('a promotion names a disk that is newer than its review', again, 'disk/late2-')
     for name, is_last in ('late1', False), ('late2', True):
         done = team.at('ann', 'profile', 'retire', '--key', f'disk/{name}*', '--yes', 'billing-v1')
         succeeds(f'a retirement warns only of a last build: {name}', done, ('last build' in said(done)) == is_last)
+
+
+def during_upgrade(team):
+    def create(name, template):
+        team.does(APP, 'key', 'create', '--type=ed25519', '--name', name, '--grant', template)
+
+    def signs(build, name):
+        return team.at(build, 'sign', '--key', name).returncode == 0
+
+    keys = '--key', 'signing/*'
+    create('early', policy('signing'))
+    team.review('signing/*')
+    promote = 'profile', 'promote', *keys, '--reviewed', 'review', V2
+    signed = team.approval('ann', *promote)
+    create('missed', policy('signing'))
+    fails('a promotion fails for a key that was created meanwhile', team.at('ann', *promote, *signed), 'signing/missed')
+    ok('the other keys get the build', signs(V2, 'early') and not signs(V2, 'missed'))
+    ok('the status names that key', 'stage --key signing/missed' in team.advice_on('signing/missed:'))
+    succeeds('until it is promoted', team.promote('signing/missed'), not team.advises('cannot use it'))
+    ok('its access lists both builds', 'builds billing-v1, v2' in team.does('ann', 'key', 'access', *keys))
+
+    team.does('ann', 'profile', 'retire', *keys, '--yes', 'billing-v1')
+    create('kept', signed[1].removesuffix('.signed') + '/signing.template')
+    team.does('ann', 'team', 'add', '--policy', HOME + '/signing.template', 'signing', *team.quorum())
+    remedy = re.search('`pleiad (profile retire .*?)`', team.advice_on('signing/kept:'))
+    ok('the status names a key that has kept a retired build', remedy and signs(APP, 'kept'))
+    succeeds('and its remedy works', team.at('ben', *remedy[1].split()), not signs(APP, 'kept'), signs(V2, 'kept'),
+             not team.advises('build'))
+    for key in 'signing/*', 'signing/kept':
+        retire = 'profile', 'retire', '--yes', '--key', key
+        succeeds(f'a retirement from {key} can be repeated', team.at('cy', *retire, 'billing-v1'))
+        fails('a mistyped one fails', team.at('cy', *retire, 'billing-vl'), 'no record of retiring')
+
+
+def vouchers(team):
+    """Two disks keep a build that is retired from a third, as shares without a record would."""
+    for name in 'known', 'kept', 'begun':
+        team.format(name)
+        team.promote('disk/' + name)
+    succeeds('a build reshares with a voucher', team.at(APP, 'luks', 'reshare', 'kept.img'))
+    process = run_until(team, 'begun.img.token0.next.journal', 'luks', 'reshare', 'begun.img')
+    team.does('ann', 'profile', 'retire', '--key', 'disk/known', 'billing-v1')
+    if process:
+        os.killpg(process.pid, signal.SIGCONT)
+    ok('its retirement ends a voucher that it has' + ' # SKIP the reshare came first' * (not process),
+       not process or process.wait())
+    fails('and it gets no other', team.at(APP, 'luks', 'reshare', 'kept.img'), 'no vault vouches')
+    for number in [vault['number'] for vault in vaults().values()]:
+        team.does('ann', 'dev', 'up', '--replace', str(number))
+        team.at('ann', 'repair', '--all')
+        team.does(V2, 'luks', 'open', 'kept.img')  # the application learns the new address
+    fails('nor from the successors of all vaults', team.at(APP, 'luks', 'reshare', 'kept.img'), 'no vault vouches')
+    succeeds('the new build still reshares', team.at(V2, 'luks', 'reshare', 'kept.img'))
+    team.promote('disk/known', APP)
+    succeeds('a promotion undoes the retirement', team.at(APP, 'luks', 'reshare', 'kept.img'))
 
 
 def missed_vault(team):
@@ -135,6 +198,15 @@ def missed_vault(team):
     os.kill(pid, signal.SIGCONT)
     ok('the status reports a freeze that has missed a vault',
        team.advises('has missed a vault'), team.status()['advice'])
+    team.at('ann', 'repair', '--all')
+    ok('a repair finishes it', team.does('ann', 'key', 'status', '--key', 'half.img').count('frozen') == 4)
+    unfreeze = 'key', 'unfreeze', '--key', 'half.img'
+    signed = team.approval('ann', *unfreeze)
+    os.kill(pid, signal.SIGSTOP)
+    team.at('ann', *unfreeze, *signed, '--deadline=2000')
+    os.kill(pid, signal.SIGCONT)
+    team.at('ann', 'repair', '--all')
+    ok('but does not undo an unfreeze that has missed a vault', team.opens('half.img'))
 
 
 def secrets(team):
@@ -147,6 +219,8 @@ def secrets(team):
                  team.at('ben', 'profile', 'retire', '--key', 'secret/' + name, 'billing-v1'),
                  team.at(APP, 'key', 'recover', '--key', old).returncode,
                  team.does(V2, 'key', 'recover', '--key', key) == 'text')
+        fails('a descriptor from a pipe gets the true cause',
+              team.at(APP, 'key', 'recover', '--key=/dev/stdin', input=read(old)), 'frozen')
         if not made:
             request = team.approval('ann', 'key', 'delete', '--key', 'secret/' + name)[1]
             shown = team.at('ben', 'approval', 'show', request)
@@ -256,6 +330,27 @@ def false_successor(team):
     ok("an administrator's secret does not replace an application's", not {label, label + '@0'} & set(names), names)
 
 
+def twins(team):
+    def names():
+        return {item['name'] for item in team.status()['items'] if '/twin' in item['name']}
+
+    split = 'key', 'split', '--grant', policy('secret'), '--name=twin'
+    team.does(APP, *split, '--descriptor=first.key', input='first')
+    label, = names()
+    done = team.at(APP, *split, '--descriptor=second.key', input='second')
+    succeeds('a split warns that a descriptor file has its own secret', done, 'gets another one' in done.stderr)
+    other, = names() - {label}
+    team.does(APP, 'key', 'reshare', '--key=second.key')
+    team.does('cy', 'key', 'track', other, '--remove', '--out=second.copy')
+    team.does('cy', 'key', 'track', 'second.copy', '--name', label)
+    ok("a label does not make one of an application's secrets the other's old generation",
+       label + '@0' not in names(), names())
+    team.does('cy', 'key', 'freeze', '--key=first.key')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    fails('and not even a freeze has it deleted as one',
+          team.at('ann', 'key', 'delete', '--key', 'secret/twin*@*', '--out', 'unused'), 'NAME_UNKNOWN')
+
+
 def require_tracking(team, name):
     fails('a freeze fails while shares without a record may be its own',
           team.at('ann', 'key', 'freeze', '--key', name + '.old'), 'may be generation 1')
@@ -290,6 +385,13 @@ def released(team, program):
     team.does('ann', 'key', 'track', write('h.key', read(team.folder(APP) + '/keys/h.key')))
     succeeds('until they are tracked', team.at('ann', *freeze),
              team.does('ann', 'key', 'status', '--key', './h.key').count('frozen') == 4)
+    write('mixed.json', team.does('ann', 'policy', 'new', 'signing', '--app=old=old.profile',
+                                  f'--app=new={HOME}/app/billing.profile'))
+    team.does('ann', 'team', 'add', '--policy', 'mixed.json', 'mixed', *team.quorum())
+    done = team.at(APP, 'key', 'create', '--type=p256', '--name=i', '--grant', 'mixed.json')
+    path = re.search('only by its path, (.*)', done.stderr)[1]
+    ok("it signs with a new build's key by the path that the creation names",
+       must(*team.command(program, 'sign', '--key', path, '--json', 'mixed.json')))
 
 
 def test():

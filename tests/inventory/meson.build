@@ -6,7 +6,7 @@ foreach name, suites : {'status': [], 'records': ['long']}
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record])
 endforeach
-foreach parts : [['restrictions'], ['compromised'],
+foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'], ['vouchers'],
                  ['leftovers', 'templates'], ['races', 'overtaken', 'late'], ['interrupted_reshares', 'interrupted'],
                  ['secrets', 'unrecorded', 'false_successor', 'missed_vault']]
   test('inventory_' + parts[0], find_program('generations.py'), args: parts, protocol: 'tap', timeout: 300,

@@ -1,10 +1,12 @@
 /* pleiad profile for several keys, and the file in which a review pins a promotion. */
 #include "platform/platform.h"
+#include "pleiad/team.h"
 #include "tools/cli/keys.h"
 #include "tools/custody/each_change.h"
 #include "tools/profile.h"
 #include "tools/team/templates.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -191,18 +193,21 @@ static pl_err draft_template(struct pl_hsm_result **out, const struct tool_chang
 }
 
 /* Whoever names single keys may be trying a build out, so their requests leave the template alone.
- */
-static int change_builds(struct tool_each *e, struct tool_change change)
+ * The keys that a promotion has `left_out` count as failed, but do not hold the template back. */
+static int change_builds(struct tool_each *e, size_t left_out, struct tool_change change)
 {
     struct tool_templates templates PL_CLEANUP(tool_templates_free) = {0};
     struct tool *t = e->t;
     change.request = !e->items.n || e->items.has_pattern ? draft_template : NULL;
     change.arg = &templates;
     const int code = tool_change_planned(e, &change);
+    const bool is_done =
+        code == TOOL_DONE || (left_out && !e->incomplete && !tool_each_count(e, TOOL_KEY_PLANNED) &&
+                              tool_each_count(e, TOOL_KEY_FAILED) == left_out);
     int failure = -1;
     if (tool_each_count(e, TOOL_KEY_REQUESTED))
         failure = tool_templates_request(&templates, t, tool_text(t, "out"));
-    else if (code == TOOL_DONE && tool_text(t, "approval"))
+    else if (is_done && tool_text(t, "approval"))
         failure = tool_templates_apply(&templates, t, tool_text(t, "approval"));
     else
         (void)tool_templates_offer(&templates, t);
@@ -327,30 +332,41 @@ static void take_pin(void *arg, const char *name, const struct tool_each_key *pi
 }
 
 /* An application may have created a key since the review. Other keys still get the build. */
-static pl_err warn_if_left_out(struct tool_each *e, struct tool_each_key *key,
-                               struct pl_admin *admin, void *arg)
+static pl_err fail_if_left_out(struct tool_each *e, struct tool_each_key *key,
+                               struct pl_admin *admin, void *left_out)
 {
-    (void)arg;
-    if (pl_admin_read_policy(admin) != PL_OK || !count_vaults(admin, key, e->t->args[0]).having)
-        tool_note(e->t,
-                  "warning: %s is not in the review, so it does not get this build; stage, "
-                  "review and promote again before you retire its present one",
-                  key->health->name);
-    return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
+    PL_TRY(pl_admin_read_policy(admin));
+    if (count_vaults(admin, key, e->t->args[0]).having)
+        return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
+    ++*(size_t *)left_out;
+    return tool_each_set(e, key, TOOL_KEY_FAILED,
+                         "it is not in the review, so it does not get this build; stage, review "
+                         "and promote again before you retire its present one");
 }
 
-/* Leaves open the unreviewed keys of applications that the review or a pattern includes. */
-static void skip_unrelated(struct tool_each *e)
+/* Whether it is the key of an application that the review includes, or that a pattern names. */
+static bool is_related(const struct tool_each *e, const char *name)
 {
-    for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
-        const char *name = key->health->name, *slash = strchr(name, '/');
-        bool stays = key->outcome != TOOL_KEY_OPEN || (slash && e->items.has_pattern);
-        for (size_t i = 0; !stays && slash && i < e->keys; i++)
-            stays = e->key[i].outcome == TOOL_KEY_PLANNED &&
-                    strncmp(e->key[i].health->name, name, (size_t)(slash - name) + 1) == 0;
-        if (!stays)
-            tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
-    }
+    const char *slash = strchr(name, '/');
+    for (size_t i = 0; slash && i < e->items.n; i++)
+        if (*e->items.item[i] != '*' && fnmatch(e->items.item[i], name, 0) == 0)
+            return true;
+    for (size_t i = 0; slash && i < e->keys; i++)
+        if (e->key[i].outcome == TOOL_KEY_PLANNED &&
+            strncmp(e->key[i].health->name, name, (size_t)(slash - name) + 1) == 0)
+            return true;
+    return false;
+}
+
+/* Returns how many related keys have failed because the review lacks them. */
+static size_t settle_unreviewed(struct tool_each *e)
+{
+    size_t left_out = 0;
+    for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++)
+        if (!key->deleted && (key->outcome == TOOL_KEY_OPEN || key->outcome == TOOL_KEY_SKIPPED))
+            key->outcome = is_related(e, key->health->name) ? TOOL_KEY_OPEN : TOOL_KEY_SKIPPED;
+    tool_each_run(e, "reading policies", TOOL_KEY_OPEN, fail_if_left_out, &left_out);
+    return left_out;
 }
 
 int tool_profile_promote_all(struct tool *t)
@@ -371,19 +387,19 @@ int tool_profile_promote_all(struct tool *t)
         tool_each_run(&e, "reviewing", TOOL_KEY_OPEN, review, NULL);
     if (code >= 0)
         return code;
-    skip_unrelated(&e);
-    tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, warn_if_left_out, NULL);
     const size_t concerned = tool_each_count(&e, TOOL_KEY_PLANNED) +
                              tool_each_count(&e, TOOL_KEY_ALREADY) +
                              tool_each_count(&e, TOOL_KEY_FAILED);
     if (!concerned && !tool_text(t, "reviewed"))
         return tool_fail(t, t->args[0], PL_FAIL(STAGED_NONE));
-    return change_builds(&e, (struct tool_change){.question = "Promote it for these keys?",
-                                                  .done = "promoted",
-                                                  .always_asks = true,
-                                                  .never_asks = pinned,
-                                                  .prepare = plan_pinned,
-                                                  .apply = apply});
+    const size_t left_out = settle_unreviewed(&e);
+    return change_builds(&e, left_out,
+                         (struct tool_change){.question = "Promote it for these keys?",
+                                              .done = "promoted",
+                                              .always_asks = true,
+                                              .never_asks = pinned,
+                                              .prepare = plan_pinned,
+                                              .apply = apply});
 }
 
 /* ---- retire ---------------------------------------------------------------------------------- */
@@ -426,6 +442,30 @@ static pl_err plan_retirement(struct tool_each *e, struct tool_each_key *key,
     return pl_admin_plan_retire(admin, e->t->args[0]);
 }
 
+int tool_profile_check_retired(const struct tool *t, struct pl_admin *admin)
+{
+    const pl_err why = pl_admin_check_retired(admin, t->args[0]);
+    if (pl_err_code(why) != PL_E_POLICY_NAME)
+        return why == PL_OK ? -1 : tool_use_fail(t, t->args[0], why);
+    tool_fail_as(
+        t, t->args[0], why,
+        "the team has no record of retiring it either; check the name with `pleiad key access`");
+    return TOOL_REFUSED;
+}
+
+static int retire_nothing(const struct tool_each *e)
+{
+    struct pl_admin *admin = NULL;
+    tool_note(e->t, "no key has a profile `%s`, so nothing is retired", e->t->args[0]);
+    if (!e->keys || !pl_team_is_folder(tool_home_name(e->t)))
+        return -1;
+    const pl_err why = pl_admin_open(&admin, e->use.hsm, tool_each_path(e->key));
+    const int code = why == PL_OK ? tool_profile_check_retired(e->t, admin)
+                                  : tool_use_fail(e->t, e->key->health->name, why);
+    pl_admin_close(admin);
+    return code;
+}
+
 int tool_profile_retire_all(struct tool *t)
 {
     struct tool_each e PL_CLEANUP(tool_each_end) = {0};
@@ -434,11 +474,14 @@ int tool_profile_retire_all(struct tool *t)
         return code;
     tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, find_profile, NULL);
     if (tool_each_count(&e, TOOL_KEY_SKIPPED) == e.keys)
-        tool_note(t, "no key has a profile `%s`, so nothing is retired", t->args[0]);
-    return change_builds(&e, (struct tool_change){.question = "Retire the profile of these keys?",
-                                                  .done = "retired",
-                                                  .prepare = plan_retirement,
-                                                  .apply = apply});
+        code = retire_nothing(&e);
+    if (code >= 0)
+        return code;
+    return change_builds(&e, 0,
+                         (struct tool_change){.question = "Retire the profile of these keys?",
+                                              .done = "retired",
+                                              .prepare = plan_retirement,
+                                              .apply = apply});
 }
 
 /* ---- revoke ---------------------------------------------------------------------------------- */

@@ -1,0 +1,272 @@
+#include "client/inventory/builds.h"
+#include "client/hsm/round.h"
+#include "client/inventory/origin.h"
+#include "client/records/retirement.h"
+#include "client/records/template.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { SINGLE_WARNINGS = 32 }; /* further keys share a warning, to leave room for other advice */
+
+/* ---- The memos ------------------------------------------------------------------------------- */
+
+/* At most one of its two parts is set. */
+struct pl_build_memo {
+    struct pl_build_memo *next;
+    const char *name;
+    struct pl_template_memo template;
+    struct pl_retirement retirement;
+};
+
+static struct pl_build_memo *find_memo(const struct pl_health *h, const char *name)
+{
+    struct pl_build_memo *m = h->memos;
+    while (m && strcmp(m->name, name) != 0)
+        m = m->next;
+    return m;
+}
+
+static struct pl_span keep(struct pl_health *h, struct pl_span text)
+{
+    const void *copy = pl_health_copy(h, text.p, text.n);
+    return pl_span(copy, copy ? text.n : 0);
+}
+
+bool pl_builds_take(struct pl_health *h, const struct pl_value *v)
+{
+    struct pl_template_memo template;
+    struct pl_retirement retirement;
+    const bool is_template = pl_template_memo_parse(&template, v->payload);
+    const bool is_retirement = pl_retirement_parse(&retirement, v->payload);
+    struct pl_build_memo *m =
+        is_template || is_retirement || v->removed ? find_memo(h, v->name) : NULL;
+    if (!m && (is_template || is_retirement) && (m = pl_health_alloc(h, sizeof(*m)))) {
+        m->name = pl_health_text(h, "%s", v->name);
+        m->next = h->memos;
+        h->memos = m;
+    }
+    if (!m)
+        return false;
+    *m = (struct pl_build_memo){.next = m->next, .name = m->name};
+    if (is_template)
+        m->template =
+            (struct pl_template_memo){keep(h, template.policy), keep(h, template.retired)};
+    if (is_retirement && pl_retirement_is_in_force(&retirement, v))
+        m->retirement = retirement;
+    return true;
+}
+
+bool pl_builds_knows_retired(const struct pl_health *h, const char *build)
+{
+    for (const struct pl_build_memo *m = h->memos; m; m = m->next)
+        if (*build && strcmp(m->retirement.build, build) == 0)
+            return true;
+    return false;
+}
+
+static bool is_retired(const struct pl_health *h, const char *application, const uint8_t *profile)
+{
+    for (const struct pl_build_memo *m = h->memos; m; m = m->next)
+        if (strcmp(m->retirement.application, application) == 0 &&
+            memcmp(m->retirement.profile, profile, PL_SHA256_BYTES) == 0)
+            return true;
+    return false;
+}
+
+static struct pl_template_memo template_of(const struct pl_health *h,
+                                           const uint8_t digest[static 32])
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    pl_template_memo_name(name, digest);
+    const struct pl_build_memo *m = find_memo(h, name);
+    return m ? m->template : (struct pl_template_memo){0};
+}
+
+/* ---- One policy ------------------------------------------------------------------------------ */
+
+struct finding {
+    const char *retired; /* a retired build that the policy admits; NULL: none */
+    const char *missing; /* a build of the template that it lacks; NULL: none */
+};
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+static pl_err load_policy(struct pl_policy **out, const struct pl_health *h, struct pl_span text,
+                          const uint8_t wanted[static 32])
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_REQUIRE(text.n, POLICY_VERSION);
+    PL_TRY(pl_policy_common(h->crypto, digest, text));
+    PL_REQUIRE(memcmp(digest, wanted, sizeof(digest)) == 0, POLICY_VERSION);
+    return pl_policy_load(out, h->crypto, text, NULL);
+}
+
+static bool admits(const struct pl_policy *p, const uint8_t *profile)
+{
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        if (memcmp(pl_policy_profile_sha256(p, i), profile, PL_SHA256_BYTES) == 0)
+            return true;
+    return false;
+}
+
+static struct finding compare(struct pl_health *h, const struct pl_policy *p,
+                              const struct pl_api_team_policy *approved)
+{
+    struct pl_policy *template PL_CLEANUP(free_policy) = NULL;
+    const struct pl_template_memo memo = template_of(h, approved->sha256);
+    struct finding f = {0};
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        if (is_retired(h, approved->name, pl_policy_profile_sha256(p, i)))
+            f.retired = pl_health_text(h, "%s", pl_policy_profile_name(p, i));
+    if (load_policy(&template, h, memo.policy, approved->sha256) != PL_OK)
+        return f;
+    for (size_t i = 0; i < pl_policy_profiles(template); i++) {
+        const uint8_t *profile = pl_policy_profile_sha256(template, i);
+        if (!admits(p, profile) && !is_retired(h, approved->name, profile))
+            f.missing = pl_health_text(h, "%s", pl_policy_profile_name(template, i));
+    }
+    return f;
+}
+
+static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
+{
+    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_replica copy = {.place = c->vault->place};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = &copy,
+                                                   .vaults = 1,
+                                                   .method = "GET",
+                                                   .path = "/policy",
+                                                   .deadline_ms = h->deadline_ms,
+                                                   .as = PL_AS_OWNER};
+    struct pl_origin origin;
+    *out = (struct finding){0};
+    pl_key_prefix(copy.prefix, c->holder.handle, NULL);
+    PL_TRY(pl_round_run(&r, h->hsm));
+    const struct pl_hsm_result *answer = r.answer[0];
+    PL_TRY(answer->error);
+    PL_TRY(
+        load_policy(&p, h, pl_json_member(pl_span(answer->bytes, answer->n), "policy"), c->policy));
+    if (!pl_policy_group(p, PL_GROUP_APPS))
+        return PL_OK;
+    PL_TRY(pl_origins_read(&origin, h->hsm, &copy, 1));
+    PL_REQUIRE(origin.described, RECOVER_FEW);
+    for (size_t i = 0; i < roster->policies.n; i++)
+        if (strcmp(roster->policies.v[i].name, origin.approved_policy) == 0)
+            *out = compare(h, p, &roster->policies.v[i]);
+    return PL_OK;
+}
+
+/* ---- All items ------------------------------------------------------------------------------- */
+
+struct subject {
+    const char *name;
+    const struct pl_copy_health *copy;
+};
+
+struct warner {
+    struct pl_health *report;
+    pl_health_warning *warn;
+    void *arg;
+    size_t singles;
+};
+
+static int by_policy(const void *left, const void *right)
+{
+    const struct subject *a = left, *b = right;
+    const int order = memcmp(a->copy->policy, b->copy->policy, sizeof(a->copy->policy));
+    return order ? order : strcmp(a->name, b->name);
+}
+
+/* Whether they have one policy, and their names give the same application or none. */
+static bool are_alike(const struct subject *a, const struct subject *b)
+{
+    return memcmp(a->copy->policy, b->copy->policy, sizeof(a->copy->policy)) == 0 &&
+           (strchr(a->name, '/') ? strncmp(a->name, b->name, strcspn(a->name, "/") + 1) == 0
+                                 : !strchr(b->name, '/'));
+}
+
+/* Whoever writes a record chooses its label, which must not become part of a shell's command. */
+static bool is_shell_word(const char *name)
+{
+    return !name[strspn(name,
+                        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./")];
+}
+
+static void warn_of_key(struct warner *w, const char *name, const struct finding *f)
+{
+    if (!f->retired && !f->missing)
+        return;
+    const char *key = is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name : "NAME";
+    if (f->retired)
+        w->warn(
+            w->arg, name,
+            pl_health_text(
+                w->report,
+                "the retired build %s can still use it; run `pleiad profile retire --key %s %s`",
+                f->retired, key, f->retired));
+    if (f->missing)
+        w->warn(
+            w->arg, name,
+            pl_health_text(
+                w->report,
+                "the build %s of its template cannot use it; give that build's profile to `pleiad "
+                "profile stage --key %s --app APP --name %s FILE`, and then review and promote it",
+                f->missing, key, f->missing));
+}
+
+static const struct pl_copy_health *described_copy(const struct pl_health_entry *e)
+{
+    if (e->ended || e->key.former || e->key.is_path || e->cohort)
+        return NULL;
+    PL_EACH_HOLDER(c, e)
+        if (c->has_policy && c->presence == PL_HELD && c->vault->error == PL_OK)
+            return c;
+    return NULL;
+}
+
+static void warn_of_keys(struct warner *w)
+{
+    struct pl_health *h = w->report;
+    struct subject *all = pl_health_alloc(h, h->entries * sizeof(*all));
+    struct finding f = {0};
+    bool known = false;
+    size_t n = 0;
+    if (!all)
+        return;
+    for (size_t i = 0; i < h->entries; i++) {
+        all[n] = (struct subject){h->entry[i]->key.name, described_copy(h->entry[i])};
+        n += all[n].copy != NULL;
+    }
+    qsort(all, n, sizeof(*all), by_policy);
+    for (size_t i = 0; i < n; i++) {
+        if (!i || !are_alike(&all[i - 1], &all[i]))
+            known = examine(&f, h, all[i].copy) == PL_OK;
+        if (known)
+            warn_of_key(w, all[i].name, &f);
+        else
+            w->warn(w->arg, all[i].name,
+                    "its builds could not be checked; `pleiad key access` shows them");
+    }
+}
+
+void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
+    for (size_t i = 0; i < roster->policies.n; i++) {
+        const struct pl_span retired = template_of(h, roster->policies.v[i].sha256).retired;
+        if (retired.n)
+            warn(arg, roster->policies.v[i].name,
+                 pl_health_text(
+                     h,
+                     "its template admits the retired build %.*s, which can still get new "
+                     "keys; approve the template that `pleiad profile retire` drafted "
+                     "with `pleiad team add --policy FILE NAME`, and then retire the build again",
+                     (int)retired.n, (const char *)retired.p));
+    }
+    if (h->memos)
+        warn_of_keys(&(struct warner){.report = h, .warn = warn, .arg = arg});
+}
