@@ -15,7 +15,7 @@ from report import Row
 from servers import Load, Result, Servers, http_load
 
 ROUND_TRIP_S, RAFT_NODES, VAULT_TRIES = 0.02, 3, 3
-STEADY_ROUNDS, KILL_ROUNDS = 3, 6  # the length of each run; the kill follows the first round
+PEAK_ROUNDS, STEADY_ROUNDS, KILL_ROUNDS = 2, 3, 6  # the length of each run; the kill follows the first round
 WORKLOADS = {'threshold sign': ('ed25519', THRESHOLD), 'threshold wrap': ('wrap', THRESHOLD),
              'replica wrap': ('wrap', REPLICATED), 'KV read': ('kv-read', None), 'KV write': ('kv-write', None)}
 
@@ -48,7 +48,7 @@ def at_half_of_peak(s: Servers, links: Links, load: Load, victims: list[Any]) ->
     """The rate, and the results without and with a kill."""
     links.delay(ROUND_TRIP_S)
     try:
-        peak = s.run(load)
+        peak = s.run(load, PEAK_ROUNDS * s.ms)
         rate = max(1, round(peak['operations'] / peak['seconds'] / 2))
         paced = load._replace(env=(*load.env, f'BENCH_RATE={rate}'))
         return rate, s.run(paced, STEADY_ROUNDS * s.ms), with_kill(s, paced, victims)
@@ -58,10 +58,10 @@ def at_half_of_peak(s: Servers, links: Links, load: Load, victims: list[Any]) ->
 
 def of_vault(s: Servers, links: Links, peer: transit.Transit, op: str) -> tuple[int, Result, Result]:
     """Nodes that share cores can miss their heartbeats at the peak, which separate hosts would not."""
-    for _ in range(VAULT_TRIES):
+    for failures in range(VAULT_TRIES):
         try:
             peer.recover()
-            load = http_load(peer.client(), op, IN_FLIGHT, op)
+            load = http_load(peer.client(), op, IN_FLIGHT >> failures, op)
             return at_half_of_peak(s, links, load._replace(target=','.join(node.address for node in peer.nodes)),
                                    [peer.nodes[0].process])
         except RuntimeError as e:

@@ -11,7 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { MESSAGE_MAX = 256 * 1024, FILE_MAX = 4096, ADDRESSES_MAX = 8, CONNECT_TRIES = 3 };
+enum {
+    MESSAGE_MAX = 256 * 1024,
+    FILE_MAX = 4096,
+    ADDRESSES_MAX = 8,
+    CONNECT_TRIES = 3,
+    CONNECT_GAP_US = 2000
+};
 enum { SECRETS = 100 }; /* that reads choose from, as Server.write() of kv.py stores them */
 
 struct connection {
@@ -144,7 +150,7 @@ static bool call(struct connection *c)
 static void *run_connection(void *arg)
 {
     struct connection *c = arg;
-    /* All connections open at once, and a server that is slow may drop some of them. */
+    /* A busy server may drop a connection whose handshake takes too long. */
     for (unsigned tries = 1; !call(c); tries++)
         if (c->stream || tries == CONNECT_TRIES)
             typed_failed(c->buffer);
@@ -171,6 +177,8 @@ void typed_start_transit(const struct typed_load *wanted)
     kit_need(tls && SSL_CTX_set_min_proto_version(tls, TLS1_3_VERSION) == 1, "TLS");
     MUST(pl_file_read(&token, "transit.token", FILE_MAX));
     write_body();
-    for (unsigned i = 0; i < load->connections; i++)
+    for (unsigned i = 0; i < load->connections; i++) {
         typed_thread(run_connection, &connections[i]);
+        usleep(CONNECT_GAP_US);
+    }
 }

@@ -261,6 +261,32 @@ TEST(each_item_of_a_batch_is_logged_and_counted)
     world_close(&w);
 }
 
+TEST(equal_items_of_a_batch_have_their_own_entries)
+{
+    static const uint32_t versions[] = {2, 2, 2, 1, 1, 2};
+    struct pl_api_batch_used m;
+    start(OWNER_USES);
+    const char *key = new_key("hmac_sha256", "");
+    CHECK_OK(post(key, "/rotate", "{}"));
+    const size_t before = w.entries;
+    const char *any = "{\"data\":\"YQ\"}", *old = "{\"data\":\"YQ\",\"version\":1}";
+    CHECK_OK(post(key, "/batch/mac",
+                  TEXT("{\"items\":[%s,%s,%s,%s,%s,%s]}", any, any, any, old, old, any)));
+    read_answer(PL_API_batch_used, &m);
+    NEED(CHECK(m.items.n == 6 && w.entries == before + 6 && w.waited == w.entries));
+    for (size_t i = 0, at = before; i < m.items.n; i++, at++) {
+        struct pl_entry_said said;
+        CHECK(pl_entry_about(&said, &(struct pl_entry){at, w.entry[at].kind, w.entry[at].body},
+                             record_of(key)->handle));
+        CHECK(m.items.v[i].index == at && said.version == versions[i]);
+        CHECK(pl_span_eq(m.items.v[i].data, m.items.v[0].data) == (versions[i] == 2));
+    }
+    key = new_key("aes256_gcm", "");
+    CHECK_OK(post(key, "/batch/wrap", TEXT("{\"items\":[%s,%s,%s,%s]}", any, any, any, any)));
+    CHECK(record_of(key)->birth.typed.wraps == 4);
+    world_close(&w);
+}
+
 TEST(uses_run_ahead_of_witnesses_as_far_as_the_policy_allows)
 {
     static struct pl_looks looks;
