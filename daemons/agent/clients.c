@@ -174,22 +174,28 @@ static bool share_a_limit(const struct agent_client *a, const struct agent_clien
     return a->user == b->user && (a->socket == AGENT_TCP) == (b->socket == AGENT_TCP);
 }
 
-/* TCP connections have their own slots, and take none from the Unix sockets. */
+/* TCP connections have their own slots, and take none from the Unix sockets. Surplus HTTP
+ * connections wait for their refusal in further slots, where they displace each other. */
 static bool enrol(struct agent_client *c)
 {
     static struct pl_slots tcp_slots = PL_SLOTS(AGENT_USER_CLIENTS_MAX);
+    static struct pl_slots surplus_slots = PL_SLOTS(AGENT_USER_CLIENTS_MAX);
     size_t local = 0, same = 0;
     if (c->socket == AGENT_TCP)
         c->slot = pl_slot_take(&tcp_slots, c->fd);
     pthread_mutex_lock(&lock);
     for (const struct agent_client *other = clients; other; other = other->next) {
-        local += other->socket != AGENT_TCP;
-        same += share_a_limit(c, other);
+        local += !other->surplus && other->socket != AGENT_TCP;
+        same += !other->surplus && share_a_limit(c, other);
     }
     const bool room = c->socket == AGENT_TCP
                           ? c->slot != NULL
                           : local < AGENT_CLIENTS_MAX && same < AGENT_USER_CLIENTS_MAX;
-    if (room) {
+    if (!room && c->socket >= AGENT_TRANSIT) {
+        c->slot = pl_slot_take(&surplus_slots, c->fd);
+        c->surplus = c->slot != NULL;
+    }
+    if (room || c->surplus) {
         c->next = clients;
         clients = c;
     }
@@ -208,6 +214,8 @@ struct agent_client *agent_client_admit(const struct agent *agent, enum agent_so
     else if (!enrol(c))
         log_dropped(c, "too many connections");
     else
+        return c;
+    if (c->surplus)
         return c;
     free(c);
     return NULL;

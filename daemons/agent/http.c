@@ -19,7 +19,7 @@ enum {
 struct upload {
     struct pl_wr body; /* `bad` once it is too large */
     size_t received;
-    pl_err refusal; /* of its credential; the thread's detail has the cause */
+    pl_err refusal; /* of its credential or connection; the thread's detail has the cause */
 };
 
 /* They are separate, so that TCP clients cannot use up the library's limit for both. */
@@ -97,6 +97,10 @@ static enum MHD_Result send_response(struct MHD_Connection *connection, struct t
     }
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
     MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    if (client_of(connection)->surplus) {
+        MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
+        MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+    }
     agent_client_deadline(client_of(connection), 1);
     const enum MHD_Result queued =
         MHD_queue_response(connection, r.status ? r.status : MHD_HTTP_OK, response);
@@ -134,7 +138,9 @@ static struct upload *new_upload(struct agent_client *c, struct MHD_Connection *
 {
     struct upload *u = malloc(sizeof(*u));
     agent_detail_clear();
-    const pl_err refusal = agent_authenticate(c, token_of(connection));
+    const pl_err refusal =
+        c->surplus ? agent_explain(PL_FAIL(CALL_QUEUE), "the agent has too many connections")
+                   : agent_authenticate(c, token_of(connection));
     const bool known = refusal == PL_OK, large = known && !auth_login_mount(path).n;
     pl_slot_set_authenticated(c->slot, known);
     if (known)
@@ -232,6 +238,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         *upload_n = 0;
         return receive(c, connection, u, part);
     }
+    if (c->surplus)
+        return send_response(connection, transit_failure(u->refusal));
     const pl_err e = check_request(connection, path, u);
     agent_log_failure(c, "receive", "", e);
     agent_client_deadline(c, 0);

@@ -72,9 +72,10 @@ struct agent_client {
     _Atomic int64_t deadline_ms; /* the connection is shut down then; 0: never */
     _Atomic bool anonymous;      /* it is a TCP client that has not shown the token yet */
     bool waiting;                /* under the lock of clients.c */
+    bool surplus;                /* an HTTP connection beyond the limit, which only gets a 503 */
     struct agent_client *next;
     /* Over TCP. */
-    struct pl_slot *slot;
+    struct pl_slot *slot; /* a surplus connection has one too */
     char address[64];
     json_t *peer;          /* the entry of --clients or the login that makes the request, or NULL */
     json_t *token;         /* its token, if an agent has issued that; see logins.h */
