@@ -16,11 +16,22 @@ PL_CHECKED pl_err pl_xchacha_open(uint8_t *out,
                                   const uint8_t secret[static PL_XCHACHA_SECRET_BYTES],
                                   struct pl_span in);
 
+/* Secret. A key that OpenSSL has set up, which takes longer than to seal a short message. It is
+ * NULL on failure. Freeing wipes it, and allows NULL. */
+struct pl_siv_schedule *pl_siv_schedule_new(struct pl_crypto *c,
+                                            const uint8_t key[static PL_SIV_KEY_BYTES]);
+void pl_siv_schedule_free(struct pl_siv_schedule *schedule);
+
+struct pl_siv_key {
+    const uint8_t *bytes;                   /* PL_SIV_KEY_BYTES */
+    const struct pl_siv_schedule *schedule; /* of the same key, or NULL */
+};
+
 /* AES-256-SIV (RFC 5297), which is deterministic, with one string of associated data. Neither that
  * string nor the plaintext may be empty. The tag precedes the ciphertext. */
-PL_CHECKED pl_err pl_siv_seal(uint8_t *out, const uint8_t key[static PL_SIV_KEY_BYTES],
+PL_CHECKED pl_err pl_siv_seal(struct pl_crypto *c, uint8_t *out, struct pl_siv_key key,
                               struct pl_span aad, struct pl_span in);
-PL_CHECKED pl_err pl_siv_open(uint8_t *out, const uint8_t key[static PL_SIV_KEY_BYTES],
+PL_CHECKED pl_err pl_siv_open(struct pl_crypto *c, uint8_t *out, struct pl_siv_key key,
                               struct pl_span aad, struct pl_span in);
 
 #endif

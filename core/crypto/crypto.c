@@ -60,9 +60,11 @@ void pl_crypto_free(struct pl_crypto *c)
     EC_GROUP_free(c->p384);
     EVP_CIPHER_free(c->gcm);
     EVP_CIPHER_free(c->block);
+    EVP_CIPHER_free(c->siv);
     EVP_MD_free(c->sha512);
     EVP_MD_free(c->sha384);
     EVP_MD_free(c->sha256);
+    free(c->points);
     free(c);
 }
 

@@ -1,7 +1,16 @@
 #include "crypto/edwards.h"
+#include "crypto/internal.h"
 
 #include <sodium.h>
+#include <stdlib.h>
 #include <string.h>
+
+enum { KEPT_POINTS = 2048 };
+
+struct pl_kept_point {
+    uint8_t scalar_hash[PL_SHA256_BYTES];
+    struct pl_point product;
+};
 
 void pl_scalar_wipe(struct pl_scalar *s) { pl_wipe(s, sizeof(*s)); }
 
@@ -113,6 +122,25 @@ void pl_point_base(struct pl_point *out, const struct pl_scalar *s)
     if (crypto_scalarmult_ed25519_base_noclamp(out->bytes, s->bytes) != 0)
         set_identity(out, s, false);
     pl_ct_declassify(out, sizeof(*out)); /* a public key or a commitment */
+}
+
+void pl_point_base_kept(struct pl_crypto *c, struct pl_point *out, const struct pl_scalar *s)
+{
+    const struct pl_span parts[] = {PL_LIT("pleiad kept point 1"), PL_ARR(s->bytes)};
+    uint8_t hash[PL_SHA256_BYTES];
+    if (!c->points)
+        c->points = calloc(KEPT_POINTS, sizeof(*c->points));
+    if (!c->points || pl_sha256(c, hash, parts, 2) != PL_OK) {
+        pl_point_base(out, s);
+        return;
+    }
+    pl_ct_declassify(hash, sizeof(hash)); /* like the product, it can only confirm a guess */
+    struct pl_kept_point *kept = &c->points[(hash[0] << 8 | hash[1]) % KEPT_POINTS];
+    if (memcmp(kept->scalar_hash, hash, sizeof(hash)) != 0) {
+        memcpy(kept->scalar_hash, hash, sizeof(hash));
+        pl_point_base(&kept->product, s);
+    }
+    *out = kept->product;
 }
 
 void pl_point_mul(struct pl_point *out, const struct pl_scalar *s, const struct pl_point *p)

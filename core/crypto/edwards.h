@@ -45,6 +45,9 @@ void pl_scalar_invert(struct pl_scalar *out, const struct pl_scalar *a); /* zero
 PL_CHECKED pl_err pl_point_read(struct pl_point *out, const uint8_t in[static PL_POINT_BYTES]);
 /* s times the base point. The result counts as public. */
 void pl_point_base(struct pl_point *out, const struct pl_scalar *s);
+/* The same for a uniformly random s that will be multiplied again soon. `c` keeps recent products
+ * under hashes of their scalars, which reveal no more than the products do. */
+void pl_point_base_kept(struct pl_crypto *c, struct pl_point *out, const struct pl_scalar *s);
 /* The results of these two are secret if an input is. */
 void pl_point_mul(struct pl_point *out, const struct pl_scalar *s, const struct pl_point *p);
 void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct pl_point *b);

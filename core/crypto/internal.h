@@ -51,6 +51,8 @@ struct pl_crypto {
     struct secp256k1_context_struct *secp256k1;
     void (*secp256k1_free)(struct secp256k1_context_struct *);
     bool secp256k1_blinded;
+    EVP_CIPHER *siv;                       /* NULL until it is used */
+    struct pl_kept_point *points;          /* NULL until pl_point_base_kept */
     bool post_quantum_known, post_quantum; /* see pl_has_post_quantum */
 };
 

@@ -18,23 +18,33 @@ struct round {
 };
 
 /* Section 4.1. */
-static void generate_nonce(struct pl_scalar *nonce, uint8_t *commitment,
+static void generate_nonce(struct pl_crypto *c, struct pl_scalar *nonce, uint8_t *commitment,
                            const struct pl_threshold_share *share, const uint8_t *entropy)
 {
     struct pl_point point;
     pl_scalar_hash(nonce,
                    PL_PARTS(DOMAIN("nonce"), pl_span(entropy, PL_THRESHOLD_ENTROPY_BYTES / 2),
                             PL_ARR(share->secret.bytes)));
-    pl_point_base(&point, nonce);
+    if (c)
+        pl_point_base_kept(c, &point, nonce);
+    else
+        pl_point_base(&point, nonce);
     memcpy(commitment, point.bytes, PL_POINT_BYTES);
 }
 
 void pl_frost_commit(struct pl_frost_nonce *out, const struct pl_threshold_share *share,
                      const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
 {
+    pl_frost_commit_kept(NULL, out, share, entropy);
+}
+
+void pl_frost_commit_kept(struct pl_crypto *c, struct pl_frost_nonce *out,
+                          const struct pl_threshold_share *share,
+                          const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
+{
     PL_CLEAR_STACK_ON_RETURN;
-    generate_nonce(&out->hiding, out->commitment, share, entropy);
-    generate_nonce(&out->binding, out->commitment + PL_POINT_BYTES, share,
+    generate_nonce(c, &out->hiding, out->commitment, share, entropy);
+    generate_nonce(c, &out->binding, out->commitment + PL_POINT_BYTES, share,
                    entropy + PL_THRESHOLD_ENTROPY_BYTES / 2);
     out->unused = true;
 }

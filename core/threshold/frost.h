@@ -33,6 +33,11 @@ struct pl_frost_answer {
 /* Round one (section 5.1). */
 void pl_frost_commit(struct pl_frost_nonce *out, const struct pl_threshold_share *share,
                      const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES]);
+/* The same for a signer that derives its nonce again in round two. `c` keeps recent commitments,
+ * but no nonces, and may be NULL. */
+void pl_frost_commit_kept(struct pl_crypto *c, struct pl_frost_nonce *out,
+                          const struct pl_threshold_share *share,
+                          const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES]);
 
 /* Lets the coordinator pass over a member whose commitment the others would refuse
  * (GROUP_ELEMENT). */

@@ -52,6 +52,22 @@ pl_err pl_subkey_seed_hash(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYT
     return e;
 }
 
+void pl_subkeys_prepare(struct pl_crypto *c, struct pl_subkeys *keys)
+{
+    PL_CLEAR_STACK_ON_RETURN;
+    for (unsigned i = 0; i < keys->layout.count; i++)
+        if (keys->layout.holders[i] & pl_member(keys->member))
+            keys->schedule[i] = pl_siv_schedule_new(c, keys->subkey[i]);
+}
+
+void pl_subkeys_release(struct pl_subkeys *keys)
+{
+    for (unsigned i = 0; i < keys->layout.count; i++) {
+        pl_siv_schedule_free(keys->schedule[i]);
+        keys->schedule[i] = NULL;
+    }
+}
+
 /* The associated data of a part. Only its last field varies in length. */
 static pl_err hash_binding(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                            const struct pl_subkey_binding *b, unsigned subkey)
@@ -79,8 +95,8 @@ static pl_err process_parts(struct pl_crypto *c, struct pl_wr *out, const struct
         uint8_t *result = pl_wr_take(out, wrap ? PL_WRAPPED_PART_BYTES : PL_KEY_PART_BYTES);
         PL_REQUIRE(result, NO_SPACE);
         PL_TRY(hash_binding(c, aad, binding, i));
-        const pl_err e =
-            (wrap ? pl_siv_seal : pl_siv_open)(result, keys->subkey[i], PL_ARR(aad), in);
+        const struct pl_siv_key key = {keys->subkey[i], keys->schedule[i]};
+        const pl_err e = (wrap ? pl_siv_seal : pl_siv_open)(c, result, key, PL_ARR(aad), in);
         PL_REQUIRE(pl_err_code(e) != PL_E_DECRYPT, BLOB_CONTEXT);
         PL_TRY(e);
     }

@@ -52,7 +52,12 @@ struct pl_subkeys {
     struct pl_subkey_layout layout;
     unsigned member;
     uint8_t subkey[PL_SUBKEYS_MAX][PL_SUBKEY_BYTES];
+    struct pl_siv_schedule *schedule[PL_SUBKEYS_MAX]; /* each may be NULL */
 };
+
+/* Makes many uses of the subkeys faster. Release them before they change or go out of use. */
+void pl_subkeys_prepare(struct pl_crypto *c, struct pl_subkeys *keys);
+void pl_subkeys_release(struct pl_subkeys *keys);
 
 /* The public hash by which members confirm that they hold the same subkey. */
 PL_CHECKED pl_err pl_subkey_hash(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],

@@ -62,16 +62,18 @@ TEST(dealing_and_signing)
     uint8_t commitments[2][PL_FROST_COMMITMENT_BYTES];
     struct pl_frost_answer answer;
     const struct pl_frost_request request = {0x3, PL_ARR(commitments), PL_LIT("message")};
+    struct pl_crypto *c;
     CT_BEGIN();
-    NEED(deal());
+    NEED(deal() && CHECK_OK(pl_crypto_new(&c)));
     for (unsigned i = 0; i < 2; i++) {
-        pl_frost_commit(&nonce[i], &share[i], secret_entropy());
+        pl_frost_commit_kept(c, &nonce[i], &share[i], secret_entropy());
         memcpy(commitments[i], nonce[i].commitment, sizeof(commitments[i]));
     }
     CHECK(ct_is_secret(&nonce[0].hiding, PL_SCALAR_BYTES));
     CHECK_OK(pl_frost_sign(&answer, &nonce[0], &key, &share[0], &request, PL_POINT_CHECK_LIBRARY));
     CT_END();
     CHECK(ct_is_secret(answer.share, sizeof(answer.share)));
+    pl_crypto_free(c);
 }
 
 TEST(dealing_and_agreeing)
@@ -149,8 +151,11 @@ static void ask_all(struct pl_crypto *c, struct pl_span *answers, const struct p
         struct pl_wr request = pl_wr_fixed(bytes[0], sizeof(bytes[0]));
         struct pl_wr w = pl_wr_fixed(bytes[keys->member], sizeof(bytes[0]));
         (wrap ? pl_blob_wrap_request : pl_blob_unwrap_request)(&request, job, keys->member);
+        if (keys->member == 1)
+            pl_subkeys_prepare(c, keys);
         CHECK_OK((wrap ? pl_subkeys_wrap : pl_subkeys_unwrap)(c, &w, keys, &job->binding,
                                                               pl_wr_span(&request)));
+        pl_subkeys_release(keys);
         CHECK(ct_is_secret(w.p, w.n));
         if (wrap)
             ct_public(w.p, w.n);

@@ -140,4 +140,19 @@ TEST(arithmetic_passes_through_zero_and_the_identity)
     CHECK(pl_point_is_identity(&p));
 }
 
+/* Among so many, some displace each other. */
+TEST(kept_products_equal_computed_ones)
+{
+    struct pl_crypto *c;
+    NEED(CHECK_OK(pl_crypto_new(&c)));
+    for (unsigned i = 0; i < 512; i++) {
+        const struct pl_scalar s = pl_scalar_of((uint8_t)i);
+        struct pl_point kept, computed;
+        pl_point_base_kept(c, &kept, &s);
+        pl_point_base(&computed, &s);
+        CHECK(pl_point_eq(&kept, &computed));
+    }
+    pl_crypto_free(c);
+}
+
 TEST_MAIN()

@@ -227,6 +227,23 @@ TEST(no_altered_or_truncated_blob_opens)
     CHECK_ERR(start_unwrap(), BLOB_FORMAT);
 }
 
+TEST(prepared_subkeys_give_the_same_parts_also_after_a_refusal)
+{
+    start_wrap(2, 3);
+    pl_subkeys_prepare(c, &vault[0]);
+    for (unsigned i = 0; i < 2; i++) {
+        CHECK_OK(ask(0x7, true));
+        CHECK_OK(finish_wrap());
+    }
+    CHECK_OK(start_unwrap());
+    job.binding.context = PL_LIT("other");
+    CHECK_ERR(ask(0x1, false), BLOB_CONTEXT);
+    CHECK_OK(start_unwrap());
+    CHECK_OK(ask(0x3, false));
+    CHECK_OK(finish_unwrap());
+    pl_subkeys_release(&vault[0]);
+}
+
 int main(int argc, char **argv)
 {
     PL_ASSERT(pl_crypto_new(&c) == PL_OK);

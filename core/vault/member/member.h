@@ -114,6 +114,8 @@ struct pl_span pl_ceremony_terms(const struct pl_turn *t);
 
 /* pl_member_load() for the epoch to which the version belongs. */
 PL_CHECKED pl_err pl_member_open_version(struct use_run *u, uint32_t version);
+/* Wipes what that has left outside the arena. It does nothing for a whole key. */
+void pl_member_close_version(const struct use_run *u);
 extern const struct use_kind pl_use_sign_share, pl_use_sign_parts, pl_use_agree_part,
     pl_use_wrap_parts, pl_use_unwrap_parts;
 /* After the items' versions are chosen. */

@@ -6,11 +6,13 @@
 #include <string.h>
 
 enum { BINDING_BYTES = 2 * PL_SHA256_BYTES }; /* at the start of `parts` */
+enum { PREPARED_ITEMS_MIN = 4 }; /* a smaller batch gains nothing from pl_subkeys_prepare() */
 
 /* What the items of one request share. */
 struct use_member_state {
     struct member member;
     struct pl_subkey_layout layout;
+    struct pl_subkeys *subkeys; /* of the version that is open; NULL unless the key encrypts */
 };
 
 /* A nonce serves one caller, message and version of one sharing. */
@@ -55,17 +57,38 @@ pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
         return PL_OK;
     PL_TRY(check_kind(t));
     PL_REQUIRE(!m->member.retired, RESHARE_UNFINISHED);
-    if (m->member.of.encrypts)
+    if (m->member.of.encrypts) {
+        m->subkeys = (void *)pl_arena_take(env->secrets, sizeof(*m->subkeys));
+        PL_REQUIRE(m->subkeys, NO_MEMORY);
         return pl_subkey_layout(&m->layout, m->member.of.k, m->member.of.n);
+    }
     for (size_t i = 0; t->call.op == PL_OP_SIGN && i < t->use.items; i++)
         PL_TRY(prepare_round(&t->use.state[i], t, env, i));
     return PL_OK;
 }
 
+void pl_member_close_version(const struct use_run *u)
+{
+    const struct use_member_state *m = u->turn->use.member;
+    if (m && m->subkeys)
+        pl_subkeys_release(m->subkeys);
+}
+
+static pl_err open_in_epoch(struct use_run *u, uint32_t epoch, uint32_t version)
+{
+    const struct use_member_state *m = u->turn->use.member;
+    pl_member_close_version(u);
+    PL_TRY(pl_member_load(u, &m->member, epoch, version));
+    return m->subkeys ? pl_subkeys_load(m->subkeys, &m->layout, m->member.number, u->held) : PL_OK;
+}
+
 pl_err pl_member_open_version(struct use_run *u, uint32_t version)
 {
-    const struct member *m = &u->turn->use.member->member;
-    return pl_member_load(u, m, pl_membership_epoch_of(&m->of, version), version);
+    const struct use_member_state *m = u->turn->use.member;
+    PL_TRY(open_in_epoch(u, pl_membership_epoch_of(&m->member.of, version), version));
+    if (m->subkeys && u->turn->use.items - u->item >= PREPARED_ITEMS_MIN)
+        pl_subkeys_prepare(u->env->crypto, m->subkeys);
+    return PL_OK;
 }
 
 /* A rotation reaches the members one after another, and may be interrupted. */
@@ -137,7 +160,7 @@ static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_a
     PL_TRY(pl_share_load(&s->share, member, u->held));
     PL_TRY(pl_round_secret(s->entropy, sizeof(s->entropy), u->env,
                            u->turn->use.state[u->item].round, PL_LIT("nonce")));
-    pl_frost_commit(&s->nonce, &s->share, s->entropy);
+    pl_frost_commit_kept(u->env->crypto, &s->nonce, &s->share, s->entropy);
     out->has_data = true;
     if (!item->has_commitments)
         return commit(u, s, out);
@@ -236,16 +259,15 @@ static pl_err process_parts(struct use_run *u, const struct pl_api_use *item,
     struct pl_subkey_binding binding = {.version = u->version, .context = item->context};
     struct pl_rd in = pl_rd(item->parts);
     struct pl_span room;
-    struct pl_subkeys *keys = (void *)pl_arena_take(u->env->secrets, sizeof(*keys));
+    PL_REQUIRE(m->subkeys, KEY_TYPE_OP);
     uint8_t *p = pl_use_output(u, &room, (size_t)PL_SUBKEYS_MAX * PL_WRAPPED_PART_BYTES);
-    PL_REQUIRE(keys && p, NO_MEMORY);
+    PL_REQUIRE(p, NO_MEMORY);
     struct pl_wr w = pl_wr_fixed(p, room.n);
     memcpy(binding.key_id, m->member.of.origin, sizeof(binding.key_id));
     pl_rd_copy(&in, binding.commitment, sizeof(binding.commitment));
     pl_rd_copy(&in, binding.digest, sizeof(binding.digest));
-    PL_TRY(pl_subkeys_load(keys, &m->layout, m->member.number, u->held));
     PL_TRY((u->turn->call.op == PL_OP_WRAP ? pl_subkeys_wrap : pl_subkeys_unwrap)(
-        u->env->crypto, &w, keys, &binding, pl_rd_bytes(&in, pl_rd_left(&in))));
+        u->env->crypto, &w, m->subkeys, &binding, pl_rd_bytes(&in, pl_rd_left(&in))));
     out->has_data = true;
     out->data = pl_wr_span(&w);
     mark_counted(out, u);
@@ -262,7 +284,7 @@ static pl_err unwrap_earlier(struct use_run *u, const struct pl_api_use *item,
     const size_t mark = pl_arena_mark(u->env->secrets);
     for (uint32_t epoch = pl_membership_epoch_of(&m->of, u->version); epoch-- > oldest;) {
         PL_REQUIRE(++u->tries <= VERIFY_TRIES, USE_TRIES);
-        PL_TRY(pl_member_load(u, m, epoch, u->version));
+        PL_TRY(open_in_epoch(u, epoch, u->version));
         const pl_err e = process_parts(u, item, out);
         if (pl_err_code(e) != PL_E_BLOB_CONTEXT)
             return e;

@@ -193,6 +193,7 @@ static void close_version(struct use_run *u)
 {
     if (u->version)
         pl_type_close(u->key);
+    pl_member_close_version(u);
     u->version = 0;
 }
 
