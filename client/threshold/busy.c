@@ -63,12 +63,8 @@ static bool has_choice(const struct pl_busy_use *use, const struct joint *j)
 
 /* ---- Asking fewer members ------------------------------------------------------------------- */
 
-static void doubt_choice(struct pl_busy_use *use)
-{
-    use->chosen = 0;
-    use->until_ms = pl_now_ms() + DOUBT_MS;
-}
-
+/* The call becomes one that asks all, and so chooses again. If all members are merely busy, that
+ * gives them more time instead of more requests. */
 static void on_alarm(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
 {
     struct joint *j = ((struct alarm *)(void *)x)->call;
@@ -79,7 +75,8 @@ static void on_alarm(struct pl_exchange *x, pl_err e, struct pl_api_in *in, cons
     j->alarm = NULL;
     if (!j->unasked)
         return;
-    doubt_choice(use_of(j));
+    use_of(j)->until_ms = 0;
+    j->narrowed = false;
     pl_joint_ask_others(j);
 }
 
@@ -119,7 +116,8 @@ void pl_busy_end(struct joint *j)
         use->shares_until_ms = j->lingers ? 0 : now_ms + SHARING_MS;
     /* If the other members could not help either, the input was probably wrong. */
     if (j->lingers || (j->narrowed && !j->unasked && succeeded)) {
-        doubt_choice(use);
+        use->chosen = 0;
+        use->until_ms = now_ms + DOUBT_MS;
     } else if (succeeded && !j->narrowed && now_ms >= use->until_ms &&
                pl_members_count(j->fastest) == j->needed) {
         const int64_t patience_ms = PATIENCE_MIN_MS + SLOWDOWN * (now_ms - j->begun_ms);

@@ -68,7 +68,7 @@ struct joint {
 
     /* For busy.c. */
     int64_t begun_ms;
-    bool narrowed; /* it began with only some members */
+    bool narrowed; /* it began with only some members, and they were not late */
     struct alarm *alarm;
     struct joint *next_in_batch;
     struct joint *next_gathering, *last_in_batch; /* these three are set in a batch's first call */
