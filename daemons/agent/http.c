@@ -89,8 +89,8 @@ static enum MHD_Result send_response(struct MHD_Connection *connection, struct t
     if (written)
         pl_wr_u8(text, '\n');
     if (empty || (written && !text->bad))
-        response = MHD_create_response_from_buffer_with_free_callback_cls(text->n, text->p,
-                                                                          free_buffer, text);
+        response = MHD_create_response_from_buffer_with_free_callback_cls(
+            empty ? 0 : text->n, text->p, free_buffer, text);
     if (!response) {
         free_buffer(text);
         return MHD_NO;
@@ -247,7 +247,9 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         return send_response(
             connection,
             transit_failure(pl_err_code(e) == PL_E_INPUT_SIZE ? PL_FAIL(NET_REQUEST_SIZE) : e));
-    json_auto_t *query = json_object();
+    const bool has_query =
+        MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, NULL, NULL) > 0;
+    json_auto_t *query = has_query ? json_object() : NULL;
     MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add_parameter, query);
     const struct transit_http http = {.method = method,
                                       .query = query,

@@ -113,14 +113,10 @@ static struct transit_response success(const struct kv_exchange *x)
         return r;
     }
     json_auto_t *warnings = json_pack("[s* o*]", x->warning, transit_ignored_warning(x->ignored));
-    pl_wr_str(&r.text,
-              "{\"request_id\":\"\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":");
-    pl_wr_decimal(&r.text, x->lease_s);
-    pl_wr_str(&r.text, ",\"data\":");
+    transit_write_before_data(&r.text, x->lease_s);
     pl_wr_bytes(&r.text, x->data.n ? pl_wr_span(&x->data) : PL_LIT("null"));
-    pl_wr_str(&r.text, ",\"wrap_info\":null,\"warnings\":");
-    transit_json_write(&r.text, json_array_size(warnings) ? warnings : json_null());
-    pl_wr_str(&r.text, ",\"auth\":null,\"mount_type\":\"kv\"}");
+    transit_write_after_data(&r.text, warnings, NULL);
+    pl_wr_str(&r.text, ",\"mount_type\":\"kv\"}");
     return r;
 }
 

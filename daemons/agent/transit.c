@@ -176,17 +176,55 @@ static json_t *warnings_of(const struct transit_exchange *x)
                      transit_ignored_warning(x->ignored));
 }
 
+static void write_or_null(struct pl_wr *out, const json_t *value)
+{
+    if (!value)
+        pl_wr_str(out, "null");
+    else if (!transit_json_write(out, value))
+        out->bad = true;
+}
+
+static void write_members(struct pl_wr *out, json_t *object)
+{
+    for (void *it = json_object_iter(object); it; it = json_object_iter_next(object, it)) {
+        json_auto_t *name = json_string(json_object_iter_key(it));
+        out->bad |= !name;
+        pl_wr_u8(out, ',');
+        write_or_null(out, name);
+        pl_wr_u8(out, ':');
+        write_or_null(out, json_object_iter_value(it));
+    }
+}
+
+void transit_write_before_data(struct pl_wr *out, uint64_t lease_s)
+{
+    pl_wr_str(out,
+              "{\"request_id\":\"\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":");
+    pl_wr_decimal(out, lease_s);
+    pl_wr_str(out, ",\"data\":");
+}
+
+void transit_write_after_data(struct pl_wr *out, const json_t *warnings, const json_t *auth)
+{
+    pl_wr_str(out, ",\"wrap_info\":null,\"warnings\":");
+    write_or_null(out, json_array_size(warnings) ? warnings : NULL);
+    pl_wr_str(out, ",\"auth\":");
+    write_or_null(out, auth);
+}
+
 struct transit_response transit_success(const struct transit_exchange *x)
 {
     if (!x->data && !x->auth)
         return (struct transit_response){.status = x->status, .body = json_pack("{s[]}", "errors")};
-    json_t *body = json_pack("{ss ss sb si so? sn so? so?}", "request_id", "", "lease_id", "",
-                             "renewable", false, "lease_duration", 0, "data", x->data, "wrap_info",
-                             "warnings", warnings_of(x), "auth", x->auth);
-    /* Vault repeats these for its older clients. */
-    if (body && (x->request.op == TRANSIT_MOUNTS || x->request.op == TRANSIT_READ_MOUNT))
-        json_object_update_missing(body, x->data);
-    return (struct transit_response){.status = x->status, .body = body};
+    struct transit_response r = {.status = x->status, .text = pl_wr_heap(TRANSIT_RESPONSE_MAX)};
+    json_auto_t *data = x->data, *auth = x->auth, *warnings = warnings_of(x);
+    transit_write_before_data(&r.text, 0);
+    write_or_null(&r.text, data);
+    transit_write_after_data(&r.text, warnings, auth);
+    if (x->request.op == TRANSIT_MOUNTS || x->request.op == TRANSIT_READ_MOUNT)
+        write_members(&r.text, data); /* Vault repeats these for its older clients */
+    pl_wr_u8(&r.text, '}');
+    return r;
 }
 
 static struct transit_response dispatch(struct agent_client *c, const struct transit_http *http)

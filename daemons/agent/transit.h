@@ -229,7 +229,7 @@ struct transit_http {
     const char *token; /* "" if absent */
     const char *after, *limit, *version, *depth; /* from the query; NULL if absent */
     const char *content_type;                    /* likewise, of the header */
-    json_t *query; /* all of its parameters, as strings; null for one with conflicting values */
+    json_t *query; /* NULL, or its parameters as strings; null for one with conflicting values */
     struct pl_span body;
 };
 
@@ -264,6 +264,10 @@ PL_CHECKED pl_err transit_name_key(struct transit_exchange *x, const char *name)
  * transit_end_exclusion() or the end of this request. */
 void transit_exclusively(struct transit_exchange *x);
 void transit_end_exclusion(struct transit_exchange *x);
+/* Write a successful response around the value of `data`, except for its closing brace. The
+ * warnings and `auth` may be NULL. */
+void transit_write_before_data(struct pl_wr *out, uint64_t lease_s);
+void transit_write_after_data(struct pl_wr *out, const json_t *warnings, const json_t *auth);
 /* It takes over x->data and x->auth. */
 struct transit_response transit_success(const struct transit_exchange *x);
 /* The response for an error with the thread's detail. */
