@@ -395,6 +395,14 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c)
            !(pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
 }
 
+/* A replica that its team has frozen makes frozen ones. */
+static bool can_be_copied(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return c->state == PL_COPY_ACTIVE ||
+           (c->state == PL_COPY_FROZEN && p->state == PL_HSM_FREEZE && p->of_team &&
+            pl_kind_is_restored(p->kind, PL_BY_REPLICATION));
+}
+
 /* A holder that is leaving is the source only if none of the others answers. */
 struct pl_copy *pl_plan_source(const struct pl_plan *p)
 {
@@ -402,7 +410,7 @@ struct pl_copy *pl_plan_source(const struct pl_plan *p)
     bool others = false;
     PL_EACH_COPY(c, p) {
         others |= pl_copy_stays(c) && pl_copy_is_known(c);
-        if (!is_holder(c) || c->state != PL_COPY_ACTIVE || !is_set(c->policy) ||
+        if (!is_holder(c) || !can_be_copied(p, c) || !is_set(c->policy) ||
             has_failed(c, PL_DO_TRANSFER) || !pl_plan_is_current(p, c))
             continue;
         if (!best || (best->leaving && !c->leaving) || (!c->leaving && c->version < best->version))

@@ -108,13 +108,20 @@ static const char *needed_reader(const struct pl_health_entry *e, bool lacks_cop
     return lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
 }
 
+static const char *frozen_remedy(const struct pl_health_entry *e)
+{
+    return pl_kind_is_restored(e->kind, PL_BY_REPLICATION)
+               ? "a repair copies it as frozen, but a sole owner's key or a restored one"
+               : "can get new copies";
+}
+
 static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,
                        bool lacks_copies)
 {
     const struct pl_tally t = pl_tally(e);
     const char *reader = needed_reader(e, lacks_copies);
     if (t.suspended && !e->unfinished)
-        say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
+        say(p, "", "%s; it is frozen, and %s only once it is unfrozen", what, frozen_remedy(e));
     else if (t.ready + t.hidden < e->need.to_survive && !e->unfinished && !e->key.repairable)
         say(p, "", "%s; it is unavailable, and cannot be repaired until more vaults serve", what);
     else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)

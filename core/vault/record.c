@@ -177,6 +177,9 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
     /* A frozen share still helps to rebuild another, which is then frozen too. */
     if (r->state == PL_STATE_FROZEN && op == PL_OP_CEREMONY && r->birth.type == PL_KEY_RAW_SHARE)
         return PL_OK;
+    /* So is the new replica of a team's frozen key, which must outlast its hosts. */
+    if (r->state == PL_STATE_FROZEN && op == PL_OP_REPLICATE && is_authoritys(r))
+        return PL_OK;
     if (pl_owned_keeps_state(r, op))
         return PL_OK;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));

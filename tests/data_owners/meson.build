@@ -3,7 +3,7 @@ foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unl
   test('data_owners_' + name, find_program('owners.py'), args: name, env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : ['long']), protocol: 'tap', timeout: 600)
 endforeach
-foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'sealed', 'sealed_successors']
+foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors']
   test('data_owners_upkeep_' + name, find_program('upkeep.py'), args: name, env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'] + (name == 'acceptance' ? [] : ['long']), protocol: 'tap', timeout: 600)
 endforeach

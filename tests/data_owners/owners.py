@@ -242,7 +242,8 @@ def rivals(team):
     jo.decides()
     fails('a second key does not replace the first', jo.create(descriptor='again'), 'several keys')
     team.does('ann', 'repair', '--all')
-    ok('a repair replicates both', team.status()['data_owners']['notes']['ok'] == 2 and jo.readable() and second.readable())
+    ok('a repair replicates both',
+       team.status()['data_owners']['notes']['ok'] == 2 and jo.readable() and second.readable())
     fails('and neither hides the other', jo.create(descriptor='again'), 'several keys')
     done = team.at('ann', 'grant', 'apply', jo.amend(state='frozen').grant, '--descriptor', second.descriptor)
     ok("a freeze with one's descriptor reaches both", 'all 6 copies' in done.stdout and not jo.readable(), said(done))

@@ -6,7 +6,8 @@ import os
 import shutil
 import sys
 
-from reference import CUSTODIANS, PLEIAD, Host, constellation, end, ok, play, read, said, until, vault_host, write
+from reference import CUSTODIANS, HOME, PLEIAD, Host, constellation, end, ok, play, read, said, until, vault_host, write
+from parcel import copies
 from users import V1, PasskeyUser, Provider, User, use_fake_time
 
 
@@ -152,7 +153,8 @@ def restore():
     for host in lost:
         host.kill()
     done = team.replace(lost, [team.new_host() for _ in lost])
-    ok('an approved template alone causes no warning', done.returncode == 0 and 'data owners' not in done.stderr, said(done))
+    ok('an approved template alone causes no warning',
+       done.returncode == 0 and 'data owners' not in done.stderr, said(done))
     report = team.restore()
     ok('the report counts the keys that remain', 'notes (data owners): 3 keys found' in report, report)
     ok('a restore brings the keys back', alice.readable() and team.counts() == {'ok': 1, 'suspended': 2},
@@ -183,7 +185,8 @@ def destroyed():
        done.returncode and 'has deleted the key' in said(done) and bob.handle in said(done), said(done))
     bob.relay()
     done = team.confirm()
-    ok('until the last grant is applied again', done.returncode == 0 and alice.readable() and not bob.readable(), said(done))
+    ok('until the last grant is applied again',
+       done.returncode == 0 and alice.readable() and not bob.readable(), said(done))
 
 
 def restored_rival():
@@ -200,6 +203,22 @@ def restored_rival():
     done = jo.amend(state='frozen').relay()
     ok('a freeze reaches a key that was restored beside another from its grant',
        'all 6 copies' in done.stdout and team.counts() == {'suspended': 2} and not second.readable(), said(done))
+
+
+def frozen_team_key():
+    team = Operated()
+    team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'cold', '--replicas', '3')
+    blob = team.does('ann', 'wrap', '--key', 'cold', input='data')
+    team.does('ann', 'key', 'freeze', '--key', 'cold')
+    for vault in copies(HOME + '/keys/cold.key'):
+        team.lose([vault])
+        team.does('maintainer', 'repair', '--all')
+    states = [copy['state'] for copy in json.loads(team.does('ann', 'key', 'list', '--json'))
+              if copy.get('name') == 'cold']
+    ok("like an owner's, the team's frozen key outlasts its hosts", states == ['frozen'] * 3, states)
+    approval = team.approval('ann', 'approval', 'request', '--op', 'unfreeze', '--key', 'cold')
+    team.does('ann', 'key', 'unfreeze', '--key', 'cold', *approval)
+    ok('and opens its data once it is unfrozen', team.does('ann', 'unwrap', '--key', 'cold', input=blob) == 'data')
 
 
 def sealed_successors():

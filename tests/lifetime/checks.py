@@ -152,6 +152,8 @@ def warnings_agree(life, status, provider):
     for thing in life.model.having(ACTIVE):
         if not thing.holders():
             continue
+        if thing.missing > life.model.unrepaired and thing.threshold() == 1:
+            continue  # A repair may have copied it while it was frozen.
         exposed, named = is_exposed(life.team, thing, provider), re.search(rf'\b{thing.label}\b', warnings)
         if exposed != bool(named) and (named or not re.search(r'\d+ more', warnings)):
             raise Failed(1, f'{provider} {"can" if exposed else "cannot"} use {thing.label} alone: "{warnings}"')

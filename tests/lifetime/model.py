@@ -71,7 +71,7 @@ class Model:
         return max([self.unrepaired] + [thing.missing for thing in self.having(ACTIVE, FROZEN)])
 
     def repaired(self):
-        """A frozen key gets no new copy, unless the vaults rebuild it."""
+        """A frozen key is sure to get a new copy only if the vaults rebuild it."""
         self.unrepaired = 0
         for thing in self.having(ACTIVE) + [thing for thing in self.having(FROZEN) if thing.is_rebuilt]:
             thing.reshared |= thing.missing > 0
