@@ -20,6 +20,8 @@ enum {
     DEADLINE_MIN_MS = 1000, /* a call with less time left asks all members, alone */
     SHARING_MS = 1000,      /* after a success */
     SHARED_CALLS_MAX = 64,
+    /* One thread of a vault works through a batch, and curve arithmetic outweighs a request. */
+    SHARED_CURVE_CALLS_MAX = 4,
     SHARED_INPUT_MAX = 1024, /* bytes of one call, so that any batch fits into a request */
 };
 
@@ -28,7 +30,7 @@ struct pl_busy_use {
     pl_member_set chosen; /* 0: none */
     int64_t until_ms, patience_ms;
     int64_t shares_until_ms;
-    struct joint *gathering; /* the first call of each batch that is about to be sent */
+    struct joint *gathering; /* the first call of each batch that others may still join */
 };
 
 /* It outlives a call that ends in time, which is cheaper than cancelling it. */
@@ -101,29 +103,40 @@ static void run_with_chosen(struct joint *j)
     pl_joint_run(j, j->narrowed ? use->chosen : pl_joint_all(j));
 }
 
+static void choose(struct pl_busy_use *use, const struct joint *j, int64_t now_ms)
+{
+    const int64_t patience_ms = PATIENCE_MIN_MS + SLOWDOWN * (now_ms - j->begun_ms);
+    if (now_ms < use->until_ms || pl_members_count(j->fastest) < j->needed)
+        return;
+    use->chosen = j->fastest;
+    use->until_ms = now_ms + CHOICE_MS;
+    use->patience_ms = patience_ms < PATIENCE_MAX_MS ? patience_ms : PATIENCE_MAX_MS;
+}
+
+static bool has_succeeded(const struct joint *j)
+{
+    for (const struct item *item = j->item; item < j->item + j->items; item++)
+        if (item->result->error != PL_OK)
+            return false;
+    return true;
+}
+
 void pl_busy_end(struct joint *j)
 {
     struct pl_busy_use *use = use_of(j);
-    const int64_t now_ms = pl_now_ms();
-    bool succeeded = true;
     if (j->alarm)
         j->alarm->call = NULL;
     if (!use || j->unasked == pl_joint_all(j)) /* it has made no request of its own */
         return;
-    for (const struct item *item = j->item; item < j->item + j->items; item++)
-        succeeded &= item->result->error == PL_OK;
-    if (succeeded || j->lingers)
-        use->shares_until_ms = j->lingers ? 0 : now_ms + SHARING_MS;
-    /* If the other members could not help either, the input was probably wrong. */
-    if (j->lingers || (j->narrowed && !j->unasked && succeeded)) {
+    if (!j->lingers && !has_succeeded(j)) /* bad input is not to slow other calls down */
+        return;
+    const int64_t now_ms = pl_now_ms();
+    use->shares_until_ms = j->lingers ? 0 : now_ms + SHARING_MS;
+    if (j->lingers || (j->narrowed && !j->unasked)) {
         use->chosen = 0;
         use->until_ms = now_ms + DOUBT_MS;
-    } else if (succeeded && !j->narrowed && now_ms >= use->until_ms &&
-               pl_members_count(j->fastest) == j->needed) {
-        const int64_t patience_ms = PATIENCE_MIN_MS + SLOWDOWN * (now_ms - j->begun_ms);
-        use->chosen = j->fastest;
-        use->until_ms = now_ms + CHOICE_MS;
-        use->patience_ms = patience_ms < PATIENCE_MAX_MS ? patience_ms : PATIENCE_MAX_MS;
+    } else if (!j->narrowed) {
+        choose(use, j, now_ms);
     }
 }
 
@@ -144,13 +157,22 @@ static void on_batch_done(void *first, struct pl_hsm_result *all)
     pl_hsm_result_free(all);
 }
 
+/* A request names one party on whose behalf it is made, which the vaults log for each item. Returns
+ * the link to that party's batch, or else the end of the list. */
+static struct joint **gathering_for(struct pl_busy_use *use, const struct joint *j)
+{
+    struct joint **link = &use->gathering;
+    while (*link && strcmp((*link)->on_behalf_of, j->on_behalf_of) != 0)
+        link = &(*link)->next_gathering;
+    return link;
+}
+
 static void on_gathered(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
 {
-    struct joint *first = (struct joint *)(void *)x, **link = &use_of(first)->gathering;
+    struct joint *first = (struct joint *)(void *)x, **link = gathering_for(use_of(first), first);
     (void)e, (void)in, (void)detail; /* if the engine is stopping, the requests fail */
-    while (*link != first)
-        link = &(*link)->next_gathering;
-    *link = first->next_gathering;
+    if (*link == first)
+        *link = first->next_gathering;
     struct joint *j = first->next_in_batch ? pl_joint_batch_of(first, on_batch_done) : first;
     if (j)
         run_with_chosen(j);
@@ -158,29 +180,23 @@ static void on_gathered(struct pl_exchange *x, pl_err e, struct pl_api_in *in, c
         on_batch_done(first, NULL);
 }
 
-/* A request names one party on whose behalf it is made, which the vaults log for each item. */
-static bool may_join(const struct joint *first, const struct joint *j)
-{
-    return first->gathered < SHARED_CALLS_MAX && strcmp(first->on_behalf_of, j->on_behalf_of) == 0;
-}
-
 /* The timer of a batch's first call fires after the calls that the engine has already queued. */
 static bool gather(struct pl_busy_use *use, struct joint *j)
 {
-    struct joint *first = use->gathering;
-    while (first && !may_join(first, j))
-        first = first->next_gathering;
-    if (first) {
-        first->last_in_batch->next_in_batch = j;
+    const bool cheap = j->request.op == PL_HSM_WRAP || j->request.op == PL_HSM_UNWRAP;
+    struct joint **link = gathering_for(use, j);
+    if (*link) {
+        (*link)->last_in_batch->next_in_batch = j;
     } else {
         j->timer = (struct pl_exchange){.done = on_gathered};
         if (pl_engine_submit(j->key->hsm->engine, &j->timer) != PL_OK)
             return false;
-        j->next_gathering = use->gathering;
-        first = use->gathering = j;
+        *link = j;
     }
+    struct joint *first = *link;
     first->last_in_batch = j;
-    first->gathered++;
+    if (++first->gathered == (cheap ? SHARED_CALLS_MAX : SHARED_CURVE_CALLS_MAX))
+        *link = first->next_gathering;
     return true;
 }
 

@@ -420,14 +420,15 @@ static bool was_refused_by_formers(const struct joint *j)
 }
 
 /* Every member is to count a use, and no item fails before all have been asked. */
-static bool needs_others(const struct joint *j)
+static void ask_others_if_needed(struct joint *j)
 {
     bool stuck = !j->busy, open = false;
     for (size_t m = 0; m < pl_joint_members(j); m++)
         stuck |= j->member[m].error != NULL;
     for (const struct item *item = j->item; item < j->item + j->items; item++)
         open |= !item->result;
-    return j->lingers || (open && stuck);
+    if (j->lingers || (open && stuck))
+        pl_joint_ask_others(j);
 }
 
 static void advance(struct joint *j)
@@ -440,8 +441,7 @@ static void advance(struct joint *j)
     bool decided = is_decided(j);
     while (!decided && j->kind->proceed && j->kind->proceed(j) && !j->busy)
         decided = is_decided(j);
-    if (j->unasked && needs_others(j))
-        pl_joint_ask_others(j);
+    ask_others_if_needed(j);
     if ((!decided || was_refused_by_formers(j)) && (j->busy || pause_and_retry(j)))
         return;
     for (size_t m = 0; m < pl_joint_members(j); m++)

@@ -18,7 +18,8 @@ def create_keys(team):
         team.does('agent1', 'key', 'create', '--name', name, '--type', kind, '--threshold', '2', '--policy', usual)
     document = json.loads(team.does('ann', 'policy', 'show', '--key', 'counted', '--json'))[0]['policy']
     file = write('counted.json', json.dumps({**document, 'quotas': [QUOTA]}))
-    approval = team.approval('ann', 'approval', 'request', '--key', 'counted', '--op', 'update-policy', '--policy', file)
+    approval = team.approval('ann', 'approval', 'request', '--key', 'counted', '--op', 'update-policy',
+                             '--policy', file)
     team.does('ann', 'policy', 'set', '--key', 'counted', '--yes', *approval, file)
 
 

@@ -104,10 +104,10 @@ static void end(void)
     sem_destroy(&finished);
 }
 
-TEST(signatures_share_two_rounds_with_two_members)
+TEST(four_signatures_share_two_rounds_with_two_members)
 {
     NEED(begin("release", PL_HSM_SIGN));
-    CHECK(settles_at(2 * 2));
+    CHECK(settles_at(CALLS / 4 * 2 * 2));
     for (size_t i = 0; i < CALLS; i++)
         CHECK_OK(pl_hsm_verify(key, calls[i].call.data, bytes_of(calls[i].result), NULL));
     end();
