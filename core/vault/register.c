@@ -353,6 +353,14 @@ static pl_err admit(const struct pl_vault *v, const struct pl_register_call *cal
     return PL_OK;
 }
 
+/* A creation claims its name and then records its key. The claim's accept promises the next ballot,
+ * and so serves as the prepare of that second write. */
+static bool is_claim(const struct pl_register_call *call)
+{
+    return call->op == PL_REGISTER_ACCEPT && !call->m.has_id && call->m.hold_s > 0 &&
+           call->m.round >= PL_ROUND_FIRST;
+}
+
 bool pl_register_is_confirmed(const struct pl_vault *v, const struct pl_register_call *call,
                               uint64_t settled)
 {
@@ -373,8 +381,9 @@ pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
     out->values = pl_wr_heap((size_t)2 * PAGE_BYTES);
     out->wait = 0;
     PL_TRY(admit(v, call, fenced));
+    const uint64_t applied = v->applied;
     PL_TRY(writes ? change(&out->m.granted, v, log, call) : PL_OK);
-    if (out->m.granted && call->op == PL_REGISTER_PREPARE)
+    if (v->applied > applied && (call->op == PL_REGISTER_PREPARE || is_claim(call)))
         memcpy(cell_for(v, &call->m)->preparer, by->maker, sizeof(by->maker));
     out->m.serial = by->serial;
     if (fenced && !writes) /* nobody may be able to undo the roster's entry either */

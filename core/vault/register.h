@@ -118,8 +118,8 @@ struct pl_register_answer {
 
 /* The operation whose route is /v1/team/records/WORD; 0 if there is none. */
 enum pl_register_op pl_register_op_of(struct pl_span word);
-/* Under the mutex. Whether this accept follows the caller's own prepare, and that is among the
- * `settled` entries. The witnesses have then confirmed the roster since the write began. */
+/* Under the mutex. Whether this accept follows the caller's own prepare or claim, and that is among
+ * the `settled` entries. The witnesses have then confirmed the roster since the write began. */
 bool pl_register_is_confirmed(const struct pl_vault *v, const struct pl_register_call *call,
                               uint64_t settled);
 /* Under the mutex. A ballot that is too low is no error: m.granted is false. Free out->values in

@@ -339,4 +339,24 @@ TEST(replacing_every_vault_needs_repairs_or_an_accepted_loss)
     end();
 }
 
+static bool confirms_second_write(struct pl_register by, const char *name, uint64_t unwitnessed)
+{
+    struct pl_register_call call = {
+        .op = PL_REGISTER_ACCEPT, .by = by.by, .m.round = PL_ROUND_FIRST + 1};
+    CHECK_OK(pl_register_address(call.m.address, &by, 0, name));
+    return pl_register_is_confirmed(world.vault->state, &call, world.vault->entries - unwitnessed);
+}
+
+TEST(only_a_witnessed_claim_confirms_the_roster_for_its_next_write)
+{
+    begin(7);
+    CHECK_OK(put(ann, "key", "descriptor"));
+    CHECK(!confirms_second_write(ann, "key", 0));
+    CHECK_OK(put_for(ann, "new", PL_LIT("pending"), 60));
+    CHECK(confirms_second_write(ann, "new", 0));
+    CHECK(!confirms_second_write(ann, "new", 1));
+    CHECK(!confirms_second_write(desk(ADMIN, 'b'), "new", 0));
+    end();
+}
+
 TEST_MAIN()
