@@ -3,13 +3,16 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-enum { POLL_MS = 1000, BRIEF_MS = 20 };
+enum { POLL_MS = 1000, BRIEF_MS = 20, HINT_MS = 100 };
 
 /* The caller and each open request have a reference. */
 struct flight {
     atomic_size_t refs;
     sem_t completed;
-    size_t n;
+    atomic_long unawaited; /* so many more answers need not wake the caller */
+    size_t n, open;        /* requests that were submitted, and those that are not yet heard */
+    uint64_t unasked, answered;
+    enum pl_patience patience; /* after the last answer */
     struct request {
         struct pl_exchange x; /* first */
         struct flight *flight;
@@ -36,13 +39,15 @@ static void on_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const
 {
     struct request *q = (struct request *)(void *)x;
     q->answer = e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail);
-    sem_post(&q->flight->completed);
+    if (--q->flight->unawaited < 0 || e != PL_OK)
+        sem_post(&q->flight->completed);
     release(q->flight);
 }
 
 static void submit(struct flight *f, const struct pl_quorum_round *r, struct pl_hsm *hsm, size_t i)
 {
     struct request *q = &f->request[f->n++];
+    f->open++;
     q->flight = f;
     q->vault = i;
     q->replica = r->replica[i];
@@ -64,30 +69,81 @@ static void submit(struct flight *f, const struct pl_quorum_round *r, struct pl_
     if (e == PL_OK)
         return;
     f->refs--;
+    f->unawaited = 0;
     q->answer = pl_result_failed(e, "");
 }
 
-/* An engine without a thread delivers nothing once this returns, so it waits for every answer. */
-static void listen_to(struct flight *f, const struct pl_quorum_round *r, struct pl_hsm *hsm)
+static void ask(struct flight *f, const struct pl_quorum_round *r, struct pl_hsm *hsm,
+                uint64_t vaults)
+{
+    f->unasked &= ~vaults;
+    for (; vaults; vaults &= vaults - 1)
+        submit(f, r, hsm, (size_t)__builtin_ctzll(vaults));
+}
+
+/* Returns whether there were new answers. */
+static bool hear(struct flight *f, const struct pl_quorum_round *r)
+{
+    const size_t open = f->open;
+    for (struct request *q = f->request; q < f->request + f->n; q++) {
+        struct pl_hsm_result *answer = atomic_exchange(&q->answer, NULL);
+        if (!answer)
+            continue;
+        f->open--;
+        f->answered |= (uint64_t)(answer->error == PL_OK && f->patience != PL_WAIT_NO_LONGER)
+                       << q->vault;
+        f->patience = r->heard(r->arg, q->vault, answer);
+    }
+    return f->open < open;
+}
+
+/* Returns whether the caller has heard enough by `limit_ms`. An engine without a thread delivers
+ * nothing once this returns, so it waits for every answer. */
+static bool listen_to(struct flight *f, const struct pl_quorum_round *r, struct pl_hsm *hsm,
+                      int64_t limit_ms)
 {
     const int64_t start_ms = pl_now_ms();
-    int64_t until_ms = INT64_MAX;
-    for (size_t open = f->n;;) {
-        for (struct request *q = f->request; q < f->request + f->n; q++) {
-            struct pl_hsm_result *answer = atomic_exchange(&q->answer, NULL);
-            if (!answer)
-                continue;
-            open--;
-            const enum pl_patience patience = r->heard(r->arg, q->vault, answer);
-            if (patience == PL_WAIT_FULLY || hsm->borrowed)
-                until_ms = INT64_MAX;
-            else
-                until_ms = patience == PL_WAIT_BRIEFLY ? 2 * pl_now_ms() - start_ms + BRIEF_MS : 0;
-        }
+    int64_t until_ms = limit_ms;
+    for (;;) {
+        if (hear(f, r) && !hsm->borrowed)
+            until_ms = f->patience == PL_WAIT_FULLY     ? limit_ms
+                       : f->patience == PL_WAIT_BRIEFLY ? 2 * pl_now_ms() - start_ms + BRIEF_MS
+                                                        : 0;
         const int64_t left_ms = until_ms - pl_now_ms();
-        if (!open || left_ms <= 0)
-            return;
+        if (!f->open || left_ms <= 0)
+            return f->patience == PL_WAIT_NO_LONGER;
         pl_engine_wait(hsm->engine, &f->completed, left_ms < POLL_MS ? (unsigned)left_ms : POLL_MS);
+    }
+}
+
+/* One round in each HINT_MS asks all vaults, as does any round after a pause. */
+static uint64_t first_to_ask(const struct pl_quorum_round *r, int64_t now_ms)
+{
+    const uint64_t first = r->hint->first & r->vaults;
+    if (now_ms < r->hint->at_ms + HINT_MS && (size_t)__builtin_popcountll(first) >= r->fewest)
+        return first;
+    r->hint->at_ms = now_ms;
+    return r->vaults;
+}
+
+static void run(struct flight *f, const struct pl_quorum_round *r, struct pl_hsm *hsm)
+{
+    struct pl_quorum_hint *hint = hsm->borrowed ? NULL : r->hint;
+    const int64_t start_ms = pl_now_ms();
+    ask(f, r, hsm, hint ? first_to_ask(r, start_ms) : r->vaults);
+    if (r->meanwhile.run)
+        r->meanwhile.run(r->meanwhile.arg);
+    if (hint && f->unasked) {
+        if (listen_to(f, r, hsm, start_ms + 2 * hint->took_ms + BRIEF_MS))
+            return;
+        hint->first = 0;
+        ask(f, r, hsm, f->unasked);
+        const int64_t brief_ms = 2 * (pl_now_ms() - start_ms) + BRIEF_MS;
+        (void)listen_to(f, r, hsm,
+                        f->patience == PL_WAIT_FULLY ? INT64_MAX : pl_now_ms() + brief_ms);
+    } else if (listen_to(f, r, hsm, INT64_MAX) && hint) {
+        hint->took_ms = pl_now_ms() - start_ms;
+        hint->first = f->answered;
     }
 }
 
@@ -99,12 +155,9 @@ pl_err pl_quorum_round_run(const struct pl_quorum_round *r, struct pl_hsm *hsm)
     PL_REQUIRE(f, NO_MEMORY);
     f->refs = 1;
     sem_init(&f->completed, 0, 0); /* cannot fail with these arguments */
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        if (r->vaults >> i & 1)
-            submit(f, r, hsm, i);
-    if (r->meanwhile.run)
-        r->meanwhile.run(r->meanwhile.arg);
-    listen_to(f, r, hsm);
+    f->unasked = r->vaults;
+    f->unawaited = (long)(r->fewest < n ? r->fewest : n) - 1;
+    run(f, r, hsm);
     pl_engine_rest(hsm->engine);
     release(f);
     return PL_OK;

@@ -2,7 +2,6 @@
  * while they prepare the record, and one swap then adds the value. */
 #include "client/kv/wrapped.h"
 
-#include <stdio.h>
 #include <time.h>
 
 enum { MOUNT_AGE_MS = 60000 };
@@ -10,8 +9,8 @@ enum { MOUNT_AGE_MS = 60000 };
 struct change {
     struct pl_kv_request *request;
     const char *beside_path;
-    struct pl_kv_entry *entry, *beside;
-    struct pl_failure beside_failure;
+    struct pl_kv_entry *entry;
+    struct pl_kv_shared_read *beside;
     struct pl_kv_mount mount;
     struct pl_kv_policy found; /* for a handle that has none */
     struct pl_kv_writer writer;
@@ -27,25 +26,27 @@ static void change_free(struct change *c)
     pl_hsm_key_close(c->key);
     pl_kv_policy_free(&c->found);
     pl_kv_entry_free(c->entry);
-    pl_kv_entry_free(c->beside);
+    pl_kv_shared_read_put(c->beside);
 }
 
 static void read_beside(void *arg)
 {
     struct change *c = arg;
-    if (!c->beside_path || c->beside)
+    if (!c->beside_path || c->entry->beside)
         return;
-    c->beside_failure.error = pl_kv_read(&c->beside, c->request->kv, c->beside_path);
-    snprintf(c->beside_failure.detail, sizeof(c->beside_failure.detail), "%s", pl_hsm_detail());
-    c->request->beside = c->entry->beside = c->beside;
+    pl_kv_shared_read_put(c->beside);
+    c->beside = pl_kv_read_shared(c->request->kv, c->beside_path);
+    c->request->beside = c->entry->beside = c->beside ? c->beside->entry : NULL;
 }
 
 static pl_err require_beside(struct change *c)
 {
-    const struct pl_failure *f = &c->beside_failure;
-    if (!f->error)
+    if (!c->beside_path)
+        return PL_OK;
+    if (!c->beside)
         read_beside(c);
-    return f->error ? pl_hsm_explain(f->error, "%s", f->detail) : PL_OK;
+    PL_REQUIRE(c->beside, NO_MEMORY);
+    return pl_hsm_explain(c->beside->failure.error, "%s", c->beside->failure.detail);
 }
 
 /* ---- The steps of a guarded change ----------------------------------------------------------- */

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-enum { PL_KV_LOCKS = 256, PL_KV_SEEN = 1 << 15 };
+enum { PL_KV_LOCKS = 4096, PL_KV_SEEN = 1 << 15 };
 
 /* A policy in the form that vaults take. */
 struct pl_kv_policy {
@@ -37,12 +37,13 @@ struct pl_kv {
     struct pl_kv_key *keys;
     struct pl_kv_cached_mount *mounts;
     size_t mounts_cached;
+    struct pl_kv_shared_read *shared_reads;
     struct pl_kv_seen *seen[PL_KV_SEEN];
 };
 
 static inline pthread_mutex_t *pl_kv_lock_of(const struct pl_kv_entry *e)
 {
-    return &e->kv->writing[strtoul(e->cell.name + PL_KV_ENTRY_NAME - 2, NULL, 16) % PL_KV_LOCKS];
+    return &e->kv->writing[strtoul(e->cell.name + PL_KV_ENTRY_NAME - 3, NULL, 16) % PL_KV_LOCKS];
 }
 
 /* ---- read.c ---------------------------------------------------------------------------------- */

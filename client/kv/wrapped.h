@@ -106,6 +106,22 @@ PL_CHECKED pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t vers
 const struct pl_hsm_result *pl_kv_data_key(const struct pl_kv_entry *entry,
                                            const struct pl_kv_slot *slot);
 
+/* ---- beside.c -------------------------------------------------------------------------------- */
+
+struct pl_kv_shared_read {
+    struct pl_kv_entry *entry; /* NULL after a failure; other threads read it too */
+    struct pl_failure failure;
+    /* The rest is private. */
+    struct pl_kv_shared_read *next;
+    const char *path;
+    pthread_cond_t changed;
+    _Atomic unsigned references;
+    bool running, done;
+};
+/* Returns the outcome of a pl_kv_read() that began after this call, or NULL without memory. */
+struct pl_kv_shared_read *pl_kv_read_shared(struct pl_kv *kv, const char *path);
+void pl_kv_shared_read_put(struct pl_kv_shared_read *r); /* NULL is allowed */
+
 /* ---- mount.c --------------------------------------------------------------------------------- */
 
 /* What the record of the path MOUNT/ says. */

@@ -15,6 +15,7 @@ enum { PAUSE_MS = 10, THREADS = 63 };
 
 /* A wrong hint only costs a round trip, so all teams of a process share them. */
 static _Atomic uint64_t round_hints[PL_ROUND_HINTS];
+static struct pl_quorum_hint read_hint;
 
 static void free_replicas(struct pl_replica **r) { free(*r); }
 
@@ -72,6 +73,7 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
     }
     const bool despite_loss =
         reg->by.awaiting && reg->by.admin && !reg->waits_for_restore && !hsm->waits_for_restore;
+    struct pl_quorum_hint *hint = x->op == PL_REGISTER_READ && x->skips_down ? &read_hint : NULL;
     if (x->heard && !despite_loss)
         return pl_quorum_round_run(&(struct pl_quorum_round){.replica = vault,
                                                              .vaults = x->vaults,
@@ -79,6 +81,8 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
                                                              .body = x->body,
                                                              .deadline_ms = reg->deadline_ms,
                                                              .skips_down = x->skips_down,
+                                                             .fewest = reg->n / 2 + 1,
+                                                             .hint = hint,
                                                              .meanwhile = x->meanwhile,
                                                              .heard = hear,
                                                              .arg = x},

@@ -20,7 +20,8 @@ PL_API_CHECKED pl_err pl_kv_read_for(struct pl_kv_entry **out, struct pl_kv *kv,
 /* pl_kv_change() that also reads the path `beside`, such as that of a mount's settings. */
 PL_API_CHECKED pl_err pl_kv_change_beside(struct pl_kv *kv, const char *path, struct pl_bytes value,
                                           pl_kv_edit *edit, void *arg, const char *beside);
-/* For the edit of such a change: the entry of that path, or else NULL. */
+/* For the edit of such a change: the entry of that path, or else NULL. Concurrent changes share it,
+ * so pass it only to pl_kv_metadata(). */
 PL_API const struct pl_kv_entry *pl_kv_beside(const struct pl_kv_entry *entry);
 /* Whether others than the writers of the handle's policy control that entry: it has another policy,
  * or it still has the old format while this edit adds a value in the new one. */
