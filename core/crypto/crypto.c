@@ -41,7 +41,7 @@ pl_err pl_crypto_new(struct pl_crypto **out)
     return PL_OK;
 }
 
-void pl_crypto_free(struct pl_crypto *c)
+static void free_one(struct pl_crypto *c)
 {
     if (!c)
         return;
@@ -66,6 +66,12 @@ void pl_crypto_free(struct pl_crypto *c)
     EVP_MD_free(c->sha256);
     free(c->points);
     free(c);
+}
+
+void pl_crypto_free(struct pl_crypto *c)
+{
+    free_one(c ? c->remembering : NULL);
+    free_one(c);
 }
 
 /* Not instrumented: AddressSanitizer would move the array off the real stack. */

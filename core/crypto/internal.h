@@ -46,7 +46,8 @@ struct pl_crypto {
     unsigned next_blinding;
     struct pl_kept_signature *signatures; /* a ring; NULL until pl_p256_keep_verified */
     size_t signatures_added;
-    EC_KEY *spare_signer; /* has the group but no private key; saves copying the group */
+    struct pl_crypto *remembering; /* NULL until pl_crypto_remembering */
+    EC_KEY *spare_signer;          /* has the group but no private key; saves copying the group */
     /* Set on first use, so that only programs that use libsecp256k1 link and start it. */
     struct secp256k1_context_struct *secp256k1;
     void (*secp256k1_free)(struct secp256k1_context_struct *);

@@ -1,4 +1,5 @@
 #include "crypto/internal.h"
+#include "crypto/remembering.h"
 #include "crypto/signer.h"
 
 #include <stdlib.h>
@@ -187,6 +188,13 @@ pl_err pl_p256_keep_verified(struct pl_crypto *c)
         c->signatures = calloc(PL_KEPT_SIGNATURES, sizeof(*c->signatures));
     PL_REQUIRE(c->signatures, NO_MEMORY);
     return PL_OK;
+}
+
+pl_err pl_crypto_remembering(struct pl_crypto *c, struct pl_crypto **out)
+{
+    PL_TRY(c->signatures || c->remembering ? PL_OK : pl_crypto_new(&c->remembering));
+    *out = c->signatures ? c : c->remembering;
+    return pl_p256_keep_verified(*out);
 }
 
 pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES],

@@ -126,7 +126,9 @@ static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const str
     struct pl_vault_self source;
     struct pl_vault_line line;
     if (!vouching(t, env)) {
-        PL_TRY(pl_key_list_read(env->crypto, &source, voucher->vault_id, voucher->key_list));
+        PL_REQUIRE(pl_key_list_read(env->crypto, &source, voucher->vault_id, voucher->key_list) ==
+                       PL_OK,
+                   PARCEL);
         *out = source.use[PL_USE_ATTESTATION];
         return PL_OK;
     }
@@ -155,14 +157,14 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
         (r && !pl_record_grant(r) &&
          !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team))))
         return PL_OK;
-    PL_TRY(pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
-    struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};
+    const struct pl_own_generation *g = vouching(t, env); /* which no key list has */
+    PL_TRY(g ? PL_OK : pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
+    struct pl_api_voucher m = {.key_list = g ? PL_LIT("{}") : pl_wr_span(&key_list)};
     memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
     m.has_provenance = r && t->ceremony && r->birth.provenance.by;
     if (m.has_provenance)
         memcpy(m.provenance, &r->birth.provenance, sizeof(m.provenance));
     PL_TRY(vouched_text(text, t, env->crypto, parcel, &m));
-    const struct pl_own_generation *g = vouching(t, env);
     PL_TRY(pl_priv_sign(env->crypto, m.signature, g ? &g->key : &env->keys->use[PL_USE_ATTESTATION],
                         PL_ARR(text)));
     return pl_api_write_voucher(out, &m);

@@ -51,6 +51,15 @@ bool pl_wait_roster(const struct pl_turn *t)
            pl_policy_names_team(t->policy->policy) && !pl_wait_is_provisional(t);
 }
 
+/* A parcel has to be opened first, so that its source can be asked during the round. */
+bool pl_wait_foreseen(const struct pl_turn *t)
+{
+    const enum pl_op op = t->call.op;
+    return (op == PL_OP_CREATE || op == PL_OP_CEREMONY) && !t->call.explain && t->roster &&
+           pl_team_manages(t) &&
+           (op == PL_OP_CEREMONY || !pl_span_contains(t->call.body, "\"parcel\""));
+}
+
 bool pl_wait_continues(const struct pl_turn *t)
 {
     const enum pl_op op = t->call.op;

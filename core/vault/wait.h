@@ -63,6 +63,9 @@ bool pl_wait_timed(const struct pl_turn *t);
  * the roster is current, or a former member's host could keep the new one away meanwhile. This
  * includes changes that only take away; see pl_wait_suspend. */
 bool pl_wait_roster(const struct pl_turn *t);
+/* After begin: is it a member's creation or step of a ceremony? Those nearly always need that
+ * round, so it can come first, and they are prepared only once. */
+bool pl_wait_foreseen(const struct pl_turn *t);
 /* May the round that the connection's previous request waited for confirm the roster instead? Only
  * for the later steps of a creation and for adding a version, which neither give nor take access.
  */

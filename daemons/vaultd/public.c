@@ -109,10 +109,26 @@ bool vaultd_requires_post_quantum(struct vaultd *vd)
     return required;
 }
 
+/* A generation's import keys change only with the certificate, so their signature is kept. */
+static pl_err sign_offer(struct worker *w, enum pl_offer offer, struct pl_offered offered)
+{
+    struct signed_offer *s = &w->offers[offer];
+    const struct pl_own_generation *g = offered.generation;
+    if (g && g->claim.number == s->generation && offered.not_after_s == s->not_after_s)
+        return PL_OK;
+    pl_wr_free(&s->key);
+    *s = (struct signed_offer){.not_after_s = offered.not_after_s,
+                               .key = pl_wr_heap(PL_CARRIER_MAX)};
+    if (!g)
+        return pl_import_key(&s->key, &w->env, offer);
+    PL_TRY(pl_import_key_of(&s->key, &w->env, offer, offered));
+    s->generation = g->claim.number;
+    return PL_OK;
+}
+
 static pl_err write_offer(struct worker *w, struct pl_wr *body, enum pl_offer offer)
 {
     struct vaultd *vd = w->vd;
-    struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_wr leaf PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RATLS_MAX);
     w->env.now = vaultd_now(vd);
     pthread_mutex_lock(&vd->quote_mutex);
@@ -123,10 +139,9 @@ static pl_err write_offer(struct worker *w, struct pl_wr *body, enum pl_offer of
     PL_REQUIRE(offered.generation == pl_generation_newest(vd->keys), GENERATION_AWAITED);
     /* A certificate from before the time was known could name keys that outlast spent parcels. */
     PL_REQUIRE(!offered.generation || !vaultd_witnessed(vd) || vd->open, TIME_UNKNOWN);
-    PL_TRY(offered.generation ? pl_import_key_of(&key, &w->env, offer, offered)
-                              : pl_import_key(&key, &w->env, offer));
+    PL_TRY(sign_offer(w, offer, offered));
     const struct pl_api_import_offer m = {.certificate = pl_wr_span(&leaf),
-                                          .import_key = pl_wr_span(&key),
+                                          .import_key = pl_wr_span(&w->offers[offer].key),
                                           .key_list = pl_wr_span(&vd->key_list)};
     return pl_api_write_import_offer(body, &m);
 }
@@ -142,17 +157,25 @@ static pl_err read_hybrid_import_key(struct worker *w, struct pl_wr *body)
         w, body, vaultd_requires_post_quantum(w->vd) ? PL_OFFER_HYBRID_ONLY : PL_OFFER_HYBRID);
 }
 
+static bool always(const struct vaultd *vd)
+{
+    (void)vd;
+    return true;
+}
+
+static bool lacks_generation(const struct vaultd *vd) { return !pl_generation_newest(vd->keys); }
+
 const struct public_page *public_page_at(struct pl_span path)
 {
     static const struct public_page pages[] = {
-        {"/v1/status", read_status, false},
-        {"/v1/identity", read_identity, false},
-        {"/v1/attestation", read_attestation, false},
-        {"/v1/import-key", read_import_key, true},
-        {UNLOCK_PATH, parts_status, true},
-        {"/v1/openapi.json", read_openapi, false},
-        {"/v1/status?post_quantum", read_post_quantum_status, false},
-        {"/v1/import-key?hybrid", read_hybrid_import_key, true},
+        {"/v1/status", read_status, NULL},
+        {"/v1/identity", read_identity, NULL},
+        {"/v1/attestation", read_attestation, NULL},
+        {"/v1/import-key", read_import_key, lacks_generation},
+        {UNLOCK_PATH, parts_status, always},
+        {"/v1/openapi.json", read_openapi, NULL},
+        {"/v1/status?post_quantum", read_post_quantum_status, NULL},
+        {"/v1/import-key?hybrid", read_hybrid_import_key, lacks_generation},
     };
     for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
         if (pl_span_is(path, pages[i].path))

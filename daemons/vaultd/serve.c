@@ -194,10 +194,15 @@ static void decide_held(struct worker *w)
 /* Is the latest that it can be only assumed? */
 static bool assumed(const struct worker *w) { return !w->proved && vaultd_witnessed(w->vd); }
 
+static bool has_round(const struct worker *w, const struct client *cl)
+{
+    return pl_wait_continues(w->turn) && pl_worker_now_ms(w->w) < cl->round_until_ms &&
+           cl->round_size <= witnesses_cosigned(w->vd);
+}
+
 static bool spend_round(const struct worker *w, struct client *cl)
 {
-    if (!pl_wait_continues(w->turn) || pl_worker_now_ms(w->w) >= cl->round_until_ms ||
-        cl->round_size > witnesses_cosigned(w->vd))
+    if (!has_round(w, cl))
         return false;
     cl->round_until_ms = 0;
     return true;
@@ -209,6 +214,13 @@ static bool needs_round(const struct worker *w, struct client *cl)
     return !w->proved && w->vd->witnesses.running &&
            ((team_awaits_round(w->vd, w->turn) && !spend_round(w, cl)) ||
             (assumed(w) && pl_wait_timed(w->turn)));
+}
+
+/* The same before it is prepared, where that would be costly and in vain. */
+static bool foresees_round(const struct worker *w, const struct client *cl)
+{
+    return !w->proved && w->vd->witnesses.running && pl_wait_foreseen(w->turn) &&
+           !has_round(w, cl) && pl_store_state(w->vd->store) != PL_STORE_LOCKED;
 }
 
 /* ---- turns ---- */
@@ -239,6 +251,8 @@ static pl_err decide(struct worker *w, const struct pl_call *call, struct client
         pthread_mutex_lock(&vd->mutex);
         pl_turn_begin(vd->vault, w->turn, call, &cl->peer);
         pthread_mutex_unlock(&vd->mutex);
+        if (foresees_round(w, cl))
+            return PL_FAIL(TIME_UNKNOWN);
         pl_err e = prepare_env(w);
         if (e == PL_OK)
             e = pl_turn_prepare(w->turn, &w->env);
@@ -474,9 +488,9 @@ static bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_requ
     if (!page)
         return false;
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    pl_err e = !pl_span_is(r->method, "GET")          ? PL_FAIL(METHOD)
-               : page->signs && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)
-                                                      : page->read(w, &body);
+    pl_err e = !pl_span_is(r->method, "GET")                                ? PL_FAIL(METHOD)
+               : page->signs && page->signs(w->vd) && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)
+                                                                            : page->read(w, &body);
     if (e == PL_OK)
         send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
     else
@@ -727,6 +741,8 @@ static void worker_free(struct worker *w)
         ;
     for (; w->hidden.first; unpark(w, &w->hidden))
         ;
+    for (size_t i = 0; i <= PL_OFFER_HYBRID_ONLY; i++)
+        pl_wr_free(&w->offers[i].key);
     pl_turn_free(w->turn);
     pl_writer_policies_free(&w->writer_policies);
     pl_locked_unmap(&w->locked);

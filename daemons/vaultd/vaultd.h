@@ -140,6 +140,7 @@ struct witnesses {
     bool running;
     int fd; /* an eventfd: something is wanted */
     atomic_bool called, ending;
+    atomic_uint waiting, enough; /* requests for the next round; so many wake the thread */
     atomic_uint_fast64_t wanted; /* a head of at least this size */
     atomic_uint_fast64_t shown;  /* size of the largest head that anybody may have seen */
     atomic_int_fast64_t earliest_s, latest_s; /* what the rounds so far say of the time; 0: none */
@@ -386,6 +387,11 @@ struct worker {
     size_t chance_used;
     struct pl_chain_cache chains;
     struct pl_writer_policies writer_policies;
+    struct signed_offer {
+        uint64_t generation; /* its number; 0: there is no such offer yet */
+        int64_t not_after_s;
+        struct pl_wr key;
+    } offers[PL_OFFER_HYBRID_ONLY + 1];
     /* For the log; for witnesses too; strangers' refusals, for the tick; to be decided. */
     struct parked_list waiting, witnessed, hidden, held;
     size_t parked_bytes;              /* of their bodies */
@@ -597,7 +603,7 @@ void delivery_forget_config(const struct vaultd *vd);
 struct public_page {
     const char *path;
     pl_err (*read)(struct worker *w, struct pl_wr *body);
-    bool signs; /* so each request is charged to its address */
+    bool (*signs)(const struct vaultd *vd); /* then its address pays for a request; NULL: never */
 };
 /* NULL if no public page has this path. */
 const struct public_page *public_page_at(struct pl_span path);

@@ -9,6 +9,7 @@
 
 #include "attest/entry.h"
 
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,10 +20,11 @@
 enum {
     LOOK_MS = 1000, /* how often there is a look at witnesses that were away */
     RETRY_AFTER_MAX_S = 600,
-    BUSY_ROUNDS = 3, /* in a row, at whose end requests were already waiting for the next */
-    GATHER_MS = 5,   /* from the start of one round to the next, at least, after so many */
-    BUSY_MAX = 18,   /* each further such round adds a millisecond, up to this count */
-    SOON_MS = 100,   /* LOOK_MS before the vault serves: they may have started at the same time */
+    GATHER_MS = 5,   /* for the requests that one client has sent together */
+    FEW_CALLERS = 3, /* so many are never kept waiting for each other */
+    SPACING_MS = 3,  /* between the starts of two rounds, for each further caller */
+    SPACING_MAX_MS = 20,
+    SOON_MS = 100, /* LOOK_MS before the vault serves: they may have started at the same time */
 };
 
 struct round;
@@ -55,7 +57,7 @@ struct round {
     struct pl_store_view view;
     struct pl_wr note; /* the head, signed by the log */
     bool public;       /* everybody sees that head, else witnesses alone */
-    unsigned busy;     /* see BUSY_ROUNDS */
+    unsigned callers;  /* that the last round served, or that came during it */
     int gathering_ms;  /* until the next round may begin */
     bool dispute_told;
     struct team_claim claim;
@@ -259,6 +261,7 @@ static pl_err next_head(struct round *r, bool *out_made)
     *out_made = public || wanted > size;
     if (!*out_made)
         return PL_OK;
+    r->callers = atomic_exchange(&vd->witnesses.waiting, 0);
     heads_cut(vd, public ? PL_CUT_PUBLIC : PL_CUT_BARE);
     PL_TRY(pl_store_wait_shown(vd->store, wanted > size ? wanted : size + 1));
     PL_TRY(pl_store_view(vd->store, &r->view, r->c));
@@ -267,12 +270,22 @@ static pl_err next_head(struct round *r, bool *out_made)
 }
 
 /* A round costs every vault signatures and a durable write, however few requests it serves. With
- * nearby witnesses, a steady stream of requests would spend whole cores on rounds, so these are
- * spaced. Callers who wait for their responses fall into step, which ends the spacing. */
+ * nearby witnesses, a steady stream of requests would spend whole cores on rounds. So a round waits
+ * a little for as many callers as the last one had, which brings them into step. */
 static int gathering_ms(const struct round *r, int64_t now_ms)
 {
-    const int64_t left_ms = r->of.began_ms + GATHER_MS + r->busy - BUSY_ROUNDS - now_ms;
-    return r->busy >= BUSY_ROUNDS && !r->of.under_way && left_ms > 0 ? (int)left_ms : 0;
+    struct witnesses *ws = &r->vd->witnesses;
+    const int64_t spacing_ms = ((int64_t)r->callers - FEW_CALLERS) * SPACING_MS;
+    const int64_t left_ms =
+        r->of.began_ms + (spacing_ms < SPACING_MAX_MS ? spacing_ms : SPACING_MAX_MS) - now_ms;
+    /* This comes before `waiting` is read, so that no call is missed. */
+    ws->enough = r->of.under_way ? UINT_MAX : left_ms > 0 ? r->callers : 0;
+    if (r->of.under_way)
+        return 0;
+    if (ws->waiting < ws->enough)
+        return (int)left_ms;
+    ws->enough = 0;
+    return 0;
 }
 
 /* Once the last one has its quorum or had its time. One for everybody is asked for until it has. */
@@ -319,8 +332,7 @@ static void settle(struct round *r)
     show(r);
     if (atomic_load(&ws->size) == r->of.cosigned)
         return;
-    r->busy =
-        atomic_load(&ws->wanted) > r->of.cosigned ? r->busy + (r->busy < BUSY_MAX) : r->busy / 2;
+    r->callers += ws->waiting;
     /* In this order: who reads the earliest has a latest, and who reads the size has both. */
     atomic_store(&ws->latest_s, r->of.time.latest_s);
     atomic_store(&ws->earliest_s, r->of.time.earliest_s);
@@ -545,7 +557,8 @@ void witnesses_want(struct vaultd *vd, uint64_t size)
         return;
     while (wanted < size && !atomic_compare_exchange_weak(&ws->wanted, &wanted, size))
         ;
-    call(ws);
+    if (++ws->waiting >= ws->enough)
+        call(ws);
 }
 
 void witnesses_gather(struct worker *w, uint64_t size, bool more_follow)
@@ -554,7 +567,9 @@ void witnesses_gather(struct worker *w, uint64_t size, bool more_follow)
         witnesses_want(w->vd, size);
         return;
     }
-    if (!w->gathered)
+    if (w->gathered)
+        w->vd->witnesses.waiting++;
+    else
         w->gathered_ms = (uint64_t)pl_clock_mono_ms() + GATHER_MS;
     w->gathered = size > w->gathered ? size : w->gathered;
     pl_worker_timer(w->w, w->gathered_ms);

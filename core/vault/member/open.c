@@ -1,4 +1,5 @@
 /* The first step of a ceremony: everything about the terms that one vault can check. */
+#include "crypto/remembering.h"
 #include "policy/transfer.h"
 #include "policy/unlock.h"
 #include "threshold/dkg.h"
@@ -16,9 +17,11 @@ static pl_err check_attestation_key(const struct pl_api_participant *p, const st
     struct pl_api_in in = {.body = evidence, .scratch = env->secrets};
     struct pl_api_import_offer offer;
     struct pl_vault_self other;
+    struct pl_crypto *c;
     uint8_t spki[PL_SPKI_MAX];
     PL_TRY(pl_api_read_import_offer(&offer, &in));
-    PL_TRY(pl_key_list_read(env->crypto, &other, p->vault_id, offer.key_list));
+    PL_TRY(pl_crypto_remembering(env->crypto, &c));
+    PL_TRY(pl_key_list_read(c, &other, p->vault_id, offer.key_list));
     const size_t n = pl_pub_to_spki(spki, &other.use[PL_USE_ATTESTATION]);
     PL_REQUIRE(pl_span_eq(p->key, pl_span(spki, n)), TRANSFER_TARGET);
     return PL_OK;

@@ -1,6 +1,7 @@
 /* Imports sealed with HPKE. An import key is derived from the vault's generation, or else its root,
  * and from its own expiry. So the vault stores nothing for it, and it survives restarts. */
 #include "crypto/hpke.h"
+#include "crypto/remembering.h"
 #include "policy/params.h"
 #include "vault/ops/ops.h"
 
@@ -59,14 +60,16 @@ pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out
     struct pl_api_import_offer offer;
     struct pl_vault_self target;
     struct pl_pub signer;
+    struct pl_crypto *c;
     PL_TRY(pl_api_read_import_offer(&offer, &in));
     PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
     PL_TRY(env->vault_claims(env->vault_claims_arg, out_claims, offer.certificate));
     PL_REQUIRE(out_claims->has_pleiad && memcmp(out_claims->pleiad.vault_id, vault_id, 32) == 0 &&
                    out_claims->pleiad.epoch > 0 && memcmp(vault_id, env->self->vault_id, 32) != 0,
                TRANSFER_TARGET);
-    PL_TRY(pl_key_list_read(env->crypto, &target, vault_id, offer.key_list));
-    PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
+    PL_TRY(pl_crypto_remembering(env->crypto, &c));
+    PL_TRY(pl_key_list_read(c, &target, vault_id, offer.key_list));
+    PL_TRY(pl_signed_read(c, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
     const struct pl_pub *attestation = &target.use[PL_USE_ATTESTATION];
     PL_REQUIRE(signer.type == attestation->type &&
                    memcmp(signer.raw, attestation->raw, sizeof(signer.raw)) == 0,
