@@ -371,7 +371,8 @@ PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
 /* report.c. The thread's report, or NULL; see pl_hsm_report_changes(). */
 struct pl_hsm_change_report;
 struct pl_hsm_change_report *pl_change_report(void);
-/* Adds this replica's description to the report, if there is one and the vault answers. */
+/* Adds this replica's description to the report, if there is one and the vault answers. For a
+ * threshold key, `replica` is an array of k members, which must agree. */
 void pl_change_report_describe(struct pl_hsm_key *key, const struct pl_replica *replica);
 /* The report's description if it is of this key, or NULL. */
 const struct pl_hsm_result *pl_change_report_of(const struct pl_hsm_key *key);

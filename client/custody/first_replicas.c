@@ -188,13 +188,9 @@ static void deliver(void *arg)
     }
     f->copies.path = "/v1/keys";
     f->copies.self = f->self;
-    if (!f->copies.vaults)
-        return;
-    (void)!post(&f->copies, q, f->run.hsm);
-    f->copies.meanwhile = (struct pl_meanwhile){0};
+    if (f->copies.vaults)
+        (void)!post(&f->copies, q, f->run.hsm);
 }
-
-static void prepare_write(void *record) { pl_sync_prepare_write(record); }
 
 /* A target takes the quorum's parcel without asking the source whether it has activated the key. */
 static bool is_quorum(const struct pl_first_replicas *f)
@@ -203,12 +199,11 @@ static bool is_quorum(const struct pl_first_replicas *f)
     return !self || (self->admin_bit && pl_anchor_roster(f->run.anchor)->m.quorum == 1);
 }
 
-pl_err pl_first_replicas_deliver(struct pl_first_replicas *f, struct pl_sync *record)
+pl_err pl_first_replicas_deliver(struct pl_first_replicas *f)
 {
     uint64_t unsealed = 0;
     f->self = calloc(f->run.places + 1, sizeof(*f->self));
     PL_REQUIRE(f->self, NO_MEMORY);
-    f->copies.meanwhile = (struct pl_meanwhile){prepare_write, record};
     PL_TRY(pl_activate_source(f->key, (struct pl_meanwhile){is_quorum(f) ? NULL : deliver, f}));
     for (size_t i = 0; i < f->run.places; i++)
         if (!f->parcels.answer[i] || pl_err_code(f->parcels.answer[i]->error) == PL_E_STATE)

@@ -35,7 +35,7 @@ PL_CHECKED pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_
                                          struct pl_span policy, size_t copies,
                                          struct pl_meanwhile meanwhile);
 /* Call it once the record has the key. It activates the key too, and returns only that outcome. */
-PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f, struct pl_sync *record);
+PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
 /* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may
  * leave the record deferred. `f` may be NULL. */
 PL_CHECKED pl_err pl_first_replicas_adopt(struct pl_custody *c, struct pl_first_replicas *f);

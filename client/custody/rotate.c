@@ -184,8 +184,10 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
 static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_hsm_key *key,
                              struct pl_custody *c, bool fresh)
 {
-    struct pl_rotated rotated;
-    PL_TRY(pl_members_rotate(&rotated, c, fresh));
+    struct pl_rotated rotated = {0};
+    const pl_err e = pl_members_rotate(&rotated, c, fresh);
+    report_rotation(true, !rotated.derived);
+    PL_TRY(e);
     pl_hsm_key_saw_version(key, rotated.version);
     if (!rotated.resumed || rotated.version > c->plan.version)
         c->plan.version = rotated.version; /* a repair then notices if a restore has lost it */
@@ -211,6 +213,23 @@ static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_option
                                     "replicas derive each version from a secret that they share, "
                                     "so none can be fresh; create a new key instead")
                    : PL_OK;
+}
+
+static pl_err rotate_each(struct pl_hsm_result **out, struct pl_hsm_key *key, struct pl_custody *c,
+                          const struct pl_hsm_options *options)
+{
+    uint32_t version = 0;
+    bool seen = false;
+    PL_TRY(options->fresh ? check_fresh(c, options) : PL_OK);
+    PL_EACH_COPY(copy, &c->plan)
+        seen |= copy->role == PL_ROLE_HOLDER && copy->version;
+    const pl_err e = seen ? rotate(out, c, options->min_version)
+                          : rotate_unseen(&version, c, options->min_version);
+    PL_EACH_COPY(copy, &c->plan)
+        if (seen && pl_copy_stays(copy) && copy->version == c->plan.version)
+            version = copy->version;
+    pl_hsm_key_saw_version(key, version);
+    return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
 }
 
 struct surveying {
@@ -256,11 +275,14 @@ struct describing {
 static void describe_meanwhile(void *arg)
 {
     const struct describing *d = arg;
+    const size_t needed = d->key->threshold ? d->key->threshold : 1;
+    struct pl_replica replica[PL_MEMBERS_MAX];
+    size_t n = 0;
     PL_EACH_COPY(copy, &d->c->plan)
-        if (pl_copy_stays(copy) && copy->state == PL_COPY_ACTIVE) {
-            pl_change_report_describe(d->key, &pl_location_of(d->c, copy)->replica);
-            return;
-        }
+        if (pl_copy_stays(copy) && copy->state == PL_COPY_ACTIVE && n < PL_MEMBERS_MAX)
+            replica[n++] = pl_location_of(d->c, copy)->replica;
+    if (n >= needed && needed >= d->c->stored.d.m.k)
+        pl_change_report_describe(d->key, replica);
 }
 
 /* Any other desk could conclude from the record and the vaults what the last write will say. */
@@ -299,35 +321,25 @@ static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm
         .approvals = options->approvals,
         .approved = options->min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE,
         .deadline_ms = options->deadline_ms};
-    uint32_t version = 0;
-    bool seen = false;
     PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
     pl_run_begin(&run, key->hsm);
     *lazy = false;
     PL_TRY(order.lazy ? pl_sync_open(&record, key->hsm, key->path, PL_CUSTODY_PATIENCE_MS) : PL_OK);
     pl_sync_hurry(record, options->deadline_ms);
     PL_TRY(open_and_survey(&c, &run, order, record));
-    if (pl_plan_has_members(&c.plan) && !options->min_version)
-        return rotate_jointly(out, key, &c, options->fresh);
     c.while_advancing = (struct pl_meanwhile){describe_meanwhile, &describing};
-    PL_TRY(options->fresh ? check_fresh(&c, options) : PL_OK);
-    PL_EACH_COPY(copy, &c.plan)
-        seen |= copy->role == PL_ROLE_HOLDER && copy->version;
-    const pl_err e = seen ? rotate(out, &c, options->min_version)
-                          : rotate_unseen(&version, &c, options->min_version);
-    PL_EACH_COPY(copy, &c.plan)
-        if (seen && pl_copy_stays(copy) && copy->version == c.plan.version)
-            version = copy->version;
-    pl_hsm_key_saw_version(key, version);
+    const pl_err e = pl_plan_has_members(&c.plan) && !options->min_version
+                         ? rotate_jointly(out, key, &c, options->fresh)
+                         : rotate_each(out, key, &c, options);
     *lazy = c.order.lazy;
     leave_to_report(&record, &c, e);
-    return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
+    return e;
 }
 
 pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                          struct pl_hsm_result **out)
 {
-    bool lazy = !key->threshold && !options->min_version;
+    bool lazy = !options->min_version;
     const pl_err e = try_rotation(out, &lazy, key, options);
     if (!lazy || pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
         return e;

@@ -23,9 +23,11 @@ PL_CHECKED pl_err pl_members_repair(struct pl_custody *c);
 struct pl_rotated {
     uint32_t version;
     bool resumed; /* an earlier rotation has added that version, and was only finished */
+    bool derived; /* k members have derived it; this is also set after a failure */
     bool fresh;   /* the version begins an epoch */
 };
-/* Adds a version, which is derived unless `fresh` is set or the key's history rules that out. */
+/* Adds a version, which is derived unless `fresh` is set or the key's history rules that out. It
+ * clears c->order.lazy once it has the lease. */
 PL_CHECKED pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh);
 /* Before a reshare, whose dealers must have the same versions: gives them one that an interrupted
  * rotation left at too few, if the caller may rotate. It surveys again if versions have changed. */
@@ -66,6 +68,8 @@ struct pl_members_view {
 void pl_members_view_free(struct pl_members_view *v);
 /* After a survey: reads the newest membership that k vaults confirm. */
 PL_CHECKED pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c);
+/* After a survey: whether pl_members_finish() has nothing to do. */
+bool pl_members_are_settled(const struct pl_custody *c);
 /* After a survey: finishes any ceremony for which a dealer has voted, and surveys again. */
 PL_CHECKED pl_err pl_members_finish(bool *out_resumed, struct pl_custody *c);
 /* Makes the descriptor name these members, if all of them answer, and then surveys again. */

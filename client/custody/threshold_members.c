@@ -258,11 +258,16 @@ static unsigned count_usable(const struct pl_custody *c)
     return n;
 }
 
+bool pl_members_are_settled(const struct pl_custody *c)
+{
+    return !c->plan.resharing && !is_unfinished(c, true);
+}
+
 pl_err pl_members_finish(bool *out_resumed, struct pl_custody *c)
 {
     const unsigned usable = count_usable(c);
     const bool voted = is_unfinished(c, true);
-    if (!c->plan.resharing && !voted)
+    if (pl_members_are_settled(c))
         return PL_OK;
     if (is_unfinished(c, false))
         PL_TRY(send_proofs(c, false));

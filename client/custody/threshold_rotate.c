@@ -11,6 +11,7 @@
 struct rotation {
     struct pl_custody *c;
     struct pl_members_view view;
+    bool has_view;
     struct pl_ceremony ceremony;
 };
 
@@ -66,18 +67,20 @@ static pl_err advance(struct rotation *r, uint32_t version, unsigned needed)
                           (unsigned)version, needed, f->error ? f->detail : "start the others");
 }
 
-static pl_err derive(uint32_t *out_version, struct rotation *r)
+static pl_err derive(struct pl_rotated *out, struct rotation *r)
 {
-    *out_version = pl_plan_usable_version(&r->c->plan) + 1;
-    PL_REQUIRE(*out_version <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
+    out->version = pl_plan_usable_version(&r->c->plan) + 1;
+    PL_REQUIRE(out->version <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
     if (count_with(r, 1) < quorum_of(r))
         return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW),
                               "a new version needs %u members, and %u can take part; start the "
                               "others, or run `pleiad repair`",
                               quorum_of(r), count_with(r, 1));
-    PL_TRY(pl_custody_advance(r->c, r->view.copy, r->view.m.n, *out_version));
+    PL_TRY(pl_custody_advance(r->c, r->view.copy, r->view.m.n, out->version));
     pl_sync_defer(r->c->record, true);
-    return advance(r, *out_version, quorum_of(r));
+    const pl_err e = advance(r, out->version, quorum_of(r));
+    out->derived = count_with(r, out->version) >= r->view.m.k;
+    return e;
 }
 
 /* What a rotation is called if it must be fresh; otherwise NULL. */
@@ -174,6 +177,23 @@ static pl_err catch_up(bool *out_resumed, struct rotation *r, bool fresh)
     return pl_members_read(&r->view, r->c);
 }
 
+static void read_view(void *arg)
+{
+    struct rotation *r = arg;
+    r->has_view = pl_members_are_settled(r->c) && pl_members_read(&r->view, r->c) == PL_OK;
+}
+
+/* Takes the lease, and meanwhile reads the membership unless a ceremony must be finished first. */
+static pl_err begin(bool *out_resumed, struct rotation *r)
+{
+    struct pl_custody *c = r->c;
+    if (pl_sync_is_writable(c->record))
+        PL_TRY(pl_sync_keep_with(c->record, (struct pl_meanwhile){read_view, r}));
+    c->order.lazy = false;
+    PL_TRY(pl_members_finish(out_resumed, c));
+    return r->has_view ? PL_OK : pl_members_read(&r->view, c);
+}
+
 pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh)
 {
     struct rotation *r PL_CLEANUP(rotation_free) = calloc(1, sizeof(*r));
@@ -181,8 +201,7 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
     PL_REQUIRE(r, NO_MEMORY);
     r->c = c;
     *out = (struct pl_rotated){0};
-    PL_TRY(pl_members_finish(&out->resumed, c));
-    PL_TRY(pl_members_read(&r->view, c));
+    PL_TRY(begin(&out->resumed, r));
     if (!pl_members_first(c, &r->view))
         return pl_hsm_explain(PL_FAIL(STATE),
                               "the key is frozen or deleted; unfreeze or restore it");
@@ -195,7 +214,7 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
     const char *why = why_fresh(r, fresh);
     out->fresh = why != NULL;
     PL_TRY(why ? require_all(r, why) : PL_OK);
-    return why ? begin_epoch(&out->version, r) : derive(&out->version, r);
+    return why ? begin_epoch(&out->version, r) : derive(out, r);
 }
 
 pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key)

@@ -162,7 +162,7 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(require_type(key, t.spec.type));
     PL_TRY(pl_hsm_choose_custody(&t.spec, hsm, true));
     if (t.spec.threshold)
-        return pl_threshold_create(out, hsm, &t.spec, pl_span(key->raw, key->n));
+        return pl_threshold_create(out, hsm, &t.spec, pl_span(key->raw, key->n), NULL);
     PL_TRY(find_target(&t, hsm));
     struct pl_api_create request = pl_placement_request(&t.placement, &t.spec);
     struct pl_app *app = pl_hsm_lock(hsm);

@@ -247,6 +247,12 @@ static pl_err record_pending(struct reservation *r, struct pl_hsm_key *key,
     return pl_sync_keep(r->record);
 }
 
+static void describe(void *arg)
+{
+    struct pl_hsm_key *key = arg;
+    pl_change_report_describe(key, key->replica);
+}
+
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
  * activation that this very vault signed it. */
 static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
@@ -266,14 +272,14 @@ static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;
     PL_TRY(record_pending(&r, key, placement, first));
     PL_TRY(key->threshold ? pl_threshold_activate(key, true)
-           : first        ? pl_first_replicas_deliver(first, record)
+           : first        ? pl_first_replicas_deliver(first)
                           : activate(key));
     if (spec->replicas > 1) {
         PL_TRY(pl_custody_complete(hsm, f->final, spec->replicas, true, first));
         return pl_hsm_key_open(out, hsm, f->final);
     }
     PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
-    PL_TRY(pl_sync_finish(record));
+    PL_TRY(pl_sync_finish_with(record, (struct pl_meanwhile){describe, key}));
     pl_hsm_key_watch(key, f->final);
     *out = key;
     key = NULL;
@@ -315,14 +321,14 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return finish(out, hsm, spec, p, created, &first);
 }
 
-/* Whether a key with replicas can be generated while its name's record is read. */
-static bool seems_free(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+bool pl_hsm_seems_free(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const enum pl_key_type type = pl_key_type_of(pl_span_str(spec->type));
     struct files f;
-    const bool free = !spec->threshold && pl_first_replicas_apply(hsm, spec->replicas) &&
-                      type != PL_KEY_NONE && type != PL_KEY_RAW_SHARE &&
-                      find_files(&f, hsm, spec) == PL_OK && !pl_file_there(f.pending);
+    const bool free =
+        (spec->threshold ? !hsm->borrowed : pl_first_replicas_apply(hsm, spec->replicas)) &&
+        type != PL_KEY_NONE && type != PL_KEY_RAW_SHARE && find_files(&f, hsm, spec) == PL_OK &&
+        !pl_file_there(f.pending);
     pl_hsm_enter();
     return free;
 }
@@ -351,7 +357,7 @@ static void ask_others(void *arg)
     struct attempt *a = arg;
     (void)!pl_first_replicas_ask(&a->first, a->hsm, a->source,
                                  (struct pl_meanwhile){pull_record, a->unread});
-    a->name_in_doubt = !pl_sync_is_current(a->unread) || !seems_free(a->hsm, a->spec);
+    a->name_in_doubt = !pl_sync_is_current(a->unread) || !pl_hsm_seems_free(a->hsm, a->spec);
 }
 
 /* *out_next: the failure is this vault's own, and another may do better. */
@@ -377,7 +383,7 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
     if (spec->threshold)
-        return pl_threshold_create(out, hsm, spec, (struct pl_span){0});
+        return pl_threshold_create(out, hsm, spec, (struct pl_span){0}, unread);
     PL_REQUIRE(place, NO_MEMORY);
     PL_TRY((unread ? pl_hsm_allowed_vaults : pl_hsm_candidates)(place, &n, hsm, spec));
     pl_err e = PL_FAIL(BUG);
@@ -452,8 +458,8 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
                             : pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
     const bool known = pl_file_there(path) && !pl_acting_now();
     PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
-    pl_err e =
-        record && seems_free(hsm, spec) ? generate(out, hsm, spec, record) : PL_FAIL(TURN_AGAIN);
+    pl_err e = record && pl_hsm_seems_free(hsm, spec) ? generate(out, hsm, spec, record)
+                                                      : PL_FAIL(TURN_AGAIN);
     if (pl_err_code(e) == PL_E_TURN_AGAIN)
         e = generate_unless_recorded(out, hsm, spec, path, known);
     if (known || pl_err_code(e) != PL_E_NAME_TAKEN)

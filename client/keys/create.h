@@ -81,11 +81,17 @@ PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_
 /* The number of members for such a spec: spec->members, or by default what suits the vaults. */
 size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 
+struct pl_sync;
+/* Whether a key can be begun while its name's record is read, as far as the folder knows. */
+bool pl_hsm_seems_free(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+
 /* ---- create_threshold.c ---------------------------------------------------------------------- */
 
-/* Generates the key, or with a seed imports it. */
+/* Generates the key, or with a seed imports it. `unread` is NULL, or the name's record, which is
+ * then pulled beside the first round. TURN_AGAIN if that leaves the name in doubt. */
 PL_CHECKED pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                                      const struct pl_hsm_key_spec *spec, struct pl_span imported);
+                                      const struct pl_hsm_key_spec *spec, struct pl_span imported,
+                                      struct pl_sync *unread);
 /* Activates the members of a new key. It is enough that k confirm, unless `all`. */
 PL_CHECKED pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all);
 

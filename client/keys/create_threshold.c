@@ -20,6 +20,8 @@ struct creation {
     bool outdated; /* some vault knows neither vacancies nor a stored rule on vendors */
     struct pl_policy *policy;
     struct pl_ceremony ceremony;
+    struct pl_sync *record;        /* NULL unless this creation pulls it */
+    struct pl_party_offers offers; /* of run.place */
 };
 
 static void forget_attempt(struct creation *c)
@@ -38,6 +40,7 @@ static void creation_free(struct creation **p)
     if (!c)
         return;
     forget_attempt(c);
+    pl_party_offers_free(&c->offers);
     pl_crypto_free(c->crypto);
     pl_run_end(&c->run);
     free(c);
@@ -92,6 +95,8 @@ static pl_err describe_policy(struct creation *c)
                                    ceremony->m.owner_name);
 }
 
+static void prepare_write(void *record) { pl_sync_prepare_write(record); }
+
 static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
                        struct pl_span imported)
 {
@@ -110,7 +115,9 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
               .has_vendors = spec->vendors > 1 && !c->outdated,
               .vendors = spec->vendors},
         .parties = chosen.n,
-        .imported = imported};
+        .imported = imported,
+        .offers = &c->offers,
+        .while_opening = {prepare_write, c->record}};
     for (unsigned i = 0; i < chosen.n; i++) {
         struct pl_placement *p = &c->placement[i];
         PL_TRY(pl_hsm_place(p, c->run.hsm, spec, &c->run.place[chosen.place[i]]));
@@ -165,13 +172,33 @@ static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_
                : e;
 }
 
+/* After a failure, the record does not count as current. */
+static void pull(void *record) { (void)!pl_sync_pull(record); }
+
+static void probe(void *run) { (void)!pl_run_probe(run); }
+
+/* The record, and each vault's status and offer, take one round trip together. */
+static pl_err ask_beforehand(struct creation *c, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_run *run = &c->run;
+    run->while_probing = (struct pl_meanwhile){pull, c->record};
+    c->offers.round =
+        (struct pl_round){.deadline_ms = pl_round_ms(run->hsm, 0), .meanwhile = {probe, run}};
+    PL_TRY(pl_party_offers_ask(&c->offers, run->hsm, run->place, run->places));
+    PL_REQUIRE(pl_sync_is_current(c->record) && pl_hsm_seems_free(run->hsm, spec), TURN_AGAIN);
+    return PL_OK;
+}
+
 pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                           const struct pl_hsm_key_spec *spec, struct pl_span imported)
+                           const struct pl_hsm_key_spec *spec, struct pl_span imported,
+                           struct pl_sync *unread)
 {
     struct creation *c PL_CLEANUP(creation_free) = calloc(1, sizeof(*c));
     PL_REQUIRE(c, NO_MEMORY);
     pl_run_begin(&c->run, hsm);
     PL_TRY(pl_crypto_new(&c->crypto));
+    c->record = unread;
+    PL_TRY(unread ? ask_beforehand(c, spec) : PL_OK);
     PL_TRY(generate_despite_failures(c, spec, imported));
     return pl_hsm_finish_creation(out, hsm, spec, c->placement, c->ceremony.statement,
                                   c->ceremony.parties);

@@ -420,7 +420,9 @@ static pl_err keep(struct pl_sync *r)
 {
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
     PL_TRY(r->held ? PL_OK : check_before_lease(r));
-    if (is_private(r))
+    const int64_t age_s = time(NULL) - r->renewed_s;
+    const bool lasts = r->held && age_s >= 0 && age_s < RENEW_S;
+    if (is_private(r) || (lasts && r->deferred))
         return PL_OK;
     PL_TRY(read_files(&local, r));
     const struct pl_bundled *key = pl_bundle_file(&local, PL_STORE_KEY);
@@ -429,9 +431,7 @@ static pl_err keep(struct pl_sync *r)
         PL_TRY(pl_sync_path(path, r, pl_store_row(PL_STORE_KEY)->suffix));
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, pl_wr_span(&key->bytes)), "%s", path));
     }
-    const int64_t age_s = time(NULL) - r->renewed_s;
-    if (r->held && age_s >= 0 && age_s < RENEW_S &&
-        (r->deferred || pl_bundle_equal(&local, &r->cached.bundle)))
+    if (lasts && pl_bundle_equal(&local, &r->cached.bundle))
         return PL_OK;
     return push(r, &local, true);
 }
@@ -481,18 +481,29 @@ pl_err pl_sync_finish(struct pl_sync *r)
 
 void pl_sync_prepare_write(struct pl_sync *r)
 {
-    if (r && r->held)
+    if (r && r->reg.by.creator && pl_sync_is_current(r))
         pl_register_prepare_again(&r->reg, &r->cell);
 }
 
-pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile meanwhile)
+static pl_err write_with(pl_err (*step)(struct pl_sync *r), struct pl_sync *r,
+                         struct pl_meanwhile meanwhile)
 {
     if (!r)
         return PL_OK;
     r->cell.meanwhile = meanwhile;
-    const pl_err e = pl_sync_finish(r);
+    const pl_err e = step(r);
     r->cell.meanwhile = (struct pl_meanwhile){0};
     return e;
+}
+
+pl_err pl_sync_keep_with(struct pl_sync *r, struct pl_meanwhile meanwhile)
+{
+    return write_with(pl_sync_keep, r, meanwhile);
+}
+
+pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile meanwhile)
+{
+    return write_with(pl_sync_finish, r, meanwhile);
 }
 
 pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms)

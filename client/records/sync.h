@@ -58,11 +58,12 @@ void pl_sync_restart(struct pl_sync *r);
 /* While this is set, pl_sync_keep() only holds the lease, and changed files wait for its end. Use
  * it only for changes that another desk could find out from the vaults. */
 void pl_sync_defer(struct pl_sync *r, bool deferred);
-/* For a holder of the lease that is waiting anyway: saves the next write a round of witnesses. */
+/* After a pull, for a caller that is waiting anyway: saves the next write its prepare. */
 void pl_sync_prepare_write(struct pl_sync *r);
 /* The last pl_sync_keep(), which gives the lease up in the same write. */
 PL_CHECKED pl_err pl_sync_finish(struct pl_sync *r);
-/* The same, and `meanwhile` runs during that write if there is one. */
+/* In these two, `meanwhile` runs during the write if there is one. */
+PL_CHECKED pl_err pl_sync_keep_with(struct pl_sync *r, struct pl_meanwhile meanwhile);
 PL_CHECKED pl_err pl_sync_finish_with(struct pl_sync *r, struct pl_meanwhile meanwhile);
 /* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
 PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);

@@ -14,7 +14,7 @@ struct pl_relay {
     struct pl_wr text;
     struct pl_parsed memory;
     struct pl_dealer *dealer;
-    struct pl_hsm_result *offer[PL_PARTICIPANTS_MAX];
+    struct pl_party_offers offers;
     struct pl_span evidence[PL_PARTICIPANTS_MAX];
     struct pl_span data[STEPS][PL_PARTICIPANTS_MAX]; /* these borrow from `kept` */
     struct pl_span voucher;
@@ -31,8 +31,7 @@ void pl_ceremony_free(struct pl_ceremony *c)
     struct pl_relay *r = c->relay;
     if (!r)
         return;
-    for (size_t i = 0; i < PL_PARTICIPANTS_MAX; i++)
-        pl_hsm_result_free(r->offer[i]);
+    pl_party_offers_free(&r->offers);
     for (size_t i = 0; i < r->kept_n; i++)
         pl_hsm_result_free(r->kept[i]);
     pl_wr_free(&r->text);
@@ -192,6 +191,8 @@ static pl_err run_step(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
                                                      .repeatable = step >= PL_API_STEP_VOTE,
                                                      .once = step < PL_API_STEP_VOTE}};
     s.round.each = s.each;
+    s.round.meanwhile = c->while_opening;
+    c->while_opening.run = NULL;
     for (size_t i = 0; i < c->parties; i++) {
         if (!(s.round.vaults & bit(i)))
             continue;
@@ -263,39 +264,82 @@ void pl_ceremony_list(struct pl_api_participant out[static PL_PARTICIPANTS_MAX],
     m->participants.n = c->parties;
 }
 
-/* What the attested connections say about the parties. */
+pl_err pl_party_offers_ask(struct pl_party_offers *o, struct pl_hsm *hsm,
+                           const struct pl_place *place, size_t n)
+{
+    o->round.vaults = pl_first_vaults(n);
+    o->round.path = "/v1/import-key";
+    o->round.claims = calloc(n + 1, sizeof(*o->round.claims));
+    o->round.self = calloc(n + 1, sizeof(*o->round.self));
+    PL_REQUIRE(o->round.claims && o->round.self, NO_MEMORY);
+    PL_TRY(pl_round_get(&o->round, hsm, place, n));
+    o->n = n;
+    return PL_OK;
+}
+
+void pl_party_offers_free(struct pl_party_offers *o)
+{
+    free(o->round.claims);
+    free(o->round.self);
+    pl_round_free(&o->round);
+    *o = (struct pl_party_offers){0};
+}
+
 struct identities {
-    struct pl_claims claims[PL_PARTICIPANTS_MAX];
-    struct pl_vault_self self[PL_PARTICIPANTS_MAX];
+    struct pl_place place[PL_PARTICIPANTS_MAX];
+    size_t at[PL_PARTICIPANTS_MAX]; /* among the offers */
     uint8_t spki[PL_PARTICIPANTS_MAX][PL_SPKI_MAX];
     struct pl_api_participant participant[PL_PARTICIPANTS_MAX];
 };
 
 static void free_identities(struct identities **ids) { free(*ids); }
 
+/* Whether the caller has brought an offer of each party. */
+static bool take_offers(struct pl_ceremony *c, struct identities *ids)
+{
+    struct pl_party_offers *o = &c->relay->offers;
+    uint64_t found = 0;
+    if (!c->offers)
+        return false;
+    *o = *c->offers;
+    *c->offers = (struct pl_party_offers){0};
+    for (size_t i = 0; i < c->parties; i++)
+        for (size_t j = 0; j < o->n; j++)
+            if (o->round.answer[j]->error == PL_OK &&
+                memcmp(o->round.self[j].vault_id, c->party[i].place.vault_id, PL_ID_BYTES) == 0) {
+                ids->at[i] = j;
+                found |= bit(i);
+            }
+    return found == pl_first_vaults(c->parties);
+}
+
+static pl_err ask_offers(struct pl_ceremony *c, struct identities *ids)
+{
+    struct pl_party_offers *o = &c->relay->offers;
+    pl_party_offers_free(o);
+    o->round = (struct pl_round){.deadline_ms = c->approved.deadline_ms, .as = c->as};
+    for (size_t i = 0; i < c->parties; i++) {
+        ids->place[i] = c->party[i].place;
+        ids->at[i] = i;
+    }
+    return pl_party_offers_ask(o, c->hsm, ids->place, c->parties);
+}
+
 static pl_err gather_evidence(struct pl_ceremony *c, struct identities *ids)
 {
-    struct pl_relay *r = c->relay;
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = r->replica,
-                                                       .vaults = r->reachable,
-                                                       .method = "GET",
-                                                       .path = "/v1/import-key",
-                                                       .deadline_ms = c->approved.deadline_ms,
-                                                       .as = c->as,
-                                                       .claims = ids->claims,
-                                                       .self = ids->self};
-    PL_TRY(pl_round_run(&round, c->hsm));
+    const struct pl_round *round = &c->relay->offers.round;
+    PL_TRY(take_offers(c, ids) ? PL_OK : ask_offers(c, ids));
     for (size_t i = 0; i < c->parties; i++) {
         struct pl_api_participant *p = &ids->participant[i];
-        const struct pl_hsm_result *offer = r->offer[i] = round.answer[i];
-        round.answer[i] = NULL;
+        const struct pl_hsm_result *offer = round->answer[ids->at[i]];
+        const struct pl_claims *claims = &round->claims[ids->at[i]];
+        const struct pl_pub *key = &round->self[ids->at[i]].use[PL_USE_ATTESTATION];
         c->culprit = offer->error == PL_OK ? c->parties : i;
         PL_TRY(pl_hsm_explain(offer->error, "%s", pl_hsm_result_detail(offer)));
-        r->evidence[i] = pl_span(offer->bytes, offer->n);
-        p->key = pl_span(ids->spki[i],
-                         pl_pub_to_spki(ids->spki[i], &ids->self[i].use[PL_USE_ATTESTATION]));
+        c->relay->evidence[i] = pl_span(offer->bytes, offer->n);
+        p->key = pl_span(ids->spki[i], pl_pub_to_spki(ids->spki[i], key));
         PL_TRY(pl_sha256_one(c->crypto, p->machine,
-                             pl_span(ids->claims[i].platform_id, ids->claims[i].platform_id_n)));
+                             pl_span(claims->platform_id, claims->platform_id_n)));
     }
     return PL_OK;
 }

@@ -18,6 +18,15 @@ struct pl_party {
     struct pl_span policy, grant;
 };
 
+/* The import offers of some vaults, with what their attested connections say about them. */
+struct pl_party_offers {
+    struct pl_round round; /* the caller may set deadline_ms, as and meanwhile */
+    size_t n;
+};
+PL_CHECKED pl_err pl_party_offers_ask(struct pl_party_offers *o, struct pl_hsm *hsm,
+                                      const struct pl_place *place, size_t n);
+void pl_party_offers_free(struct pl_party_offers *o); /* leaves it zeroed */
+
 struct pl_ceremony {
     /* Set by the caller. */
     struct pl_hsm *hsm;
@@ -29,7 +38,9 @@ struct pl_ceremony {
     struct pl_span imported;        /* the private key; empty unless this is an import */
     struct pl_hsm_options approved; /* the approvals, and the deadline of each step */
     enum pl_connect_as as;
-    bool kv; /* it generates a KV key */
+    bool kv;                        /* it generates a KV key */
+    struct pl_party_offers *offers; /* that the first attempt takes over; may be NULL */
+    struct pl_meanwhile while_opening;
 
     /* Results. Sets have one bit for each party. */
     struct pl_terms terms;

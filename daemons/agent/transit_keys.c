@@ -315,21 +315,12 @@ pl_err transit_create(struct transit_exchange *x)
     return e == PL_OK ? transit_describe_changed(x, key) : e;
 }
 
-static uint32_t newest_version(struct agent_key *key)
-{
-    const uint32_t seen = pl_hsm_key_newest_version(key->handle), described = key->newest;
-    return seen > described ? seen : described;
-}
-
 /* Vault's clients repeat a request after a 503, so a rotation that has added a version succeeds
  * although a replica lacks it. */
 static pl_err call_rotate(struct pl_hsm_result **out, struct transit_exchange *x,
                           struct agent_key *key, const struct pl_hsm_call *call)
 {
-    json_auto_t *description = NULL;
-    const bool adds = !call->options->min_version, joint = pl_hsm_key_threshold(key->handle);
-    const bool described = adds && joint && agent_key_describe(&description, key) == PL_OK;
-    const uint32_t before = newest_version(key);
+    const bool adds = !call->options->min_version;
     agent_detail_clear();
     if (adds && !change.key) {
         change.key = key;
@@ -345,7 +336,7 @@ static pl_err call_rotate(struct pl_hsm_result **out, struct transit_exchange *x
     if (x->settings.older)
         agent_detail_set("%s; Transit's version numbers are higher by %u", agent_detail(),
                          x->settings.older);
-    if (!change.report.rotated && (!described || newest_version(key) == before))
+    if (!change.report.rotated)
         return e;
     agent_log_failure(x->client, x->request.operation, key->name, e);
     x->warning[0] = "a replica lacks the new version; run `pleiad repair` once its vault is back";
