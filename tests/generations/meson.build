@@ -17,3 +17,6 @@ foreach script, scenarios : {
       suite: ['e2e', 'plain'] + (name == 'power_cut' ? [] : ['long']))
   endforeach
 endforeach
+test('generations_paired', executable('test_paired', 'test_paired.c', c_args: test_args, include_directories: test_inc,
+  objects: lib_vaultd.extract_objects('paired.c', 'countersign.c'), link_with: [lib_test] + core_libs,
+  dependencies: crypto_deps + [threads]), suite: 'unit', protocol: 'tap')

@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """New mounts: Vault's answers, large values, `pleiad kv`, and what an administrator cannot do. TAP."""
+import contextlib
 import json
+import os
 import signal
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import comparison
@@ -29,6 +32,44 @@ def values(one, two):
     stored = [agent.store('large', text)[0] for agent, text in zip((one, two) * 2, texts)]
     ok('two members write values in a record and beyond it', [two.value('large', n) for n in (1, 2, 3, 4)] == texts,
        stored)
+
+
+@contextlib.contextmanager
+def repeating(job):
+    """Yields the results of the job, which four threads repeat meanwhile."""
+    results, ending = [], threading.Event()
+
+    def repeat(n):
+        while not ending.is_set():
+            results.append(job(n))
+    with ThreadPoolExecutor(4) as pool:
+        threads = pool.map(repeat, range(4))
+        try:
+            until(lambda: len(results) > 8)
+            yield results
+        finally:
+            ending.set()
+        list(threads)
+
+
+def busy(team, one, two):
+    statuses, seen = [], []
+    with repeating(lambda n: one.store(f'busy-{n}', 'x')):
+        for required in (True, False) * 3:
+            two.call('POST', 'secret/config', cas_required=required)
+            statuses.append(one.store('busy', 'x')[0])
+    ok("concurrent writes follow another agent's change of the settings at once", statuses == [400, 200] * 3, statuses)
+    vaults = json.loads(team.at('ann', 'dev', 'status', '--json').stdout)['vaults']
+    with repeating(lambda _: one.value('db')) as results:
+        for n, vault in enumerate(vaults):
+            os.kill(vault['vault_pid'], signal.SIGSTOP)
+            try:
+                two.store('busy', n)
+                seen.append(one.value('busy'))
+            finally:
+                os.kill(vault['vault_pid'], signal.SIGCONT)
+    ok('a busy agent reads the newest value whichever vault falls silent',
+       seen == [0, 1, 2, 3] and set(results) == {two.value('db')}, seen, set(results))
 
 
 def commands(team, agent):
@@ -114,6 +155,7 @@ def test():
     restores(one)
     administrator(team, one)
     room(team, two)
+    busy(team, one, two)
     custom_policy(team)
     done = team.at('ann', 'team', 'remove', 'agent1', 'agent2', '--out', 'removal.json')
     ok('no warning says that the secrets need their writers', done.returncode == 0 and
