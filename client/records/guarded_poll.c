@@ -104,10 +104,23 @@ static pl_err take_value(struct pl_poll *v, size_t i)
     return PL_OK;
 }
 
+/* Vaults that agree on a guarded value usually send the same bytes, which are parsed once. */
+static pl_err read_page(struct pl_poll *v, size_t i)
+{
+    const struct pl_hsm_result *answer = v->x.answer[i];
+    const size_t other = v->answered ? (size_t)__builtin_ctzll(v->answered) : i;
+    const struct pl_hsm_result *known = v->x.answer[other];
+    if (other == i || answer->error != PL_OK ||
+        !pl_span_eq(pl_span(answer->bytes, answer->n), pl_span(known->bytes, known->n)))
+        return pl_page_read(&v->reply[i].page, &v->reply[i].memory, answer);
+    v->reply[i].page = v->reply[other].page;
+    return PL_OK;
+}
+
 static pl_err take_answer(struct pl_poll *v, size_t i)
 {
     struct reply *r = &v->reply[i];
-    PL_TRY(pl_page_read(&r->page, &r->memory, v->x.answer[i]));
+    PL_TRY(read_page(v, i));
     take_promises(v, i);
     PL_TRY(v->x.op == PL_REGISTER_ACCEPT ? PL_OK : take_value(v, i));
     const bool promises = v->x.op == PL_REGISTER_PREPARE && v->p->copies && r->page.granted;
