@@ -3,7 +3,7 @@
 #include "only_file.h"
 
 #include "attest/path.h"
-#include "daemons/vaultd/vaultd.h"
+#include "daemons/vaultd/generation.h"
 #include "daemons/witnessd/witnessd.h"
 #include "ledger/internal.h"
 #include "platform/tee/tss.h"
@@ -83,6 +83,9 @@ static void read_query(struct pl_span in)
     struct parked p = {.body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
     FUZZ_CHECK(vd.vault || pl_vault_new(&vd.vault, &self, (const uint8_t[16]){1}) == PL_OK);
     FUZZ_CHECK(team_differs(&w, in, &cosign, &p) == (p.body.n > 0));
+    struct pairing pairing = {.vd = &vd, .c = crypto, .peer = &log};
+    FUZZ_CHECK(!paired_is_asked(in) || paired_check(&pairing, in, in) != PL_OK);
+    FUZZ_CHECK(!paired_answered(&pairing, &in));
     pl_wr_free(&p.body);
 }
 
