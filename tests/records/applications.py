@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The keys of a team's applications: one for each name, out of others' reach, and kept by the maintainer."""
+import hashlib
 import json
 import os
 import re
@@ -136,13 +137,14 @@ def namesakes(team):
 def shown_names(team):
     key = '--key=signing/invoices'
     for command in (('key', 'list'), ('key', 'describe', key), ('key', 'status', key), ('key', 'access', key),
-                    ('key', 'public', key, '--json'), ('key', 'rotate', key), ('key', 'replicate', key, '-n', '3'),
+                    ('key', 'public', key, '--json'), ('key', 'rotate', key), ('key', 'replicate', key),
                     ('sign', key), ('drill', key), ('repair', key), ('policy', 'show', key), ('audit', 'read', key),
                     ('audit', 'read', '--all'), ('key', 'delete', key, '--out=asked'), ('approval', 'show', 'asked'),
                     ('key', 'delete', key), ('key', 'recover', key), ('constellation', 'backup', 'named')):
         done = team.at('ann', *command)
         ok(f'{" ".join(command[:2])} shows no stored name',
            done.returncode != 2 and 'app.signing..' not in done.stdout + done.stderr, said(done))
+    ok('the log is read by a pattern', 'signing/invoices' in team.does('ann', 'audit', 'read', '--key=signing/*'))
 
 
 def second_name(team):
@@ -167,6 +169,23 @@ def faulty_application(team):
     done = team.at('ann', 'repair', '--all', '--accept-loss')
     ok('and one administrator frees that name',
        team.at('ben', 'key', 'create', '--type=p256', '--name=unused').returncode == 0, said(done))
+
+
+def occupied_retirement(team):
+    def occupy(application):
+        profile = json.loads(read(policy(application)))['profiles']['billing-v1']
+        digest = hashlib.sha256(json.dumps(profile, sort_keys=True, separators=(',', ':')).encode()).digest()
+        fnv = 0x811c9dc5
+        for byte in application.encode():
+            fnv = (fnv ^ byte) * 0x01000193 % 2**32
+        name = 'retired-' + struct.pack('>4s8sI', b'\0old', digest, fnv).hex()
+        return attested(team, OVERWRITE, 'faulty', name, ANCHOR, read(policy('faulty')), input='text').stdout.strip()
+    team.does('ann', 'profile', 'retire', '--key=encryption/orders', 'billing-v1')
+    ok("an application cannot overwrite a retirement's record", occupy('encryption') == 'RECORD_DENIED')
+    occupy('signing')
+    done = team.at('ann', 'profile', 'retire', '--key=signing/invoices', 'billing-v1')
+    ok('nor prevent one by occupying its name', done.returncode == 0
+       and any('retire --key signing/' in piece['text'] for piece in team.status()['advice']), said(done))
 
 
 def library(team):
@@ -208,7 +227,8 @@ def maintained(team):
 def test():
     team = Reference()
     racing(team)
-    long = library, shown_names, maintained, administrators, separation, second_name, faulty_application, namesakes
+    long = (library, shown_names, maintained, administrators, separation, second_name, faulty_application, namesakes,
+            occupied_retirement)
     for part in long if '--long' in sys.argv else (refusals,):
         part(team)
 

@@ -1,6 +1,7 @@
 #include "tools/audit/copies.h"
 #include "tools/audit_key.h"
 #include "tools/cli/retired.h"
+#include "tools/cli/keys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -50,7 +51,7 @@ static pl_err add_former(struct audit_copies *all, struct pl_hsm *hsm,
     if (tool_read(&text, file->path, TOOL_FILE_MAX) != PL_OK ||
         pl_admin_load(&admin, hsm, text.p, text.n, file->key) != PL_OK)
         return PL_OK;
-    (void)snprintf(name, sizeof(name), "%s@former", file->key);
+    (void)snprintf(name, sizeof(name), "%s@former", TOOL_KEY_SHOWN(file->key));
     const pl_err e = audit_copies_add(all, name, pl_admin_key(admin));
     pl_admin_close(admin);
     return e;

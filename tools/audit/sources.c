@@ -3,6 +3,7 @@
 #include "pleiad/inventory.h"
 #include "pleiad/luks.h"
 #include "tools/audit_key.h"
+#include "tools/cli/keys.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -61,7 +62,7 @@ static pl_err add_retired(struct audit_sources *s, const char *name)
 {
     for (size_t i = 0; i < s->retired.n; i++) {
         struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-        if (strcmp(s->retired.file[i].key, name) != 0)
+        if (strcmp(TOOL_KEY_SHOWN(s->retired.file[i].key), name) != 0)
             continue;
         const pl_err e = tool_read(&text, s->retired.file[i].path, TOOL_FILE_MAX);
         PL_TRY(add(s, name, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), RETIRED, e));
@@ -78,8 +79,9 @@ static pl_err add_key(struct audit_sources *s, struct pl_hsm *hsm, const char *k
     pl_err e = pl_hsm_key_find(path, &named, hsm, key);
     if (e == PL_OK)
         e = tool_read(&text, path, TOOL_FILE_MAX);
-    PL_TRY(named ? add_retired(s, key) : PL_OK);
-    return add(s, key, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named ? NAMED : OUTSIDE, e);
+    const char *name = named ? TOOL_KEY_SHOWN(key) : key;
+    PL_TRY(named ? add_retired(s, name) : PL_OK);
+    return add(s, name, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named ? NAMED : OUTSIDE, e);
 }
 
 static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm,
@@ -90,7 +92,7 @@ static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct 
     PL_TRY(pl_hsm_folder_list(&names, tool_home_name(t)));
     for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
         const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
-        if (fnmatch(pattern, name, 0) != 0)
+        if (fnmatch(pattern, TOOL_KEY_SHOWN(name), 0) != 0)
             continue;
         matches = true;
         PL_TRY(add_key(s, hsm, name));
