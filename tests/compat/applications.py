@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """An application's record of 6ac567fa, and the tracked generations and the template's text of 9f9f70f5. TAP.
 
-    applications.py            opens 9f9f70f5/applications.tar.gz
-    applications.py --write    wrote it; never write it again
+    applications.py COMMIT            opens COMMIT/applications.tar.gz; that of 15b55c0f also has a retirement's record
+    applications.py COMMIT --write    wrote it; never write it again
 """
 import json
 import os
@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from released import Commands, Folder, secret  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "9f9f70f5", "applications.tar.gz")
+ARCHIVE = os.path.join(HERE, sys.argv[1], "applications.tar.gz")
 PLEIAD = os.environ["PLEIAD"]
 
 
@@ -59,6 +59,9 @@ def test():
     ok("the records name the secret and both generations", names(status) == f.manifest["names"], status)
     ok("the template's record names the retired build",
        any("admits the retired build billing-v1" in piece["text"] for piece in status["advice"]), status)
+    if sys.argv[1] != "9f9f70f5":
+        ok("the retirement's record shows which secret still admits that build",
+           any("retire --key billing/outside" in piece["text"] for piece in status["advice"]), status)
     ok("the application's record leads to its secret",
        f.must("key", "recover", "--key", "billing/named", "--as", "owner").stdout == secret("named"))
     f.must("repair", "--all")

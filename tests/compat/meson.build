@@ -111,8 +111,10 @@ test('compat_generations', find_program('generations.py'), env: compat_env, depe
   protocol: 'tap', timeout: 240)
 test('compat_data_owners', find_program('data_owners.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_applications', find_program('applications.py'), env: compat_env, depends: compat_depends,
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+foreach name, commit : {'compat_applications': '9f9f70f5', 'compat_retirement': '15b55c0f'}
+  test(name, find_program('applications.py'), args: commit, env: compat_env, depends: compat_depends,
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+endforeach
 test('compat_pins', find_program('pins.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_enrolment', executable('compat_enrolment', 'enrolment.c', c_args: test_args, include_directories: test_inc,
