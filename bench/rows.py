@@ -37,8 +37,8 @@ MEASURING, ALONE = ' is only started and measured', ' is only started'
 
 
 class Bench:
-    def __init__(self, world, quick):
-        self.w, self.quick = world, quick
+    def __init__(self, world, quick, profiled):
+        self.w, self.quick, self.profiled = world, quick, profiled
         self.rounds = 1 if quick else 5
         self.ms = 300 if quick else 1500
         self.keys = 500 if quick else 100000

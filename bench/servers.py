@@ -171,6 +171,6 @@ class Servers(contextlib.ExitStack):
     def profile(self, row: Row, workload: str, load: Load) -> None:
         """Samples the servers during one more round."""
         roles = {str(pid): 'the vaults' if pid in self.pids else 'the agent' for pid in load.pids}
-        if not self.b.quick:
+        if self.b.profiled:
             profiles.take(self.w, row, workload, roles,
                           lambda ms, started: self.run(load, ms, 'BENCH_STARTED=' + started))

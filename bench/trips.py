@@ -10,7 +10,7 @@ import kv
 from links import DistantVaults, Links
 from report import Row
 
-ROUND_TRIP_S, QUICK_ROUND_TRIP_S, ROUNDS = 0.4, 0.01, 3
+ROUND_TRIP_S, QUICK_ROUND_TRIP_S, ROUNDS = 0.2, 0.01, 3
 WARM_UPS = 30
 
 

@@ -169,7 +169,8 @@ void typed_start_transit(const struct typed_load *wanted)
 {
     static struct connection connections[TYPED_CONNECTIONS_MAX];
     load = wanted;
-    kit_need(requests[load->op].expected && signal(SIGPIPE, SIG_IGN) != SIG_ERR, "the operation");
+    kit_need(requests[load->op].expected != NULL, "an operation of Transit or KV");
+    kit_need(sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL) == 0, "SIGPIPE");
     for (char *rest = strdup(load->target); rest && addresses < ADDRESSES_MAX;)
         address[addresses++] = strsep(&rest, ",");
     token = pl_wr_heap(FILE_MAX);
