@@ -39,8 +39,7 @@ struct typed_load {
     unsigned batch; /* operations in a request; 1 uses the route for a single one */
     unsigned connections;
     const char *key;
-    unsigned
-        warm_up; /* further responses that each client of the SDK needs to count as connected */
+    unsigned warm_up; /* $BENCH_WARM_UP: further calls of each SDK client before the load */
 };
 
 /* Each starts the load in threads of its own, which run until the process ends. */

@@ -21,7 +21,8 @@ struct client {
     struct pl_hsm *hsm;
     struct pl_hsm_key *key;
     int64_t began_ns;
-    unsigned responses;
+    unsigned warm_ups;
+    bool connected;
 };
 
 static struct client clients[TYPED_CONNECTIONS_MAX];
@@ -57,8 +58,9 @@ static void require(pl_err e, const char *detail)
 
 static void finished(struct client *c)
 {
-    if (c->responses++ == c->load->warm_up)
+    if (!c->connected)
         typed_connected();
+    c->connected = true;
     typed_count(c->began_ns);
 }
 
@@ -87,11 +89,14 @@ static void on_result(void *arg, struct pl_hsm_result *r)
     start(arg, on_result);
 }
 
-static void on_first_result(void *arg, struct pl_hsm_result *r)
+static void on_warm_up(void *arg, struct pl_hsm_result *r)
 {
-    (void)arg;
+    struct client *c = arg;
     require_result(r);
-    sem_post(&may_connect);
+    if (c->warm_ups++ < c->load->warm_up)
+        start(c, on_warm_up);
+    else
+        sem_post(&may_connect);
 }
 
 /* ---- Creation -------------------------------------------------------------------------------- */
@@ -160,7 +165,7 @@ void typed_start_sdk(const struct typed_load *load)
         if (load->op == TYPED_UNWRAP && c == clients)
             wrap_data(c->key);
         sem_wait(&may_connect);
-        start(c, on_first_result);
+        start(c, on_warm_up);
     }
     for (unsigned i = 0; i < CONNECTING; i++)
         sem_wait(&may_connect);
