@@ -165,7 +165,13 @@ static bool always(const struct vaultd *vd)
 
 static bool lacks_generation(const struct vaultd *vd) { return !pl_generation_newest(vd->keys); }
 
-const struct public_page *public_page_at(struct pl_span path)
+struct public_page {
+    const char *path;
+    pl_err (*read)(struct worker *w, struct pl_wr *body);
+    bool (*signs)(const struct vaultd *vd); /* then its address pays for a request; NULL: never */
+};
+
+static const struct public_page *public_page_at(struct pl_span path)
 {
     static const struct public_page pages[] = {
         {"/v1/status", read_status, NULL},
@@ -181,4 +187,21 @@ const struct public_page *public_page_at(struct pl_span path)
         if (pl_span_is(path, pages[i].path))
             return &pages[i];
     return NULL;
+}
+
+bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+{
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct public_page *page = public_page_at(r->path);
+    if (!page)
+        return false;
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    pl_err e = !pl_span_is(r->method, "GET")                                ? PL_FAIL(METHOD)
+               : page->signs && page->signs(w->vd) && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)
+                                                                            : page->read(w, &body);
+    if (e == PL_OK)
+        send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
+    else
+        answer_error(w, pl_conn_id_of(c), stream, e);
+    return true;
 }

@@ -481,23 +481,6 @@ static void keys(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 
 /* ---- public reads ---- */
 
-static bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
-{
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const struct public_page *page = public_page_at(r->path);
-    if (!page)
-        return false;
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    pl_err e = !pl_span_is(r->method, "GET")                                ? PL_FAIL(METHOD)
-               : page->signs && page->signs(w->vd) && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)
-                                                                            : page->read(w, &body);
-    if (e == PL_OK)
-        send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
-    else
-        answer_error(w, pl_conn_id_of(c), stream, e);
-    return true;
-}
-
 /* The log, below its prefix /log: C2SP tlog-tiles. A tile never changes; making it costs some
  * hundred hashes. */
 static bool log_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)

@@ -600,13 +600,8 @@ void delivery_forget_config(const struct vaultd *vd);
 
 /* ---- public.c ------------------------------------------------------------------------------- */
 
-struct public_page {
-    const char *path;
-    pl_err (*read)(struct worker *w, struct pl_wr *body);
-    bool (*signs)(const struct vaultd *vd); /* then its address pays for a request; NULL: never */
-};
-/* NULL if no public page has this path. */
-const struct public_page *public_page_at(struct pl_span path);
+/* Answers the request if it is for a public page. */
+bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r);
 bool vaultd_requires_post_quantum(struct vaultd *vd); /* takes the state mutex */
 
 #endif

@@ -398,18 +398,17 @@ static void tell_disputed(struct round *r)
     pl_notify("STATUS=Waiting for witnesses, which report a rollback without proof");
 }
 
-static void wait_for_news(struct round *r)
+/* Also wakes for each witness whose pause had not ended at `asked_ms`. */
+static void wait_for_news(struct round *r, int64_t asked_ms)
 {
     struct pollfd fds[1 + PL_WITNESSES_MAX] = {{.fd = r->vd->witnesses.fd, .events = POLLIN}};
     const int due = r->gathering_ms ? r->gathering_ms : heads_due_ms(r->vd);
     int wait_ms, look = look_ms(r) < due ? look_ms(r) : due;
     uint64_t n;
-    for (unsigned i = 0; i < quorum(r)->n; i++) {
-        const struct seat *s = &r->seat[i];
-        look =
-            s->awaited_ms && s->awaited_ms < look && s->again_ms >= pl_clock_mono_ms() - GATHER_MS
-                ? (int)s->awaited_ms
-                : look;
+    for (const struct seat *s = r->seat; s < r->seat + quorum(r)->n; s++) {
+        const int64_t left_ms = s->again_ms - pl_clock_mono_ms();
+        if (s->again_ms > asked_ms && left_ms < look)
+            look = left_ms > 0 ? (int)left_ms : 0;
     }
     size_t links = pl_client_poll(r->client, fds + 1, PL_WITNESSES_MAX, &wait_ms);
     if (poll(fds, 1 + links, wait_ms < 0 || wait_ms > look ? look : wait_ms) <= 0)
@@ -428,9 +427,10 @@ static void *run(void *arg)
         if (e != PL_OK && pl_err_code(e) != told)
             pl_event_error("witnesses", NULL, e);
         told = pl_err_code(e);
+        const int64_t asked_ms = pl_clock_mono_ms();
         for (unsigned i = 0; told == PL_E_OK && i < quorum(r)->n; i++)
             go_on(&r->seat[i]);
-        wait_for_news(r);
+        wait_for_news(r, asked_ms);
         pl_client_step(r->client);
         settle(r);
         atomic_store(&ws->away, pl_rounds_late(&r->of, pl_clock_mono_ms(), ANSWER_MS));
