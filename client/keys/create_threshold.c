@@ -215,7 +215,7 @@ static pl_err read_receipt(const struct pl_hsm_result *answer)
     return PL_OK;
 }
 
-pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
+static pl_err activate(struct pl_hsm_key *key, bool all)
 {
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
@@ -237,4 +237,11 @@ pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
     if (active == key->replicas || (!all && active >= key->threshold))
         return PL_OK;
     return read_receipt(round.answer[failed]);
+}
+
+/* A vault withholds its receipt if the roster changes meanwhile. */
+pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
+{
+    const pl_err e = activate(key, all);
+    return pl_err_code(e) == PL_E_OUTCOME_UNKNOWN ? activate(key, all) : e;
 }

@@ -425,7 +425,10 @@ pl_err pl_ceremony_run(struct pl_ceremony *c)
         e = deal_and_certify(c);
     }
     PL_TRY(e);
-    return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
+    if (!pl_terms_are_new(&c->terms))
+        return vote_and_commit(c);
+    e = commit(c);
+    return pl_err_code(e) == PL_E_OUTCOME_UNKNOWN ? commit(c) : e;
 }
 
 static void locate(struct pl_ceremony *c, const struct pl_place *live, size_t n)
