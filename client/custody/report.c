@@ -18,7 +18,6 @@ void pl_hsm_change_finish(struct pl_hsm_change_report *report)
     *report = (struct pl_hsm_change_report){0};
 }
 
-/* HTTP/2 sends headers before bodies, so a request without a body could overtake a rotation. */
 /* Whether another member of a threshold key shows the same versions. */
 static bool confirms(const struct pl_hsm_result *answer, const struct pl_api_key *first)
 {
@@ -34,6 +33,7 @@ static bool confirms(const struct pl_hsm_result *answer, const struct pl_api_key
     return same;
 }
 
+/* HTTP/2 sends headers before bodies, so a request without a body could overtake a rotation. */
 void pl_change_report_describe(struct pl_hsm_key *key, const struct pl_replica *replica)
 {
     struct pl_round r PL_CLEANUP(pl_round_free) = {

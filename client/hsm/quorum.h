@@ -28,8 +28,8 @@ struct pl_quorum_round {
     struct pl_wr *body; /* the round takes them over */
     unsigned deadline_ms;
     bool skips_down; /* a vault that is known to be down fails at once */
-    size_t
-        fewest; /* `heard` ends no round with fewer answers, so these wake the caller only once */
+    /* `heard` ends no round with fewer answers, so these wake the caller only once. */
+    size_t fewest;
     /* For requests that change nothing; may be NULL. While rounds are frequent, they ask the vaults
      * that were first, and the others only if those are slow or do not suffice. */
     struct pl_quorum_hint *hint;

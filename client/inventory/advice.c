@@ -111,7 +111,8 @@ static const char *needed_reader(const struct pl_health_entry *e, bool lacks_cop
 static const char *frozen_remedy(const struct pl_health_entry *e)
 {
     return pl_kind_is_restored(e->kind, PL_BY_REPLICATION)
-               ? "a repair copies it as frozen, but a sole owner's key or a restored one"
+               ? "a repair copies it as frozen; a sole owner's key or a restored one can get new "
+                 "copies"
                : "can get new copies";
 }
 

@@ -497,10 +497,9 @@ bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked
 /* team.c */
 #define TEAM_ROSTER_PATH "/v1/team/roster"
 bool team_configures(const struct vaultd *vd); /* now, or under the next configuration */
-void team_start(struct vaultd *vd);
+void team_start(struct vaultd *vd);            /* once the log is replayed */
 /* Returns the newest roster's serial, or 0. */
-uint64_t team_newest(struct vaultd *vd,
-                     uint8_t out_sha256[static 32]); /* once the log is replayed */
+uint64_t team_newest(struct vaultd *vd, uint8_t out_sha256[static 32]);
 /* False: it is no request for a team's documents. Otherwise *out, and on success *p, is the answer;
  * the caller frees its body. */
 bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
