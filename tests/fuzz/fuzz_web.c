@@ -50,10 +50,13 @@ FUZZ_DOUBLE(int, MHD_get_connection_values,
             (struct MHD_Connection * c, enum MHD_ValueKind kind, MHD_KeyValueIterator each,
              void *arg))
 {
-    for (const struct field *f = c->field; f < c->field + c->fields; f++)
-        if (f->kind == kind)
+    int n = 0;
+    for (const struct field *f = c->field; f < c->field + c->fields; f++) {
+        n += f->kind == kind;
+        if (f->kind == kind && each)
             each(arg, kind, f->name, f->value);
-    return 0;
+    }
+    return n;
 }
 
 FUZZ_DOUBLE(const union MHD_ConnectionInfo *, MHD_get_connection_info,

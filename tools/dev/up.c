@@ -317,13 +317,15 @@ static pl_err vaults(struct dev *d, enum tool_dev_role role)
     return PL_OK;
 }
 
+enum { LISTING_MS = 20000 }; /* they have read their logs by then, and a locked one never serves */
+
 /* Vaults list themselves once they serve. */
 pl_err tool_dev_await_members(struct dev *d)
 {
     char log[PATH_MAX];
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
     const struct pl_registry_order o = {.url = d->registry};
-    int64_t until = pl_clock_mono_ms() + TOOL_READY_MS;
+    int64_t until = pl_clock_mono_ms() + LISTING_MS;
     tool_path(log, &d->h, "log/registry.log");
     PL_TRY(tool_dev_about(d, log, tool_app(&app, &d->h, false)));
     unsigned members = 0;
