@@ -105,6 +105,18 @@ static pl_err check_ceremony(const struct pl_vault *v, struct pl_crypto *c, stru
     return pl_span_zero(PL_ARR(ch->sealed_sha256)) ? PL_OK : match_material(v, c, ch);
 }
 
+/* Takes over `next`, which may be NULL. Even a change of state can add it to a table. */
+static pl_err apply_record(struct pl_vault *v, const struct change *ch, uint64_t index,
+                           struct record *next)
+{
+    const pl_err e = next ? pl_vault_reserve(v, ch, next) : PL_OK;
+    if (e == PL_OK)
+        pl_vault_apply(v, ch, index, next);
+    else
+        pl_record_put(next);
+    return e;
+}
+
 static pl_err replay_create(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
                             uint64_t index)
 {
@@ -122,12 +134,7 @@ static pl_err replay_create(struct pl_vault *v, struct pl_crypto *c, struct chan
         pl_policy_put(policy);
         return PL_FAIL(NO_MEMORY);
     }
-    pl_err e = pl_vault_reserve(v, ch, r);
-    if (e != PL_OK) {
-        pl_record_put(r);
-        return e;
-    }
-    pl_vault_apply(v, ch, index, r);
+    PL_TRY(apply_record(v, ch, index, r));
     v->material.n = 0;
     return PL_OK;
 }
@@ -162,13 +169,7 @@ static pl_err replay_update(struct pl_vault *v, struct pl_crypto *c, const struc
     PL_TRY(pl_vault_policy_of(v, &policy, c, ch->policy));
     pl_err e = pl_vault_next_record(v, &next, ch, index, policy);
     pl_policy_put(policy);
-    if (e == PL_OK)
-        e = pl_vault_reserve(v, ch, next);
-    if (e == PL_OK)
-        pl_vault_apply(v, ch, index, next);
-    else
-        pl_record_put(next);
-    return e;
+    return e == PL_OK ? apply_record(v, ch, index, next) : e;
 }
 
 /* The snapshot was read after this entry had changed its record, or ended it. */
@@ -191,8 +192,7 @@ static pl_err replay_change(struct pl_vault *v, struct pl_crypto *c, struct chan
         PL_TRY(check_ceremony(v, c, ch));
     if (!done)
         PL_TRY(pl_vault_next_record(v, &next, ch, index, NULL));
-    pl_vault_apply(v, ch, index, next);
-    return PL_OK;
+    return apply_record(v, ch, index, next);
 }
 
 static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch, uint64_t index)
