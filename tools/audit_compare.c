@@ -19,6 +19,7 @@ enum weight { WEIGHT_LOOK, WEIGHT_CHANGE, WEIGHT_RELEASE };
 struct name { /* of an act: what, and by whom */
     char what[AUDIT_WORDS], by[513];
     enum weight weight;
+    uint32_t rotations[PL_VAULTS_MAX]; /* its events at each vault, if it is a rotation */
     size_t last[PL_VAULTS_MAX]; /* where its last event of each vault stands, counted from 1 */
 };
 
@@ -92,6 +93,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
         strcmp(m->op, "none") == 0) /* vaults may differ in these */
         return PL_OK;
     PL_TRY(name_of(h, m, &e));
+    h->name[e.name].rotations[e.vault] += strcmp(m->kind, "ROTATE") == 0 && !m->step;
     PL_REQUIRE(h->part[e.vault].events++ < EVENTS_MAX, AUDIT_LONG);
     struct event *more = audit_grow(h->event, h->events, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
@@ -120,6 +122,18 @@ static int by_time(const void *a, const void *b)
 static bool later(const struct history *h, const struct act *a, size_t vault)
 {
     return h->event + h->name[a->first->name].last[vault] > a->first + a->n;
+}
+
+/* A vault that has missed a rotation gets that version from whoever notices it first. */
+static bool has_caught_up(const struct history *h, const struct act *a, size_t vault)
+{
+    uint64_t here = 0, there = 0;
+    for (const struct name *n = h->name; n < h->name + h->names; n++)
+        if (strcmp(n->what, h->name[a->first->name].what) == 0) {
+            here += n->rotations[vault];
+            there += n->rotations[a->first->vault];
+        }
+    return there && here >= there;
 }
 
 static bool answered(const struct history *h, size_t vault)
@@ -152,7 +166,8 @@ static bool is_odd(const struct history *h, const struct act *a, size_t vault)
 {
     switch (h->name[a->first->name].weight) {
     case WEIGHT_CHANGE:
-        return !a->at[vault] && knows(h, a, vault) && !later(h, a, vault);
+        return !a->at[vault] && knows(h, a, vault) && !later(h, a, vault) &&
+               !has_caught_up(h, a, vault);
     case WEIGHT_RELEASE:
         return a->at[vault] && !releases_pair(h, a);
     case WEIGHT_LOOK:

@@ -1,8 +1,12 @@
 /* Finishing a recorded rotation or retirement at the copies that missed it, for programs that keep
  * a team's key open. One administrator can write any record, so a copy gets only what another
  * holder shows. */
+#include "client/base/behalf.h"
 #include "client/custody/custody.h"
 #include "pleiad/access.h"
+#include "pleiad/logins.h"
+
+#include <stdio.h>
 
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
@@ -79,6 +83,11 @@ pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest)
         pl_hsm_key_saw_version(key, (uint32_t)w.m.version);
         *out_oldest = w.m.versions_due.n ? (uint32_t)w.m.min_version : 0;
     }
+    /* The client whose request has led here did not ask for these changes. */
+    char client[PL_LIMIT_ON_BEHALF_BYTES + 1];
+    (void)snprintf(client, sizeof(client), "%s", pl_on_behalf_of());
+    pl_hsm_on_behalf_of(NULL);
     const pl_err e = w.m.versions_due.n ? update_copies(out_oldest, key) : PL_OK;
+    pl_hsm_on_behalf_of(client);
     return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
 }

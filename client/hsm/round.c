@@ -70,6 +70,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .body = own.body.n ? own.body : r->body,
                                 .if_match = own.if_match ? own.if_match : r->if_match,
                                 .as = own.as ? own.as : r->as,
+                                .idempotent = r->idempotent,
                                 .repeatable = !r->once,
                                 .no_redial = true,
                                 .deadline_ms = c->deadline_ms,

@@ -24,8 +24,9 @@ struct pl_round {
     enum pl_connect_as as;
 
     /* Anything but a GET is sent with a random idempotency key, unless one of these is set. */
-    bool repeatable;             /* no key; it is sent again if the response is lost */
-    bool once;                   /* no key; it is not sent again */
+    bool repeatable; /* no key; it is sent again if the response is lost */
+    bool idempotent; /* with `repeatable`: also if a new roster makes the vault withhold it */
+    bool once;       /* no key; it is not sent again */
     const char *idempotency_key; /* this key */
 
     /* A vault that refuses the connection is tried again until the deadline, while fewer than this

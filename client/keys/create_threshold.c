@@ -215,7 +215,7 @@ static pl_err read_receipt(const struct pl_hsm_result *answer)
     return PL_OK;
 }
 
-static pl_err activate(struct pl_hsm_key *key, bool all)
+pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
 {
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
@@ -223,6 +223,7 @@ static pl_err activate(struct pl_hsm_key *key, bool all)
                                                        .path = "/activate",
                                                        .body = PL_LIT("{}"),
                                                        .repeatable = true,
+                                                       .idempotent = true,
                                                        .need = all ? key->replicas : 0};
     size_t active = 0, failed = key->replicas;
     PL_TRY(pl_round_run(&round, key->hsm));
@@ -237,11 +238,4 @@ static pl_err activate(struct pl_hsm_key *key, bool all)
     if (active == key->replicas || (!all && active >= key->threshold))
         return PL_OK;
     return read_receipt(round.answer[failed]);
-}
-
-/* A vault withholds its receipt if the roster changes meanwhile. */
-pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
-{
-    const pl_err e = activate(key, all);
-    return pl_err_code(e) == PL_E_OUTCOME_UNKNOWN ? activate(key, all) : e;
 }

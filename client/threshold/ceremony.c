@@ -189,6 +189,7 @@ static pl_err run_step(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
                                                      .deadline_ms = c->approved.deadline_ms,
                                                      .as = c->as,
                                                      .repeatable = step >= PL_API_STEP_VOTE,
+                                                     .idempotent = step == PL_API_STEP_COMMIT,
                                                      .once = step < PL_API_STEP_VOTE}};
     s.round.each = s.each;
     s.round.meanwhile = c->while_opening;
@@ -425,10 +426,7 @@ pl_err pl_ceremony_run(struct pl_ceremony *c)
         e = deal_and_certify(c);
     }
     PL_TRY(e);
-    if (!pl_terms_are_new(&c->terms))
-        return vote_and_commit(c);
-    e = commit(c);
-    return pl_err_code(e) == PL_E_OUTCOME_UNKNOWN ? commit(c) : e;
+    return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
 }
 
 static void locate(struct pl_ceremony *c, const struct pl_place *live, size_t n)

@@ -101,6 +101,10 @@ def following(team, first, second):
     for key in KEYS:
         ok(f'{key}: it uses the new version', encrypt(second, key).startswith(f'vault:v{newest[key]}:'))
         ok('and catches up the returned copy', until(lambda: encrypt(second, key) and not due(key)), read(second.log))
+    compared = team.at('ann', 'audit', 'compare', '--key', 'joint')
+    rotations = [line for line in compared.stdout.splitlines() if 'rotate, version 2' in line]
+    ok('the log blames no client for that, and shows no difference',
+       compared.returncode == 0 and sorted('for/' in line for line in rotations) == [False, True], said(compared))
     ok("a creator's record leaves an administrator's number", retired_at_ann(team) == 2)
     done = team.at('ann', 'repair', '--all', '--dry-run')
     ok('no version is left for a repair', 'version' not in said(done), said(done))
