@@ -364,12 +364,12 @@ pl_err pl_owned_find(uint64_t *out_holders, const struct pl_owned_vaults *v,
         return PL_OK;
     PL_TRY(relay_by_id(&q, &found, to, key->id, pl_policy_text(v->grant)));
     PL_TRY(first_objection(&q->round));
-    if (found.keys)
-        return choose_key(out_holders, key, &found, v);
     const size_t silent =
         v->places - (size_t)__builtin_popcountll(ended_with(&q->round, PL_E_DENIED));
-    if (silent <= tolerated_silence(v, replicas))
-        return PL_OK;
+    /* What was found may be left from an interrupted creation, and the key in use be elsewhere. */
+    if (silent <= tolerated_silence(v, replicas) ||
+        (found.copies > found.keys && silent < replicas))
+        return found.keys ? choose_key(out_holders, key, &found, v) : PL_OK;
     return pl_hsm_explain(
         PL_FAIL(REPLICA_FEW),
         "the key may exist in the %zu vault%s that did not answer, so none was created", silent,

@@ -105,18 +105,33 @@ static bool may_use(struct pl_hsm_key *key, enum pl_op op)
            pl_span_is(pl_json_member(pl_span(answer->bytes, answer->n), "code"), "\"ok\"");
 }
 
+static bool is_usable(struct pl_hsm_key *key)
+{
+    for (unsigned op = 1; op < PL_OP_COUNT; op++)
+        if (may_use(key, (enum pl_op)op))
+            return true;
+    return false;
+}
+
+/* Its uses may need approvals, so the vaults are asked only if the record gives a reason. */
+static pl_err check_applications_key(struct pl_hsm_key *key, const struct pl_sync *r)
+{
+    const struct pl_span state = pl_sync_wanted_state(r);
+    if (!state.n || pl_span_is(state, "\"unfreeze\"") || is_usable(key))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(NAME_TAKEN),
+                          "the team has frozen or deleted the key of this name");
+}
+
 static pl_err check_members_key(struct pl_hsm_key *key, const struct pl_sync *r,
                                 const struct pl_hsm_key_spec *spec)
 {
-    bool usable = false;
     if (key->threshold != spec->threshold ||
         (!key->threshold && key->fault_check != spec->fault_check))
         return differs("with another type or other flags");
     PL_TRY(was_generated(key, r->reg.crypto) ? PL_OK : differs("from existing material"));
     PL_TRY(check_policy(key, r, spec));
-    for (unsigned op = 1; !usable && op < PL_OP_COUNT; op++)
-        usable = may_use(key, (enum pl_op)op);
-    return usable ? PL_OK : differs("and you may not use it");
+    return is_usable(key) ? PL_OK : differs("and you may not use it");
 }
 
 /* The pull has confirmed that an application's key is its own. The team may have changed that key's
@@ -129,7 +144,7 @@ pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
     PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? differs("as a split secret") : e);
     if (key->type != pl_key_type_of(pl_span_str(spec->type)) || key->exportable != spec->exportable)
         return differs("with another type or other flags");
-    PL_TRY(r->reg.as ? PL_OK : check_members_key(key, r, spec));
+    PL_TRY(r->reg.as ? check_applications_key(key, r) : check_members_key(key, r, spec));
     pl_hsm_enter();
     *out = key;
     key = NULL;

@@ -184,6 +184,14 @@ static pl_err record_retirements(const struct approved *t, const struct pl_updat
     return set_retired(t, pl_span_str(name), digest, true);
 }
 
+bool pl_admin_removes_build(const struct pl_admin *a)
+{
+    for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
+        if (is_changing(s) && differing_build(s->was, s->was, s->next))
+            return true;
+    return false;
+}
+
 pl_err pl_admin_note_template(struct pl_admin *a)
 {
     struct approved t PL_CLEANUP(approved_free) = {0};

@@ -522,18 +522,22 @@ pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms)
     }
 }
 
-static bool is_being_removed(struct pl_span payload)
+struct pl_span pl_sync_wanted_state(const struct pl_sync *r)
 {
-    const struct pl_span file = pl_payload_file(payload, PL_STORE_WANTED);
-    const struct pl_span state = pl_json_member(pl_json_member(file, "wanted"), "state");
+    const struct pl_span file = pl_payload_file(r->cell.value.payload, PL_STORE_WANTED);
+    return pl_json_member(pl_json_member(file, "wanted"), "state");
+}
+
+static bool is_being_removed(const struct pl_sync *r)
+{
+    const struct pl_span state = pl_sync_wanted_state(r);
     return pl_span_is(state, "\"delete\"") || pl_span_is(state, "\"destroy\"");
 }
 
 bool pl_sync_needs_pins(const struct pl_sync *r)
 {
     struct pl_pin_order order;
-    if (r->overruled || !r->cell.pins.vacant || pl_sync_is_leased(r) ||
-        is_being_removed(r->cell.value.payload))
+    if (r->overruled || !r->cell.pins.vacant || pl_sync_is_leased(r) || is_being_removed(r))
         return r->overruled;
     pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
     return (order.vaults & r->cell.pins.vacant) != 0;

@@ -83,6 +83,8 @@ PL_CHECKED pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm,
                                   unsigned patience_ms);
 /* After a pull: whether a write would restore the pinned key's record, or add a pin. */
 bool pl_sync_needs_pins(const struct pl_sync *r);
+/* The last change of state that the pulled record names, as a JSON string; empty if none. */
+struct pl_span pl_sync_wanted_state(const struct pl_sync *r);
 /* DESCRIPTOR_BUSY, explained. */
 PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
 

@@ -15,7 +15,7 @@ PL_CHECKED static inline pl_err pl_holding_digest(struct pl_crypto *c, uint8_t o
 }
 
 struct pl_turn;
-/* Whether one who looks after the team's keys reads a page of an inventory. Its cost is not charged
+/* Whether an administrator or maintainer reads a page of an inventory. Its cost is not charged
  * to their address, whose budget would otherwise pace a large inventory. */
 bool pl_turn_is_inventory(const struct pl_turn *t);
 

@@ -60,8 +60,11 @@ void pl_begin_list(struct pl_vault *v, struct pl_turn *t)
 
 bool pl_turn_is_inventory(const struct pl_turn *t)
 {
-    return t->call.op == PL_OP_LIST && !t->call.history && (t->call.holdings || t->call.details) &&
-           pl_team_manages(t);
+    if (t->call.op != PL_OP_LIST || t->call.history || !(t->call.holdings || t->call.details) ||
+        !pl_team_manages(t))
+        return false;
+    const struct pl_roster_member *caller = pl_roster_by_key(t->roster, t->peer.spki_sha256);
+    return caller->admin_bit || pl_member_maintains(caller);
 }
 
 pl_err pl_prepare_list(struct pl_turn *t, const struct pl_env *env)

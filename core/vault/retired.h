@@ -2,8 +2,8 @@
  * record names, so its vouchers (policy_voucher.h) must end although those shares still admit it.
  *
  * A retirement is an ordinary record, and so follows the vaults and is in backups. A vault cannot
- * read it, but sees its maker, which only an administrator can choose. That maker names the build.
- */
+ * read it, but sees its maker, which only an administrator or maintainer can choose. That maker
+ * names the build. */
 #ifndef PL_VAULT_RETIRED_H
 #define PL_VAULT_RETIRED_H
 

@@ -432,7 +432,8 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     bool later = hand_on(c, stream, call, &p, &e);
     if (e != PL_OK && !later)
         refuse(c, w, &p, e);
-    pay(c, w, call, shown, p.problem);
+    if (!later || !pl_confirm_is_due(w->turn)) /* a genuine parcel pays only if it is refused */
+        pay(c, w, call, shown, p.problem);
     if (w->place)
         history_release(w->vd);
     p.on.witnessed |= next->witnessed;

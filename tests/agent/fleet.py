@@ -1,13 +1,15 @@
 #!/usr/bin/python3
 """Agents that one request has set up: they share keys, and follow rotations that a vault has missed. TAP."""
+import hashlib
 import json
 import os
 import sys
 import time
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
-from reference import Reference, constellation, end, ok, play, policy, read, said, until  # noqa: E402
+from reference import Reference, constellation, end, ok, play, policy, read, said, until, write  # noqa: E402
 
 FOLLOW_S = 5
 KEYS = 'whole', 'joint'
@@ -101,13 +103,33 @@ def following(team, first, second):
     for key in KEYS:
         ok(f'{key}: it uses the new version', encrypt(second, key).startswith(f'vault:v{newest[key]}:'))
         ok('and catches up the returned copy', until(lambda: encrypt(second, key) and not due(key)), read(second.log))
-    compared = team.at('ann', 'audit', 'compare', '--key', 'joint')
-    rotations = [line for line in compared.stdout.splitlines() if 'rotate, version 2' in line]
-    ok('the log blames no client for that, and shows no difference',
-       compared.returncode == 0 and sorted('for/' in line for line in rotations) == [False, True], said(compared))
     ok("a creator's record leaves an administrator's number", retired_at_ann(team) == 2)
     done = team.at('ann', 'repair', '--all', '--dry-run')
     ok('no version is left for a repair', 'version' not in said(done), said(done))
+
+
+def attributing(team):
+    rule = {'keys': ['*'], 'operations': ['create', 'rotate', 'encrypt']}
+    clients = {name: {'token_sha256': hashlib.sha256(name.encode() * 8).hexdigest(), 'allow': [rule]}
+               for name in ('admin', 'alice')}
+    write('clients.json', json.dumps({'clients': clients}))
+    agent = team.agent('web2', '--listen', '127.0.0.1:0', '--clients', 'clients.json')
+    until(lambda: agent.events('listening'))
+
+    def put_as(name, path, **body):
+        url = f'http://{agent.events("listening")[0]["address"]}/v1/transit/{path}'
+        request = urllib.request.Request(url, json.dumps(body).encode(), {'X-Vault-Token': name * 8})
+        return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).status == 200
+
+    put_as('admin', 'keys/named')
+    constellation.stop(constellation.holders('named', 'web2')[0])
+    put_as('admin', 'keys/named/rotate')
+    team.does('ann', 'dev', 'up')
+    until(lambda: put_as('alice', 'encrypt/named', plaintext='aGk=') and not due('named'))
+    done = team.at('ann', 'audit', 'compare', '--key', 'named')
+    rotations = [line for line in done.stdout.splitlines() if 'rotate, version 2' in line]
+    ok('a catch-up is logged for no client, and is no difference between the logs',
+       done.returncode == 0 and sorted('for/' in line for line in rotations) == [False, True], said(done))
 
 
 def test():
@@ -117,6 +139,7 @@ def test():
     sharing(team, *agents)
     retiring(team, agents[0])
     following(team, *agents)
+    attributing(team)
     dying(team, agents[0])
 
 

@@ -235,6 +235,9 @@ def rivals(team):
     jo = PasskeyUser(team, 'jo').enrol()
     for vault in jo.holders[1:]:
         team.does('ann', 'dev', 'up', '--replace', str(constellation.vaults()[vault]['number']))
+    constellation.stop(next(vault for vault in constellation.vaults() if vault not in jo.holders))
+    fails('a single copy is not taken for the key while a vault is silent', jo.create(descriptor='again'), 'may exist')
+    team.does('ann', 'dev', 'up')
     constellation.stop(jo.holders[0])
     fails('a key that is down to one silent copy is not created again', jo.create(descriptor='again'), 'may exist')
     second = jo.misdated().enrol()

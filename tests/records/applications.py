@@ -134,6 +134,12 @@ def namesakes(team):
             team.at(APP, 'key', 'public', '--key=invoices', '--dir', machine('new')), 'signing/invoices')
 
 
+def frozen_name(team):
+    create(team, 'one', 'stopped', 'ed25519', 'signing')
+    team.does('ann', 'key', 'freeze', '--key=signing/stopped')
+    refused('a frozen key is not reported as created', create(team, 'one', 'stopped', 'ed25519', 'signing'), 'frozen')
+
+
 def shown_names(team):
     key = '--key=signing/invoices'
     for command in (('key', 'list'), ('key', 'describe', key), ('key', 'status', key), ('key', 'access', key),
@@ -228,7 +234,7 @@ def test():
     team = Reference()
     racing(team)
     long = (library, shown_names, maintained, administrators, separation, second_name, faulty_application, namesakes,
-            occupied_retirement)
+            occupied_retirement, frozen_name)
     for part in long if '--long' in sys.argv else (refusals,):
         part(team)
 
