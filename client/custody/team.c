@@ -46,7 +46,8 @@ pl_err pl_custody_open_record(struct pl_custody *c)
     if (!c->record)
         return PL_OK;
     pl_sync_hurry(c->record, o->urgent ? PL_SYNC_URGENT_MS : o->deadline_ms);
-    PL_TRY(pl_store_leftovers(&c->run->files, c->path, note_file, c));
+    if (!o->pending) /* a new key has no former copies, and the search reads the whole folder */
+        PL_TRY(pl_store_leftovers(&c->run->files, c->path, note_file, c));
     const bool fresh = o->unread || (o->lazy && c->run->synced && !pl_sync_is_leased(c->record));
     return fresh ? PL_OK : pull_and_take(c, patience_ms);
 }
