@@ -285,7 +285,8 @@ static void describe_meanwhile(void *arg)
         pl_change_report_describe(d->key, replica);
 }
 
-/* Any other desk could conclude from the record and the vaults what the last write will say. */
+/* Any other desk could conclude from the record and the vaults what the last write will say. A
+ * threshold key's record has no intent, so its write must precede the response. */
 static void leave_to_report(struct pl_sync **record, const struct pl_custody *c, pl_err e)
 {
     struct pl_hsm_change_report *report = pl_change_report();
@@ -295,7 +296,7 @@ static void leave_to_report(struct pl_sync **record, const struct pl_custody *c,
         pl_hsm_result_free(report->description);
         report->description = NULL;
     }
-    if (e == PL_OK && c->advanced_alike && !report->unfinished) {
+    if (e == PL_OK && c->advanced_alike && !report->unfinished && !pl_plan_has_members(&c->plan)) {
         report->unfinished = *record;
         *record = NULL;
     }

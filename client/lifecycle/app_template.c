@@ -189,7 +189,7 @@ bool pl_admin_removes_build(const struct pl_admin *a)
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
         if (is_changing(s) && differing_build(s->was, s->was, s->next))
             return true;
-    return false;
+    return a->update.op == PL_OP_RETIRE;
 }
 
 pl_err pl_admin_note_template(struct pl_admin *a)

@@ -48,7 +48,7 @@ static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_
 /* app_template.c. After a change of policy: keeps the text of the key's template in the team's
  * records, and notes there if it admits a build that the key has lost. */
 PL_CHECKED pl_err pl_admin_note_template(struct pl_admin *a);
-/* Whether the planned change takes a build from the key. */
+/* Whether the planned change is a retirement, or takes a build from the key in another way. */
 bool pl_admin_removes_build(const struct pl_admin *a);
 
 /* ---- admin.c --------------------------------------------------------------------------------- */

@@ -419,7 +419,7 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (admin->update.op != PL_OP_UPDATE_POLICY && admin->update.op != PL_OP_RETIRE)
         return PL_OK;
     e = pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path, admin->widens);
-    if (e == PL_OK && !noted && (retires || pl_admin_removes_build(admin)))
+    if (e == PL_OK && !noted && pl_admin_removes_build(admin))
         e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
                            "the build has lost this key, but its retirement may not be recorded, "
                            "so it may still write the application's records; follow `pleiad "

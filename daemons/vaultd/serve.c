@@ -371,6 +371,16 @@ static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call 
     pl_conn_budget(c, used > sent ? used : sent);
 }
 
+/* A genuine parcel that waits for its source pays for its size only if it is refused afterwards. */
+static void pay_for_pass(struct pl_conn *c, const struct worker *w, const struct pl_call *call,
+                         bool shown, bool refused)
+{
+    if (!shown && !refused && pl_confirm_is_due(w->turn))
+        pl_conn_budget(c, 1);
+    else
+        pay(c, w, call, shown, refused);
+}
+
 /* What is shown ahead of witnesses is counted. */
 static pl_err show(struct worker *w, struct parked *p)
 {
@@ -432,8 +442,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     bool later = hand_on(c, stream, call, &p, &e);
     if (e != PL_OK && !later)
         refuse(c, w, &p, e);
-    if (!later || !pl_confirm_is_due(w->turn)) /* a genuine parcel pays only if it is refused */
-        pay(c, w, call, shown, p.problem);
+    pay_for_pass(c, w, call, shown, p.problem);
     if (w->place)
         history_release(w->vd);
     p.on.witnessed |= next->witnessed;
