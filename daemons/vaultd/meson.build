@@ -1,7 +1,7 @@
 # Two executables of the same objects: pleiad-vaultd has no path, symbol or string of simulated
 # hardware; pleiad-vaultd-sim links the table that names it.
 vaultd_sources = ['advertise.c', 'archive.c', 'auditors.c', 'collateral.c', 'confirm.c', 'cosign.c', 'delivery.c', 'evidence.c', 'generator.c', 'heads.c', 'history.c', 'jobs.c', 'main.c', 'peers.c', 'public.c', 'restore.c', 'serve.c', 'start.c', 'storage.c', 'upkeep.c',
-  'register.c', 'reload.c', 'survivor.c', 'team.c', 'answer.c', 'drills.c', 'locked.c', 'paired.c', 'parts.c', 'release.c', 'witness.c']
+  'register.c', 'reload.c', 'survivor.c', 'team.c', 'answer.c', 'drills.c', 'locked.c', 'paired.c', 'parts.c', 'release.c', 'witness.c', 'work.c']
 openapi = custom_target('openapi', input: meson.project_source_root() / 'docs/openapi.json',
   output: 'openapi.c', command: [find_program('embed.py'), '@INPUT@', '@OUTPUT@', 'vaultd_openapi'])
 vaultd_sources += 'backup.c'
