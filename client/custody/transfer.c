@@ -280,6 +280,12 @@ static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
     return e;
 }
 
+/* The source has restarted, or the administrators have changed, since the parcel was sealed. */
+static bool is_outdated_parcel(pl_err e)
+{
+    return pl_err_code(e) == PL_E_PARCEL || pl_err_code(e) == PL_E_GENERATION_STALE;
+}
+
 static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
                     struct pl_copy *target)
 {
@@ -313,16 +319,16 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     e = ask(&created, c, &vault, "/v1/keys", pl_wr_span(&body), false);
     /* A target accepts one parcel from each source for some time, so another source may do. */
     const bool spent = pl_err_code(e) == PL_E_IMPORT_USED;
-    *out_blamed = spent || pl_err_code(e) == PL_E_PARCEL ? source : target;
+    *out_blamed = spent || is_outdated_parcel(e) ? source : target;
     return e;
 }
 
-/* A source does not confirm a parcel that it sealed before a restart, but seals another. */
+/* A source does not confirm an outdated parcel, but seals another. */
 pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
                    struct pl_copy *target)
 {
     const pl_err e = carry(out_blamed, c, source, target);
-    return pl_err_code(e) == PL_E_PARCEL && c->plan.of_team && !c->order.approvals
+    return is_outdated_parcel(e) && c->plan.of_team && !c->order.approvals
                ? carry(out_blamed, c, source, target)
                : e;
 }

@@ -1,6 +1,7 @@
 /* A team's vault: the roster in its state, and the team's consent to a new key. It
  * accepts a parcel on one member's word only with a voucher from a listed vault. */
 #include "vault/team.h"
+#include "base/enc.h"
 #include "policy/annex.h"
 #include "policy/unlock.h"
 #include "vault/application.h"
@@ -120,6 +121,20 @@ static const struct pl_own_generation *vouching(const struct pl_turn *t, const s
     return t->config->vaults > 0 ? pl_generation_newest(env->keys) : NULL;
 }
 
+/* The number is not signed. It only tells the caller whether a new voucher or waiting would help.
+ */
+static pl_err check_generation(const struct pl_api_voucher *voucher, uint64_t verified)
+{
+    struct pl_json j;
+    uint64_t number;
+    pl_json_init(&j, pl_json_member(voucher->key_list, "generation"));
+    if (!pl_json_u53(&j, PL_U53_MAX, &number))
+        return PL_OK;
+    PL_REQUIRE(number >= verified, GENERATION_STALE);
+    PL_REQUIRE(number == verified, GENERATION_AWAITED);
+    return PL_OK;
+}
+
 static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const struct pl_env *env,
                           const struct pl_api_voucher *voucher)
 {
@@ -144,7 +159,7 @@ static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const str
     env->vault_line(env->vault_claims_arg, &line, voucher->vault_id);
     PL_REQUIRE(line.verified, GENERATION_AWAITED);
     memcpy(out->raw, line.key, sizeof(out->raw));
-    return PL_OK;
+    return check_generation(voucher, line.number);
 }
 
 pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
@@ -158,8 +173,14 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
          !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team))))
         return PL_OK;
     const struct pl_own_generation *g = vouching(t, env); /* which no key list has */
-    PL_TRY(g ? PL_OK : pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
-    struct pl_api_voucher m = {.key_list = g ? PL_LIT("{}") : pl_wr_span(&key_list)};
+    if (g) {
+        pl_wr_str(&key_list, "{\"generation\":");
+        pl_wr_decimal(&key_list, g->claim.number);
+        pl_wr_u8(&key_list, '}');
+    }
+    PL_TRY(g ? pl_wr_end(&key_list)
+             : pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
+    struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};
     memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
     m.has_provenance = r && t->ceremony && r->birth.provenance.by;
     if (m.has_provenance)

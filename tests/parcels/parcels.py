@@ -195,6 +195,18 @@ def changes(team):
     ok('another replication does not outdate a parcel', key.state() == 'active')
 
 
+def overtaken(team):
+    key = Key(team)
+    parcel = key.seal()
+    team.does('ann', 'team', 'add', '--role', 'admin', 'dee=' + team.join('dee'), *team.quorum())
+    later = Key(team)  # Its creation waits until vaults have verified each other's new generations.
+    until(lambda: team.at('ann', 'status').returncode == 0)
+    text = refusal(key.ann.deliver, key.target, parcel)
+    ok('a parcel from before a change of administrators is refused as outdated',
+       'GENERATION_STALE' in text and key.state() is None, text)
+    ok('and a new one is accepted', key.hide().state() == 'active' and later.hide().state() == 'active')
+
+
 def unrecorded(team):
     for what, change in {'narrowing': Key.narrow, 'retirement of a version': Key.retire_version,
                          'deletion': lambda key: key.by_quorum('delete')}.items():
@@ -288,7 +300,7 @@ def test():
     policy = json.loads(team.does('ben', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))
     policy.setdefault('lifecycle', {})['replicas'] = 4
     write('policy.json', json.dumps(policy))
-    parts = {part.__name__: part for part in (kept, prepared, rounds, revoked, changes, unrecorded, outages)}
+    parts = {part.__name__: part for part in (kept, prepared, rounds, revoked, changes, overtaken, unrecorded, outages)}
     for name in sys.argv[1].split('_'):
         parts[name](team)
 
