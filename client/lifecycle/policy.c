@@ -177,6 +177,14 @@ static pl_err check_unmoved(const struct pl_admin *a)
                                  "the key has moved; run the command again");
 }
 
+/* The maintainer may be writing the record, as it does soon after a key's creation. */
+static pl_err take_after_others(const struct pl_admin *a, struct pl_sync *record)
+{
+    enum { PATIENCE_MS = 5000 };
+    PL_TRY(pl_sync_take(record, PATIENCE_MS));
+    return record ? check_unmoved(a) : PL_OK;
+}
+
 /* Leaves out->record NULL for a key that has no record, or one that the caller cannot write. */
 static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patient)
 {
@@ -189,7 +197,7 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
     if (e == PL_OK && out->record)
         e = check_unmoved(a);
     if (e == PL_OK)
-        e = pl_sync_keep(out->record);
+        e = patient ? take_after_others(a, out->record) : pl_sync_keep(out->record);
     if (e != PL_OK && patient)
         pl_app_say(a->app, pl_hsm_detail(), "");
     return e;
