@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import re
 import resource
 import shutil
 import signal
@@ -152,6 +153,19 @@ def wait(life, _, admin):
 
 # ---- Vaults leave
 
+def add_vaults(team, admin, *options):
+    """If no vault is left to give this folder the annex, the refusal says where to get it."""
+    command = admin, 'constellation', 'add', '--yes', *options, *team.quorum(admin)
+    try:
+        team.main(*command)
+    except Failed as refusal:
+        if not (named := re.search(r'copy (annex\.\w+\.json)', refusal.text)):
+            raise
+        sources = [*glob.glob('backups/*'), *map(team.folder, team.admins)]
+        shutil.copy(next(file for folder in sources for file in glob.glob(f'{folder}/{named[1]}')), team.folder(admin))
+        team.main(*command)
+
+
 def exchange(life, admin, old, new=None, options=()):
     """Replaces hosts without --force. The successor of a dead host has its address."""
     team = life.team
@@ -159,8 +173,8 @@ def exchange(life, admin, old, new=None, options=()):
                        team.folder(admin)) for host in old]
     ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
     try:
-        team.insist(team.main, admin, 'constellation', 'add', '--yes', *options, *[host.endpoint for host in new],
-                    *[word for host in old for word in ('--replace', ids[host.endpoint])], *team.quorum(admin))
+        team.insist(add_vaults, team, admin, *options, *[host.endpoint for host in new],
+                    *[word for host in old for word in ('--replace', ids[host.endpoint])])
     except Failed:
         for host in new:
             host.switch_off()
