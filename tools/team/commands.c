@@ -37,9 +37,12 @@ static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_s
     else
         printf("team    %s\nkey     %s\nmember  %s\n", id, key, member ? member : "not yet");
     if (!member)
-        tool_note(t, "give an administrator your public key%s%s%s, for `pleiad team add NAME=FILE`",
-                  tool_text(t, "identity") ? "" : ", ", tool_text(t, "identity") ? "" : name,
-                  tool_text(t, "identity") ? "" : ".pub");
+        tool_note(
+            t,
+            "give an administrator your public key%s%s%s, for `pleiad team add NAME=FILE`, or "
+            "`pleiad team agents NAME=FILE` if this is an agent; a custodian need not be added",
+            tool_text(t, "identity") ? "" : ", ", tool_text(t, "identity") ? "" : name,
+            tool_text(t, "identity") ? "" : ".pub");
     return TOOL_DONE;
 }
 
