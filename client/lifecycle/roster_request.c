@@ -70,14 +70,11 @@ static pl_err read_annexes(struct pl_roster_request *r, struct pl_crypto *c)
         PL_TRY(pl_annex_offer(r->next, c, r->m.policies.v[i]));
     }
     const pl_err e = pl_annex_follows(r->current, r->next, &why);
-    if (e != PL_OK && pl_roster_has_annex(r->next) && !r->next->annex.n) {
-        char hex[65];
-        pl_hex(hex, PL_ARR(r->next->annex_sha256));
+    if (pl_roster_has_annex(r->next) && !r->next->annex.n)
         return pl_hsm_explain(e,
-                              "%s; copy annex.%s.json into the requester's folder, from the "
-                              "newest backup or from another administrator",
-                              why, hex);
-    }
+                              "%s; copy the files annex.*.json into the requester's folder, from "
+                              "the newest backup or from another administrator's folder",
+                              why);
     return pl_hsm_explain(e, "%s", why);
 }
 

@@ -2,7 +2,6 @@
 import glob
 import json
 import os
-import re
 import resource
 import shutil
 import signal
@@ -159,10 +158,11 @@ def add_vaults(team, admin, *options):
     try:
         team.main(*command)
     except Failed as refusal:
-        if not (named := re.search(r'copy (annex\.\w+\.json)', refusal.text)):
+        if 'copy the files annex.*.json' not in refusal.text:
             raise
-        sources = [*glob.glob('backups/*'), *map(team.folder, team.admins)]
-        shutil.copy(next(file for folder in sources for file in glob.glob(f'{folder}/{named[1]}')), team.folder(admin))
+        for folder in 'backups/*', *(team.folder(other) for other in team.admins if other != admin):
+            for file in glob.glob(folder + '/annex.*.json'):
+                shutil.copy(file, team.folder(admin))
         team.main(*command)
 
 

@@ -80,7 +80,7 @@ def annex():
     chain.append(signed(after(chain[-1]['roster'], name='later', policies=[annex_entry(later)]), 'ann', 'ben'))
     write(name, json.dumps({'rosters': chain}))
     refused('nobody signs without the annex', at('ahead', 'team', 'set', '--replicas', '1'),
-            f'names is missing; copy annex.{annex_entry(later)["sha256"]}.json')
+            'names is missing; copy the files annex')
     write(f'ahead/annex.{annex_entry(later)["sha256"]}.json', json.dumps(later))
     refused('or with one from a later release', at('ahead', 'team', 'set', '--replicas', '1'), 'this release lacks')
     ok('which a reader accepts', 'team    later' in does('ahead', 'team', 'show'))
