@@ -284,6 +284,7 @@ static pl_err destroy_source(enum pl_handed_over *out, struct pl_custody *c, con
     PL_EACH_COPY(copy, &c->plan)
         copy->spared = copy != source;
     source->role = PL_ROLE_FORMER;
+    source->condemned = true;
     /* An approval covers one step. A copy that was in use can be restored for seven days. */
     c->order.approved = source->state == PL_COPY_DELETED ? PL_DO_DESTROY : PL_DO_DELETE;
     c->plan.destroys = source->state == PL_COPY_DELETED ||

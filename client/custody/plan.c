@@ -139,7 +139,7 @@ static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
 
 static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
 {
-    if (pl_is_removal(p->state) && state_is_witnessed(p))
+    if (pl_is_removal(p->state) && (c->condemned || state_is_witnessed(p)))
         return c->state_due || !is_holder(c) ? remove_copy(c, p->state == PL_HSM_DESTROY) : nothing;
     const bool open =
         c->state == PL_COPY_HIDDEN

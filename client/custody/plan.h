@@ -64,6 +64,7 @@ struct pl_copy {
     bool leaving;     /* a holder that is to be replaced */
     bool gone;        /* its vault has left the constellation and does not answer */
     bool spared;      /* a former holder whose copy this command must not delete */
+    bool condemned;   /* a former holder whose copy this command was asked to delete */
     bool unproven;    /* no descriptor of this name has the commitment that its vault shows */
     bool serves_blob; /* a former holder whose vault has a wrapped_blob that may need it */
     bool retained;    /* a former holder whose copy only a team's quorum may delete */
