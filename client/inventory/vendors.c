@@ -26,14 +26,20 @@ static const char *next_vendor(const struct pl_vendors *v, const char *after)
     return next;
 }
 
+/* Enrolled TPMs have no common vendor, and do not protect a running vault from its host. */
+static bool is_own_tpm(const char *vendor)
+{
+    return strcmp(vendor, pl_tee_vendor(PL_TEE_TPM)) == 0;
+}
+
 static void put_members(struct pl_wr *w, const struct pl_vendors *v, const char *vendor, size_t n)
 {
     const bool first = w->n == 0;
     if (!n)
         return;
     pl_wr_str(w, first ? "" : ", ");
-    pl_wr_str(w, vendor);
-    pl_wr_str(w, " has ");
+    pl_wr_str(w, is_own_tpm(vendor) ? "hosts with a TPM" : vendor);
+    pl_wr_str(w, is_own_tpm(vendor) ? " have " : " has ");
     pl_wr_decimal(w, n);
     if (!first)
         return;
@@ -48,9 +54,18 @@ static bool put_verdict(struct pl_wr *w, const struct pl_vendors *v, const char 
     if (!has_shares && !(v->to_open && count(v->vault, v->vaults, vendor) >= v->to_open))
         return false;
     pl_wr_str(w, "; ");
-    pl_wr_str(w, vendor);
-    pl_wr_str(w, v->is_split ? " alone can read this secret" : " alone can use this key");
-    pl_wr_str(w, has_shares ? "" : ", because its vaults can open the others");
+    if (is_own_tpm(vendor)) {
+        pl_wr_str(w, "whoever controls ");
+        pl_wr_decimal(w, has_shares ? v->threshold : v->to_open);
+        pl_wr_str(w, " of the hosts with a TPM");
+    } else {
+        pl_wr_str(w, vendor);
+        pl_wr_str(w, " alone");
+    }
+    pl_wr_str(w, v->is_split ? " can read this secret" : " can use this key");
+    pl_wr_str(w, has_shares           ? ""
+                 : is_own_tpm(vendor) ? ", because their vaults can open the others"
+                                      : ", because its vaults can open the others");
     return true;
 }
 

@@ -1,5 +1,6 @@
 /* What a recovery makes of shares as they come in: client/recover.c itself, without vaults. */
 #include "client/recover.c"
+#include "client/inventory/vendors.h"
 #include "client/split.h"
 #include "tests/test.h"
 
@@ -138,5 +139,15 @@ TEST(spare_vaults_wait_only_while_enough_others_are_ahead)
 
 /* As after an error between two vaults of a call. */
 TEST(a_vault_that_got_no_place_is_not_kept) { CHECK(!pl_kept_put(&(struct pl_vc){0})); }
+
+TEST(hosts_with_a_tpm_are_not_called_a_vendor)
+{
+    const char *tpm = pl_tee_vendor(PL_TEE_TPM);
+    const struct pl_vendors v = {.threshold = 2, .member = {tpm, "amd", tpm, tpm}, .members = 4};
+    char text[PL_VENDORS_TEXT_SIZE];
+    pl_vendors_describe(text, &v);
+    CHECK(strcmp(text, "amd has 1 member, hosts with a TPM have 3; whoever controls 2 of the hosts "
+                       "with a TPM can use this key") == 0);
+}
 
 TEST_MAIN()
