@@ -202,17 +202,13 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
 
 int tool_job_done(struct tool *t, const struct tool_job *j, const char *what, pl_err e)
 {
-    const bool too_few = pl_err_code(e) == PL_E_KEYS_SOME || pl_err_code(e) == PL_E_RECOVER_FEW;
     const bool is_the_key = what && what == tool_nth_if_taken(t, "descriptor", 0);
-    const bool lost = too_few && is_the_key && tool_key_was_lost(t, j);
+    if (is_the_key && tool_fail_if_key_lost(t, j, e))
+        return TOOL_REFUSED;
     if (is_the_key)
         what = tool_key_given(t);
-    if ((e != PL_OK && !lost) || tool_flag(t, "report"))
+    if (e != PL_OK || tool_flag(t, "report"))
         tool_print_report(t, &j->report);
-    if (lost) {
-        tool_fail_as(t, what, e, "%s", pl_hsm_detail());
-        return TOOL_REFUSED;
-    }
     return e == PL_OK ? TOOL_DONE : tool_job_fail(t, j, what, e, pl_app_detail(j->app));
 }
 

@@ -19,12 +19,24 @@ void tool_luks_end(struct tool_disk *d)
     tool_job_end(&d->j);
 }
 
+static bool fail_if_lost(const struct tool *t, const struct tool_disk *d, pl_err e)
+{
+    unsigned token;
+    return d->j.report.vaults &&
+           pl_luks_find(d->luks, tool_nth_if_taken(t, "key", 0), &token) == PL_OK &&
+           tool_fail_if_lost(t, &d->j, t->args[0], pl_luks_token_descriptor(d->luks, token), e);
+}
+
 int tool_luks_done(struct tool *t, const struct tool_disk *d, pl_err e)
 {
     if (e == PL_OK)
         return tool_takes(t, "report") ? tool_job_done(t, &d->j, t->args[0], e) : TOOL_DONE;
+    char detail[PL_REPORT_LINE];
+    (void)snprintf(detail, sizeof(detail), "%s", pl_luks_detail(d->luks));
+    if (fail_if_lost(t, d, e))
+        return TOOL_REFUSED;
     tool_print_report(t, &d->j.report);
-    return tool_job_fail(t, &d->j, t->args[0], e, pl_luks_detail(d->luks));
+    return tool_job_fail(t, &d->j, t->args[0], e, detail);
 }
 
 static int new_handle(struct tool *t, struct tool_disk *d)

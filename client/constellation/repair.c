@@ -3,7 +3,7 @@
 #include "client/custody/generations.h"
 #include "client/custody/owners_repair.h"
 #include "client/keys/create.h"
-#include "client/inventory/health.h"
+#include "client/inventory/lost.h"
 #include "client/kinds/rebuild.h"
 #include "client/kv/kv.h"
 #include "client/split.h"
@@ -141,6 +141,26 @@ static void report_error(struct job *j, const char *what, const struct pl_left *
     report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
 }
 
+/* The custody loop takes a successor's denial for an absence, which only the vaults' lists of
+ * copies prove. A repair of all keys has them in its inventory. */
+static void name_loss(struct pl_left *left, const struct job *j, const struct pl_custody *c)
+{
+    char hosts[PL_LOST_HOSTS_SIZE];
+    struct pl_hsm *hsm = j->repair->run.hsm;
+    if (left->obstacle != PL_LEFT_LOST || !c->record || !pl_lost_hosts(hosts, hsm, &c->stored.d))
+        return;
+    const bool lost =
+        j->repair->order.key
+            ? pl_err_code(pl_lost_explain_secret(left->error, hsm, pl_wr_span(&c->stored.text),
+                                                 NULL)) == PL_E_RESTORE_LOST
+            : j->item && !j->item->parts && pl_entry_is_proven_lost(hsm, j->item, true);
+    if (lost)
+        snprintf(left->text, sizeof(left->text), "it was lost with %s; a backup may have it%s",
+                 hosts,
+                 j->item ? pl_lost_remedy(hsm, j->item)
+                         : ", and otherwise `pleiad repair --key KEY --give-up` gives it up");
+}
+
 /* A vault that is silent is an obstacle in several parts of the plan. */
 static void report_left(struct job *j, struct pl_custody *c)
 {
@@ -148,6 +168,7 @@ static void report_left(struct job *j, struct pl_custody *c)
     char what[64];
     for (unsigned part = 0; part < PL_PLAN_PARTS; part++) {
         bool fresh = pl_custody_left(&left[part], c, part);
+        name_loss(&left[part], j, c);
         for (unsigned earlier = 0; earlier < part; earlier++)
             fresh &= !left[earlier].error || strcmp(left[earlier].text, left[part].text) != 0;
         snprintf(what, sizeof(what), "cannot %s: ", pl_action_verb(left[part].failed));

@@ -1,4 +1,5 @@
 /* Tracking a descriptor by hand. records/tracked.h has the format. */
+#include "client/inventory/lost.h"
 #include "client/inventory/sources.h"
 #include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
@@ -130,4 +131,45 @@ pl_err pl_inventory_untrack(struct pl_hsm *hsm, const char *label)
         PL_TRY(remove_if_called(&found, hsm, h->entry[i], label));
     PL_REQUIRE(found, NAME_UNKNOWN);
     return PL_OK;
+}
+
+/* Copies that remain would be unaccounted for good, and only the quorum may delete them. */
+static pl_err check_gone(const struct pl_hsm *hsm, const struct pl_health_entry *e)
+{
+    if (!pl_entry_is_proven_lost(hsm, e, false))
+        return pl_hsm_explain(PL_FAIL(STATE), "%s is not known to be lost; see `pleiad status`",
+                              e->key.name);
+    if (pl_tally(e).possible)
+        return pl_hsm_explain(
+            PL_FAIL(STATE),
+            "a vault may still have a copy of %s; start any that does not answer, "
+            "and have the quorum delete what is left with `pleiad key delete "
+            "--key NAME --out FOLDER`",
+            e->key.name);
+    return PL_OK;
+}
+
+pl_err pl_inventory_give_up(struct pl_hsm *hsm, const char *name)
+{
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_health_entry *item = NULL;
+    PL_REQUIRE(name, CALL_ARGUMENT);
+    PL_TRY(pl_inventory_take(&h, hsm, NULL));
+    if (strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) != 0)
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator gives up a tracked item");
+    PL_REQUIRE(!h->summary.awaiting_restore, RESTORE_AWAITED);
+    PL_REQUIRE(!h->records.too_few, RECORD_FEW);
+    for (size_t i = 0; i < h->entries; i++)
+        if (h->entry[i]->key.outside && strcmp(h->entry[i]->key.name, name) == 0)
+            item = h->entry[i];
+    PL_REQUIRE(item, NAME_UNKNOWN);
+    PL_TRY(check_gone(hsm, item));
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        if (e != item && e->key.former && pl_entries_share_secret(item, e) &&
+            pl_entry_precedes(e, item) && check_gone(hsm, e) == PL_OK)
+            PL_TRY(pl_tracked_remove(hsm, e));
+    }
+    pl_hsm_enter();
+    return pl_tracked_remove(hsm, item);
 }

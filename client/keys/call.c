@@ -1,7 +1,7 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/custody/custody.h"
 #include "client/keys/keys.h"
-#include "client/records/losses.h"
+#include "client/inventory/lost.h"
 #include "client/threshold/joint.h"
 
 #include <stdlib.h>
@@ -312,13 +312,13 @@ pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl_hsm_call *call
 pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                   struct pl_hsm_result **out)
 {
-    return pl_losses_explain_key(run(key, call, 1, false, out), key);
+    return pl_lost_explain_key(run(key, call, 1, false, out), key);
 }
 
 pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
                     struct pl_hsm_result **out)
 {
-    return pl_losses_explain_key(run(key, calls, n, true, out), key);
+    return pl_lost_explain_key(run(key, calls, n, true, out), key);
 }
 
 /* Only a mismatch is an error with a version. A threshold key lacks those that a restore has lost.
@@ -358,5 +358,5 @@ static pl_err verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
 pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                          struct pl_hsm_result **out)
 {
-    return pl_losses_explain_key(verify_any(key, call, out), key);
+    return pl_lost_explain_key(verify_any(key, call, out), key);
 }

@@ -2,7 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/keys/keys.h"
 #include "client/records/application.h"
-#include "client/records/losses.h"
+#include "client/inventory/lost.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
 #include "pleiad/access.h"
@@ -159,9 +159,9 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
     if (e == PL_OK || q.refused)
         return e;
     if (!pl_hsm_key_may_refetch(key))
-        return pl_losses_explain_key(e, key);
+        return pl_lost_explain_key(e, key);
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
-    return pl_losses_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
+    return pl_lost_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
 }
 
 /* ---- KV keys --------------------------------------------------------------------------------- */
@@ -212,8 +212,10 @@ pl_err pl_hsm_key_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl
     PL_TRY(pl_crypto_new(&q.inquiry.crypto));
     PL_TRY(pl_round_run(&round, key->hsm));
     if (!q.inquiry.accepted)
-        return pl_hsm_explain(q.inquiry.failure ? q.inquiry.failure : PL_FAIL(ANCHOR_KEY),
-                              "too few vaults confirm that %s is a KV key", key->name);
+        return pl_lost_explain_key(
+            pl_hsm_explain(q.inquiry.failure ? q.inquiry.failure : PL_FAIL(ANCHOR_KEY),
+                           "too few vaults confirm that %s is a KV key", key->name),
+            key);
     memcpy(out, q.said[q.answers - 1], PL_KV_POLICY_ID);
     return PL_OK;
 }

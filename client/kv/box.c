@@ -218,7 +218,11 @@ pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
         .op = PL_HSM_UNWRAP, .data = {wrapped.p, wrapped.n}, .options = &options};
     const struct pl_hsm_result *key = pl_kv_data_key(entry, slot);
     if (!key) {
-        PL_TRY(unwrap(&unwrapped, entry->kv, slot->key, policy, &call));
+        const pl_err e = unwrap(&unwrapped, entry->kv, slot->key, policy, &call);
+        if (pl_err_code(e) == PL_E_RESTORE_LOST)
+            return pl_hsm_explain(e, "%s is unreadable, because its key %s", entry->path,
+                                  pl_hsm_detail());
+        PL_TRY(e);
         key = unwrapped;
     }
     uint8_t *plain = pl_wr_take(out, sealed.n - PL_GCM_TAG_BYTES);

@@ -201,7 +201,8 @@ static pl_err open_or_create(struct pl_hsm_key **out, const struct pl_kv_writer 
 static bool is_occupied(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    return code == PL_E_ANCHOR_KEY || code == PL_E_DENIED || code == PL_E_NAME_UNKNOWN;
+    return code == PL_E_ANCHOR_KEY || code == PL_E_DENIED || code == PL_E_NAME_UNKNOWN ||
+           code == PL_E_RESTORE_LOST;
 }
 
 pl_err pl_kv_key_find(struct pl_hsm_key **out, const struct pl_kv_writer *w,

@@ -70,7 +70,8 @@ static pl_err choose_key(struct migration *m)
     PL_TRY(pl_kv_mount_read(&mount, m->writer.kv, m->prefix));
     pl_kv_key_forget(m->writer.kv, NULL);
     const pl_err e = pl_kv_mount_key(&m->key, &m->writer, &mount);
-    const bool gone = pl_err_code(e) == PL_E_ANCHOR_KEY || pl_err_code(e) == PL_E_DENIED;
+    const bool gone = pl_err_code(e) == PL_E_ANCHOR_KEY || pl_err_code(e) == PL_E_DENIED ||
+                      pl_err_code(e) == PL_E_RESTORE_LOST;
     PL_TRY(gone ? pl_kv_key_find(&m->key, &m->writer, NULL) : e);
     for (unsigned i = 0; i < KEYS_TRIED; i++) {
         bool usable;

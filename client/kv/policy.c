@@ -112,8 +112,11 @@ static bool may_use(struct pl_kv *kv, const struct pl_listing *l,
     for (size_t i = 0; i < l->names; i++) {
         struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
         const char *name = l->name[i]->name;
-        if (!l->name[i]->removed && strncmp(name, prefix, strlen(prefix)) == 0 &&
-            pl_err_code(pl_kv_key_open(&key, kv, pl_span_str(name), policy->name)) != PL_E_DENIED)
+        if (l->name[i]->removed || strncmp(name, prefix, strlen(prefix)) != 0)
+            continue;
+        const enum pl_code code =
+            pl_err_code(pl_kv_key_open(&key, kv, pl_span_str(name), policy->name));
+        if (code != PL_E_DENIED && code != PL_E_RESTORE_LOST)
             return true;
     }
     return false;

@@ -1,5 +1,6 @@
 /* A value as split keys of up to 64 KiB each. They have ordinary records, so the custody loop looks
  * after them, but they get files in a folder only while that loop needs them. */
+#include "client/inventory/lost.h"
 #include "client/keys/shares.h"
 #include "client/kv/seal.h"
 #include "client/records/sync.h"
@@ -121,8 +122,10 @@ static pl_err unseal_part(struct pl_wr *out, struct pl_hsm *hsm, const char *nam
         pl_hsm_refresh_urgently(hsm);
     PL_TRY(pl_sync_fetch(&again, hsm, name));
     if (anchor == hsm->anchor && pl_span_eq(pl_wr_span(&first), pl_wr_span(&again)))
-        return pl_hsm_explain(e, "%s", detail);
-    return recover_part(out, hsm, name, pl_wr_span(&again));
+        return pl_lost_explain_secret(pl_hsm_explain(e, "%s", detail), hsm, pl_wr_span(&first),
+                                      "the value");
+    return pl_lost_explain_secret(recover_part(out, hsm, name, pl_wr_span(&again)), hsm,
+                                  pl_wr_span(&again), "the value");
 }
 
 pl_err pl_unseal(struct pl_wr *out, struct pl_hsm *hsm, const char *entry,

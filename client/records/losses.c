@@ -12,6 +12,8 @@
 
 #define RECORD "pleiad.losses"
 
+enum { FATE_MS = 30000 };
+
 /* ---- Waiting --------------------------------------------------------------------------------- */
 
 void pl_hsm_wait_for_restore(struct pl_hsm *hsm) { hsm->waits_for_restore = true; }
@@ -81,10 +83,14 @@ pl_err pl_losses_store(struct pl_hsm *hsm, struct pl_span text)
 
 /* ---- What a pl_hsm remembers ----------------------------------------------------------------- */
 
+/* A report, or the fate of one item. */
 struct pl_known_losses {
     struct pl_known_losses *older;
     _Atomic uint64_t serial; /* of the roster under which it was last read */
     struct pl_losses report;
+    uint8_t item[16]; /* zeros for a report */
+    _Atomic enum pl_fate fate;
+    _Atomic int64_t until_ms;
 };
 
 static void free_known(struct pl_known_losses *list)
@@ -94,6 +100,46 @@ static void free_known(struct pl_known_losses *list)
         pl_losses_free(&list->report);
         free(list);
     }
+}
+
+static struct pl_known_losses *newest_known(const struct pl_hsm *hsm, const uint8_t item[static 16])
+{
+    struct pl_known_losses *known = hsm->losses;
+    while (known && memcmp(known->item, item, sizeof(known->item)) != 0)
+        known = known->older;
+    return known;
+}
+
+static void add_known(struct pl_hsm *hsm, struct pl_known_losses *known)
+{
+    hsm->free_losses = free_known;
+    known->older = hsm->losses;
+    while (!atomic_compare_exchange_weak(&hsm->losses, &known->older, known))
+        ;
+}
+
+bool pl_fate_recall(enum pl_fate *out, const struct pl_hsm *hsm, const uint8_t item[static 16])
+{
+    const struct pl_known_losses *known = newest_known(hsm, item);
+    if (!known || known->serial != roster_of(hsm)->m.serial || known->until_ms <= pl_now_ms())
+        return false;
+    *out = known->fate;
+    return true;
+}
+
+void pl_fate_remember(struct pl_hsm *hsm, const uint8_t item[static 16], enum pl_fate fate)
+{
+    struct pl_known_losses *known = newest_known(hsm, item);
+    if (!known) {
+        known = calloc(1, sizeof(*known));
+        if (!known)
+            return;
+        memcpy(known->item, item, sizeof(known->item));
+        add_known(hsm, known);
+    }
+    known->fate = fate;
+    known->until_ms = pl_now_ms() + FATE_MS;
+    known->serial = roster_of(hsm)->m.serial;
 }
 
 bool pl_anchor_has_losses(const struct pl_anchor *anchor)
@@ -108,7 +154,7 @@ static pl_err recall(const struct pl_losses **out, struct pl_hsm *hsm)
 {
     struct pl_losses report PL_CLEANUP(pl_losses_free) = {0};
     const struct pl_roster *roster = roster_of(hsm);
-    struct pl_known_losses *known = hsm->losses;
+    struct pl_known_losses *known = newest_known(hsm, (const uint8_t[16]){0});
     *out = NULL;
     if (!roster || !roster->m.has_restored || pl_roster_awaits_restore(roster))
         return PL_OK;
@@ -122,8 +168,7 @@ static pl_err recall(const struct pl_losses **out, struct pl_hsm *hsm)
         PL_REQUIRE(known, NO_MEMORY);
         known->report = report;
         report = (struct pl_losses){0};
-        hsm->free_losses = free_known;
-        known->older = atomic_exchange(&hsm->losses, known);
+        add_known(hsm, known);
     }
     known->serial = roster->m.serial;
     *out = &known->report;
@@ -164,9 +209,8 @@ struct pl_loss_versions pl_loss_versions(const struct pl_api_loss_item *item)
     return v;
 }
 
-/* The first loss of this name that includes the version, or with 0 any. `l` may be NULL. */
-static const struct pl_api_loss_item *find(const struct pl_losses *l, const char *name, bool path,
-                                           uint32_t version)
+const struct pl_api_loss_item *pl_losses_find(const struct pl_losses *l, const char *name,
+                                              bool path, uint32_t version)
 {
     char shown[PL_HSM_NAME_MAX + 1];
     name = path ? name : pl_team_key_name(shown, name);
@@ -181,7 +225,7 @@ static const struct pl_api_loss_item *find(const struct pl_losses *l, const char
     return NULL;
 }
 
-static pl_err say_lost(pl_err e, const struct pl_losses *l, const struct pl_api_loss_item *item)
+pl_err pl_losses_say(pl_err e, const struct pl_losses *l, const struct pl_api_loss_item *item)
 {
     char date[PL_TIME_LEN + 1];
     pl_time_format(date, l->m.date);
@@ -192,45 +236,21 @@ static pl_err say_lost(pl_err e, const struct pl_losses *l, const struct pl_api_
                           item->name, item->first == item->last ? "was" : "were", date);
 }
 
-static pl_err say_awaited(pl_err e, const char *name)
-{
-    char shown[PL_HSM_NAME_MAX + 1];
-    return pl_hsm_explain(e,
-                          "the vaults of %s were lost, and a backup may have it; `pleiad status` "
-                          "says how to restore that",
-                          pl_team_key_name(shown, name));
-}
-
 pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool skipped)
 {
     char date[PL_TIME_LEN + 1];
     if (pl_roster_awaits_restore(roster_of(entry->hsm))) /* the entry was read, so that has ended */
         pl_hsm_refresh_now(entry->hsm);
     const struct pl_losses *l = pl_losses_confirmed(entry->hsm);
-    const struct pl_api_loss_item *item = find(l, entry->path, true, version);
+    const struct pl_api_loss_item *item = pl_losses_find(l, entry->path, true, version);
     if (item && (version || !item->first))
-        return say_lost(PL_FAIL(RESTORE_LOST), l, item);
+        return pl_losses_say(PL_FAIL(RESTORE_LOST), l, item);
     if (!l || !skipped)
         return PL_OK;
     pl_time_format(date, l->m.date);
     return pl_hsm_explain(PL_FAIL(RESTORE_LOST),
                           "if %.600s had a version %u, that was lost with the vaults before %s",
                           entry->path, (unsigned)version, date);
-}
-
-pl_err pl_descriptor_check_lost(struct pl_hsm *hsm, struct pl_bytes descriptor)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    size_t remaining = 0;
-    if (pl_descriptor_read(&d, NULL, pl_span_of(descriptor)) != PL_OK)
-        return PL_OK;
-    for (size_t i = 0; i < d.m.vaults.n; i++)
-        remaining += pl_roster_vault(roster_of(hsm), d.m.vaults.v[i].vault_id) != NULL;
-    if (remaining < d.m.k && pl_hsm_awaits_restore(hsm))
-        return say_awaited(PL_FAIL(RESTORE_AWAITED), d.m.name);
-    const struct pl_losses *l = remaining < d.m.k ? pl_losses_confirmed(hsm) : NULL;
-    const struct pl_api_loss_item *item = find(l, d.m.name, false, 0);
-    return item && !item->first ? say_lost(PL_FAIL(RESTORE_LOST), l, item) : PL_OK;
 }
 
 pl_err pl_losses_explain_name(pl_err e, struct pl_hsm *hsm, const char *name)
@@ -242,101 +262,6 @@ pl_err pl_losses_explain_name(pl_err e, struct pl_hsm *hsm, const char *name)
     if (pl_hsm_awaits_restore(hsm))
         return pl_hsm_explain(PL_FAIL(RESTORE_AWAITED), "a backup may have a key of this name");
     const struct pl_losses *l = pl_losses_confirmed(hsm);
-    const struct pl_api_loss_item *item = find(l, name, false, 0);
-    return item && !item->first ? say_lost(e, l, item) : pl_hsm_explain(e, "%s", detail);
-}
-
-/* Whether too few of the vaults that its descriptor names remain to use the key. */
-static bool has_lost_its_vaults(const struct pl_hsm_key *key, bool wraps)
-{
-    const struct pl_hsm_key *now = key->opened->newer ? key->opened->newer : key->opened;
-    unsigned remaining = 0;
-    for (size_t i = 0; i < now->replicas; i++)
-        remaining += !now->replica[i].successor &&
-                     pl_roster_vault(roster_of(key->hsm), now->replica[i].place.vault_id);
-    return remaining < (now->threshold ? now->threshold + wraps : 1);
-}
-
-static pl_err explain_awaited(pl_err e, const struct pl_hsm_key *key, const char *detail)
-{
-    if (key->hsm->waits_for_restore)
-        return pl_hsm_explain(PL_FAIL(RESTORE_AWAITED), "the key %s needs that restore", key->name);
-    if (pl_err_code(e) == PL_E_STATE)
-        return pl_hsm_explain(e, "%s", detail);
-    return say_awaited(e, key->name);
-}
-
-static bool may_be_newer(const struct pl_hsm_key *key, int64_t backup_s)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_key_statement m;
-    return pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)) == PL_OK &&
-           pl_parse(&memory, PL_API_key_statement, &m,
-                    pl_json_member(d.m.vaults.v->statement, "statement")) == PL_OK &&
-           m.has_created_latest && m.created_latest >= backup_s;
-}
-
-/* A vault that lacks a key answers as it does to a caller without rights. */
-static pl_err explain_unusable(pl_err e, const struct pl_hsm_key *key, const char *detail)
-{
-    char date[PL_TIME_LEN + 1], shown[PL_HSM_NAME_MAX + 1];
-    if (pl_hsm_awaits_restore(key->hsm))
-        return explain_awaited(e, key, detail);
-    const struct pl_losses *l = pl_losses_confirmed(key->hsm);
-    const struct pl_api_loss_item *item = find(l, key->name, false, 0);
-    if (item && !item->first)
-        return say_lost(key->hsm->waits_for_restore ? PL_FAIL(RESTORE_LOST) : e, l, item);
-    if (!l && pl_err_code(e) == PL_E_DENIED)
-        return pl_hsm_explain(
-            e,
-            "%s no longer in the team, and either no copy remains or this "
-            "caller is refused; `pleiad status` shows a loss, which only a "
-            "backup can undo (%.600s)",
-            key->replicas == 1 ? "the key's only vault is" : "the key's vaults are", detail);
-    if (!l || !l->m.has_backup || pl_err_code(e) == PL_E_STATE)
-        return pl_hsm_explain(e, "%s", detail);
-    pl_time_format(date, l->m.backup);
-    /* An agent passes on no detail of a denial. */
-    if (key->hsm->waits_for_restore && pl_err_code(e) == PL_E_DENIED &&
-        may_be_newer(key, l->m.backup))
-        e = PL_FAIL(RESTORE_LOST);
-    return pl_hsm_explain(e, "%s was lost if it is newer than the restored backup of %s%s%.600s",
-                          pl_team_key_name(shown, key->name), date, *detail ? "; otherwise: " : "",
-                          detail);
-}
-
-/* No report names a data owner's key, and its name may also be that of one of the team's. */
-static pl_err explain_owned(pl_err e, const struct pl_hsm_key *key, const char *detail)
-{
-    if (pl_err_code(e) != PL_E_DENIED || !has_lost_its_vaults(key, false))
-        return e;
-    if (pl_hsm_awaits_restore(key->hsm))
-        return explain_awaited(e, key, detail);
-    return pl_hsm_explain(
-        e,
-        "the key's first vaults have left the team, and either it was lost with them or this "
-        "caller is refused; `pleiad grant apply` tells whether a copy remains (%.600s)",
-        detail);
-}
-
-pl_err pl_losses_explain_key(pl_err e, const struct pl_hsm_key *key)
-{
-    const enum pl_code code = pl_err_code(e);
-    char detail[PL_DETAIL_SIZE];
-    if (e == PL_OK || !roster_of(key->hsm))
-        return e;
-    (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    if (key->grant)
-        return explain_owned(e, key, detail);
-    if (code == PL_E_KEY_VERSION || code == PL_E_BLOB_CONTEXT || code == PL_E_SIGNATURE) {
-        const struct pl_losses *l = pl_losses_confirmed(key->hsm);
-        const struct pl_api_loss_item *item = find(l, key->name, false, 0);
-        return item && item->first ? say_lost(e, l, item) : pl_hsm_explain(e, "%s", detail);
-    }
-    const bool lacking = code == PL_E_DENIED || code == PL_E_STATE || code == PL_E_NOT_A_MEMBER ||
-                         code == PL_E_REPLICA_FEW || pl_err_class(e) == PL_C_NOT_FOUND;
-    return lacking && has_lost_its_vaults(key, code == PL_E_NOT_A_MEMBER)
-               ? explain_unusable(e, key, detail)
-               : e;
+    const struct pl_api_loss_item *item = pl_losses_find(l, name, false, 0);
+    return item && !item->first ? pl_losses_say(e, l, item) : pl_hsm_explain(e, "%s", detail);
 }

@@ -38,9 +38,26 @@ struct pl_loss_versions {
 };
 struct pl_loss_versions pl_loss_versions(const struct pl_api_loss_item *item);
 
-/* Both take the result of a blocking call, and return it with a better detail if a loss explains
- * it, or RESTORE_AWAITED. The first is for opening a key, and the second for using it. */
+/* The first loss of this name that includes the version, or with 0 any. `l` may be NULL. */
+const struct pl_api_loss_item *pl_losses_find(const struct pl_losses *l, const char *name,
+                                              bool path, uint32_t version);
+/* Returns `e` with that loss as its detail. */
+PL_CHECKED pl_err pl_losses_say(pl_err e, const struct pl_losses *l,
+                                const struct pl_api_loss_item *item);
+/* Takes the result of opening a key, and returns it with a better detail if a loss explains it, or
+ * RESTORE_AWAITED. Blocks. */
 PL_CHECKED pl_err pl_losses_explain_name(pl_err e, struct pl_hsm *hsm, const char *name);
-PL_CHECKED pl_err pl_losses_explain_key(pl_err e, const struct pl_hsm_key *key);
+
+/* What the vaults have shown of an item; see client/inventory/lost.h. */
+enum pl_fate {
+    PL_FATE_UNKNOWN = 0,
+    PL_FATE_LOST,
+    PL_FATE_SILENT, /* it is lost unless a vault that does not answer has it */
+    PL_FATE_NOT_LOST,
+};
+/* A team's pl_hsm remembers that for a while under each roster, so that a client which repeats a
+ * failing call does not make the vaults list their copies each time. `item` is not all zeros. */
+bool pl_fate_recall(enum pl_fate *out, const struct pl_hsm *hsm, const uint8_t item[static 16]);
+void pl_fate_remember(struct pl_hsm *hsm, const uint8_t item[static 16], enum pl_fate fate);
 
 #endif

@@ -1,10 +1,10 @@
 /* Split secrets by name. */
+#include "client/inventory/lost.h"
 #include "client/keys/open.h"
 #include "client/keys/shares.h"
 #include "client/owner_grant.h"
 #include "client/records/application.h"
 #include "client/sdk/names.h"
-#include "pleiad/restore.h"
 #include "pleiad/sdk.h"
 
 #include <stdio.h>
@@ -148,9 +148,9 @@ pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
     if (find_descriptor(&again, hsm, name, &o) != PL_OK ||
         (anchor == hsm->anchor &&
          pl_span_eq(pl_span(first->bytes, first->n), pl_span(again->bytes, again->n)))) {
-        const bool lost =
-            pl_descriptor_check_lost(hsm, (struct pl_bytes){first->bytes, first->n}) != PL_OK;
-        return lost ? e : pl_hsm_explain(e, "%s", detail);
+        return pl_lost_explain_secret(pl_hsm_explain(e, "%s", detail), hsm,
+                                      pl_span(first->bytes, first->n), name);
     }
-    return recover(out, hsm, name, again, &o);
+    return pl_lost_explain_secret(recover(out, hsm, name, again, &o), hsm,
+                                  pl_span(again->bytes, again->n), name);
 }

@@ -85,6 +85,11 @@ struct pl_inventory_summary {
 
     bool awaiting_restore; /* most vaults were lost, and the quorum has not confirmed a restore */
     const char *losses;    /* the last restore's report as JSON (pleiad/restore.h); "" if none */
+
+    /* No vault has shown a backup's receipt, but one that is silent or has left may have had one.
+     */
+    bool backup_unknown;
+    unsigned sealed; /* vaults that are known to refuse backups */
 };
 /* NULL unless the report is from pl_inventory_take(). */
 PL_API const struct pl_inventory_summary *pl_inventory_summary(const struct pl_health *h);
@@ -155,6 +160,10 @@ PL_API bool pl_inventory_is_earlier(const struct pl_key_health *item, const stru
                                     struct pl_bytes descriptor);
 /* Stops tracking every descriptor with this label. Its copies stay. Blocks. NAME_UNKNOWN. */
 PL_API_CHECKED pl_err pl_inventory_untrack(struct pl_hsm *hsm, const char *label);
+/* The same for a team's lost item, by its name in the inventory, and for its lost earlier shares.
+ * Blocks. Errors: NAME_UNKNOWN, TEAM_ROLE unless the caller is an administrator, RESTORE_AWAITED,
+ * RECORD_*, and STATE if a vault has a copy or may have one. */
+PL_API_CHECKED pl_err pl_inventory_give_up(struct pl_hsm *hsm, const char *name);
 
 #ifdef __cplusplus
 }

@@ -38,10 +38,15 @@ PL_API_CHECKED pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm
 
 /* Whether the team has ever confirmed a restore, and so may have a report. It does no I/O. */
 PL_API bool pl_anchor_has_losses(const struct pl_anchor *anchor);
-/* For a key on which a call has failed. If too few of its vaults remain, this returns
- * RESTORE_AWAITED until the confirmation, and then RESTORE_LOST if the report lists the name in its
- * descriptor. Otherwise it succeeds. Blocks. */
-PL_API_CHECKED pl_err pl_descriptor_check_lost(struct pl_hsm *hsm, struct pl_bytes descriptor);
+/* For a team's key on which a call has failed. RESTORE_LOST if too few copies exist, even if every
+ * silent vault returns. Only members are shown that. If too few of the key's first vaults remain,
+ * other callers get RESTORE_AWAITED until the confirmation, RESTORE_LOST if they can read the key
+ * in the report, and otherwise DENIED, which may be a loss or a refusal. In all other cases it
+ * succeeds. pl_hsm_detail() calls the key `name`, or with NULL as its descriptor does. `folder` is
+ * the caller's, and may be NULL. Blocks. */
+PL_API_CHECKED pl_err pl_descriptor_check_lost(struct pl_app *app, const struct pl_anchor *anchor,
+                                               const char *folder, struct pl_bytes descriptor,
+                                               const char *name);
 
 /* A path whose newest value is older than this Unix time may have lost later values, so its writer
  * should skip their numbers. 0: no restore has lost any. It blocks once for each roster, and may be

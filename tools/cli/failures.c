@@ -1,6 +1,5 @@
 #include "tools/cli/failures.h"
 #include "pleiad/restore.h"
-#include "pleiad/team.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -31,29 +30,42 @@ void tool_print_report(const struct tool *t, const struct pl_report *report)
     }
 }
 
-/* A vault that has the key gives a member of its team the reason for a denial. */
-static bool has_bare_denial(const struct pl_report *r)
+/* A vault that has the key gives the reason for a denial to the callers that its policy names. */
+static const struct pl_report_vault *find_bare_denial(const struct pl_report *r)
 {
     for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
         if (v->why && pl_err_code(v->why) == PL_E_DENIED && !*v->detail)
-            return true;
-    return false;
+            return v;
+    return NULL;
 }
 
-bool tool_key_was_lost(const struct tool *t, const struct tool_job *j)
+bool tool_fail_if_lost(const struct tool *t, const struct tool_job *j, const char *name,
+                       struct pl_bytes descriptor, pl_err e)
 {
-    const char *folder = tool_home_name(t), *path = tool_nth_if_taken(t, "descriptor", 0);
+    const struct pl_report_vault *denial = find_bare_denial(&j->report);
+    if (!j->anchor || (pl_err_code(e) != PL_E_KEYS_SOME && pl_err_code(e) != PL_E_RECOVER_FEW))
+        return false;
+    const enum pl_code found =
+        pl_err_code(pl_descriptor_check_lost(j->app, j->anchor, j->h.dir, descriptor, name));
+    if (found == PL_E_OK || (found != PL_E_RESTORE_LOST && !denial))
+        return false;
+    if (tool_takes(t, "report") && tool_flag(t, "report"))
+        tool_print_report(t, &j->report);
+    if (found == PL_E_DENIED && *denial->request_id)
+        tool_fail_as(t, name, e, "%s (request id %s)", pl_hsm_detail(), denial->request_id);
+    else
+        tool_fail_as(t, name, e, "%s", pl_hsm_detail());
+    return true;
+}
+
+bool tool_fail_if_key_lost(const struct tool *t, const struct tool_job *j, pl_err e)
+{
+    const char *path = tool_text(t, "descriptor");
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_hsm *hsm = NULL;
     struct stat file;
-    if (!path || !has_bare_denial(&j->report) || !pl_team_is_folder(folder))
-        return false;
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode)) /* a pipe cannot be read again */
-        return false;
-    const bool lost =
-        tool_read(&descriptor, path, TOOL_FILE_MAX) == PL_OK &&
-        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true)) == PL_OK &&
-        pl_descriptor_check_lost(hsm, (struct pl_bytes){descriptor.p, descriptor.n}) != PL_OK;
-    pl_hsm_close(hsm);
-    return lost;
+    if (e == PL_OK || stat(path, &file) != 0 || !S_ISREG(file.st_mode))
+        return false; /* a pipe cannot be read again */
+    return tool_read(&descriptor, path, TOOL_FILE_MAX) == PL_OK &&
+           tool_fail_if_lost(t, j, tool_key_given(t), (struct pl_bytes){descriptor.p, descriptor.n},
+                             e);
 }

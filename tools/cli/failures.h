@@ -8,9 +8,11 @@
  * that once, unless the command was given --report. */
 void tool_print_report(const struct tool *t, const struct pl_report *report);
 
-/* A successor that lacks a key answers as it does to a caller without rights. This tests whether
- * the key of --descriptor was lost instead, or awaits a restore; pl_hsm_detail() then says so.
- * It may ask the vaults for the team's report of losses. */
-bool tool_key_was_lost(const struct tool *t, const struct tool_job *j);
+/* A successor that lacks a key answers as it does to a caller without rights. If a loss explains
+ * why the call has failed with `e`, or may explain it, this prints that and returns true. It may
+ * ask the vaults what they hold. The second function takes the key of --descriptor. */
+bool tool_fail_if_lost(const struct tool *t, const struct tool_job *j, const char *name,
+                       struct pl_bytes descriptor, pl_err e);
+bool tool_fail_if_key_lost(const struct tool *t, const struct tool_job *j, pl_err e);
 
 #endif

@@ -3,7 +3,9 @@
 #include "pleiad/kv.h"
 #include "pleiad/luks.h"
 #include "pleiad/team.h"
+#include "tools/cli/tracked.h"
 #include "tools/custody/custody.h"
+#include "tools/status/status.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -179,13 +181,54 @@ static void print_summary(const struct tally *tally)
                   pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
 }
 
+/* A named key comes before a tracked item of the same name. */
+static const struct pl_key_health *find_tracked(const struct tool *t, const struct pl_health *h,
+                                                const char *key)
+{
+    struct tool_container disk PL_CLEANUP(tool_container_end) = {0};
+    const bool is_disk =
+        pl_luks_is_container(key) && tool_container_read(&disk, key, NULL) == PL_OK;
+    const struct pl_key_health *item;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
+        if (!item->outside && strcmp(item->name, key) == 0)
+            return NULL;
+        if (is_disk && pl_span_eq(pl_span(item->descriptor.p, item->descriptor.n),
+                                  pl_span(disk.descriptor.p, disk.descriptor.n)))
+            return item;
+    }
+    return tool_tracked_find(t, h, key);
+}
+
+/* The record may be the last copy of the descriptor, which a later restore would need. */
+static int give_up_tracked(struct tool *t, struct pl_hsm *hsm, const struct pl_key_health *item)
+{
+    char path[PATH_MAX];
+    pl_err e = tool_tracked_store(path, t, item, item->former);
+    if (e != PL_OK)
+        return tool_fail(t, item->name, e);
+    e = pl_inventory_give_up(hsm, item->name);
+    if (e != PL_OK)
+        return tool_use_fail(t, item->name, e);
+    tool_note(t, "%s is no longer tracked; its descriptor stays in %s", item->name, path);
+    return TOOL_DONE;
+}
+
 static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
 {
     if (!key || tool_flag(t, "dry-run"))
         return tool_usage(t, "--give-up needs --key, and has no dry run");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_usage(t, "only the folder records this key; move its files out of keys/");
-    const pl_err e = pl_hsm_key_forget(hsm, key);
+    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    pl_err e = pl_inventory_of_keys(&h, hsm, 0);
+    if (e != PL_OK)
+        return tool_use_fail(t, key, e);
+    const struct pl_key_health *item = find_tracked(t, h, key);
+    if (item)
+        return give_up_tracked(t, hsm, item);
+    if (pl_luks_is_container(key))
+        return tool_usage(t, "the team does not track this disk, so there is nothing to give up");
+    e = pl_hsm_key_forget(hsm, key);
     if (e != PL_OK)
         return tool_use_fail(t, key, e);
     tool_note(t, "the name %s is free; its descriptor stays in keys/ with the suffix .kept-", key);
@@ -198,7 +241,7 @@ static int repair(struct tool *t)
     const char *key = tool_text(t, "key");
     if (!key == !tool_flag(t, "all"))
         return tool_usage(t, "give either --key or --all");
-    if (key && pl_luks_is_container(key))
+    if (key && !tool_flag(t, "give-up") && pl_luks_is_container(key))
         return tool_usage(t, "this is a disk: use `pleiad luks reshare --replace`");
     const int code =
         tool_use_connect(t, &u, tool_job_who(t, TOOL_APP) == TOOL_OWNER, tool_text(t, "identity"));
@@ -237,7 +280,7 @@ static const struct tool_opt repair_opts[] = {
              "newest copies"},
     {.name = "give-up",
      .arg = TOOL_FLAG,
-     .help = "with --key: free the name of a team's key that no vault has"},
+     .help = "with --key: forget a team's key or tracked disk that no vault has"},
     {.name = "jobs",
      .arg = TOOL_NUMBER,
      .meta = "N",

@@ -184,8 +184,9 @@ int tool_key_rotate(struct tool *t)
     if (code >= 0)
         return code;
     if (pl_hsm_result_is_fresh(u.result) && pl_team_is_folder(tool_home_name(t)))
-        tool_note(t, "no backup has this version yet, and none can derive it; run `pleiad "
-                     "constellation backup` before data depends on it");
+        tool_note(t,
+                  "no backup has this version yet, and none can derive it; unless the vaults are "
+                  "sealed, run `pleiad constellation backup` before data depends on it");
     if (t->json)
         return tool_use_print(t, &u, NULL, TOOL_OUT_NOTHING);
     tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u.key)));
