@@ -1,11 +1,11 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
 #include "base/message.h"
+#include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
 #include "policy/backup.h"
-#include "policy/unlock.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -385,12 +385,44 @@ static bool folder_has(const struct pl_health *h, const char *file)
     return pl_hsm_join(path, h->hsm->folder, file) == PL_OK && pl_file_there(path);
 }
 
-static bool any_answers(const struct pl_health *h)
+static bool is_silent(const struct pl_health_vault *v)
 {
+    return pl_code_is_silence(pl_err_code(v->error));
+}
+
+/* The remaining vaults may be no quorum without all the successors, so they come in one change. */
+static void say_silent(struct pl_problem *p, const struct pl_health *h)
+{
+    char command[PL_DETAIL_SIZE] = "";
+    struct pl_wr w = pl_wr_fixed(command, sizeof(command) - 1);
+    size_t silent = 0;
     for (size_t i = 0; i < h->summary.members; i++)
-        if (!pl_code_is_silence(pl_err_code(h->vault[i]->error)))
-            return true;
-    return false;
+        silent += is_silent(h->vault[i]);
+    pl_wr_str(&w, "pleiad constellation add");
+    for (size_t i = 1; i <= silent; i++) {
+        pl_wr_str(&w, " NEW");
+        if (silent > 1)
+            pl_wr_decimal(&w, i);
+    }
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (is_silent(h->vault[i])) {
+            pl_wr_str(&w, " --replace ");
+            pl_wr_str(&w, h->vault[i]->place.endpoint);
+        }
+    if (folder_has(h, "/machine-0"))
+        say(p, "pleiad dev up", "no answer; start the %s",
+            silent > 1 ? "vaults, and in the same command add --replace N for each that is lost"
+                       : "vault, or add --replace N if it is lost");
+    else if (*h->summary.team && silent == h->summary.members)
+        say(p, "",
+            "no vault answers; if they were replaced from another folder, as in a restore, run "
+            "`pleiad team invite` there and `pleiad join` here; otherwise start them, or replace "
+            "all lost ones at once with `%s`",
+            command);
+    else
+        say(p, command, "no answer; start the %s",
+            silent > 1 ? "vaults, or replace all whose hosts are lost in one command"
+                       : "vault, or replace it if its host is lost");
 }
 
 static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
@@ -404,19 +436,11 @@ static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
         add(a, v->place.endpoint, p);
         return;
     }
-    if (!pl_code_is_silence(pl_err_code(v->error)))
+    if (is_silent(v))
+        say_silent(&p, h);
+    else
         say(&p, "", "not serving: %s [%s]; `pleiad constellation status` shows more",
             pl_error_text(v->error), pl_error_name(v->error));
-    else if (folder_has(h, "/machine-0"))
-        say(&p, "pleiad dev up", "no answer; start the vault, or add --replace N if it is lost");
-    else if (*h->summary.team && !any_answers(h))
-        say(&p, "",
-            "no vault answers; if they were replaced from another folder, as in a restore, run "
-            "`pleiad team invite` there and `pleiad join` here; otherwise start them, or replace "
-            "lost ones with `pleiad constellation add NEW --replace OLD`");
-    else
-        say(&p, pl_health_text(h, "pleiad constellation add NEW --replace %s", v->place.endpoint),
-            "no answer; start the vault, or replace it if its host is lost");
     add(a, v->place.endpoint, p);
 }
 
@@ -428,9 +452,13 @@ static void advise_on_vaults(struct advisor *a)
     if (!h->summary.members)
         advise(a, PL_HEALTH_UNAVAILABLE, NULL, "there are no vaults yet",
                "pleiad constellation add ADDRESS...");
+    /* The silent vaults come first, since the others may only lack them as witnesses. */
+    for (size_t i = 0; i < h->summary.members; i++)
+        if (is_silent(h->vault[i]))
+            advise_on_vault(a, h->vault[i]);
     for (size_t i = 0; i < h->summary.members; i++) {
         const struct pl_health_vault *v = h->vault[i];
-        if (v->error != PL_OK || v->refusal)
+        if (!is_silent(v) && (v->error != PL_OK || v->refusal))
             advise_on_vault(a, v);
         pending |= v->answered && roster && roster->m.has_config &&
                    memcmp(v->config_root, roster->m.config, sizeof(v->config_root)) != 0;
@@ -577,6 +605,20 @@ static void advise_on_total_loss(struct advisor *a)
            "");
 }
 
+static void advise_on_items(struct advisor *a)
+{
+    const struct pl_health *h = a->report;
+    struct pl_problem p;
+    for (size_t i = 0; i < h->entries; i++)
+        PL_EACH_PART(e, h->entry[i]) {
+            if (!pl_problem_of(&p, e))
+                continue;
+            const size_t n = strlen(p.text);
+            (void)snprintf(p.text + n, sizeof(p.text) - n, "%s", pl_lost_remedy(h->hsm, e));
+            add(a, h->entry[i]->key.name, p);
+        }
+}
+
 static void advise_on_shares(struct advisor *a)
 {
     struct pl_problem p;
@@ -591,10 +633,15 @@ static void advise_on_backups(struct advisor *a)
 {
     const struct pl_health *h = a->report;
     struct pl_problem p = {.status = PL_HEALTH_OK};
-    say(&p, "pleiad constellation backup FOLDER", "AT RISK, in no backup");
-    for (size_t i = 0; i < h->summary.members; i++)
-        if (h->vault[i]->vendor && !pl_operator_unlocks(h->vault[i]->operator_id))
-            say(&p, "", "AT RISK, in no complete backup, because sealed vaults take none");
+    const bool all_serve = h->summary.serving == h->summary.members;
+    if (h->summary.sealed)
+        say(&p, "", "AT RISK, in no complete backup, because sealed vaults take none");
+    else if (all_serve)
+        say(&p, "pleiad constellation backup FOLDER", "AT RISK, in no backup");
+    else if (h->summary.backup_unknown)
+        say(&p, "", "whether a backup has it is unknown until every vault serves");
+    else
+        say(&p, "", "AT RISK, in no backup; a complete one needs every vault to serve");
     for (size_t i = 0; i < h->entries; i++)
         if (h->entry[i]->key.not_backed_up)
             add(a, h->entry[i]->key.name, p);
@@ -647,17 +694,13 @@ pl_err pl_health_advise(struct pl_health *h)
     struct advisor *a PL_CLEANUP(free_advisor) = calloc(1, sizeof(*a));
     const struct pl_advice **advice =
         (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
-    struct pl_problem p;
     PL_REQUIRE(a && advice, NO_MEMORY);
     a->report = h;
     advise_on_vaults(a);
     advise_on_authorities(a);
     advise_on_total_loss(a);
     advise_on_records(a);
-    for (size_t i = 0; i < h->entries; i++)
-        PL_EACH_PART(e, h->entry[i])
-            if (pl_problem_of(&p, e))
-                add(a, h->entry[i]->key.name, p);
+    advise_on_items(a);
     for (size_t i = 0; i < h->entries; i++)
         advise_on_name(a, h->entry[i]);
     advise_on_shares(a);

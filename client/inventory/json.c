@@ -198,6 +198,8 @@ pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h, 
     put_number(&j, "stale", (int64_t)s->stale);
     put_text(&j, "unreadable", s->unreadable);
     put_number(&j, "backup_time", s->backup_s);
+    put_flag(&j, "backup_unknown", s->backup_unknown);
+    put_number(&j, "sealed", s->sealed);
     put_number(&j, "not_backed_up", (int64_t)s->not_backed_up);
     put_number(&j, "administrators", s->administrators);
     put_number(&j, "quorum", s->quorum);

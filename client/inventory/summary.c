@@ -2,6 +2,7 @@
 #include "client/inventory/health.h"
 #include "client/records/losses.h"
 #include "client/vault_list/team.h"
+#include "policy/unlock.h"
 
 #include <limits.h>
 #include <string.h>
@@ -58,6 +59,30 @@ static pl_err describe_vaults(struct pl_health *h)
     return PL_OK;
 }
 
+static bool is_successor(const struct pl_roster *roster, const struct pl_health_vault *v)
+{
+    for (size_t i = 0; i < roster->m.successors.n; i++)
+        if (memcmp(roster->m.successors.v[i].to, v->place.vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* A successor does not inherit the receipts of its predecessor. */
+static void describe_backups(struct pl_health *h)
+{
+    struct pl_inventory_summary *s = &h->summary;
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    unsigned told = 0, successors = 0;
+    for (size_t i = 0; roster && i < s->members; i++) {
+        const struct pl_health_vault *v = h->vault[i];
+        told += pl_vault_hides_nothing(v);
+        successors += is_successor(roster, v);
+        s->sealed += v->vendor && !pl_operator_unlocks(v->operator_id);
+    }
+    s->backup_unknown =
+        s->custodians && s->members && !s->backup_s && (told < s->members || successors == told);
+}
+
 /* How many vaults may fail before something that the entry can do now stops. */
 static int tolerance_of(const struct pl_health_entry *e)
 {
@@ -73,6 +98,7 @@ pl_err pl_health_summarise(struct pl_health *h)
     struct pl_inventory_summary *s = &h->summary;
     describe_team(h);
     PL_TRY(describe_vaults(h));
+    describe_backups(h);
     int may_fail = least(least((int)s->serving - 1, s->witness_margin), h->records.margin);
     const bool outsider = *s->team && !*s->member;
     s->records_unread = outsider || h->records.too_few;

@@ -6,8 +6,8 @@ import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
-from reference import CUSTODIANS, Reference, end, ok, play, said, until  # noqa: E402
-from constellation import stop, vaults  # noqa: E402
+from reference import APP, CUSTODIANS, Host, Reference, end, ok, play, policy, said, until  # noqa: E402
+from constellation import holders, replace, stop, vaults  # noqa: E402
 from disaster import desks, format_disk, luks  # noqa: E402
 
 
@@ -67,10 +67,13 @@ def check_waiting(agent, when):
 
 def check_called_lost(team, when):
     for *command, key in (('sign', 'invoices'), ('key', 'describe', 'whole'), ('key', 'rotate', 'whole'),
-                          ('key', 'recover', 'password')):
+                          ('key', 'recover', 'password'), ('policy', 'show', 'whole'),
+                          ('policy', 'explain', 'sign', 'invoices')):
         done = team.at('ann', *command, '--key', key, input='text')
         ok(f'{when}, {command[-1]} fails for the loss of {key}, and not as a denial', done.returncode and
-           f'pleiad: {key}: ' in done.stderr and ' lost' in done.stderr and 'denied' not in done.stderr, said(done))
+           f'pleiad: {key}: ' in done.stderr and f'{key} was lost with' in done.stderr and
+           '127.0.0.1:' in done.stderr and 'backup may have it' in done.stderr and
+           'denied' not in said(done).lower(), said(done))
 
 
 def total():
@@ -107,11 +110,16 @@ def total():
     status = team.status()
     ok('the status says so', status['awaiting_restore'] and status['status'] == 'unavailable', status)
     ok('and so does that of the vaults', 'AWAIT A RESTORE' in team.does('ann', 'constellation', 'status'))
+    ok('the new vaults cannot know of a backup', status['backup_unknown'] and
+       'Backup    unknown' in team.at('ann', 'status').stdout, status)
+    ok('nobody is advised to give anything up yet', '--give-up' not in str(status), status)
     check_called_lost(team, 'before the restore')
     done = team.confirm()
     ok('there is nothing to confirm yet', done.returncode and '--no-restore' in done.stderr, said(done))
     team.recover()
     check_waiting(agent, 'before the confirmation')
+    done = give_up(team, 'ann', 'disk.img')
+    ok('no disk is given up meanwhile', done.returncode and '[RESTORE_AWAITED]' in done.stderr, said(done))
     done = team.at('ben', 'sign', '--key', 'stopped', input='text')
     ok('a restored key names one remedy', 'constellation confirm' in done.stderr and 'key unfreeze' not in done.stderr,
        said(done))
@@ -291,7 +299,111 @@ def no_backup():
     ok('the agent writes again', response[0] == 200 and has_value(agent, 'db', 'new'), response)
 
 
+def give_up(team, who, name):
+    return team.at(who, 'repair', '--give-up', '--key', name)
+
+
+def unrepaired():
+    """The vaults are replaced one by one, so nobody awaits a restore, and no report names the losses."""
+    team = Team()
+    agent = team.agent()
+    team.create('ann', 'invoices', 'ed25519', '--threshold', '3', '-n', '4')
+    team.create('ann', 'whole', 'p256', '--replicas', '2')
+    team.create('ann', 'moved', 'p256', '--replicas', '4')
+    team.does('ann', 'key', 'split', '--name', 'password', input='text')
+    team.does(APP, 'key', 'create', '--type', 'ed25519', '--name', 'own', '--grant', policy('signing'))
+    for disk in 'first', 'second':
+        team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', '--name', disk, disk + '.img')
+    agent.http('POST', '/v1/transit/keys/cards', '{}')
+    put(agent, 'db', 'value')
+    copy = shutil.copy(team.folder('ann') + '/keys/moved.key', '.')
+    label = {item['name'].split('/')[-1].split('-')[0]: item['name'] for item in team.status()['items']}
+    done = give_up(team, 'ann', 'first.img')
+    ok('a healthy disk cannot be given up', done.returncode and 'not known to be lost' in done.stderr, said(done))
+    first = sorted(vaults(), key=lambda vault: vault not in holders('whole'))
+    hosts = sorted(vaults()[vault]['endpoint'] for vault in first[:2])
+
+    for vault in first[:2]:
+        replace(vault)
+    done = team.at('ann', 'sign', '--key', 'whole', input='text')
+    ok('a lost key is named with its hosts', f'whole was lost with {hosts[0]} and {hosts[1]}; a backup may have it'
+       in done.stderr and 'RESTORE_LOST' in done.stderr and done.returncode == 1, said(done))
+    stop(first[2])
+    done = give_up(team, 'ann', 'first.img')
+    ok('a disk that a silent vault may save cannot be given up', done.returncode, said(done))
+    done = team.at('ann', 'key', 'recover', '--key', 'password')
+    ok('nor is such a secret called lost', done.returncode and 'lost with' not in done.stderr, said(done))
+    replace(first[2])
+    team.at('ann', 'repair', '--all', '--accept-loss')
+
+    check_called_lost(team, 'without a restore')
+    done = team.at('ann', 'repair', '--key', 'whole')
+    ok('a repair names the hosts too', f'was lost with {hosts[0]}' in done.stdout and '--give-up' in done.stdout,
+       said(done))
+    for response in get(agent, 'db'), encrypt(agent, 'cards'), agent.http('GET', '/v1/transit/keys/cards'):
+        ok('so does the agent', response[0] == 404 and 'was lost with 127.0.0.1:' in str(response), response)
+    done = team.at('agent1', 'kv', 'get', 'secret/db')
+    ok('a KV secret is called by its path', 'secret/db is unreadable' in done.stderr, said(done))
+    for done in (team.at(APP, 'luks', 'open', '--test', 'first.img'), team.at(APP, 'sign', '--key', 'own', input='a')):
+        ok('an application, which cannot know, hears of both causes', done.returncode == 1 and 'either ' in done.stderr
+           and 'was lost with 127.0.0.1:' in done.stderr and 'denied' not in done.stderr, said(done))
+
+    done = give_up(team, 'ann', label['first'])
+    ok('one administrator cannot give up a share that is left', done.returncode and 'key delete' in done.stderr,
+       said(done))
+    team.does('ann', 'key', 'delete', '--key', label['first'], '--out', 'requests')
+    team.does('ben', 'approval', 'sign', 'requests', '--yes')
+    team.at('ann', 'key', 'delete', '--key', label['first'], '--approval', 'requests')
+    team.at('ann', 'repair', '--all')
+    ok('the quorum can', team.status()['disks']['lost'] == 1, team.status())
+    replace(first[3])
+    team.at('ann', 'repair', '--all', '--accept-loss')
+    for who in 'agent2', 'maintainer':
+        team.join(who)
+    done = team.at('agent2', 'sign', '--key', copy, input='text')
+    ok('a refusal by the successors is no loss', 'DENIED' in done.stderr and 'lost' not in done.stderr, said(done))
+    ok('the status advises giving up the disk',
+       any(label['second'] in piece['text'] and '--give-up' in piece['text'] for piece in team.status()['advice']),
+       team.status())
+    for who in 'agent1', 'maintainer':
+        done = give_up(team, who, label['second'])
+        ok(f'{who} may not', done.returncode and 'only an administrator' in done.stderr, said(done))
+    done = give_up(team, 'ben', 'second.img')
+    ok('an administrator may, and keeps its descriptor', done.returncode == 0 and
+       os.path.exists(done.stderr.split()[-1]), said(done))
+    team.at('ann', 'repair', '--all')
+    status = team.status()
+    ok('no disk is left to report', not any(status['disks'].values()) and not status['unaccounted'], status)
+
+
+def advice():
+    team = Team()
+    team.create('ann', 'release')
+    shown = team.does('ann', 'status')
+    ok('a note is no problem', ': no problems; 1 note\n' in shown and 'Backup    none yet' in shown and
+       'status:\n - release: AT RISK' in shown, shown)
+    team.take_over_hosts()
+    until(lambda: team.at('ben', 'status').returncode == 0)
+    dead = team.hosts[:2]
+    for host in dead:
+        host.kill()
+    shown = team.at('ben', 'status').stdout
+    ok('problems come first, and explain the headline', 'UNAVAILABLE, because of' in shown and
+       0 < shown.find('first:\n1. 127.0.0.1:') < shown.find('Notes'), shown)
+    ok('silent vaults may know of a backup', 'Backup    unknown' in shown and 'no backup' not in shown, shown)
+    command, = (piece['command'] for piece in team.status('ben')['advice'] if '--replace' in piece['command'])
+    sealed = Host(9, sealed=True)
+    new = {'NEW1': Host(8).endpoint, 'NEW2': sealed.endpoint}
+    done = team.at('ben', *[new.get(word, word) for word in command.split()[1:]], '--yes', *team.quorum('ben'))
+    ok('one command replaces two dead hosts', done.returncode == 0, command, said(done))
+    for when in 'serves', 'is down':
+        status = team.status('ben')
+        ok(f'no backup is advised while a sealed vault {when}', status['not_backed_up'] and
+           not any('constellation backup' in piece['command'] for piece in status['advice']), status)
+        sealed.kill()
+
+
 if __name__ == '__main__':
     play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
           'taken': taken_name, 'none': no_backup, 'survived': only_survivor,
-          'versions': lost_versions}[sys.argv[1]], end)
+          'versions': lost_versions, 'unrepaired': unrepaired, 'advice': advice}[sys.argv[1]], end)

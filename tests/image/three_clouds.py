@@ -150,10 +150,10 @@ def test():
     said = run("echo hidden | pleiad key split --name open")
     ok("the default split warns of a provider with two shares", "alone can read this secret" in said, said)
     said = desk.pleiad("status", "-v").stdout
-    ok("the status has both, and lists them as needing attention",
+    ok("the status has both, and lists them as notes",
        "db: aws has 2 shares, azure has 1, google has 2\n" in said and
-       re.search(r"\d\. open: \w+ alone can read", said) and
-       re.search(r"\d\. weak.*: aws alone can use", said), said)
+       re.search(r" - open: \w+ alone can read", said) and
+       re.search(r" - weak.*: aws alone can use", said), said)
     ok("a vault shows its provider",
        json.loads(desk.must("vault", "verify", "--json", machines[-1].vault.endpoint))["provider"] == "azure")
     update(clouds[-1])

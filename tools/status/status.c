@@ -21,6 +21,15 @@ pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm
 
 static const char *plural(size_t n) { return n == 1 ? "" : "s"; }
 
+/* The advice begins with the problems. The rest are notes, which do not affect the status. */
+static size_t count_problems(const struct pl_inventory_summary *s)
+{
+    size_t n = 0;
+    while (n < s->pieces && s->advice[n]->status != PL_HEALTH_OK)
+        n++;
+    return n;
+}
+
 static void print_headline(const struct tool *t, const struct pl_inventory_summary *s)
 {
     tool_put(stdout, *s->team ? s->team : tool_home_name(t));
@@ -30,10 +39,15 @@ static void print_headline(const struct tool *t, const struct pl_inventory_summa
     printf(": %s", tool_tint(t, s->status == PL_HEALTH_UNAVAILABLE ? TOOL_BAD
                                 : s->pieces                        ? TOOL_WARN
                                                                    : TOOL_GOOD));
-    if (s->pieces)
-        printf("%zu %s attention", s->pieces, s->pieces == 1 ? "thing needs" : "things need");
+    const size_t problems = count_problems(s), notes = s->pieces - problems;
+    if (problems)
+        printf("%s, because of %zu problem%s",
+               s->status == PL_HEALTH_UNAVAILABLE ? "UNAVAILABLE" : "degraded", problems,
+               plural(problems));
     else
-        printf("all is well");
+        printf(notes ? "no problems" : "all is well");
+    if (notes)
+        printf("; %zu note%s", notes, plural(notes));
     printf("%s\n\n", tool_tint(t, TOOL_PLAIN));
 }
 
@@ -82,11 +96,15 @@ static void print_owners(const struct pl_health *h)
 
 static void print_team(const struct pl_inventory_summary *s)
 {
-    char when[PL_TIME_LEN + 1] = "none yet";
-    if (s->backup_s)
-        pl_time_format(when, s->backup_s);
-    printf("Backup    %s", s->custodians ? when : "none, because the team has no custodians");
-    if (s->not_backed_up)
+    char when[PL_TIME_LEN + 1];
+    pl_time_format(when, s->backup_s);
+    printf("Backup    %s", !s->custodians ? "none, because the team has no custodians"
+                           : s->backup_s  ? when
+                           : s->sealed    ? "none is complete, because sealed vaults take none"
+                           : s->backup_unknown
+                               ? "unknown, because no vault that answers has a receipt"
+                               : "none yet");
+    if (s->not_backed_up && (!s->backup_unknown || s->sealed || s->serving == s->members))
         printf("; %zu item%s AT RISK", s->not_backed_up, plural(s->not_backed_up));
     printf("\nTeam      %u administrator%s, quorum %u; %u custodian%s\n", s->administrators,
            plural(s->administrators), s->quorum, s->custodians, plural(s->custodians));
@@ -157,9 +175,17 @@ static void print_rows(const struct tool *t, const struct pl_health *h)
 static void print_advice(const struct tool *t, const struct pl_inventory_summary *s)
 {
     const size_t n = t->verbose || s->pieces < ADVICE_SHOWN ? s->pieces : ADVICE_SHOWN;
+    const size_t problems = count_problems(s);
     for (size_t i = 0; i < n; i++) {
         const struct pl_advice *a = s->advice[i];
-        printf("%s%zu. ", i ? "" : "\n", i + 1);
+        if (i == problems)
+            printf("\nNotes, which do not affect the status:\n");
+        else if (i == 0)
+            printf("\nProblems, the most serious first:\n");
+        if (i < problems)
+            printf("%zu. ", i + 1);
+        else
+            printf(" - ");
         tool_put(stdout, a->text);
         if (*a->command && *a->as && strcmp(a->as, s->member) != 0)
             printf("\n   Run as %s: ", a->as);

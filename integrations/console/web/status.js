@@ -17,9 +17,12 @@ const items = (label, counts, ...lines) =>
     VERDICTS.map(([verdict, word, tone]) => counts[verdict] > 0 && el('p', tone, `${counts[verdict].toLocaleString('en')} ${word}`)), lines);
 
 /** @param {Inventory} inventory */
-const backup = ({ backup_time: time, custodians, not_backed_up: missing }) =>
-  total('Backup', custodians && time ? relative(time) : 'None',
-    missing > 0 && el('p', 'text-warn', `${count(missing, 'item')} at risk`), el('p', 'faint', count(custodians, 'custodian')));
+function backup({ backup_time: time, backup_unknown: unknown, sealed, custodians, not_backed_up: missing, serving, vaults }) {
+  const unsure = unknown && !sealed;
+  return total('Backup', custodians && time ? relative(time) : unsure ? 'Unknown' : 'None',
+    missing > 0 && (!unsure || serving === vaults.length) && el('p', 'text-warn', `${count(missing, 'item')} at risk`),
+    el('p', 'faint', sealed ? 'Sealed vaults take none' : count(custodians, 'custodian')));
+}
 
 /** @param {Inventory} inventory */
 export function totals(inventory) {
@@ -37,10 +40,15 @@ export function totals(inventory) {
 const piece = ({ status, text, command, as }) => el('li', '', el('p', status === 'unavailable' ? 'text-bad' : '', text),
   command && el('p', 'faint', as ? `Run as ${as}: ` : 'Run: ', el('code', '', command)));
 
+/** @param {string} title @param {'ol' | 'ul'} list @param {Advice[]} advice */
+const pieces = (title, list, advice) => advice.length > 0 &&
+  card(title, el(list, list === 'ol' ? 'advice' : 'notes', advice.slice(0, ADVICE_SHOWN).map(piece)),
+    advice.length > ADVICE_SHOWN && el('p', 'faint', el('code', '', 'pleiad status --verbose'), ` shows ${advice.length - ADVICE_SHOWN} more.`));
+
 /** @param {Inventory} inventory */
 export function attention({ advice }) {
-  if (advice.length === 0) return notice('good', 'All is well.');
-  return card(`${count(advice.length, 'thing')} ${advice.length === 1 ? 'needs' : 'need'} attention`,
-    el('ol', 'advice', advice.slice(0, ADVICE_SHOWN).map(piece)),
-    advice.length > ADVICE_SHOWN && el('p', 'faint', el('code', '', 'pleiad status --verbose'), ` shows ${advice.length - ADVICE_SHOWN} more.`));
+  const problems = advice.filter(({ status }) => status !== 'ok'), notes = advice.filter(({ status }) => status === 'ok');
+  return [problems.length === 0 && notice('good', notes.length ? 'There are no problems.' : 'All is well.'),
+    pieces(`${count(problems.length, 'problem')}, the most serious first`, 'ol', problems),
+    pieces(count(notes.length, 'note'), 'ul', notes)];
 }

@@ -73,7 +73,8 @@ interface Advice { status: string; text: string; command: string; as: string }
 interface Inventory {
   team: string; status: string; serving: number; may_fail: number; vaults: { complete: boolean }[]; advice: Advice[];
   keys: Record<Verdict, number>; secrets: Record<Verdict, number>; disks: Record<Verdict, number>; unaccounted: number;
-  backup_time: number; not_backed_up: number; administrators: number; quorum: number; custodians: number;
+  backup_time: number; backup_unknown: boolean; sealed: number; not_backed_up: number;
+  administrators: number; quorum: number; custodians: number;
 }
 interface Snapshot {
   taken?: number; refreshing: boolean; error?: string; matches: number; page_size: number; summary?: Inventory;
