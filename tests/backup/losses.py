@@ -194,6 +194,8 @@ def stale_survivor(old_format=False):
     team.lose(others)
     done = team.at('ann', 'repair', '--all')
     ok('a repair says that it waits', done.returncode and 'no lost copy is replaced' in said(done), said(done))
+    done = give_up(team, 'ann', 'active.key')
+    ok('so does giving up a tracked item', done.returncode and '[RESTORE_AWAITED]' in done.stderr, said(done))
     team.does('ann', 'constellation', 'confirm', '--no-restore', '--out', 'unsigned')
     ok('a surviving key keeps working', team.at('ann', 'sign', '--key', 'everywhere', input='text').returncode == 0)
     team.recover()

@@ -2,6 +2,7 @@
 #include "pleiad/repair.h"
 #include "pleiad/kv.h"
 #include "pleiad/luks.h"
+#include "pleiad/restore.h"
 #include "pleiad/team.h"
 #include "tools/cli/tracked.h"
 #include "tools/custody/custody.h"
@@ -226,6 +227,8 @@ static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
     const struct pl_key_health *item = find_tracked(t, h, key);
     if (item)
         return give_up_tracked(t, hsm, item);
+    if (pl_luks_is_container(key) && pl_hsm_awaits_restore(hsm)) /* its record may be missing */
+        return tool_fail(t, key, PL_FAIL(RESTORE_AWAITED));
     if (pl_luks_is_container(key))
         return tool_usage(t, "the team does not track this disk, so there is nothing to give up");
     e = pl_hsm_key_forget(hsm, key);
