@@ -190,7 +190,7 @@ static pl_err open_or_create(struct pl_hsm_key **out, const struct pl_kv_writer 
     struct pl_hsm_key *created PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     pl_err e = pl_kv_key_open_own(out, w, name);
     if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
-        return e == PL_OK ? refuse_if_lost(out) : e;
+        return e == PL_OK && *out ? refuse_if_lost(out) : e;
     const struct pl_hsm_key_spec spec = spec_of(w, name);
     e = pl_hsm_key_create(&created, w->kv->hsm, &spec);
     PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
