@@ -42,6 +42,7 @@ enum pl_agent_status agent_status(pl_err e)
         {PL_E_INPUT_SIZE, PL_AGENT_TOO_LARGE},
         {PL_E_NAME_UNKNOWN, PL_AGENT_NO_KEY},
         {PL_E_NAME_TAKEN, PL_AGENT_EXISTS},
+        {PL_E_NOT_A_MEMBER, PL_AGENT_UNAVAILABLE},
         {PL_E_RECORD_OUTCOME, PL_AGENT_UNAVAILABLE},
         {PL_E_STATE, PL_AGENT_DENIED},
     };
@@ -63,6 +64,11 @@ void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
     const enum pl_code code = pl_err_code(e);
     if (agent_status(e) == PL_AGENT_DENIED && code != PL_E_KEY_VERSION_RETIRED)
         snprintf(out, AGENT_DETAIL_SIZE, "permission denied");
+    else if (code == PL_E_NOT_A_MEMBER) /* the agent has tried the newest descriptor already */
+        snprintf(out, AGENT_DETAIL_SIZE,
+                 "the key needs new shares, because its vaults were replaced or restored; try "
+                 "again after an administrator has run `pleiad repair --all` [%s]",
+                 pl_error_name(e));
     else if (code == PL_E_CALL_ARGUMENT && *thread_detail)
         snprintf(out, AGENT_DETAIL_SIZE, "%s", thread_detail);
     else
