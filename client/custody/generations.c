@@ -1,4 +1,5 @@
 #include "client/custody/generations.h"
+#include "client/kinds/tracking.h"
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "pleiad/changes.h"
@@ -354,4 +355,28 @@ pl_err pl_generations_require_current(struct pl_custody *c)
                           "a reshare has replaced these shares, and their policy may be outdated; "
                           "give the present disk or descriptor, or --key %s for these shares",
                           own.key.name);
+}
+
+/* ---- Tracking -------------------------------------------------------------------------------- */
+
+static bool is_all_deleted(struct pl_custody *c)
+{
+    bool all = pl_custody_survey(c) == PL_OK;
+    PL_EACH_COPY(copy, &c->plan)
+        all &=
+            copy->gone || (!copy->pending && (is_deleted(copy) || copy->state == PL_COPY_ABSENT));
+    return all;
+}
+
+const char *pl_generation_update_tracking(struct pl_custody *c, enum pl_hsm_change change)
+{
+    const struct pl_span descriptor = pl_wr_span(&c->stored.d.copy);
+    if (c->record || !may_list(c->run))
+        return NULL;
+    if (change == PL_HSM_RESTORE && pl_tracking_is_absent(c->run->hsm, descriptor))
+        return "it is not tracked, so no backup checks it; give it to `pleiad key track`";
+    if (change == PL_HSM_DELETE && is_all_deleted(c) &&
+        pl_tracking_end(c->run->hsm, descriptor) != PL_OK)
+        return "it may still be tracked, until an administrator runs `pleiad repair --all`";
+    return NULL;
 }

@@ -20,6 +20,9 @@ PL_CHECKED pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind
 PL_CHECKED pl_err pl_generations_require_current(struct pl_custody *c);
 /* Freezes the shares of one tracked item. KEYS_SOME names a vault that did not. */
 PL_CHECKED pl_err pl_generation_freeze(struct pl_run *run, const struct pl_health_entry *e);
+/* After a change that has succeeded. Once its vaults are lost, nothing shows that a tracked item
+ * was deleted, so this stops tracking it if they all confirm that now. Returns advice, or NULL. */
+const char *pl_generation_update_tracking(struct pl_custody *c, enum pl_hsm_change change);
 
 /* unrecorded.c. KEYS_SOME if active shares without a record may be another generation of the key.
  * `knows_first`: those of generation 0 cannot be. */

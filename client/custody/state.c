@@ -245,7 +245,9 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     if (change == PL_HSM_DESTROY)
         (void)!pl_custody_forget(&removed, c); /* or else a repair does it */
-    pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", detail);
+    const char *advice = pl_generation_update_tracking(c, change);
+    pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s%s%s", detail, *detail && advice ? "; " : "",
+                   advice ? advice : "");
     return PL_OK;
 }
 

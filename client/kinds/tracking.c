@@ -103,6 +103,19 @@ pl_err pl_tracking_record_file(const struct pl_tracking *t, const char *path,
     return pl_tracking_record(t, pl_wr_span(&text), stage);
 }
 
+pl_err pl_tracking_end(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    PL_TRY(read_record(&r, hsm, descriptor));
+    return r.tracked.label.n ? pl_tracked_write(&r.reg, &r.cell, NULL) : PL_OK;
+}
+
+bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    return read_record(&r, hsm, descriptor) == PL_OK && !r.tracked.label.n;
+}
+
 static pl_err announce(void *tracking, struct pl_span descriptor)
 {
     const struct pl_tracking *t = tracking;

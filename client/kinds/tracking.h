@@ -22,5 +22,9 @@ PL_CHECKED pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span
 /* The same for the descriptor in a file. */
 PL_CHECKED pl_err pl_tracking_record_file(const struct pl_tracking *t, const char *path,
                                           enum pl_split_stage stage);
+/* For a descriptor whose copies are all deleted: removes its record, if it has one. */
+PL_CHECKED pl_err pl_tracking_end(struct pl_hsm *hsm, struct pl_span descriptor);
+/* Whether the vaults say that it has none. */
+bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor);
 
 #endif

@@ -4,7 +4,7 @@ import json
 import sys
 
 from losses import Team, encrypt, has_value, put
-from reference import end, ok, play, said, until, write
+from reference import APP, end, ok, play, policy as approved, said, until, write
 from constellation import vaults
 
 
@@ -144,6 +144,29 @@ def given_up():
     ok('their names are free', signs(team, 'ben', 'late') and response[0] == 200, response)
 
 
+def deleted():
+    team = Team()
+    for disk in 'old.img', 'live.img', 'back.img':
+        team.does(APP, 'luks', 'format', '--grant', approved('disk'), disk)
+        team.does('ann', 'key', 'track', disk)
+    ok('one administrator deletes no disk', team.at('ann', 'key', 'delete', '--key', 'live.img').returncode)
+    for disk in 'old.img', 'back.img':
+        done = by_quorum(team, 'key', 'delete', '--key', disk, option='--out')
+        ok('the quorum does', done.returncode == 0, said(done))
+    done = by_quorum(team, 'key', 'restore', '--key', 'back.img', option='--out')
+    ok('a disk that comes back needs tracking', done.returncode == 0 and 'key track' in done.stderr, said(done))
+    team.does('ann', 'key', 'track', 'back.img')
+    team.back_up()
+    team.lose(list(vaults()))
+    team.recover()
+    done = team.confirm()
+    ok('a restore misses no disk', '2 disks' in done.stderr and 'LOST' not in done.stderr, said(done))
+    names = [item['name'] for item in team.status()['items']]
+    ok('the others are still tracked', names == ['back.img', 'live.img'], names)
+    done = team.at('ann', 'constellation', 'backup', 'backups')
+    ok('the next backup is complete', done.returncode == 0, said(done))
+
+
 def moved():
     team = Team()
     agents = team.agent(), team.agent('agent2')
@@ -169,4 +192,4 @@ def moved():
 
 
 play({'policy': policy, 'policy_survivor': lambda: policy(3), 'versions': versions, 'given_up': given_up,
-      'moved': moved}[sys.argv[1]], end)
+      'moved': moved, 'deleted': deleted}[sys.argv[1]], end)

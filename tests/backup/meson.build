@@ -8,7 +8,7 @@ foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 've
   test('backup_losses_' + story, find_program('losses.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved']
+foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', 'deleted']
   test('backup_aftermath_' + story, find_program('aftermath.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
