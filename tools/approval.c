@@ -263,14 +263,14 @@ static int sign_folder(struct tool *t)
 
 int tool_approval_present(struct tool *t, struct pl_approval *a, const char *path)
 {
-    const int code = tool_custodians_verify(t, a);
+    int code = tool_custodians_verify(t, a);
     if (code >= 0)
         return code;
     const pl_err e = check_and_show(a, t);
     if (e != PL_OK)
         return tool_use_fail(t, path, e);
-    tool_show_further_losses(t, a);
-    return tool_check_signers_pins(t, &a, 1);
+    code = tool_review_as_signer(t, a);
+    return code < 0 ? tool_check_signers_pins(t, &a, 1) : code;
 }
 
 static int sign(struct tool *t)
@@ -553,7 +553,9 @@ static const struct tool_opt sign_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "approve with an ID token issued for the nonce from `pleiad approval nonce`"},
-    {.name = "force", .arg = TOOL_FLAG, .help = "sign although a name could lose its pins"},
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "sign although a name could lose its pins, or a restore could undo a freeze"},
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     TOOL_HOME_OPT,

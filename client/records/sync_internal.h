@@ -67,6 +67,12 @@ PL_CHECKED pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *lo
 
 /* ---- sync_trust.c ---------------------------------------------------------------------------- */
 
+/* While a restore is awaited, the record of a key whose vaults were all lost is from some member's
+ * folder, and may lack a freeze or deletion. The first says whether an administrator's files have
+ * one. The second gives it to `next`, unless that shows a later unfreeze. */
+bool pl_sync_has_lost_freeze(const struct pl_sync *r, const struct pl_bundle *local);
+PL_CHECKED pl_err pl_sync_keep_freeze(struct pl_bundle *next, const struct pl_sync *r,
+                                      const struct pl_bundle *local);
 /* Checks a descriptor against the anchor and the record's name. */
 PL_CHECKED pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor);
 /* Asks the key's vaults. PL_TRUE if it is deleted or destroyed, or the caller has no right to it.

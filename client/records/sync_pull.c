@@ -36,7 +36,7 @@ static bool agree(const struct pl_bundle *a, const struct pl_bundle *b, enum pl_
     return file ? pl_bundle_has(b, file) : !pl_bundle_file(b, kind);
 }
 
-/* Copies `next`, but keeps what only the folder has changed. A wanted state is about the vaults of
+/* Gives a copy of `next` what only the folder has changed. A wanted state is about the vaults of
  * one descriptor. */
 static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct sides *s)
 {
@@ -44,8 +44,6 @@ static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct
                                              PL_STORE_TRANSIT, PL_STORE_WANTED};
     const struct pl_bundle *base = &r->cached.bundle;
     const size_t n = sizeof(own) / sizeof(*own) - !agree(base, &s->next, PL_STORE_KEY);
-    for (const struct pl_bundled *f = s->next.file; f < s->next.file + s->next.n; f++)
-        PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
     for (size_t i = 0; i < n; i++) {
         const struct pl_bundled *f = pl_bundle_file(&s->local, own[i]);
         if (!agree(base, &s->next, own[i]))
@@ -56,10 +54,22 @@ static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct
     return PL_OK;
 }
 
+/* The files that the folder gets in place of its own. */
+static pl_err next_files(struct pl_bundle *out, const struct pl_sync *r, const struct sides *s,
+                         bool other_key)
+{
+    for (const struct pl_bundled *f = s->next.file; f < s->next.file + s->next.n; f++)
+        PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
+    const bool merges = pl_bundle_file(&s->next, PL_STORE_KEY) && !other_key &&
+                        key_in(&s->local).n && agree(&r->cached.bundle, &s->local, PL_STORE_KEY);
+    PL_TRY(merges ? merge(out, r, s) : PL_OK);
+    return pl_sync_keep_freeze(out, r, &s->local);
+}
+
 static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
 {
     char shown[PL_HSM_NAME_MAX + 1];
-    struct pl_bundle merged PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_bundle files PL_CLEANUP(pl_bundle_free) = {0};
     const struct pl_bundled *key = pl_bundle_file(&s->next, PL_STORE_KEY);
     if (key && key_in(&s->local).n && !pl_bundle_has(&s->local, key))
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, key_in(&s->next)),
@@ -67,10 +77,8 @@ static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
                               pl_team_key_name(shown, r->cell.name)));
     if (key && (!key_in(&s->local).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next))))
         PL_TRY(pl_application_check_key(r->hsm, r->cell.name, key_in(&s->next)));
-    const bool merges = key && !other_key && key_in(&s->local).n &&
-                        agree(&r->cached.bundle, &s->local, PL_STORE_KEY);
-    PL_TRY(merges ? merge(&merged, r, s) : PL_OK);
-    PL_TRY(pl_files_replace(r, &s->local, merges ? &merged : &s->next, other_key));
+    PL_TRY(next_files(&files, r, s, other_key));
+    PL_TRY(pl_files_replace(r, &s->local, &files, other_key));
     return pl_cached_write(r, &s->next);
 }
 
@@ -146,7 +154,7 @@ static pl_err follow_key(struct pl_sync *r, const struct sides *s, bool older)
     }
     if (!older) /* a reader can have changed the secret, so the old shares are noted */
         return install(r, s, pl_kin_is_reshared(kin));
-    r->lacking = r->reg.accept_loss && r->cell.newest;
+    r->lacking = (r->reg.accept_loss || pl_sync_has_lost_freeze(r, &s->local)) && r->cell.newest;
     return r->lacking ? PL_OK : rolled_back(r, s);
 }
 

@@ -13,56 +13,79 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* ---- A bundle's wanted state ----------------------------------------------------------------- */
+
+struct parsed_wanted {
+    struct pl_api_wanted m;
+    struct pl_parsed file_memory, memory;
+};
+
+static void parsed_free(struct parsed_wanted *w)
+{
+    pl_parsed_free(&w->file_memory);
+    pl_parsed_free(&w->memory);
+}
+
+/* Returns whether the bundle has a readable one. */
+static bool parse_wanted(struct parsed_wanted *out, const struct pl_bundle *b)
+{
+    const struct pl_bundled *f = pl_bundle_file(b, PL_STORE_WANTED);
+    struct pl_api_wanted_file file;
+    return f &&
+           pl_parse(&out->file_memory, PL_API_wanted_file, &file, pl_wr_span(&f->bytes)) == PL_OK &&
+           pl_parse(&out->memory, PL_API_wanted, &out->m, file.wanted) == PL_OK;
+}
+
+static pl_err put_wanted(struct pl_bundle *b, struct pl_crypto *c, struct pl_api_wanted m)
+{
+    struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    PL_TRY(pl_api_write_wanted(&wanted, &m));
+    const struct pl_api_wanted_file file = {.wanted = pl_wr_span(&wanted)};
+    PL_TRY(pl_api_write_wanted_file(&text, &file));
+    pl_wr_u8(&text, '\n');
+    PL_TRY(pl_wr_end(&text));
+    return pl_bundle_put(b, c, pl_store_row(PL_STORE_WANTED)->suffix, pl_wr_span(&text));
+}
+
+static bool has_state(const struct pl_api_wanted *m, const char *state)
+{
+    return m->has_state && strcmp(m->state, state) == 0;
+}
+
 /* ---- Records that a creator has written ------------------------------------------------------ */
 
 /* The folder's own number stands in for a creator's, and the loop raises it to what the holders
  * confirm. While all holders are due, none could show that it was withdrawn since. */
 static uint64_t known_min_version(const struct pl_api_wanted *m, const struct pl_bundle *local)
 {
-    struct pl_parsed file_memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct parsed_wanted known PL_CLEANUP(parsed_free) = {0};
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_bundled *wanted = local ? pl_bundle_file(local, PL_STORE_WANTED) : NULL;
-    const struct pl_bundled *key = wanted ? pl_bundle_file(local, PL_STORE_KEY) : NULL;
-    struct pl_api_wanted_file file;
-    struct pl_api_wanted known;
-    if (!key ||
-        pl_parse(&file_memory, PL_API_wanted_file, &file, pl_wr_span(&wanted->bytes)) != PL_OK ||
-        pl_parse(&memory, PL_API_wanted, &known, file.wanted) != PL_OK ||
-        memcmp(known.id, m->id, sizeof(known.id)) != 0 || known.min_version <= 1 ||
-        pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
+    const struct pl_bundled *key = local ? pl_bundle_file(local, PL_STORE_KEY) : NULL;
+    if (!key || !parse_wanted(&known, local) || memcmp(known.m.id, m->id, sizeof(m->id)) != 0 ||
+        known.m.min_version <= 1 || pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
         return 0;
-    return m->versions_due.n < d.m.vaults.n ? known.min_version : 0;
+    return m->versions_due.n < d.m.vaults.n ? known.m.min_version : 0;
 }
 
 /* What remains adds replicas, versions and freezes. A change of policy waits for a review. */
-static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text, const struct pl_bundle *local)
+static struct pl_api_wanted harmless_wanted(const struct pl_api_wanted *m,
+                                            const struct pl_bundle *local)
 {
-    struct pl_parsed file_memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    struct pl_api_wanted_file file;
-    struct pl_api_wanted m;
-    PL_TRY(pl_parse(&file_memory, PL_API_wanted_file, &file, text));
-    PL_TRY(pl_parse(&memory, PL_API_wanted, &m, file.wanted));
-    const bool freezes = m.has_state && strcmp(m.state, "freeze") == 0;
-    struct pl_api_wanted kept = {.has_change = m.has_change,
-                                 .change = m.change,
-                                 .copies = m.copies,
-                                 .creating = m.creating,
-                                 .min_version = known_min_version(&m, local),
-                                 .serial = m.serial,
+    const bool freezes = has_state(m, "freeze");
+    struct pl_api_wanted kept = {.has_change = m->has_change,
+                                 .change = m->change,
+                                 .copies = m->copies,
+                                 .creating = m->creating,
+                                 .min_version = known_min_version(m, local),
+                                 .serial = m->serial,
                                  .has_state = freezes,
-                                 .state = m.state,
-                                 .state_due = {m.state_due.v, freezes ? m.state_due.n : 0},
-                                 .version = m.version,
-                                 .versions_due = m.versions_due};
-    memcpy(kept.id, m.id, sizeof(kept.id));
-    PL_TRY(pl_api_write_wanted(&wanted, &kept));
-    PL_TRY(
-        pl_api_write_wanted_file(out, &(struct pl_api_wanted_file){.wanted = pl_wr_span(&wanted)}));
-    pl_wr_u8(out, '\n');
-    return pl_wr_end(out);
+                                 .state = m->state,
+                                 .state_due = {m->state_due.v, freezes ? m->state_due.n : 0},
+                                 .version = m->version,
+                                 .versions_due = m->versions_due};
+    memcpy(kept.id, m->id, sizeof(kept.id));
+    return kept;
 }
 
 /* A name of an application's has never been anybody else's, and the loop checks that former shares
@@ -90,7 +113,7 @@ static struct pl_bundled *find_deleting(const struct pl_bundle *b)
 
 pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct pl_bundle *local)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct parsed_wanted wanted PL_CLEANUP(parsed_free) = {0};
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_HAND_OVER));
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_REPLICATE));
     for (struct pl_bundled *f; (f = find_deleting(b));) {
@@ -101,10 +124,8 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct
         pl_bundle_remove(b, f);
         PL_TRY(pl_bundle_put(b, c, suffix, pl_wr_span(&bytes)));
     }
-    struct pl_bundled *wanted = pl_bundle_file(b, PL_STORE_WANTED);
-    if (wanted && harmless_wanted(&text, pl_wr_span(&wanted->bytes), local) == PL_OK)
-        return pl_bundle_put(b, c, pl_store_row(PL_STORE_WANTED)->suffix, pl_wr_span(&text));
-    pl_bundle_remove(b, wanted);
+    if (!parse_wanted(&wanted, b) || put_wanted(b, c, harmless_wanted(&wanted.m, local)) != PL_OK)
+        pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_WANTED));
     return PL_OK;
 }
 
@@ -114,6 +135,52 @@ void pl_bundle_keep_lasting(struct pl_bundle *b)
     for (size_t i = b->n; i-- > 0;)
         if (strncmp(b->file[i].suffix, "key.", strlen("key.")) == 0)
             pl_bundle_remove(b, &b->file[i]);
+}
+
+/* ---- Records from after the loss of a key's vaults ------------------------------------------- */
+
+static bool is_stopped(const struct pl_api_wanted *m)
+{
+    return has_state(m, "freeze") || has_state(m, "delete") || has_state(m, "destroy");
+}
+
+/* Whether the folder has stopped the key of `b`, and none of its vaults is left to show that. */
+static bool has_lost_freeze(struct parsed_wanted *out, const struct pl_sync *r,
+                            const struct pl_bundle *local, const struct pl_bundle *b)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
+    if (!r->reg.by.awaiting || !r->reg.by.admin || !key || !parse_wanted(out, local) ||
+        !is_stopped(&out->m) || pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
+        return false;
+    for (size_t i = 0; i < d.m.vaults.n; i++)
+        if (pl_roster_vault(pl_anchor_roster(r->reg.anchor), d.m.vaults.v[i].vault_id))
+            return false;
+    return memcmp(out->m.id, pl_wanted_id(&d), sizeof(out->m.id)) == 0;
+}
+
+bool pl_sync_has_lost_freeze(const struct pl_sync *r, const struct pl_bundle *local)
+{
+    struct parsed_wanted own PL_CLEANUP(parsed_free) = {0};
+    return has_lost_freeze(&own, r, local, local);
+}
+
+pl_err pl_sync_keep_freeze(struct pl_bundle *next, const struct pl_sync *r,
+                           const struct pl_bundle *local)
+{
+    struct parsed_wanted own PL_CLEANUP(parsed_free) = {0};
+    struct parsed_wanted theirs PL_CLEANUP(parsed_free) = {0};
+    if (!has_lost_freeze(&own, r, local, next))
+        return PL_OK;
+    if (!parse_wanted(&theirs, next) || memcmp(theirs.m.id, own.m.id, sizeof(own.m.id)) != 0)
+        return put_wanted(next, r->reg.crypto, own.m);
+    if (is_stopped(&theirs.m) ||
+        (has_state(&theirs.m, "unfreeze") && pl_wanted_is_later(&theirs.m, &own.m)))
+        return PL_OK;
+    theirs.m.has_state = true;
+    theirs.m.state = own.m.state;
+    theirs.m.state_due = own.m.state_due;
+    return put_wanted(next, r->reg.crypto, theirs.m);
 }
 
 /* ---- Descriptors ----------------------------------------------------------------------------- */

@@ -260,3 +260,8 @@ void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived)
         m->serial |= ((uint64_t)(r.last - 1) << NUMBER_BITS | (r.epoch - 1)) << shift_of(i);
     }
 }
+
+bool pl_wanted_is_later(const struct pl_api_wanted *m, const struct pl_api_wanted *than)
+{
+    return m->serial % (1U << COUNTER_BITS) > than->serial % (1U << COUNTER_BITS);
+}

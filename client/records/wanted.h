@@ -64,5 +64,7 @@ bool pl_change_replaces(const struct pl_api_change_journal *m,
  * derived versions are therefore stored in its high bits. */
 struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m);
 void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived);
+/* Whether `m` has counted more changes. The count starts again if the file is removed. */
+bool pl_wanted_is_later(const struct pl_api_wanted *m, const struct pl_api_wanted *than);
 
 #endif

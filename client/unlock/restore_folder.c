@@ -88,7 +88,8 @@ static void review_path(struct pl_run *run, const struct pl_review_order *order,
         order->report(order->arg, name, pl_hsm_detail(), e);
 }
 
-/* A command on a disk leaves its descriptor in disks/CONTAINER-DIGEST.key. */
+/* A command on a disk leaves its descriptor in disks/CONTAINER-DIGEST.key, and one on a tracked
+ * name in disks/HANDLE.key. */
 pl_err pl_review_disks(struct pl_run *run, const struct pl_review_order *order)
 {
     char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
@@ -99,11 +100,10 @@ pl_err pl_review_disks(struct pl_run *run, const struct pl_review_order *order)
     for (const struct dirent *file; (file = readdir(d));) {
         char name[sizeof(file->d_name)];
         const char *digest = strrchr(file->d_name, '-');
-        if (!digest)
-            continue;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)(digest - file->d_name), file->d_name);
+        (void)snprintf(name, sizeof(name), "%.*s", digest ? (int)(digest - file->d_name) : 0,
+                       file->d_name);
         PL_TRY(pl_hsm_join(path, directory, file->d_name));
-        review_path(run, order, path, name);
+        review_path(run, order, path, digest ? name : path);
     }
     return PL_OK;
 }
@@ -117,7 +117,11 @@ pl_err pl_review_folder(struct pl_hsm *hsm, struct pl_review_order order)
     size_t n;
     pl_hsm_refresh_now(hsm);
     pl_run_begin(&run, hsm);
-    PL_TRY(pl_backup_restored(hsm, true, vault, &n));
+    const pl_err e = pl_backup_restored(hsm, false, vault, &n);
+    if (e != PL_OK) {
+        order.report(order.arg, "(vaults)", pl_hsm_detail(), e);
+        PL_TRY(pl_backup_restored(hsm, true, vault, &n));
+    }
     order.vault = vault;
     order.vaults = 0;
     for (size_t i = 0; i < n; i++)

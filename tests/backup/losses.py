@@ -6,7 +6,7 @@ import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
-from reference import CUSTODIANS, Reference, end, ok, play, said, until  # noqa: E402
+from reference import CUSTODIANS, Reference, end, ok, play, said, until, write  # noqa: E402
 from constellation import stop, vaults  # noqa: E402
 from disaster import desks, format_disk, luks  # noqa: E402
 
@@ -137,7 +137,8 @@ def total():
     ok("the stored report has the signer's loss", 'private was lost with the vaults' in done.stderr, said(done))
     check_called_lost(team, 'after the confirmation')
     team.at('ben', 'wrap', '--key', 'orders', input='data')
-    encrypt(agent, 'cards')
+    for response in encrypt(agent, 'cards'), put(agent, 'db', 'early'):
+        ok('until the repair, the agent names it', response[0] == 503 and 'repair --all' in str(response), response)
     team.at('ann', 'repair', '--all')
 
     done, response = team.at('ben', 'wrap', '--key', 'orders', input='data'), encrypt(agent, 'cards')
@@ -254,6 +255,70 @@ def only_survivor():
     ok('a repair copies the key', team.at('ann', 'drill', '--key', 'everywhere').returncode == 0, repair)
 
 
+def is_frozen(team, key, use='sign'):
+    done = team.at('ben', *use.split(), '--key', key, input='text')
+    return done.returncode and 'frozen' in done.stderr
+
+
+def check_replacement_warns(team):
+    lost = vaults()
+    for vault in lost:
+        stop(vault)
+    new = [spare['endpoint'] for spare in json.loads(team.at('ann', 'dev', 'status', '--json').stdout)['spares']]
+    old = [word for vault in lost.values() for word in ('--replace', vault['endpoint'])]
+    asked = team.at('requester', 'constellation', 'add', *new, *old, '--yes', '--out', 'replacement')
+    signed = team.at('signer', 'approval', 'sign', 'replacement', '--yes')
+    for who, done in ('requester', asked), ('signer', signed):
+        ok(f"the replacement's {who} is told of their freeze",
+           done.returncode == 0 and f'pleiad key freeze --key {who}' in done.stderr, done.stderr)
+
+
+def frozen_elsewhere():
+    """Each freeze is known to one folder, which did not fill the new vaults."""
+    team = Team('--spare', '4')
+    team.does('ben', 'key', 'split', '--name', 'tracked', '--descriptor', 'tracked.key', input='text')
+    team.does('ben', 'key', 'track', 'tracked.key', '--name', 'outside')
+    for name in 'requester', 'signer', 'cosigner', 'thawed', 'active':
+        team.create('ben', name)
+    team.back_up()
+    team.does('cy', 'key', 'freeze', '--key', 'thawed')
+    team.does('ann', 'key', 'unfreeze', '--key', 'thawed', *team.approval('ann', 'key', 'unfreeze', '--key', 'thawed'))
+    team.status('ann')
+    team.status('ben')
+    for who, admin in ('requester', 'ben'), ('signer', 'cy'):
+        team.folders[who] = shutil.copytree(team.folder(admin), who + '-folder')
+        team.does(who, 'key', 'freeze', '--key', who)
+    team.does('signer', 'key', 'freeze', '--key', 'outside')
+    team.does('ben', 'key', 'freeze', '--key', 'cosigner')
+    check_replacement_warns(team)
+    team.lose(list(vaults()))
+    for name in 'requester', 'signer':  # Ann's writes make these records look newer than the freezes.
+        for text in 'one', 'two':
+            write(f'{team.folder("ann")}/keys/{name}.labels', json.dumps({'note': text}))
+            team.status('ann')
+    for who in 'requester', 'signer':
+        team.join(who)
+        team.status(who)
+    team.recover()
+    done = team.at('requester', 'constellation', 'confirm', '--out', 'request')
+    ok('the requester reads of their freeze', 'requester stays frozen' in done.stderr, said(done))
+
+    silent = list(vaults())[0]
+    stop(silent)
+    done = team.at('signer', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
+    ok('a signer who cannot keep a freeze does not sign', done.returncode and not os.path.exists('signed') and
+       'pleiad key freeze --key signer' in done.stderr, said(done))
+    team.does('ann', 'dev', 'up')
+    until(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
+    team.does('requester', 'constellation', 'confirm', '--sign-with', 'signer-folder/identity.pem')
+    team.at('ann', 'repair', '--all')
+    for who in 'requester', 'signer', 'cosigner':
+        ok(f"the {who}'s freeze stays in force", is_frozen(team, who))
+    ok('so does one by a tracked name', is_frozen(team, 'tracked.key', 'key recover'))
+    for name in 'thawed', 'active':
+        ok(f'{name} signs', team.at('ben', 'sign', '--key', name, input='text').returncode == 0)
+
+
 def taken_name():
     team = Team()
     team.create('cy', 'release')
@@ -294,4 +359,4 @@ def no_backup():
 if __name__ == '__main__':
     play({'total': total, 'stale': stale_survivor, 'stale_old': lambda: stale_survivor(old_format=True),
           'taken': taken_name, 'none': no_backup, 'survived': only_survivor,
-          'versions': lost_versions}[sys.argv[1]], end)
+          'versions': lost_versions, 'frozen': frozen_elsewhere}[sys.argv[1]], end)

@@ -4,7 +4,7 @@ foreach name, suites : {'restore': [], 'survivor': ['long'], 'guards': ['long'],
   test('backup_' + name, find_program(name + '.py'), env: custody_env + reference_env,
     suite: ['e2e', 'plain'] + suites, depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions']
+foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'frozen']
   test('backup_losses_' + story, find_program('losses.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach

@@ -1,26 +1,150 @@
-/* What the signer of a restore's confirmation knows beyond the request's loss report. */
 #include "tools/approval/losses.h"
-#include "pleiad/team.h"
+#include "policy/roster.h"
 #include "tools/home.h"
+#include "tools/job.h"
 
-void tool_show_further_losses(const struct tool *t, const struct pl_approval *request)
+#include <glob.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WANTED ".key.wanted"
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
+
+static pl_err open_folder(struct pl_hsm **out, const char *folder)
 {
-    const struct pl_bytes report = pl_approval_losses(request);
-    struct pl_hsm_result *lines = NULL;
-    struct pl_hsm *hsm = NULL;
+    return pl_hsm_open(out, &PL_HSM_CONFIG(.folder = folder, .as_owner = true));
+}
+
+/* ---- The freezes that a folder knows --------------------------------------------------------- */
+
+static bool says_frozen(const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    return tool_read(&text, path, TOOL_FILE_MAX) == PL_OK &&
+           pl_span_is(pl_json_member(pl_json_member(pl_wr_span(&text), "wanted"), "state"),
+                      "\"freeze\"");
+}
+
+/* Prints the command that repeats each freeze, and returns their number. With `hsm`, it leaves out
+ * those that it can give to the team's records. */
+static size_t name_freezes(const struct tool *t, const char *folder, struct pl_hsm *hsm)
+{
+    char pattern[PATH_MAX], shown[PL_HSM_NAME_MAX + 1];
+    glob_t found PL_CLEANUP(globfree) = {0};
     size_t n = 0;
-    if (!report.n || !pl_team_is_folder(tool_home_name(t)))
-        return;
-    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
+    (void)snprintf(pattern, sizeof(pattern), "%s/keys/*" WANTED, folder);
+    (void)glob(pattern, 0, NULL, &found);
+    const size_t named = found.gl_pathc;
+    (void)snprintf(pattern, sizeof(pattern), "%s/disks/*" WANTED, folder);
+    (void)glob(pattern, GLOB_APPEND, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        char *path = found.gl_pathv[i];
+        if (!says_frozen(path))
+            continue;
+        path[strlen(path) - strlen(i < named ? WANTED : ".wanted")] = '\0';
+        const char *key = i < named ? pl_team_key_name(shown, basename(path)) : path;
+        if (hsm && i < named && pl_hsm_sync(hsm, key) == PL_OK)
+            continue;
+        tool_note(t, "%s knows of this freeze: pleiad key freeze --key %s", folder, key);
+        n++;
+    }
+    return n;
+}
+
+static void warn_of_freezes(const struct tool *t, const char *folder, struct pl_hsm *hsm)
+{
+    if (name_freezes(t, folder, hsm))
+        tool_note(t,
+                  "WARNING: a restore undoes each such freeze that is newer than its backup. Sign "
+                  "its confirmation with that folder too, or run these commands there after the "
+                  "custodians' part and before `pleiad constellation confirm`");
+}
+
+/* ---- The confirmation ------------------------------------------------------------------------ */
+
+static int review_folder(struct tool *t, const char *folder, struct pl_bytes report)
+{
+    struct pl_hsm_result *lines PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    size_t n = 0;
+    pl_err e = open_folder(&hsm, folder);
     if (e == PL_OK)
         e = pl_losses_beyond(&lines, hsm, report);
     const void *text = e == PL_OK ? pl_hsm_result_bytes(lines, &n) : NULL;
     if (e != PL_OK)
         tool_note(t, "the report was not compared with your folder: %s",
                   pl_error_message(e, pl_hsm_detail()));
-    if (n)
+    if (text && n)
         fprintf(stderr, "Your folder and the vaults show further losses:\n%.*s\n", (int)n,
                 (const char *)text);
-    pl_hsm_result_free(lines);
-    pl_hsm_close(hsm);
+    const bool checked = e == PL_OK && !(n && pl_span_contains(pl_span(text, n), "UNCHECKED "));
+    if (checked || !pl_json_member(pl_span(report.p, report.n), "backup").n ||
+        !name_freezes(t, folder, NULL) || (tool_takes(t, "force") && tool_flag(t, "force")))
+        return -1;
+    tool_fail_as(t, folder, PL_FAIL(KEYS_SOME),
+                 "nothing was signed, because the confirmation could undo these freezes. Repeat "
+                 "this when all vaults answer, after `pleiad join` if their addresses are new. Or "
+                 "have another administrator run those commands, and then give --force");
+    return TOOL_REFUSED;
+}
+
+/* ---- Signers --------------------------------------------------------------------------------- */
+
+void tool_warn_of_freezes(const struct tool *t, const struct pl_approval *request)
+{
+    const struct pl_bytes text = pl_approval_bytes(request);
+    const struct pl_span next =
+        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
+    const struct pl_span groups = pl_json_member(next, "groups");
+    if (pl_span_contains(groups, "\"" PL_GROUP_AWAITING "\""))
+        warn_of_freezes(t, tool_home_name(t), NULL);
+}
+
+int tool_review_as_signer(struct tool *t, const struct pl_approval *request)
+{
+    const struct pl_bytes report = pl_approval_losses(request);
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return -1;
+    tool_warn_of_freezes(t, request);
+    return report.n ? review_folder(t, tool_home_name(t), report) : -1;
+}
+
+/* Whether the key is a file in another member's folder. */
+static bool folder_of(char out[static PATH_MAX], const struct tool_team *team, const char *key)
+{
+    return realpath(key, out) && pl_team_is_folder(dirname(out)) && strcmp(out, team->h.dir) != 0;
+}
+
+int tool_review_for_cosigners(struct tool *t, const struct tool_team *team, const char *report)
+{
+    char folder[PATH_MAX];
+    const char *key;
+    int code = -1;
+    for (unsigned i = 0; code < 0 && (key = tool_nth_if_taken(t, "sign-with", i)); i++)
+        if (folder_of(folder, team, key))
+            code = review_folder(t, folder, (struct pl_bytes){report, strlen(report)});
+    return code;
+}
+
+static void pass_on(const struct tool *t, const char *folder)
+{
+    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    const bool follows = open_folder(&hsm, folder) == PL_OK && pl_hsm_awaits_restore(hsm);
+    warn_of_freezes(t, folder, follows ? hsm : NULL);
+}
+
+void tool_pass_on_freezes(const struct tool *t, const struct tool_team *team)
+{
+    char folder[PATH_MAX];
+    const char *given;
+    pass_on(t, team->h.dir);
+    for (unsigned i = 0; (given = tool_nth_if_taken(t, "sign-with", i)); i++)
+        if (folder_of(folder, team, given))
+            pass_on(t, folder);
+    for (const char *const *key = team->cosigner; key && *key; key++)
+        if (folder_of(folder, team, *key))
+            pass_on(t, folder);
 }

@@ -1,5 +1,6 @@
 /* pleiad constellation recover --backup, and pleiad constellation confirm. */
 #include "pleiad/restore.h"
+#include "tools/approval/losses.h"
 #include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
 #include "platform/platform.h"
@@ -134,9 +135,13 @@ static int propose(struct confirmation *c)
         tool_note(c->t, "WARNING: KV secrets that only survivors have may look unused from when "
                         "this request is applied until they are copied; stop their writers until "
                         "an administrator has run `pleiad repair --all`");
-    if (e == PL_OK || some)
-        e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault,
-                                                         .restores = c->vaults, .losses = losses));
+    if (e != PL_OK && !some)
+        return tool_use_fail(c->t, c->team.h.dir, e);
+    const int code = losses ? tool_review_for_cosigners(c->t, &c->team, losses) : -1;
+    if (code >= 0)
+        return code;
+    e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.restored = c->vault, .restores = c->vaults,
+                                                     .losses = losses));
     return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
 }
 

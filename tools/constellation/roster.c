@@ -8,6 +8,7 @@
  * is left to the next change of the vaults. */
 #include "pleiad/restore.h"
 #include "policy/config.h"
+#include "tools/approval/losses.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
 
@@ -193,13 +194,15 @@ static void tell_next_steps(const struct constellation *c)
     if (tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
         tool_note(c->t, "if an application still has an anchor from before the adoption, run "
                         "`pleiad constellation resume` now in the folder that has owner.pem");
-    if (roster_awaits_restore(c))
+    if (roster_awaits_restore(c)) {
+        tool_pass_on_freezes(c->t, &c->team);
         tool_note(c->t, "agents and creators now wait for a restore. The custodians run `pleiad "
                         "constellation recover --backup`, and you then run `pleiad constellation "
                         "confirm`, with --no-restore if there is no backup");
-    else if (tool_roster_field(&c->team, "lost").n)
+    } else if (tool_roster_field(&c->team, "lost").n) {
         tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
                         "of the keys that survived");
+    }
 }
 
 int roster_apply(struct constellation *c)

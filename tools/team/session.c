@@ -1,6 +1,7 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
 #include "pleiad/restore.h"
+#include "tools/approval/losses.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"
@@ -336,9 +337,10 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
     const pl_err e = tool_team_show_and_sign(&request, t, team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
-    if (request && pl_team_missing(request, NULL))
-        return tool_nth_if_taken(t, "to", 0)
-                   ? tool_team_ask(t, team, request)
-                   : leave_request(t, team, request, "any member runs `pleiad team apply");
-    return tool_team_apply(t, team, request);
+    if (!request || !pl_team_missing(request, NULL))
+        return tool_team_apply(t, team, request);
+    tool_warn_of_freezes(t, request);
+    return tool_nth_if_taken(t, "to", 0)
+               ? tool_team_ask(t, team, request)
+               : leave_request(t, team, request, "any member runs `pleiad team apply");
 }
