@@ -96,7 +96,7 @@ struct constellation {
     struct order order;
     struct record r;
     bool derived;          /* a sole owner's development folder, which stores no record */
-    struct pl_wr list;     /* its vault list in canonical form; empty before the first */
+    struct pl_wr list;     /* a sole owner's vault list in canonical form, or empty */
     bool same_config;      /* the pending change needs no new configuration */
     bool pending;          /* r is a planned or unfinished change */
     struct tool_team team; /* team.team is NULL for a sole owner */
@@ -165,6 +165,8 @@ bool configs_find(struct pl_wr *out, const struct constellation *c, const char *
 PL_CHECKED pl_err derive_record(struct constellation *c);
 /* Sets c->r and c->list from the files of a sole owner's development folder. */
 PL_CHECKED pl_err derive_owners_record(struct constellation *c, char failed[static PATH_MAX]);
+/* For a stored record: sets c->list, and raises c->r.min_tcb to what that requires. */
+PL_CHECKED pl_err derive_owners_terms(struct constellation *c, char failed[static PATH_MAX]);
 /* The vaults in a sole owner's file `vaults`, and then the others in their signed list. */
 PL_CHECKED pl_err derive_owners_vaults(struct tool_vault out[static TOOL_VAULTS_MAX], size_t *out_n,
                                        const struct tool_home *h);

@@ -200,6 +200,18 @@ pl_err derive_owners_vaults(struct tool_vault out[static TOOL_VAULTS_MAX], size_
     return PL_OK;
 }
 
+pl_err derive_owners_terms(struct constellation *c, char failed[static PATH_MAX])
+{
+    struct pl_span profile;
+    struct pl_json j;
+    tool_path(failed, &c->h, "vault-list.json");
+    PL_TRY(read_list(&c->list, &c->h));
+    pl_json_init(&j, derive_profiles(c));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        PL_TRY(min_tcb_read(&c->r, pl_json_member(profile, "min_tcb")));
+    return PL_OK;
+}
+
 pl_err derive_owners_record(struct constellation *c, char failed[static PATH_MAX])
 {
     struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};

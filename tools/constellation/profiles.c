@@ -1,7 +1,7 @@
 /* Vault profiles, drafted from the evidence of the members. */
 #include "attest/attest.h"
 #include "platform/platform.h"
-#include "tools/constellation/constellation.h"
+#include "tools/constellation/terms.h"
 
 #include <errno.h>
 #include <string.h>
@@ -130,15 +130,23 @@ static pl_err find_first(const struct member **out, const struct record *r, cons
     return PL_OK;
 }
 
-static pl_err write_one(const struct record *r, const struct member *first, const char *path,
+static pl_err write_file(const struct constellation *c, const char *path, const struct pl_wr *draft)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+    PL_TRY(pl_wr_end(draft));
+    PL_TRY(terms_keep(&text, c, pl_wr_span(draft)));
+    pl_wr_u8(&text, '\n');
+    PL_TRY(pl_wr_end(&text));
+    return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
+}
+
+static pl_err write_one(const struct constellation *c, const struct member *first, const char *path,
                         bool transition)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
     struct pl_jw j = pl_jw(&text);
-    put_profile(&j, r, first, NULL, transition);
-    pl_wr_u8(&text, '\n');
-    PL_TRY(pl_wr_end(&text));
-    return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
+    put_profile(&j, &c->r, first, NULL, transition);
+    return write_file(c, path, &text);
 }
 
 /* The profile also pins the development authority, so that an application gains nothing from being
@@ -174,23 +182,21 @@ static pl_err write_measured(const struct constellation *c, const struct measure
     pl_jw_text(&j, c->r.development_root);
     pl_jw_close(&j, ']');
     pl_jw_close(&j, '}');
-    pl_wr_u8(&text, '\n');
-    PL_TRY(pl_wr_end(&text));
     tool_path(path, &c->h, "%s", build->file);
-    return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
+    return write_file(c, path, &text);
 }
 
-static pl_err write_drafted(const struct record *r, const struct tool_home *h, bool transition)
+static pl_err write_drafted(const struct constellation *c, bool transition)
 {
     bool has_main = false;
     for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
         const struct member *first;
         char own[PATH_MAX], main[PATH_MAX];
-        PL_TRY(find_first(&first, r, kind));
-        tool_path(own, h, "vaults-%s.profile", kind->tee);
-        tool_path(main, h, "vaults.profile");
+        PL_TRY(find_first(&first, &c->r, kind));
+        tool_path(own, &c->h, "vaults-%s.profile", kind->tee);
+        tool_path(main, &c->h, "vaults.profile");
         if (first)
-            PL_TRY(write_one(r, first, has_main ? own : main, transition));
+            PL_TRY(write_one(c, first, has_main ? own : main, transition));
         if ((!first || !has_main) && unlink(own) != 0 && errno != ENOENT)
             return pl_file_err(errno);
         has_main |= first != NULL;
@@ -202,7 +208,7 @@ pl_err profiles_write(const struct constellation *c, bool transition)
 {
     for (size_t i = 0; i < c->order.builds; i++)
         PL_TRY(write_measured(c, &c->order.build[i], transition));
-    return c->order.builds ? PL_OK : write_drafted(&c->r, &c->h, transition);
+    return c->order.builds ? PL_OK : write_drafted(c, transition);
 }
 
 /* ---- A roster's profiles --------------------------------------------------------------------- */

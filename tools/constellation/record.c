@@ -132,7 +132,7 @@ static int open_for_owner(struct constellation *c)
     if (e != PL_OK)
         return tool_app_fail(c->t, NULL, c->h.dir, e);
     pl_app_redial(c->app, !c->order.unattended);
-    e = is_stored ? PL_OK : derive_owners_record(c, path);
+    e = is_stored ? derive_owners_terms(c, path) : derive_owners_record(c, path);
     return e == PL_OK ? -1 : tool_fail(c->t, path, e);
 }
 

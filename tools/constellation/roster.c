@@ -11,6 +11,7 @@
 #include "tools/approval/losses.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
+#include "tools/constellation/terms.h"
 
 #include <string.h>
 
@@ -67,6 +68,7 @@ int roster_check(const struct constellation *c)
 static pl_err draft(struct constellation *c)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
+    struct profiles drafts PL_CLEANUP(profiles_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
     struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost,
                                                   .new_basis = c->new_authorities);
@@ -75,7 +77,8 @@ static pl_err draft(struct constellation *c)
     const bool transition = configures && !c->quorum_lost;
     /* A change that names no profiles takes those in the folder. */
     PL_TRY(c->order.builds ? profiles_write(c, transition)
-                           : profiles_draft(&l.profiles, &c->r, transition));
+                           : profiles_draft(&drafts, &c->r, transition));
+    PL_TRY(terms_keep_each(&l.profiles, c, &drafts));
     PL_TRY(list_vaults(&l, &c->r));
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         PL_TRY(*m->successor ? add_succession(&l, m->id, m->successor) : PL_OK);

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`pleiad team init --adopt`: a team takes over a sole owner's hosts and keys."""
+import glob
 import json
 import os
 import shutil
@@ -49,6 +50,24 @@ def old_application():
     return signs("shared.key", "--dir", "app", "--anchor", "old-anchor.json", "--identity", "ci.pem")
 
 
+def terms(hosts):
+    return {"min_svn": 1, "tcb": ["UpToDate"], "collateral_max_age": "90d",
+            "platforms": [c.json("vault", "verify", host.address)["platform"] for host in hosts]}
+
+
+def has_terms(name, profiles, wanted):
+    ok(name, [{term: profile.get(term) for term in wanted} for profile in profiles] == [wanted], profiles)
+
+
+def narrow_profile(four):
+    c.write("home/vaults.profile", json.dumps({**json.loads(c.read("home/vaults.profile")), **terms(four)}).encode())
+    c.must("vault-list", "sign")
+    c.write("limits.json", b'{"limits": {"log_days": 60}}')
+    c.must("constellation", "set", "--with", "limits.json")
+    has_terms("a sole owner's change keeps the profile's terms",
+              c.json("vault-list", "show")["statement"]["vault_profiles"], terms(four))
+
+
 def set_up():
     operator = c.json("constellation", "init", "--replicas", "2")["operator"]
     done = c.run(*ADOPT)
@@ -56,6 +75,7 @@ def set_up():
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
     four = [Host(operator) for _ in range(4)]
     c.must("constellation", "add", *[h.address for h in four], "--yes")
+    narrow_profile(four)
     make_keys()
     os.mkdir(c.path("app"), 0o700)
     os.symlink(c.path("home", "authority"), c.path("app", "authority"))
@@ -113,9 +133,12 @@ def maintain(members):
     c.must("join", "invitation.json", "--dir", "other", "--identity", "home/identity.pem")
     holder = json.loads(c.read("home/keys/plain.key"))["vaults"][0]["vault_id"]
     lost, new = next(h for h in members if h.id == holder), Host(operator)
+    wanted = terms(members + [new])
     lost.stop()
     members = [h for h in members if h is not lost] + [new]
     changes("the team replaces a vault", members, "add", new.address, "--replace", lost.address)
+    roster = json.loads(c.read(glob.glob(c.path("home", "rosters.*.json"))[0]))["rosters"][-1]["roster"]
+    has_terms("which keeps them too, and accepts the new machine", roster["vault_profiles"], wanted)
     ok("the old anchor follows", old_application())
     ok("and the new vault has the owner's list",
        any(n.startswith("vault-list.") for n in os.listdir(new.dir + "/vault")))

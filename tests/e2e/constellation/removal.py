@@ -107,6 +107,17 @@ def sole_owner(*options):
     pleiad('dev', 'up')
     ok('dev stops its host', list(hosts()) == [1, 3, 4, 5] and not os.path.exists(HOME + '/run/machine-2.pid'))
     says('and the key is available', run(PLEIAD, 'drill', '--key', 'only'), 0)
+    if options:
+        keeps_terms()
+
+
+def keeps_terms():
+    terms = {'tcb': ['UpToDate'], 'collateral_max_age': '90d'}
+    write(HOME + '/vaults.profile', json.dumps({**json.loads(read(HOME + '/vaults.profile')), **terms}))
+    pleiad('vault-list', 'sign')
+    pleiad('dev', 'up', '--replace', '3')
+    profiles = json.loads(pleiad('vault-list', 'show', '--json'))['statement']['vault_profiles']
+    ok("a replacement keeps the profile's terms", all(terms.items() <= p.items() for p in profiles), profiles)
 
 
 CASES = {'guards': guards, 'late': late, 'owner': sole_owner, 'owner_witnessed': lambda: sole_owner('--witnesses')}

@@ -1,0 +1,234 @@
+#include "tools/constellation/terms.h"
+#include "attest/attest.h"
+
+#include <string.h>
+
+enum { PROFILE_BYTES = 16 * 1024 };
+
+struct merge {
+    const struct constellation *c;
+    struct pl_span draft, old;
+    struct pl_span related[PROFILES_MAX]; /* the profiles in force that may give it terms */
+    size_t n;
+    bool divides;  /* the builds that only other profiles list are left out */
+    bool is_empty; /* and none remains */
+};
+
+static struct pl_span measured(struct pl_span profile, const char *claim)
+{
+    return pl_json_member(pl_json_member(profile, "measurements"), claim);
+}
+
+static bool lists(struct pl_span array, struct pl_span quoted)
+{
+    return array.n && quoted.n && memmem(array.p, array.n, quoted.p, quoted.n);
+}
+
+static const struct kind *kind_of(struct pl_span profile)
+{
+    return kind_in(pl_json_member(profile, "measurements"));
+}
+
+/* ---- Which profiles have terms for a draft --------------------------------------------------- */
+
+static bool shares_build(struct pl_span old, struct pl_span draft)
+{
+    const char *claim = kind_of(draft)->claim[0];
+    struct pl_span value;
+    struct pl_json j;
+    pl_json_init(&j, measured(draft, claim));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
+        if (lists(measured(old, claim), value))
+            return true;
+    return false;
+}
+
+static void find_related(struct merge *m, bool same_tee)
+{
+    const struct pl_span tee = pl_json_member(m->draft, "tee");
+    struct pl_span old;
+    struct pl_json j;
+    pl_json_init(&j, derive_profiles(m->c));
+    for (pl_json_array(&j); m->n < PROFILES_MAX && pl_json_item(&j) && pl_json_raw(&j, &old);)
+        if (kind_of(old) == kind_of(m->draft) &&
+            (same_tee ? pl_span_eq(pl_json_member(old, "tee"), tee) : shares_build(old, m->draft)))
+            m->related[m->n++] = old;
+}
+
+/* A new TPM enrolment authority is a TEE of its own, for the same builds. */
+static struct merge begin(const struct constellation *c, struct pl_span draft)
+{
+    struct merge m = {.c = c, .draft = draft};
+    if (kind_of(draft))
+        find_related(&m, true);
+    if (kind_of(draft) && m.n == 0)
+        find_related(&m, false);
+    return m;
+}
+
+/* ---- Merging --------------------------------------------------------------------------------- */
+
+static bool belongs_elsewhere(const struct merge *m, const char *claim, struct pl_span value)
+{
+    const struct pl_span own = measured(m->old, claim);
+    if (!m->divides || !own.n || lists(own, value))
+        return false;
+    for (size_t i = 0; i < m->n; i++)
+        if (lists(measured(m->related[i], claim), value))
+            return true;
+    return false;
+}
+
+static void put_builds(struct pl_jw *w, struct merge *m, const char *claim, struct pl_span values)
+{
+    struct pl_span value;
+    struct pl_json j;
+    size_t n = 0;
+    pl_jw_open(w, '[');
+    pl_json_init(&j, values);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);) {
+        if (belongs_elsewhere(m, claim, value))
+            continue;
+        pl_jw_raw(w, value);
+        n++;
+    }
+    pl_jw_close(w, ']');
+    m->is_empty |= n == 0;
+}
+
+typedef void put_member(struct pl_jw *w, struct merge *m, const char *name, struct pl_span drafted);
+
+/* Calls `put` for the members of `draft`, and then for those that only `old` has. */
+static void put_object(struct pl_jw *w, struct merge *m, struct pl_span draft, struct pl_span old,
+                       put_member *put)
+{
+    char name[PL_JSON_KEY_BYTES + 1];
+    const struct pl_span objects[] = {draft, old};
+    pl_jw_open(w, '{');
+    for (size_t i = 0; i < 2; i++) {
+        struct pl_span key, value;
+        struct pl_json j;
+        pl_json_init(&j, objects[i]);
+        for (pl_json_object(&j); pl_json_key(&j, &key);) {
+            snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+            if (pl_json_raw(&j, &value) && (i == 0 || !pl_json_member(draft, name).n))
+                put(w, m, name, pl_json_member(draft, name));
+        }
+    }
+    pl_jw_close(w, '}');
+}
+
+static void put_measurement(struct pl_jw *w, struct merge *m, const char *claim,
+                            struct pl_span drafted)
+{
+    pl_jw_key(w, claim);
+    if (drafted.n)
+        put_builds(w, m, claim, drafted);
+    else
+        pl_jw_raw(w, measured(m->old, claim));
+}
+
+/* Whoever adds a vault asks for its machine to be accepted. */
+static void put_platforms(struct pl_jw *w, const struct merge *m, struct pl_span old)
+{
+    const struct record *r = &m->c->r;
+    struct pl_span value;
+    struct pl_json j;
+    pl_jw_open(w, '[');
+    pl_json_init(&j, old);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &value);)
+        pl_jw_raw(w, value);
+    for (const struct member *v = r->member; v < r->member + r->members; v++) {
+        const struct pl_span evidence = pl_span_str(v->evidence);
+        value = pl_json_member(evidence, "platform");
+        if (v->joins && !v->leaves && kind_in(evidence) == kind_of(m->draft) &&
+            !lists(pl_wr_span(w->w), value))
+            pl_jw_raw(w, value);
+    }
+    pl_jw_close(w, ']');
+}
+
+/* The record has only the statuses beyond the default ones, of all profiles together. */
+static bool has_chosen_tcb(const struct constellation *c)
+{
+    unsigned listed = 0;
+    struct pl_span profile, status;
+    struct pl_json j, each;
+    pl_json_init(&j, derive_profiles(c));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);) {
+        pl_json_init(&each, pl_json_member(profile, "tcb"));
+        for (pl_json_array(&each); pl_json_item(&each) && pl_json_plain(&each, &status);)
+            listed |= PL_TCB_BIT(pl_tcb_parse(status)) & ~PL_TCB_FLOOR;
+    }
+    return tool_nth_if_taken(c->t, "tcb", 0) || listed != c->r.tcb;
+}
+
+/* Whether the member comes from the vaults' evidence or from the record. */
+static bool is_drafted(const struct merge *m, const char *name, struct pl_span drafted)
+{
+    static const char *const own[] = {"tee", "roots", "memory", "config_root"};
+    if (strcmp(name, "tcb") == 0)
+        return has_chosen_tcb(m->c);
+    if (strcmp(name, "min_tcb") == 0)
+        return strcmp(kind_of(m->draft)->tee, "snp") == 0;
+    for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++)
+        if (strcmp(name, own[i]) == 0)
+            return drafted.n > 0;
+    return drafted.n && strcmp(name, "platforms") != 0 && !shares_build(m->old, m->draft);
+}
+
+static void put_term(struct pl_jw *w, struct merge *m, const char *name, struct pl_span drafted)
+{
+    const struct pl_span old = pl_json_member(m->old, name);
+    const struct pl_span value = !old.n || is_drafted(m, name, drafted) ? drafted : old;
+    if (value.n == 0)
+        return;
+    pl_jw_key(w, name);
+    if (strcmp(name, "measurements") == 0)
+        put_object(w, m, drafted, old, put_measurement);
+    else if (strcmp(name, "platforms") == 0 && value.p[0] == '[')
+        put_platforms(w, m, value);
+    else
+        pl_jw_raw(w, value);
+}
+
+static pl_err put_merged(struct pl_wr *out, struct merge *m, struct pl_span old)
+{
+    struct pl_jw w = pl_jw(out);
+    m->old = old;
+    m->is_empty = false;
+    put_object(&w, m, m->draft, old, put_term);
+    return pl_wr_end(out);
+}
+
+pl_err terms_keep(struct pl_wr *out, const struct constellation *c, struct pl_span draft)
+{
+    struct merge m = begin(c, draft);
+    for (size_t i = 0; i < m.n; i++)
+        if (shares_build(m.related[i], draft))
+            return put_merged(out, &m, m.related[i]);
+    return put_merged(out, &m, m.n ? m.related[0] : PL_LIT("{}"));
+}
+
+static pl_err divide(struct profiles *out, const struct constellation *c, struct pl_span draft)
+{
+    struct merge m = begin(c, draft);
+    m.divides = true;
+    for (size_t i = 0; i < m.n; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+        PL_TRY(put_merged(&text, &m, m.related[i]));
+        bool skip = m.is_empty;
+        for (size_t k = 0; k < out->n; k++)
+            skip |= pl_span_is(pl_wr_span(&text), out->text[k]);
+        PL_TRY(skip ? PL_OK : profiles_add(out, pl_wr_span(&text)));
+    }
+    return m.n ? PL_OK : profiles_add(out, draft);
+}
+
+pl_err terms_keep_each(struct profiles *out, const struct constellation *c,
+                       const struct profiles *drafts)
+{
+    for (size_t i = 0; i < drafts->n; i++)
+        PL_TRY(divide(out, c, pl_span_str(drafts->text[i])));
+    return PL_OK;
+}

@@ -1,0 +1,18 @@
+/* The terms of a vault profile: what it requires beyond a build and a configuration, such as
+ * `platforms`, `min_svn` or further measurements. Each change drafts the profiles again, and these
+ * functions give a draft the terms of the profiles in force. */
+#ifndef PL_TOOLS_CONSTELLATION_TERMS_H
+#define PL_TOOLS_CONSTELLATION_TERMS_H
+
+#include "tools/constellation/constellation.h"
+
+/* Appends one profile, with the terms of the first one in force that has one of its builds, or else
+ * its TEE. */
+PL_CHECKED pl_err terms_keep(struct pl_wr *out, const struct constellation *c,
+                             struct pl_span draft);
+/* Divides each draft among the profiles in force, so that every build keeps its own terms. A new
+ * build joins each profile of its TEE. */
+PL_CHECKED pl_err terms_keep_each(struct profiles *out, const struct constellation *c,
+                                  const struct profiles *drafts);
+
+#endif
