@@ -7,6 +7,8 @@ from disaster import (BEN, ann, approved, backup, create, deploy, desks, end, fo
 def test():
     dee, eli, fay = deploy()
     format_disk()
+    pleiad('key', 'track', 'disk.img')
+    pleiad('key', 'track', 'disk.img', '--remove', '--out', 'untracked')
     for name in 'same', 'frozen', 'deleted', 'narrowed':
         create(name, 'ed25519', '--replicas', '4', '--descriptor', name + '.key')
     for name in 'one', 'twin':
