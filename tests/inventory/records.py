@@ -36,6 +36,8 @@ def tracked(team):
            and team.does('ann', 'key', 'recover', '--descriptor', 'db.key') == 'secret', said(done))
     approval = team.approval('ann', 'approval', 'request', '--op', 'delete', '--descriptor', 'db.key')
     team.does('ann', 'key', 'delete', '--descriptor', 'db.key', *approval)
+    ok('the deletion ends its tracking', 'stop tracking' not in team.does('ann', 'repair', '--all'))
+    team.does('ann', 'key', 'track', 'db.key')
     ok('once its copies are deleted, a repair stops tracking it', 'stop tracking' in team.does('ann', 'repair', '--all')
        and 'stop tracking' not in team.does('ann', 'repair', '--all') and items(team) == {})
 
