@@ -8,7 +8,7 @@
 #include "policy/statement.h"
 #include "platform/input/input.h"
 #include "tools/agent/command.h"
-#include "tools/approval/losses.h"
+#include "tools/team/restore.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"

@@ -3,7 +3,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'atte
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'luks.c', 'main.c', 'output.c',
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'attest/roots.c', 'seats.c', 'share.c', 'share/text.c',
   'sim.c', 'tee/tee.c', 'tee/tpm.c', 'tee/tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
-tool_sources += files('approval/folder.c', 'approval/losses.c', 'approval/names.c', 'approval/show.c', 'approval/summary.c', 'cli/keys.c', 'cli/pins.c', 'cli/retired.c')
+tool_sources += files('approval/folder.c', 'approval/names.c', 'approval/show.c', 'approval/summary.c', 'cli/keys.c', 'cli/pins.c', 'cli/retired.c')
 tool_sources += files('cli/tracked.c', 'team/templates.c')
 tool_sources += files('audit/acts.c', 'audit/copies.c', 'audit/merged.c', 'audit/positions.c', 'audit/sources.c', 'audit/verify_key.c')
 tool_sources += files('cli/failures.c', 'key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',

@@ -22,11 +22,6 @@ void pl_wanted_free(struct pl_wanted *w)
     *w = (struct pl_wanted){0};
 }
 
-const uint8_t *pl_wanted_id(const struct pl_descriptor *d)
-{
-    return d->type == PL_KEY_RAW_SHARE ? d->m.split_id : d->m.vaults.v->handle;
-}
-
 /* What the owner signs. */
 struct message {
     uint8_t domain[sizeof(DOMAIN)], sha256[32];
@@ -234,8 +229,9 @@ pl_err pl_wanted_write(struct pl_wanted *w)
     return pl_store_remove(w->descriptor, PL_STORE_CHANGE);
 }
 
-enum { SERIAL_BITS = 53, COUNTER_BITS = 13, NUMBER_BITS = 10, NUMBER_MASK = 0x3ff };
-_Static_assert(COUNTER_BITS + PL_DERIVED_EPOCHS * 2 * NUMBER_BITS == SERIAL_BITS, "they must fit");
+enum { SERIAL_BITS = 53, NUMBER_BITS = 10, NUMBER_MASK = 0x3ff };
+_Static_assert(PL_WANTED_COUNTER_BITS + PL_DERIVED_EPOCHS * 2 * NUMBER_BITS == SERIAL_BITS,
+               "they must fit");
 
 static unsigned shift_of(unsigned range) { return SERIAL_BITS - (range + 1) * 2 * NUMBER_BITS; }
 
@@ -254,14 +250,9 @@ struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m)
 /* The counter wraps early, so that a released program can count on without a carry. */
 void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived)
 {
-    m->serial %= 1U << (COUNTER_BITS - 1);
+    m->serial %= 1U << (PL_WANTED_COUNTER_BITS - 1);
     for (unsigned i = 0; i < PL_DERIVED_EPOCHS && derived.range[i].last; i++) {
         const struct pl_derived_range r = derived.range[i];
         m->serial |= ((uint64_t)(r.last - 1) << NUMBER_BITS | (r.epoch - 1)) << shift_of(i);
     }
-}
-
-bool pl_wanted_is_later(const struct pl_api_wanted *m, const struct pl_api_wanted *than)
-{
-    return m->serial % (1U << COUNTER_BITS) > than->serial % (1U << COUNTER_BITS);
 }

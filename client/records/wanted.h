@@ -11,6 +11,8 @@
 
 struct pl_sync;
 
+enum { PL_WANTED_COUNTER_BITS = 13 }; /* the low bits of the serial, which count the changes */
+
 struct pl_wanted {
     /* Set by pl_wanted_read(). */
     struct pl_crypto *crypto;
@@ -33,7 +35,10 @@ struct pl_wanted {
 };
 
 /* What ties a record to its key, since a name may be used again. */
-const uint8_t *pl_wanted_id(const struct pl_descriptor *d);
+static inline const uint8_t *pl_wanted_id(const struct pl_descriptor *d)
+{
+    return d->type == PL_KEY_RAW_SHARE ? d->m.split_id : d->m.vaults.v->handle;
+}
 /* Reads the record of the key whose id is the first 16 bytes of `ids`; the others are those of its
  * earlier splits. A record of any other key counts as none. Only constant members of `app` are
  * used. `c` and `descriptor` must outlive *out; free it in any case. JOURNAL_FORM, FILE_*. */
@@ -65,6 +70,11 @@ bool pl_change_replaces(const struct pl_api_change_journal *m,
 struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m);
 void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived);
 /* Whether `m` has counted more changes. The count starts again if the file is removed. */
-bool pl_wanted_is_later(const struct pl_api_wanted *m, const struct pl_api_wanted *than);
+static inline bool pl_wanted_is_later(const struct pl_api_wanted *m,
+                                      const struct pl_api_wanted *than)
+{
+    const unsigned counts = 1U << PL_WANTED_COUNTER_BITS;
+    return m->serial % counts > than->serial % counts;
+}
 
 #endif

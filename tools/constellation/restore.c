@@ -1,6 +1,6 @@
 /* pleiad constellation recover --backup, and pleiad constellation confirm. */
 #include "pleiad/restore.h"
-#include "tools/approval/losses.h"
+#include "tools/team/restore.h"
 #include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
 #include "platform/platform.h"

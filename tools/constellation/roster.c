@@ -8,7 +8,7 @@
  * is left to the next change of the vaults. */
 #include "pleiad/restore.h"
 #include "policy/config.h"
-#include "tools/approval/losses.h"
+#include "tools/team/restore.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
 #include "tools/constellation/terms.h"

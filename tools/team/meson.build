@@ -1,2 +1,2 @@
-tool_sources += files('adopt.c', 'adopt_policy.c', 'commands.c', 'init.c', 'records.c', 'session.c', 'show.c',
+tool_sources += files('adopt.c', 'adopt_policy.c', 'commands.c', 'init.c', 'records.c', 'restore.c', 'session.c', 'show.c',
   'agents.c', 'logins.c', 'upgrade.c')

@@ -1,7 +1,7 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
 #include "pleiad/restore.h"
-#include "tools/approval/losses.h"
+#include "tools/team/restore.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"

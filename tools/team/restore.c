@@ -1,4 +1,4 @@
-#include "tools/approval/losses.h"
+#include "tools/team/restore.h"
 #include "policy/roster.h"
 #include "tools/home.h"
 #include "tools/job.h"

@@ -1,7 +1,7 @@
 /* What the signers of a restore know beyond its requests. Functions that return int give -1 to go
  * on, or else the exit code of an error that they have reported. */
-#ifndef PL_TOOLS_APPROVAL_LOSSES_H
-#define PL_TOOLS_APPROVAL_LOSSES_H
+#ifndef PL_TOOLS_TEAM_RESTORE_H
+#define PL_TOOLS_TEAM_RESTORE_H
 
 #include "pleiad/restore.h"
 #include "tools/team/team.h"
