@@ -4,11 +4,12 @@ foreach name, suites : {'restore': [], 'survivor': ['long'], 'guards': ['long'],
   test('backup_' + name, find_program(name + '.py'), env: custody_env + reference_env,
     suite: ['e2e', 'plain'] + suites, depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice']
+foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
+    'frozen']
   test('backup_losses_' + story, find_program('losses.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved']
+foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', 'deleted']
   test('backup_aftermath_' + story, find_program('aftermath.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach

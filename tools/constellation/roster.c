@@ -8,8 +8,10 @@
  * is left to the next change of the vaults. */
 #include "pleiad/restore.h"
 #include "policy/config.h"
+#include "tools/team/restore.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
+#include "tools/constellation/terms.h"
 
 #include <string.h>
 
@@ -66,6 +68,7 @@ int roster_check(const struct constellation *c)
 static pl_err draft(struct constellation *c)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
+    struct profiles drafts PL_CLEANUP(profiles_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
     struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost,
                                                   .new_basis = c->new_authorities);
@@ -74,7 +77,8 @@ static pl_err draft(struct constellation *c)
     const bool transition = configures && !c->quorum_lost;
     /* A change that names no profiles takes those in the folder. */
     PL_TRY(c->order.builds ? profiles_write(c, transition)
-                           : profiles_draft(&l.profiles, &c->r, transition));
+                           : profiles_draft(&drafts, &c->r, transition));
+    PL_TRY(terms_keep_each(&l.profiles, c, &drafts));
     PL_TRY(list_vaults(&l, &c->r));
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         PL_TRY(*m->successor ? add_succession(&l, m->id, m->successor) : PL_OK);
@@ -193,13 +197,15 @@ static void tell_next_steps(const struct constellation *c)
     if (tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
         tool_note(c->t, "if an application still has an anchor from before the adoption, run "
                         "`pleiad constellation resume` now in the folder that has owner.pem");
-    if (roster_awaits_restore(c))
+    if (roster_awaits_restore(c)) {
+        tool_pass_on_freezes(c->t, &c->team);
         tool_note(c->t, "agents and creators now wait for a restore. The custodians run `pleiad "
                         "constellation recover --backup`, and you then run `pleiad constellation "
                         "confirm`, with --no-restore if there is no backup");
-    else if (tool_roster_field(&c->team, "lost").n)
+    } else if (tool_roster_field(&c->team, "lost").n) {
         tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
                         "of the keys that survived");
+    }
 }
 
 int roster_apply(struct constellation *c)
