@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """A sole owner's and a team's folder that a release made keep working, with every kind of item in them. TAP.
 
-    deployments.py COMMIT owner|team            opens COMMIT/owner.tar.gz or COMMIT/team.tar.gz
-    deployments.py COMMIT owner|team --write    wrote it, with the programs of that commit; never write it again
+    deployments.py COMMIT KIND            opens COMMIT/KIND.tar.gz; KIND is owner, team or reference
+    deployments.py COMMIT KIND --write    wrote it, with the programs of that commit; never write it again
 
-Both have four vaults, the keys of KEYS, the split secret `db`, and disk.img, which an attested application formatted.
+All have four vaults, the keys of KEYS, the split secret `db`, and disk.img, which an attested application formatted.
 The team's vaults witness each other. Ann and Ben administer it with a quorum of two, and its agent has stored a KV
-secret and created a Transit key.
+secret and created a Transit key. The reference deployment is such a team from `pleiad dev up --team`. It also has
+custodians and a backup, and its application has recorded the disk.
 """
 import glob
 import json
@@ -24,11 +25,15 @@ from write_fixture import HEADER_BYTES, POLICY  # noqa: E402
 
 COMMIT, KIND = sys.argv[1:3]
 ARCHIVE = os.path.join(HERE, COMMIT, KIND + ".tar.gz")
-IS_TEAM = KIND == "team"
+IS_TEAM, IS_REFERENCE = KIND != "owner", KIND == "reference"
 KEYS = {"signer": ("ed25519", "--replicas", "3"), "joint-signer": ("ed25519", "--threshold", "2"),
         "cipher": ("aes256_gcm", "--replicas", "3"), "joint-cipher": ("aes256_gcm", "--threshold", "2")}
 SIGNERS, CIPHERS = ("signer", "joint-signer"), ("cipher", "joint-cipher")
-AGENT = "--dir", "agent", "--policy", "transit.json", "--kv", "secret", "--kv-policy", "kv.json"
+AGENT_HOME, POLICIES, BEN = ("home/agent1", "home/policies/", "home/ben") if IS_REFERENCE else ("agent", "", "ben")
+AGENT = ("--dir", AGENT_HOME, "--policy", POLICIES + "transit.json", "--kv", "secret",
+         "--kv-policy", POLICIES + "kv.json")
+QUORUM = ["--sign-with", BEN + "/identity.pem"] * IS_TEAM
+NO_MAINTAINER = ["--team", "--no-maintainer"] * IS_REFERENCE
 MESSAGE, PLAINTEXT, PASSWORD = b"a message", "aGVsbG8=", {"password": "correct horse"}
 
 
@@ -51,7 +56,7 @@ def format_disk(c):
     c.write("billing.profile", json.dumps(POLICY["profiles"]["billing-v1"]).encode())
     c.must("policy", "new", "disk", "--app", "billing.profile", "--out", "disk.json")
     if IS_TEAM:
-        c.must("team", "add", "--policy", "disk.json", "disk")
+        c.must("team", "add", "--policy", "disk.json", "disk", *QUORUM * IS_REFERENCE)
     else:
         c.must("grant", "issue", "--policy", "disk.json", "--out", "grant.json")
     c.must(*c.app("luks", "format", "--grant", "disk.json" if IS_TEAM else "grant.json", "--anchor", "anchor.json",
@@ -65,16 +70,16 @@ def pack_logs(c):
     """A restart closes each vault's log segment, which the vault then packs into a fraction of its size."""
     segments = glob.glob(c.path("home/vault-*/log." + "?" * 16))
     c.must("dev", "down")
-    c.must("dev", "up")
+    c.must("dev", "up", *NO_MAINTAINER)
     assert until(lambda: not any(map(os.path.exists, segments)))
 
 
 def write(c):
     manifest = {}
-    if IS_TEAM:
+    if KIND == "team":
         found_team(c)
     else:
-        c.must("dev", "up")
+        c.must("dev", "up", *NO_MAINTAINER)
     for name, options in KEYS.items():
         c.must("key", "create", "--name", name, "--type", *options)
     for name in SIGNERS:
@@ -88,6 +93,10 @@ def write(c):
         with c.agent(*AGENT) as call:
             assert call("PUT", "secret/data/app/db", data=PASSWORD)
             manifest["ciphertext"] = call("PUT", "transit/encrypt/orders", plaintext=PLAINTEXT)["ciphertext"]
+    if IS_REFERENCE:
+        c.must("repair", "--all")
+        c.must("constellation", "backup", "backups")
+    elif IS_TEAM:
         c.must("team", "add", "--role", "admin", "--quorum", "2", "ben=ben/identity.pem.pub", "--out", "request.json")
         c.must("approval", "sign", "request.json", "--dir", "ben", "--yes", "--out", "signed.json")
         c.must("team", "apply", "signed.json")
@@ -137,12 +146,24 @@ def check_status():
     ok("until the disk is tracked", (status["disks"]["ok"], status["unaccounted"]) == (1, 0), status)
 
 
+def check_reference():
+    status = f.json("status")
+    ok("status finds every item healthy and accounted for",
+       (status["keys"]["ok"], status["secrets"]["ok"], status["disks"]["ok"], status["unaccounted"])
+       == (len(KEYS) + 2, 2, 1, 0), status)
+    done = f.run("constellation", "backup", "--verify", "backups")
+    ok("the backup verifies", done.returncode == 0, done)
+
+
 def test():
-    f.must("dev", "up", *["--sign-with", "ben/identity.pem"] * IS_TEAM)  # the quorum accepts this build
+    f.must("dev", "up", *NO_MAINTAINER, *QUORUM)  # the quorum accepts this build
     f.new_anchor()
     done = f.run("repair", "--all", "--json")
     ok("a repair finds nothing to do", done.returncode == 0 and not done.stdout, done)
-    check_status()
+    if IS_REFERENCE:
+        check_reference()
+    else:
+        check_status()
     check_keys()
     if IS_TEAM:
         check_agent()
