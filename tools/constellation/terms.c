@@ -128,6 +128,17 @@ static void put_measurement(struct pl_jw *w, struct merge *m, const char *claim,
         pl_jw_raw(w, measured(m->old, claim));
 }
 
+/* A profile that is not divided takes the place of all related ones, so it needs their vaults. */
+static bool inherits_platform(const struct merge *m, struct pl_span value)
+{
+    for (size_t i = 0; !m->divides && i < m->n; i++) {
+        const struct pl_span listed = pl_json_member(m->related[i], "platforms");
+        if (pl_span_is(listed, "\"any\"") || lists(listed, value))
+            return true;
+    }
+    return false;
+}
+
 /* Whoever adds a vault asks for its machine to be accepted. */
 static void put_platforms(struct pl_jw *w, const struct merge *m, struct pl_span old)
 {
@@ -141,8 +152,8 @@ static void put_platforms(struct pl_jw *w, const struct merge *m, struct pl_span
     for (const struct member *v = r->member; v < r->member + r->members; v++) {
         const struct pl_span evidence = pl_span_str(v->evidence);
         value = pl_json_member(evidence, "platform");
-        if (v->joins && !v->leaves && kind_in(evidence) == kind_of(m->draft) &&
-            !lists(pl_wr_span(w->w), value))
+        if ((v->joins || inherits_platform(m, value)) && !v->leaves &&
+            kind_in(evidence) == kind_of(m->draft) && !lists(pl_wr_span(w->w), value))
             pl_jw_raw(w, value);
     }
     pl_jw_close(w, ']');

@@ -109,6 +109,7 @@ def sole_owner(*options):
     says('and the key is available', run(PLEIAD, 'drill', '--key', 'only'), 0)
     if options:
         keeps_terms()
+        keeps_platforms()
 
 
 def keeps_terms():
@@ -118,6 +119,18 @@ def keeps_terms():
     pleiad('dev', 'up', '--replace', '3')
     profiles = json.loads(pleiad('vault-list', 'show', '--json'))['statement']['vault_profiles']
     ok("a replacement keeps the profile's terms", all(terms.items() <= p.items() for p in profiles), profiles)
+
+
+def keeps_platforms():
+    platforms = [json.loads(pleiad('vault', 'verify', v['endpoint'], '--json'))['platform'] for v in hosts().values()]
+    profile = json.loads(read(HOME + '/vaults.profile'))
+    for name, some in ('vaults', platforms[:2]), ('vaults-next', platforms[2:]):
+        write(f'{HOME}/{name}.profile', json.dumps({**profile, 'platforms': some}))
+    pleiad('vault-list', 'sign')
+    says("a change keeps the machines of a second profile",
+         run(PLEIAD, 'constellation', 'set', '--with', write('limits.json', '{"limits": {"log_days": 60}}')), 0)
+    kept = json.loads(read(HOME + '/vaults.profile'))['platforms']
+    ok('and accepts no others', sorted(kept) == sorted(platforms), kept)
 
 
 CASES = {'guards': guards, 'late': late, 'owner': sole_owner, 'owner_witnessed': lambda: sole_owner('--witnesses')}
