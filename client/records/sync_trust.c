@@ -139,9 +139,22 @@ void pl_bundle_keep_lasting(struct pl_bundle *b)
 
 /* ---- Records from after the loss of a key's vaults ------------------------------------------- */
 
+static bool is_removed(const struct pl_api_wanted *m)
+{
+    return has_state(m, "delete") || has_state(m, "destroy");
+}
+
 static bool is_stopped(const struct pl_api_wanted *m)
 {
-    return has_state(m, "freeze") || has_state(m, "delete") || has_state(m, "destroy");
+    return has_state(m, "freeze") || is_removed(m);
+}
+
+/* A key is often frozen before its deletion, and that freeze must not replace the deletion. */
+static bool prevails(const struct pl_api_wanted *theirs, const struct pl_api_wanted *own)
+{
+    if (is_removed(theirs) || (is_stopped(theirs) && !is_removed(own)))
+        return true;
+    return (is_stopped(theirs) || has_state(theirs, "unfreeze")) && pl_wanted_is_later(theirs, own);
 }
 
 /* Whether the folder has stopped the key of `b`, and none of its vaults is left to show that. */
@@ -174,8 +187,7 @@ pl_err pl_sync_keep_freeze(struct pl_bundle *next, const struct pl_sync *r,
         return PL_OK;
     if (!parse_wanted(&theirs, next) || memcmp(theirs.m.id, own.m.id, sizeof(own.m.id)) != 0)
         return put_wanted(next, r->reg.crypto, own.m);
-    if (is_stopped(&theirs.m) ||
-        (has_state(&theirs.m, "unfreeze") && pl_wanted_is_later(&theirs.m, &own.m)))
+    if (prevails(&theirs.m, &own.m))
         return PL_OK;
     theirs.m.has_state = true;
     theirs.m.state = own.m.state;

@@ -288,9 +288,10 @@ def frozen_elsewhere():
     team = Team('--spare', '4')
     team.does('ben', 'key', 'split', '--name', 'tracked', '--descriptor', 'tracked.key', input='text')
     team.does('ben', 'key', 'track', 'tracked.key', '--name', 'outside')
-    for name in 'requester', 'signer', 'cosigner', 'thawed', 'active':
+    for name in 'requester', 'signer', 'cosigner', 'thawed', 'active', 'deleted':
         team.create('ben', name)
     team.back_up()
+    team.does('ann', 'key', 'freeze', '--key', 'deleted')
     team.does('cy', 'key', 'freeze', '--key', 'thawed')
     team.does('ann', 'key', 'unfreeze', '--key', 'thawed', *team.approval('ann', 'key', 'unfreeze', '--key', 'thawed'))
     team.status('ann')
@@ -299,11 +300,15 @@ def frozen_elsewhere():
         team.folders[who] = shutil.copytree(team.folder(admin), who + '-folder')
         team.does(who, 'key', 'freeze', '--key', who)
     team.does('signer', 'key', 'freeze', '--key', 'outside')
+    team.does('signer', 'key', 'delete', '--key', 'deleted', '--out', 'deletion')
+    for who in 'signer', 'ben':
+        team.at(who, 'approval', 'sign', 'deletion', '--yes')
+    team.does('signer', 'key', 'delete', '--key', 'deleted', '--approval', 'deletion')
     team.does('ben', 'key', 'freeze', '--key', 'cosigner')
     check_replacement_warns(team)
     team.lose(list(vaults()))
-    for name in 'requester', 'signer':  # Ann's writes make these records look newer than the freezes.
-        for text in 'one', 'two':
+    for name in 'requester', 'signer', 'deleted':  # Ann's writes make these records look newer than the changes.
+        for text in 'one', 'two', 'three', 'four':
             write(f'{team.folder("ann")}/keys/{name}.labels', json.dumps({'note': text}))
             team.status('ann')
     for who in 'requester', 'signer':
@@ -312,12 +317,15 @@ def frozen_elsewhere():
     team.recover()
     done = team.at('requester', 'constellation', 'confirm', '--out', 'request')
     ok('the requester reads of their freeze', 'requester stays frozen' in done.stderr, said(done))
+    ok('an earlier freeze does not replace a deletion',
+       "deleted stays frozen, because the team's record says that it was deleted" in done.stderr, said(done))
 
     silent = list(vaults())[0]
     stop(silent)
     done = team.at('signer', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
     ok('a signer who cannot keep a freeze does not sign', done.returncode and not os.path.exists('signed') and
        'pleiad key freeze --key signer' in done.stderr, said(done))
+    ok('a deletion counts like a freeze', 'this deletion: pleiad key freeze --key deleted' in done.stderr, said(done))
     team.does('ann', 'dev', 'up')
     until(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
     team.does('requester', 'constellation', 'confirm', '--sign-with', 'signer-folder/identity.pem')

@@ -20,12 +20,17 @@ static pl_err open_folder(struct pl_hsm **out, const char *folder)
 
 /* ---- The freezes that a folder knows --------------------------------------------------------- */
 
-static bool says_frozen(const char *path)
+/* What has stopped the key, or NULL. A freeze also keeps a deleted key's restored copies unused. */
+static const char *stopped_by(const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    return tool_read(&text, path, TOOL_FILE_MAX) == PL_OK &&
-           pl_span_is(pl_json_member(pl_json_member(pl_wr_span(&text), "wanted"), "state"),
-                      "\"freeze\"");
+    if (tool_read(&text, path, TOOL_FILE_MAX) != PL_OK)
+        return NULL;
+    const struct pl_span state =
+        pl_json_member(pl_json_member(pl_wr_span(&text), "wanted"), "state");
+    if (pl_span_is(state, "\"delete\"") || pl_span_is(state, "\"destroy\""))
+        return "deletion";
+    return pl_span_is(state, "\"freeze\"") ? "freeze" : NULL;
 }
 
 /* Prints the command that repeats each freeze, and returns their number. With `hsm`, it leaves out
@@ -42,13 +47,14 @@ static size_t name_freezes(const struct tool *t, const char *folder, struct pl_h
     (void)glob(pattern, GLOB_APPEND, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         char *path = found.gl_pathv[i];
-        if (!says_frozen(path))
+        const char *change = stopped_by(path);
+        if (!change)
             continue;
         path[strlen(path) - strlen(i < named ? WANTED : ".wanted")] = '\0';
         const char *key = i < named ? pl_team_key_name(shown, basename(path)) : path;
         if (hsm && i < named && pl_hsm_sync(hsm, key) == PL_OK)
             continue;
-        tool_note(t, "%s knows of this freeze: pleiad key freeze --key %s", folder, key);
+        tool_note(t, "%s knows of this %s: pleiad key freeze --key %s", folder, change, key);
         n++;
     }
     return n;
@@ -58,7 +64,7 @@ static void warn_of_freezes(const struct tool *t, const char *folder, struct pl_
 {
     if (name_freezes(t, folder, hsm))
         tool_note(t,
-                  "WARNING: a restore undoes each such freeze that is newer than its backup. Sign "
+                  "WARNING: a restore undoes each such change that is newer than its backup. Sign "
                   "its confirmation with that folder too, or run these commands there after the "
                   "custodians' part and before `pleiad constellation confirm`");
 }
@@ -85,7 +91,7 @@ static int review_folder(struct tool *t, const char *folder, struct pl_bytes rep
         !name_freezes(t, folder, NULL) || (tool_takes(t, "force") && tool_flag(t, "force")))
         return -1;
     tool_fail_as(t, folder, PL_FAIL(KEYS_SOME),
-                 "nothing was signed, because the confirmation could undo these freezes. Repeat "
+                 "nothing was signed, because the confirmation could undo these changes. Repeat "
                  "this when all vaults answer, after `pleiad join` if their addresses are new. Or "
                  "have another administrator run those commands, and then give --force");
     return TOOL_REFUSED;
