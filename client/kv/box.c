@@ -1,5 +1,6 @@
 /* Encrypting and decrypting one value. Each data key encrypts once, so its IV is zero. */
 #include "client/kv/wrapped.h"
+#include "pleiad/restore.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -201,6 +202,14 @@ static pl_err unwrap(struct pl_hsm_result **out, struct pl_kv *kv, struct pl_spa
     return pl_hsm_run(again, call, out);
 }
 
+/* An agent answers RESTORE_LOST with 404, and an application would then write a new secret over one
+ * that a restore could bring back. */
+static pl_err explain_lost_key(pl_err e, const struct pl_kv_entry *entry)
+{
+    return pl_hsm_explain(pl_anchor_has_losses(entry->hsm->anchor) ? e : PL_FAIL(RECOVER_FEW),
+                          "%s is unreadable, because its key %s", entry->path, pl_hsm_detail());
+}
+
 pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
                    const struct pl_kv_slot *slot, const char *policy)
 {
@@ -219,10 +228,7 @@ pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
     const struct pl_hsm_result *key = pl_kv_data_key(entry, slot);
     if (!key) {
         const pl_err e = unwrap(&unwrapped, entry->kv, slot->key, policy, &call);
-        if (pl_err_code(e) == PL_E_RESTORE_LOST)
-            return pl_hsm_explain(e, "%s is unreadable, because its key %s", entry->path,
-                                  pl_hsm_detail());
-        PL_TRY(e);
+        PL_TRY(pl_err_code(e) == PL_E_RESTORE_LOST ? explain_lost_key(e, entry) : e);
         key = unwrapped;
     }
     uint8_t *plain = pl_wr_take(out, sealed.n - PL_GCM_TAG_BYTES);

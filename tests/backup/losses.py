@@ -415,8 +415,11 @@ def unrepaired():
     done = team.at('ann', 'repair', '--key', 'whole')
     ok('a repair names the hosts too', f'was lost with {hosts[0]}' in done.stdout and '--give-up' in done.stdout,
        said(done))
-    for response in get(agent, 'db'), encrypt(agent, 'cards'), agent.http('GET', '/v1/transit/keys/cards'):
+    for response in encrypt(agent, 'cards'), agent.http('GET', '/v1/transit/keys/cards'):
         ok('so does the agent', response[0] == 404 and 'was lost with 127.0.0.1:' in str(response), response)
+    response = get(agent, 'db')
+    ok('a secret that a restore could bring back does not look absent',
+       response[0] == 503 and 'was lost with 127.0.0.1:' in str(response), response)
     done = team.at('agent1', 'kv', 'get', 'secret/db')
     ok('a KV secret is called by its path', 'secret/db is unreadable' in done.stderr, said(done))
     for done in (team.at(APP, 'luks', 'open', '--test', 'first.img'), team.at(APP, 'sign', '--key', 'own', input='a')):
