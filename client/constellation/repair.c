@@ -8,6 +8,7 @@
 #include "client/kv/kv.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
+#include "pleiad/custody.h"
 #include "pleiad/repair.h"
 #include "pleiad/team.h"
 
@@ -336,6 +337,61 @@ static void report_unlisted(struct job *j, const char *name)
     report(j, PL_REPAIR_ACTION, "keep", NULL, text, NULL);
 }
 
+static pl_err reshare_value(struct job *j)
+{
+    struct pl_run *run = &j->repair->run;
+    struct pl_reshare_outcome outcome = PL_RESHARE_OUTCOME();
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, j->custody.path, ""));
+    pl_custody_close(&j->custody);
+    const struct pl_reshare_order order =
+        PL_RESHARE_ORDER(.descriptor = path, .anchor = run->anchor, .place = run->place,
+                         .places = run->places);
+    struct pl_app *app = pl_hsm_lock(run->hsm);
+    return pl_hsm_unlock(run->hsm, pl_reshare(app, &order, &outcome, NULL));
+}
+
+/* The vaults cannot rebuild a share that was never active, so only a reader can replace it. Others
+ * leave a value that has a spare share, as they do one that was written while a vault was down. */
+static void fill_gap(struct job *j)
+{
+    struct pl_custody *c = &j->custody;
+    unsigned live = 0;
+    bool reads = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        live += pl_copy_stays(copy) && pl_copy_is_live(copy);
+        reads |= pl_observed_allows(&pl_location_of(c, copy)->seen, "export");
+    }
+    if (!reads && live > c->plan.needed) {
+        report(
+            j, PL_REPAIR_ACTION, "keep", NULL,
+            "keep a value that lacks a share but has a spare one; its writer's repair or `pleiad "
+            "kv migrate` completes it",
+            NULL);
+        return;
+    }
+    pl_hsm_enter();
+    struct pl_left left = {.failed = PL_DO_RESHARE, .error = reads ? PL_OK : PL_FAIL(DENIED)};
+    if (reads && !j->repair->order.dry_run)
+        left.error = reshare_value(j);
+    snprintf(left.text, sizeof(left.text), "%s", pl_hsm_detail());
+    if (left.error == PL_OK)
+        report(j, PL_REPAIR_ACTION, pl_action_word(PL_DO_RESHARE), NULL,
+               "reshare a value that lacks a share", NULL);
+    else
+        report_error(j, "cannot replace a missing share: ", &left);
+}
+
+static pl_err repair_used_value(struct job *j, const char *name)
+{
+    PL_TRY(repair_key(j, name));
+    const struct pl_plan *p = &j->custody.plan;
+    if (pl_plan_has_gap(p) && !pl_plan_is_stopped(p) && !j->event.left &&
+        !j->repair->order.changes_only)
+        fill_gap(j);
+    return PL_OK;
+}
+
 /* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
 static pl_err repair_value(struct job *j, const char *name)
 {
@@ -350,7 +406,7 @@ static pl_err repair_value(struct job *j, const char *name)
         report_unlisted(j, name);
     if (part == PL_KV_GARBAGE)
         report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has", NULL);
-    return part == PL_KV_IN_USE ? repair_key(j, name) : PL_OK;
+    return part == PL_KV_IN_USE ? repair_used_value(j, name) : PL_OK;
 }
 
 static pl_err run_job(struct pl_each_key *each, const char *key)

@@ -347,7 +347,7 @@ static struct pl_action conflict(const struct pl_plan *p)
 {
     struct pl_copy *first = NULL;
     PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c) || !pl_copy_is_known(c))
+        if (!pl_copy_stays(c) || !is_compared(p, c))
             continue;
         if (c->state == PL_COPY_ABSENT)
             return left(PL_LEFT_MISSING, c);

@@ -111,6 +111,7 @@ struct pl_plan {
     unsigned limit;  /* lifecycle.replicas */
     enum pl_custody_kind kind;
     bool of_team;
+    bool is_value; /* of a KV secret; its write succeeds even if one share is never activated */
     /* A maintainer may have written the record, and must not borrow the caller's rights. Only the
      * command that asks for it then deletes a holder, or is the first to retire versions. */
     bool doubts_record;
@@ -221,6 +222,8 @@ uint32_t pl_plan_usable_version(const struct pl_plan *p);
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */
 unsigned pl_plan_staying(const struct pl_plan *p);
+/* Whether a holder of a KV value has no share, while enough others may have theirs. */
+bool pl_plan_has_gap(const struct pl_plan *p);
 /* Whether the copy is a share of an earlier split. */
 bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c);
 

@@ -63,6 +63,16 @@ bool pl_plan_member_is_stuck(const struct pl_plan *p)
     return false;
 }
 
+bool pl_plan_has_gap(const struct pl_plan *p)
+{
+    unsigned absent = 0, possible = 0;
+    PL_EACH_COPY(c, p) {
+        absent += pl_copy_stays(c) && c->state == PL_COPY_ABSENT;
+        possible += is_holder(c) && !c->gone && c->state != PL_COPY_ABSENT;
+    }
+    return p->is_value && absent && possible >= p->needed;
+}
+
 /* The share takes its state and policy from the holders, so they must have every recorded change.
  */
 struct pl_action pl_plan_rebuild_share(const struct pl_plan *p)

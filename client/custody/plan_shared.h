@@ -63,6 +63,12 @@ unsigned pl_plan_witnesses(const struct pl_plan *p);
 /* The newest version that is recorded, or that this many holders have. */
 uint32_t pl_plan_confirmed_version(const struct pl_plan *p, unsigned witnesses);
 
+/* Whether the copy must agree with the others. A gap does not keep them from being repaired. */
+static inline bool is_compared(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return pl_plan_has_gap(p) ? pl_copy_exists(c) : pl_copy_is_known(c);
+}
+
 static inline bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
 {
     return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;

@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/kinds/rebuild.h"
 #include "client/place.h"
+#include "client/store/kv_names.h"
 #include "client/vault_list/list.h"
 
 #include <poll.h>
@@ -268,6 +269,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     forget_copies(c);
     c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
                                .kind = pl_kind_of(d->type, d->m.k),
+                               .is_value = pl_kv_name_kind(pl_span_str(d->m.name)) == PL_KV_PART,
                                .goals = c->order.goals,
                                .insists = c->order.insists,
                                .copy = c->plan.copy};

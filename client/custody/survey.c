@@ -38,16 +38,18 @@ void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
-/* A vault explains a refusal to the owner, unless it does not have the key. */
-static enum pl_copy_state state_of(const struct pl_observed *o, bool owner)
+/* A vault explains a refusal to the owner, unless it does not have the key. A prepared copy may yet
+ * be activated, but nobody does that for a KV value once its write has ended. */
+static enum pl_copy_state state_of(const struct pl_observed *o, const struct pl_plan *p)
 {
     static const char *const words[] = {[PL_COPY_ABSENT] = "destroyed",
                                         [PL_COPY_DELETED] = "deleted",
                                         [PL_COPY_FROZEN] = "frozen",
                                         [PL_COPY_ACTIVE] = "active"};
     const enum pl_code code = pl_err_code(o->error);
+    const bool absent = (code == PL_E_DENIED && !o->explained) || (o->prepared && p->is_value);
     if (code == PL_E_DENIED || code == PL_E_STATE)
-        return owner && !o->explained && code == PL_E_DENIED ? PL_COPY_ABSENT : PL_COPY_HIDDEN;
+        return p->owner && absent ? PL_COPY_ABSENT : PL_COPY_HIDDEN;
     for (unsigned i = 0; o->error == PL_OK && i < sizeof(words) / sizeof(*words); i++)
         if (words[i] && strcmp(o->key.state, words[i]) == 0)
             return i == PL_COPY_FROZEN && o->key.has_handed_over ? PL_COPY_HANDED_OVER : i;
@@ -69,7 +71,7 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     *o = *fresh;
     *fresh = (struct pl_observed){0};
     const bool described = o->error == PL_OK;
-    copy->state = state_of(o, c->plan.owner);
+    copy->state = state_of(o, &c->plan);
     copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
     copy->unproven = described && c->plan.of_team && !is_of_this_name(c, o);
     copy->pending = described && o->key.pending;

@@ -9,6 +9,11 @@ bool pl_is_handed_over(const struct pl_report_vault *seen)
     return pl_err_code(seen->why) == PL_E_STATE && strstr(seen->detail, "handed over");
 }
 
+bool pl_is_prepared(const struct pl_report_vault *seen)
+{
+    return strstr(seen->detail, "it is prepared") != NULL;
+}
+
 /* Whether a newer vault list could explain the failure. */
 static bool is_unexpected(const struct pl_report_vault *seen)
 {

@@ -280,6 +280,12 @@ static enum pl_presence presence_of(const struct pl_health *h, const struct pl_c
     return !is_denied(v) ? PL_SILENT : c->at_successor ? PL_ABSENT : PL_HIDDEN;
 }
 
+/* The write of a KV value succeeds even if one vault never activates its share. */
+static bool is_gap(const struct pl_health_entry *e, const struct pl_copy_health *c)
+{
+    return e->value_version && e->kind == PL_KIND_SPLIT && c->presence == PL_ABSENT;
+}
+
 /* A recorded version that no vault shows counts only while a silent vault may have it. */
 static struct pl_material newest_material(const struct pl_health_entry *e)
 {
@@ -382,6 +388,7 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
         compare_with_wanted(h, e, &e->copy[i].holder);
         check_lost(h, e, &e->copy[i]);
         e->copy[i].presence = presence_of(h, &e->copy[i]);
+        k->repairable |= is_gap(e, &e->copy[i]);
         if (h->witness_margin < 0)
             pl_holder_fail(&e->copy[i].holder, PL_FAIL(WITNESSES_AWAY),
                            "too few of the vaults that witness it answer");

@@ -9,6 +9,7 @@ struct pl_observed {
     const char *detail;
     bool answered;        /* also with a refusal */
     bool explained;       /* the vault gave a reason for its refusal */
+    bool prepared;        /* that reason is that the copy is not activated */
     struct pl_pub signer; /* the vault's attestation key */
     struct pl_hsm_result *answer;
     struct pl_api_key key;

@@ -3,10 +3,12 @@
  * A creator's record adds only replicas, versions and freezes to another member's wanted state. Its
  * descriptors of former copies become DESCRIPTOR.claimed-ID, which a repair reports and does not
  * act on. */
+#include "client/hsm/redial.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/records/wanted.h"
 #include "client/store/app_names.h"
+#include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -138,9 +140,11 @@ static enum pl_tri is_deleted(const struct pl_hsm_result *answer)
 }
 
 /* A vault gives the reason for a refusal to the key's principals, and to nobody if it has no such
- * key. */
-static enum pl_tri is_gone_at(const struct pl_round *round, size_t i)
+ * key. A share that the write of a KV value never activated does not keep that value alive. */
+static enum pl_tri is_gone_at(const struct pl_round *round, size_t i, bool is_value)
 {
+    if (is_value && pl_is_prepared(&round->report->vault[i]))
+        return PL_UNKNOWN;
     if (pl_err_code(round->answer[i]->error) != PL_E_DENIED)
         return is_deleted(round->answer[i]);
     return round->report->vault[i].detail[0] ? PL_FALSE : PL_TRUE;
@@ -177,8 +181,9 @@ enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)
     round.vaults = pl_first_vaults(n);
     if (pl_round_run(&round, r->hsm) != PL_OK)
         return PL_UNKNOWN;
+    const bool is_value = pl_kv_name_kind(pl_span_str(d.m.name)) == PL_KV_PART;
     for (size_t i = 0; i < n; i++) {
-        const enum pl_tri here = is_gone_at(&round, i);
+        const enum pl_tri here = is_gone_at(&round, i, is_value);
         if (here == PL_FALSE)
             return PL_FALSE;
         gone += here == PL_TRUE;

@@ -253,6 +253,17 @@ pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
     return e;
 }
 
+/* Those who repair a team's keys must not take one that excludes them for one that is gone. Nor is
+ * a prepared one gone, since its creator can still activate it. Clients recognise those words,
+ * which the creator gets from explain_state(). */
+static const char *explain_hidden(const struct pl_turn *t)
+{
+    if (!t->record || !pl_team_manages(t))
+        return "";
+    return t->record->state == PL_STATE_PREPARED ? "it is prepared"
+                                                 : "the key's policy does not name you";
+}
+
 struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
 {
     enum pl_code code = pl_err_code(e);
@@ -270,8 +281,6 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
         return told;
     if (code == PL_E_GRANT_OUTDATED) /* the caller knows the key's whole id */
         return told;
-    /* Those who repair a team's keys must not take one that excludes them for one that is gone. */
-    const char *detail =
-        t->record && pl_team_manages(t) ? "the key's policy does not name you" : "";
-    return (struct pl_told){.code = PL_E_DENIED, .pointer = "", .detail = detail, .hidden = hidden};
+    return (struct pl_told){
+        .code = PL_E_DENIED, .pointer = "", .detail = explain_hidden(t), .hidden = hidden};
 }

@@ -11,6 +11,12 @@ foreach name : ['mounts', 'migration']
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'OVERTAKEN': kv_overtaken.full_path()},
     depends: reference_programs + [overwrite_record, kv_overtaken], protocol: 'tap', timeout: 600)
 endforeach
+agent_cutting = executable('pleiad-agent-cutting', 'cutting.c', '../fixture/pause.c', include_directories: test_inc,
+  objects: pleiad_agent.extract_all_objects(recursive: false), link_with: core_libs, dependencies: agent_dep,
+  link_args: '-Wl,--wrap=pl_sync_create')
+test('kv_missing_share', find_program('missing_share.py'), suite: ['e2e', 'long', 'plain'],
+  env: reference_env + {'CUTTING_AGENT': agent_cutting.full_path()},
+  depends: reference_programs + [agent_cutting], protocol: 'tap', timeout: 600)
 test('kv_move', find_program('move.py'), args: full_size ? '1000' : '40', env: reference_env, suite: ['e2e', 'long', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: full_size ? 3600 : 600)
 vaultd_crowded = executable('pleiad-vaultd-crowded', 'crowded.c', include_directories: root_inc,
