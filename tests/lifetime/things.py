@@ -265,7 +265,7 @@ class Attested(Key):
 
     def stage(self, admin, build):
         write(build + '.profile',
-              self.team.does(admin, 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD))
+              self.team.does(admin, 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', self.team.program))
         self.team.does(admin, 'profile', 'stage', '--key', self.key, '--app', APP, '--name', build, build + '.profile')
 
     def promote(self, admin, build):

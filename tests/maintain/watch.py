@@ -3,7 +3,7 @@ import os
 import subprocess
 import time
 
-from reference import PLEIAD, read
+from reference import read
 from world import start
 
 PATIENCE_S = float(os.environ.get('PATIENCE_S', 300))
@@ -26,7 +26,7 @@ class Service:
     def __init__(self, team, *options):
         self.file = team.new_name('service')
         with open(self.file + '.log', 'w') as log:
-            self.process = start(PLEIAD, 'maintain', '--dir', team.folder('maintainer'), '--interval=1',
+            self.process = start(team.program, 'maintain', '--dir', team.folder('maintainer'), '--interval=1',
                                  '--metrics', self.file, *options, stdout=log, stderr=subprocess.STDOUT)
 
     def log(self):

@@ -1,0 +1,170 @@
+"""The load of upgrade.py: clients and agents' applications that note every failed call."""
+import copy
+import threading
+import time
+from functools import partial
+
+from model import Violation
+from reference import Failed, ok
+from things import Disk, Secret
+
+HELLO = 'aGVsbG8='
+KINDS = {'whole': (), 'joint': ('--threshold', '2')}
+
+
+def expect(found, wanted):
+    if found != wanted:
+        raise Failed(0, f'{found!r} instead of {wanted!r}')
+
+
+class Phase:
+    """What the callers do at present, besides their uses."""
+
+    def __init__(self):
+        self.busy = False  # Otherwise they pause for longer, and write and create only once in each step.
+        self.writes = self.creates = False  # KV secrets, and keys
+        self.recovers = True
+        self.settled = threading.Event()  # clear during the upgrade or a change of administrators
+        self.settled.set()
+        self.changes = 0  # how many of those have begun
+
+    def change(self, action, *args):
+        self.settled.clear()
+        self.changes += 1
+        self.busy = True
+        try:
+            action(*args)
+        finally:
+            self.busy = False
+            self.settled.set()
+
+
+class Caller(threading.Thread):
+    """Repeats its calls. It retries none but those that the release notes except."""
+
+    def __init__(self, name, phase, is_released):
+        super().__init__(name=name, daemon=True)
+        self.phase, self.is_released = phase, is_released
+        self.rounds, self.failures, self.ending = 0, [], threading.Event()
+        self.longest_s, self.repeated, self.created = 0, 0, []
+        self.is_due = False
+
+    def run(self):
+        while not self.ending.wait(0.2 if self.phase.busy else 2):
+            began = time.monotonic()
+            try:
+                self.make_round()
+            except (Failed, Violation) as failure:
+                self.failures.append(failure)
+            self.longest_s = max(self.longest_s, time.monotonic() - began)
+            self.rounds += 1
+
+    def make_round(self):
+        is_due, self.is_due = self.phase.busy or self.is_due, False
+        if is_due and self.phase.creates:
+            self.create(str(self.rounds))
+        if is_due and self.phase.writes:
+            self.write(str(self.rounds))
+        self.use()
+
+    def create(self, suffix):
+        """Creates its kinds of keys. For each, it adds a function that uses it to `created`."""
+
+    def write(self, suffix):
+        """Likewise for a KV secret."""
+
+    def creation(self, action, *args, **more):
+        """A released program may have to repeat a creation that a new generation of the vaults overtakes."""
+        changes, settled = self.phase.changes, self.phase.settled.is_set()
+        try:
+            action(*args, **more)
+        except Failed:
+            if not self.is_released or (settled and changes == self.phase.changes):
+                raise
+            self.phase.settled.wait()
+            self.repeated += 1
+            self.creation(action, *args, **more)
+
+
+class Client(Caller):
+    def __init__(self, name, phase, team, who):
+        super().__init__(name, phase, team is team.released)
+        self.team, self.who = team, who
+        for kind, options in KINDS.items():
+            team.released.does(who, 'key', 'create', '--type', 'ed25519', '--name', f'{who}-{kind}', *options)
+        team.released.does(who, 'key', 'split', '--name', who + '-split', '-k', '2', '-n', '4', input='a secret')
+
+    def sign(self, name):
+        self.team.does(self.who, 'sign', '--key', name, input='a message')
+
+    def use(self):
+        for kind in KINDS:
+            self.sign(f'{self.who}-{kind}')
+        if self.phase.recovers:
+            expect(self.team.does(self.who, 'key', 'recover', '--key', self.who + '-split'), 'a secret')
+
+    def create(self, suffix):
+        for kind in KINDS:
+            name = f'{self.who}-{kind}-{suffix}'
+            self.creation(self.team.does, self.who, 'key', 'create', '--type', 'ed25519', '--name', name, *KINDS[kind])
+            self.created.append(partial(self.sign, name))
+
+
+class Application(Caller):
+    """`agents` has the agent that serves each mount."""
+
+    def __init__(self, name, phase, team, who):
+        super().__init__(name, phase, team is team.released)
+        self.team, self.who, self.agents = team, who, {'transit': who, 'secret': who}
+        self.create('first')
+        self.write('first')
+
+    def call(self, method, route, **body):
+        return self.team.request(self.agents[route.split('/')[0]], method, route, **body)
+
+    def encrypt(self, name):
+        sealed = self.call('POST', 'transit/encrypt/' + name, plaintext=HELLO)['ciphertext']
+        expect(self.call('POST', 'transit/decrypt/' + name, ciphertext=sealed)['plaintext'], HELLO)
+
+    def read(self, name):
+        expect(self.call('GET', 'secret/data/' + name)['data'], {'name': name})
+
+    def use(self):
+        self.encrypt(self.who + '-first')
+        self.read(self.who + '-first')
+
+    def create(self, suffix):
+        name = f'{self.who}-{suffix}'
+        self.creation(self.call, 'POST', 'transit/keys/' + name, type='aes256-gcm96')
+        self.created.append(partial(self.encrypt, name))
+
+    def write(self, suffix):
+        name = f'{self.who}-{suffix}'
+        self.creation(self.call, 'POST', 'secret/data/' + name, data={'name': name})
+        self.created.append(partial(self.read, name))
+
+
+class User(Caller):
+    """Uses one thing after the other, with the programs that created them."""
+
+    def __init__(self, name, phase, things):
+        super().__init__(name, phase, True)
+        self.things = list(map(copy.copy, things))
+
+    def use(self):
+        thing = self.things[self.rounds % len(self.things)]
+        if self.phase.recovers or not isinstance(thing, (Secret, Disk)):
+            thing.verify(thing.results[0])
+
+
+def check(callers, step):
+    """Waits until each caller has made a whole round since the step."""
+    for caller, seen in [(caller, caller.rounds) for caller in callers]:
+        while caller.is_alive() and caller.rounds <= seen + 1:  # each call has a timeout of its own
+            caller.join(0.1)
+        failures, caller.failures = caller.failures, []
+        ok(f'{step}: {caller.name} has had no failed call in {caller.rounds} rounds of up to {caller.longest_s:.0f} s' +
+           (f', apart from {caller.repeated} overtaken creations' if caller.repeated else ''),
+           caller.is_alive() and not failures, len(failures), *failures[:3])
+    for caller in callers:
+        caller.is_due = True
