@@ -76,14 +76,15 @@ class Upgrade:
         self.outside = [thing for thing in self.things if isinstance(thing, Attested)]
         self.outside_key, = (thing for thing in self.things if isinstance(thing, OutsideKey))
         self.first_application = Application('the released agent', self.phase, old, 'agent1')
+        self.user = User('the user of all things', self.phase, self.things)
         self.callers = [Client('the released client', self.phase, old, 'ben'),
                         Client('the new client', self.phase, team, 'cy'), self.first_application,
-                        Application('the new agent', self.phase, team, 'agent2'),
-                        User('the user of all things', self.phase, self.things)]
+                        Application('the new agent', self.phase, team, 'agent2'), self.user]
         for caller in self.callers:
             caller.start()
 
     def install(self):
+        """The administrators use the new programs from now on, except in the released callers."""
         for thing in self.things:
             if thing.user in self.team.admins:
                 thing.team = self.team
@@ -175,7 +176,7 @@ class Upgrade:
         ok('status asks the custodians to renew their keys', 'custodians --renew' in team.at('ann', 'status').stdout)
         for custodian in team.custodians:
             team.renew(custodian)
-        ok('all is well, backed up, and one vault may fail', eventually(lambda: is_safe(team)), service.log())
+        ok('status finds no problem, everything is backed up, and one vault may fail', eventually(lambda: is_safe(team)), service.log())
         left = [piece for piece in team.status()['advice'] if 'a former quorum that kept' not in piece['text']]
         ok('status notes only what is older than the upgrade', not left, *left)
         service.kill()
@@ -196,10 +197,12 @@ class Upgrade:
     def verify(self):
         for caller in self.callers:
             caller.ending.set()
-        for thing in self.things:
-            ok(f'{thing.kind}: it still works', *works([partial(thing.verify, thing.results[0])]))
         for caller in self.callers:
             caller.join()
+        for thing, released in zip(self.things, self.user.things):
+            ok(f'{thing.kind}: it still works with both releases',
+               *works(partial(each.verify, each.results[0]) for each in (thing, released)))
+        for caller in self.callers:
             if caller.created:
                 ok(f'so do the {len(caller.created)} creations of {caller.name}', *works(caller.created))
 

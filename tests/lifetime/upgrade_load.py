@@ -140,7 +140,11 @@ class Application(Caller):
 
     def write(self, suffix):
         name = f'{self.who}-{suffix}'
-        self.creation(self.call, 'POST', 'secret/data/' + name, data={'name': name})
+        store = partial(self.call, 'POST', 'secret/data/' + name, data={'name': name})
+        if self.agents['secret'] == self.who:
+            self.creation(store)
+        else:  # its agent has been updated
+            store()
         self.created.append(partial(self.read, name))
 
 
