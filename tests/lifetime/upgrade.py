@@ -41,7 +41,7 @@ class Team(ByHand):
         self.new.program = NEW
 
     def insist(self, action, *args, **more):
-        """Once the team is set up, nothing is repeated."""
+        """Once the team is set up, the things' commands are not repeated."""
         return action(*args) if self.released else super().insist(action, *args, **more)
 
     def agent(self, who):
@@ -176,7 +176,8 @@ class Upgrade:
         ok('status asks the custodians to renew their keys', 'custodians --renew' in team.at('ann', 'status').stdout)
         for custodian in team.custodians:
             team.renew(custodian)
-        ok('status finds no problem, everything is backed up, and one vault may fail', eventually(lambda: is_safe(team)), service.log())
+        ok('status finds no problem, everything is backed up, and one vault may fail',
+           eventually(lambda: is_safe(team)), service.log())
         left = [piece for piece in team.status()['advice'] if 'a former quorum that kept' not in piece['text']]
         ok('status notes only what is older than the upgrade', not left, *left)
         service.kill()
@@ -248,9 +249,10 @@ def rebuilt_shares(team, outside_key):
         old.switch_off()
         team.hosts.append(Host(team.hosts[-1].number + 2, old.endpoint, NEW_VAULT))
         team.new.does('ann', 'constellation', 'add', '--yes', old.endpoint, '--replace', old.endpoint, *team.quorum())
-        team.new.does('ann', 'repair', '--key', outside_key.key)
+        # On a slow machine, the new vault's witnesses may be late, and the repair then asks to be repeated.
+        Operators.insist(team, team.new.does, 'ann', 'repair', '--key', outside_key.key)
         outside_key.follow_up('ann')
-        team.new.does('ann', 'repair', '--all')
+        Operators.insist(team, team.new.does, 'ann', 'repair', '--all')
         team.new.does('cy', 'team', 'show')
     ok('a released client recovers from rebuilt shares',
        team.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')
