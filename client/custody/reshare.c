@@ -32,12 +32,25 @@ static struct pl_place place_now(const struct pl_reshare *r, size_t i)
     return place;
 }
 
-/* Whether entry i names this vault, or has moved to it according to the vault list. */
+/* A share that the vaults rebuild leaves the descriptor unchanged, so it may have passed through
+ * vaults that only the list of successors names. */
+static bool precedes(const struct pl_reshare *r, const char *prefix, const struct pl_place *now)
+{
+    const struct pl_vault_list *list = r->o.anchor->list;
+    for (size_t i = 0; list && i < list->m.successors.n; i++)
+        if (pl_id_starts_with(list->m.successors.v[i].from, prefix) &&
+            memcmp(list->m.successors.v[i].to, now->vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* Whether entry i names this vault, or has moved to or through it according to the vault list. */
 static bool entry_is(const struct pl_reshare *r, size_t i, const char *prefix)
 {
+    const uint8_t *named = r->c->stored.d.m.vaults.v[i].vault_id;
     const struct pl_place now = place_now(r, i);
-    return pl_id_starts_with(r->c->stored.d.m.vaults.v[i].vault_id, prefix) ||
-           pl_id_starts_with(now.vault_id, prefix);
+    return pl_id_starts_with(named, prefix) || pl_id_starts_with(now.vault_id, prefix) ||
+           (memcmp(named, now.vault_id, PL_ID_BYTES) != 0 && precedes(r, prefix, &now));
 }
 
 static bool holds_share(const struct pl_reshare *r, const char *prefix)
