@@ -77,9 +77,11 @@ def holders(name):
     return {v["vault_id"] for v in file.get("vaults") or file["descriptor"]["vaults"]}
 
 
-def repaired(name, ids, *keys):
-    done = c.run("repair", "--all")
-    ok(name, done.returncode == 0 and all(holders(key) == set(ids) for key in keys), done.stdout, done.stderr)
+def repaired(name, ids):
+    """A rebuilt share leaves the descriptor unchanged, so a drill shows where the secret is."""
+    done, drill = c.run("repair", "--all"), c.run("drill", "--key", "db")
+    ok(name, done.returncode == 0 and holders("release") == set(ids) and b"4 of 4 vaults ready" in drill.stdout,
+       done.stdout, done.stderr, drill.stdout)
 
 
 def signs(*options):
@@ -213,7 +215,7 @@ def restarted():
     changes("survivors that wait go on", members, *command, "--yes")
     ok("under the new configuration alone",
        [p["config_root"] for p in roster()["vault_profiles"]] == [[roster()["config"]]], roster())
-    repaired("a repair restores every copy", [h.id for h in members], "db", "release")
+    repaired("a repair restores every copy", [h.id for h in members])
     usable("the secret is the same")
 
     new, command = lose(*members[:3])
@@ -334,7 +336,7 @@ def killed():
             host.revive()
         until(lambda: all(curl(h, "/v1/status") for h in four[2:] + new))
     ok(f"the command ends after {attempt} interruptions", run.returncode == 0 and attempt > 0, said)
-    repaired("a repair restores every copy", [h.id for h in four[2:] + new], "db", "release")
+    repaired("a repair restores every copy", [h.id for h in four[2:] + new])
     usable("the secret is the same")
 
 
