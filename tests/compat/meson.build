@@ -1,5 +1,5 @@
-# What the releases 49fe2ed, 5eb86461 and bbe2c74c stored and offered still works. A test that uses released.py takes
-# `compat_env` and `compat_depends`.
+# What the releases 49fe2ed, 5eb86461, bbe2c74c and b91f6dae stored and offered still works. A test that uses released.py
+# takes `compat_env` and `compat_depends`.
 compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
   override_options: ['b_sanitize=none'])
 compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
@@ -14,6 +14,8 @@ foreach kind : ['owner', 'team']
   test('compat_' + kind + '_bbe2c74c', find_program('deployments.py'), args: ['bbe2c74c', kind], env: compat_env,
     depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
+test('compat_reference_b91f6dae', find_program('deployments.py'), args: ['b91f6dae', 'reference'], env: compat_env,
+  depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 test('compat_agent_files', find_program('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: 'e2e', protocol: 'tap', timeout: 240)
 test('compat_copies', find_program('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
