@@ -228,7 +228,9 @@ pl_err pl_kv_unbox(struct pl_wr *out, const struct pl_kv_entry *entry,
     const struct pl_hsm_result *key = pl_kv_data_key(entry, slot);
     if (!key) {
         const pl_err e = unwrap(&unwrapped, entry->kv, slot->key, policy, &call);
-        PL_TRY(pl_err_code(e) == PL_E_RESTORE_LOST ? explain_lost_key(e, entry) : e);
+        if (pl_err_code(e) == PL_E_RESTORE_LOST)
+            return explain_lost_key(e, entry);
+        PL_TRY(e);
         key = unwrapped;
     }
     uint8_t *plain = pl_wr_take(out, sealed.n - PL_GCM_TAG_BYTES);
