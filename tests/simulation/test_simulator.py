@@ -1,0 +1,95 @@
+#!/usr/bin/python3
+"""Tests the simulator itself with small programs: that runs repeat, and that each fault does what it says."""
+import json
+import os
+import shutil
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, HERE + '/../e2e')
+from scene import ok, path, play  # noqa: E402
+
+import launch  # noqa: E402
+
+SIMULATOR = os.path.abspath(sys.argv[1])
+NOBODY = 65534
+EXPECTED = {
+    'long_sleep': [124, 3600],
+    'pause': [2.0, 2.0],
+    'latency': [0.3, 0.6],
+    'partition_in': [2.0, 2.0],
+    'partition_out': [0.0, 2.0],
+    'partition_elsewhere': [0.0, 0.0],
+    'held_stream': True,
+    'reset': ['', 1, 1],
+    'slow_write': '030',
+    'full_disk': [True, 'False', 'False'],
+    'clock_skew': [-7200, 0],
+    'kill': [-9, 0, 60],
+    'kill_at_point': [-9, {'a': 'a', 'b': ''}, ['file:create:/a', 'file:write:/a', 'file:create:/b', 'file:write:/b']],
+    'power_cut': [-9, {'old': 'before', 'empty': '', 'durable': 'data', 'new': 'data', 'replaced': 'before',
+                       'removed': 'before'}],
+    'torn_write': True,
+    'crash': [-6, 1],
+    'bad_faults': 9,
+}
+
+
+def probe(name, folder=HERE, simulator=SIMULATOR, **more):
+    """Returns what the probe saw, and the run."""
+    folders = {'built': os.path.dirname(simulator), 'probes': folder}
+    run = launch.simulate(simulator, '/usr/bin/python3', '-S', '/mnt/probes/probes.py', name, folders=folders, **more)
+    return json.loads(run.output.splitlines()[-1]) if run.status == 0 else None, run
+
+
+def test_repetition():
+    seen, run = probe('chance')
+    os.chmod(path(), 0o755)
+    copy = shutil.copytree(HERE, path('a-folder-with-another-name'))
+    for name in 'simulate', 'libsimulation.so':
+        shutil.copy(os.path.join(os.path.dirname(SIMULATOR), name), path())
+    again, other = probe('chance', copy, path('simulate'))
+    ok('a seed gives the same run, wherever the programs are', seen and (seen, run.hash) == (again, other.hash),
+       run.output, other.output)
+    different, other = probe('chance', seed=2)
+    ok('another seed gives another schedule and other entropy',
+       different and run.hash != other.hash and all(a != b for a, b in zip(seen[:3], different)), other.output)
+
+
+def test_ordinary_user():
+    """The user inherits the programs' folder as a descriptor, since they may not be able to enter its parents."""
+    more = {'user': NOBODY, 'group': NOBODY, 'extra_groups': []} if os.geteuid() == 0 else {}
+    folder = os.open(path(), os.O_RDONLY)
+    built = f'/proc/self/fd/{folder}'
+    status, output, _ = launch.measured(
+        ['sh', '-c', f'cd -P {built} && exec ./simulate sh -c "id -u; date +%Y; echo \\$\\$"'], launch.ENVIRONMENT,
+        pass_fds=[folder], **more)
+    ok('an ordinary user can run it', status == 0 and output.split()[:3] == [str(more.get('user', os.geteuid())), '2027', '2'],
+       output)
+
+
+def test_endings():
+    for name, command, more, status, text in [
+            ("the program's status is passed on", 'exit 7', {}, 7, ''),
+            ('a deadlock is named', 'sleep infinity', {'limit_s': 1000}, 124, 'simulate: '),
+            ('the limit ends a run', 'while :; do sleep 1; done', {'limit_s': 20}, 124, 'has reached --limit'),
+            ('a wrong SIMULATION_FAULT is refused', 'SIMULATION_FAULT=flood /bin/true', {}, 125, 'is not a fault')]:
+        run = launch.simulate(SIMULATOR, 'sh', '-c', command, **more)
+        ok(name, run.status == status and text in run.output, run.status, run.output)
+
+
+def test():
+    if reason := launch.obstacle(SIMULATOR):
+        ok('the simulator # SKIP ' + reason, True)
+        return
+    test_repetition()
+    test_ordinary_user()
+    test_endings()
+    for name, wanted in EXPECTED.items():
+        seen, run = probe(name)
+        ok(f'the probe {name} sees what it should', seen == wanted, run.output)
+    written, run = probe('short_write')
+    ok('a short write takes some of the bytes', written and written < 9000, run.output)
+
+
+play(test, lambda: None)
