@@ -17,21 +17,21 @@ class ByHand(Operators):
         must(program('pleiad-simd'), '--new-authority', HOME + '/authority')
         start_machine(0)
         self.hosts = [Host(number) for number in range(1, 5)]
-        self.must('ann', 'constellation', 'add', '--yes', *[host.endpoint for host in self.hosts])
-        self.must('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', *self.members(*AGENTS))
+        self.does('ann', 'constellation', 'add', '--yes', *[host.endpoint for host in self.hosts])
+        self.does('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', *self.members(*AGENTS))
         for folder in self.folder(APP), HOME + '/policies':
             os.mkdir(folder, 0o700)
         shutil.copytree(HOME + '/authority', self.folder(APP) + '/authority')
         write('billing.profile', self.does('ann', 'sim', 'measure', '--as', APP, '--measured', ANCHOR, '--', PLEIAD))
         agents, app = ('--client', 'agents'), ('--app', 'billing.profile')
         for kind, users in ('kv', agents), ('transit', agents), ('disk', app), ('encryption', app):
-            write(policy(kind), self.must('ann', 'policy', 'new', kind, *users))
-            self.must('ann', 'team', 'add', '--policy', policy(kind), kind)
-        self.must('ann', 'team', 'add', '--role', 'admin', '--quorum', '2', *self.members('ben', 'cy'), *self.quorum())
+            write(policy(kind), self.does('ann', 'policy', 'new', kind, *users))
+            self.does('ann', 'team', 'add', '--policy', policy(kind), kind)
+        self.does('ann', 'team', 'add', '--role', 'admin', '--quorum', '2', *self.members('ben', 'cy'), *self.quorum())
         self.await_vaults()
 
     def members(self, *names):
-        return [f'{name}={self.insist(self.join, name)}' for name in names]
+        return [f'{name}={self.join(name)}' for name in names]
 
     def track(self, admin, *what):
         """This release cannot be told about a descriptor that is kept elsewhere."""

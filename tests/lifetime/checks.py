@@ -1,4 +1,4 @@
-"""The five checks. Each raises a Violation.
+"""The checks that run while nothing else does. Each raises a Violation.
 
 Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
 """
@@ -6,16 +6,15 @@ import re
 
 import advice
 import keepsakes
+import logs
 import smuggling
 from model import ACTIVE, DELETED, FROZEN, LOST, Violation
 from reference import AGENTS, Failed
 
-EXPECTED_FAILURE_S = 20
 
-
-def must_work(life, check, thing, action, *args):
+def must_work(check, thing, action, *args):
     try:
-        return life.team.insist(action, *args, patience_s=EXPECTED_FAILURE_S if life.expects_failure else None)
+        return action(*args)
     except Failed as failure:
         raise Violation(check, thing, failure) from None
 
@@ -37,9 +36,9 @@ def outsider(life, thing, preferred):
 def nothing_is_lost_silently(life):
     for thing in life.model.having(ACTIVE):
         for result in life.sample(list({repr(result): result for result in thing.results}.values()), thing):
-            must_work(life, 'lost', thing, is_valid_or_named_lost, thing, result)
+            must_work('lost', thing, is_valid_or_named_lost, thing, result)
     for thing in life.model.having(LOST):
-        must_work(life, 'lost', thing, loss_is_named, life, thing)
+        must_work('lost', thing, loss_is_named, life, thing)
 
 
 def is_valid_or_named_lost(thing, result):
@@ -51,7 +50,6 @@ def is_valid_or_named_lost(thing, result):
 
 
 def agents_wait(team):
-    """An agent that has not found the new vaults yet answers with another 503, which is worth a repetition."""
     for method, route, body in (('GET', 'secret/data/unused', {}), ('PUT', 'secret/data/unused', {'data': {'a': 'b'}}),
                                 ('GET', 'transit/keys/unused', {})):
         try:
@@ -88,14 +86,21 @@ def loss_is_named(life, thing):
         raise Failed(1, 'it is lost, and the status does not say so')
 
 
+def ended_cases(model, thing):
+    """Everybody whose right to use the thing has ended, with each descriptor that they may have."""
+    ended = thing.barred + model.old_folders
+    if thing.state != ACTIVE:
+        ended += [thing.user, *thing.guests, *thing.old_builds]
+    return [(who, file) for who in ended for file in [None, *thing.old_files]]
+
+
 def what_ended_stays_ended(life):
     for thing in life.model.having(ACTIVE, FROZEN, DELETED):
-        ended = thing.barred + life.model.old_folders
-        if thing.state != ACTIVE:
-            ended += [thing.user, *thing.guests, *thing.old_builds]
-            if thing.kept:
-                smuggling.no_copy_is_active(life, thing)
-        for who, file in life.sample([(who, file) for who in ended for file in [None, *thing.old_files]], thing):
+        if thing.is_in_doubt:
+            continue
+        if thing.state != ACTIVE and thing.kept:
+            smuggling.no_copy_is_active(life, thing)
+        for who, file in life.sample(ended_cases(life.model, thing), thing):
             must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it through {file or "its name"}',
                         thing.attempt, who, file)
 
@@ -110,7 +115,7 @@ def one_person_is_no_quorum(life):
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
             must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
                         thing.attempt, admin, file)
-        if life.steps[-1].event in ('maintain', 'lose-unattended') and not life.is_over:
+        if life.step.event in ('maintain', 'lose-unattended') and not life.is_over:
             must_refuse('quorum', thing, 'the maintainer uses it', thing.attempt, 'maintainer')
     for kept in life.model.keepsakes if life.is_over else ():
         if kept.host in life.team.hosts:
@@ -152,53 +157,68 @@ def warnings_agree(life, status, provider):
     for thing in life.model.having(ACTIVE):
         if not thing.holders():
             continue
-        if thing.missing > life.model.unrepaired and thing.threshold() == 1:
-            continue  # A repair may have copied it while it was frozen.
         exposed, named = is_exposed(life.team, thing, provider), re.search(rf'\b{thing.label}\b', warnings)
         if exposed != bool(named) and (named or not re.search(r'\d+ more', warnings)):
             raise Failed(1, f'{provider} {"can" if exposed else "cannot"} use {thing.label} alone: "{warnings}"')
 
 
 def agreeing_status(life):
-    """A slow vault makes the status worse for a moment, so a difference from the model is worth a repetition."""
     status = life.team.status(life.admin())
     for thing in life.model.having(ACTIVE):
         verdict = verdicts(status).get(thing.label)
         if verdict not in expected_verdicts(life.model, thing):
-            raise Failed(1 if status['serving'] == len(life.team.hosts) else 3, f'{thing.label} is shown as {verdict}')
+            raise Violation('status', thing, f'it is shown as {verdict}')
     is_behind = any(thing.behind for thing in life.model.having(ACTIVE))
-    if not life.model.missing() and not is_behind and status['may_fail'] < 1:
-        raise Failed(3, 'nothing is missing, yet no vault may fail')
+    if not (life.model.missing() or is_behind or life.model.has_spoiled()) and status['may_fail'] < 1:
+        raise Violation('status', None, 'nothing is missing, yet no vault may fail')
     for provider in {host.provider for host in life.team.hosts} - {None}:
         warnings_agree(life, status, provider)
     return status
 
 
 def status_is_true(life):
-    if life.is_over or life.model.having(LOST):
+    if life.model.having(LOST):
         return
-    status = must_work(life, 'status', None, agreeing_status, life)
+    status = agreeing_status(life)
     if status['may_fail'] < 1 or not (life.omits or life.dice.random() < 0.1):
         return
     stopped = life.dice.sample(life.team.hosts, status['may_fail'])
     for host in stopped:
         life.team.note(f'vault {host.number} is stopped, because {len(stopped)} may fail')
         host.kill()
-    for thing in life.model.having(ACTIVE):
-        must_work(life, 'status', thing, thing.verify, thing.results[-1])
-        must_work(life, 'status', thing, thing.use)
-    for host in stopped:
-        host.start()
-    life.team.await_vaults()
+    try:
+        for thing in life.model.having(ACTIVE):
+            must_work('status', thing, thing.verify, thing.results[-1])
+            must_work('status', thing, thing.use)
+    finally:
+        for host in stopped:
+            host.start()
+        life.team.await_vaults()
+
+
+def status_is_true_in_a_crowd(life, _, admin):
+    """An event. No fault loses anything, and nothing is unavailable while at most one vault is."""
+    things = [(thing, thing.mark()) for thing in life.model.having(ACTIVE)]
+    found = verdicts(life.team.status(admin))
+    is_tolerable = len(life.troubles.vaults()) <= 1 and not life.troubles.on(admin)
+    for thing, mark in things:
+        verdict = found.get(thing.label)
+        if thing.mark() == mark and (verdict == 'lost' or (is_tolerable and verdict not in ('ok', 'degraded'))):
+            life.record(Violation('status', thing, f'it is shown as {verdict}'))
+
+
+def shared_names_are_linearizable(life):
+    for shared in life.model.shared.values() if life.is_over and not life.model.having(LOST) else ():
+        try:
+            must_work('lost', None, shared.check)
+        except Violation as violation:
+            life.record(violation)
 
 
 def advice_works(life):
     """This waits for the end, or no omission would outlast its step. A refused replacement follows its own advice."""
-    if life.is_over and not life.model.having(LOST):
-        try:
-            advice.follow_status(life)
-        except Failed as failure:
-            raise Violation('advice', None, failure) from None
+    if life.is_over and not life.model.having(LOST) and not life.model.has_spoiled():
+        advice.follow_status(life)
 
 
 CHECKS = {
@@ -206,5 +226,7 @@ CHECKS = {
     'ended': what_ended_stays_ended,
     'quorum': one_person_is_no_quorum,
     'status': status_is_true,
-    'advice': advice_works,
+    'order': shared_names_are_linearizable,
+    'log': logs.logs_are_whole,
+    'healed': advice_works,
 }

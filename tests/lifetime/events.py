@@ -1,13 +1,15 @@
 """The table of events. The tour of all pairs takes them in this order, so each row must be possible after the last."""
 from typing import Callable, NamedTuple
 
+import checks
+import on_agents
 import on_hosts
 import on_names
 import on_people
 import on_things
 import renting
 import smuggling
-from model import ACTIVE, CONCURRENT, FROZEN, KILLED, OMITTED, TOLERATED
+from model import ACTIVE, FROZEN, TOLERATED
 from things import THINGS
 
 
@@ -41,70 +43,114 @@ def movable(model, thing):
     return whole(model, thing) and active(model, thing)
 
 
+def never(model, thing):
+    return False
+
+
+def has_ended(model, thing):
+    return checks.ended_cases(model, thing)
+
+
+def by_ceremony(model, thing):
+    """A repair that the maintainer has made is a reshare too."""
+    return thing.rotates_by_ceremony or (thing.derives and bool(model.unrepaired))
+
+
 class Event(NamedTuple):
     happen: Callable  # gets the Life, the thing and the administrator
     needs: str | None  # the attribute that the thing must have; None if the event concerns all things at once
     when: Callable = active  # whether the model allows it now
-    twists: tuple = ()
-    weight: float = 1
+    needs_every_vault: Callable = never  # If so, it may fail with a temporary error while one is faulty.
+    is_change: bool = False  # Nobody else changes the thing meanwhile.
+    changes_rights: bool = False  # Meanwhile, and after a failure, the model cannot predict who may use the thing.
+    is_resumed: bool = False  # If it fails in a crowd, somebody makes the change after the faults.
+    is_shared: bool = False  # It concerns neither one thing of the model nor all of them.
+    can_omit: bool = False
     includes: tuple = ()  # other events that are part of it, unless they are omitted
     keeps_backup: bool = False  # whether an earlier backup can be restored without repeating this event
+    is_toured: bool = True
 
     def concerns(self, kind):
-        return not self.needs or bool(getattr(THINGS[kind][0], self.needs, None))
+        return not self.needs or (kind in THINGS and bool(getattr(THINGS[kind][0], self.needs, None)))
 
 
-DISTURBED = KILLED, CONCURRENT
-ANY = KILLED, CONCURRENT, OMITTED
+def change(happen, needs, when=active, **more):
+    return Event(happen, needs, when, is_change=True, **more)
+
+
+def change_of_rights(happen, needs, when=active, **more):
+    return change(happen, needs, when, changes_rights=True, is_resumed=True, **more)
+
+
+def of_all(happen, when=always, **more):
+    return Event(happen, None, when, needs_every_vault=always, **more)
+
+
+def of_agents(kind, action):
+    return Event(on_agents.shared(kind, action), None, always, is_shared=True, keeps_backup=True, is_toured=False)
+
+
+def is_ready(model, thing):
+    """An outage concerns the thing of its step most."""
+    return thing and whole(model, thing)
+
+
 REPAIR = 'repair', 'reshare'
 EVENTS = {
-    'create': Event(on_things.create, 'create', always, DISTURBED, 3, keeps_backup=True),
-    'use': Event(on_things.use, 'use', usable, DISTURBED, keeps_backup=True),
-    'rotate': Event(on_things.rotate, 'rotate', rotatable, DISTURBED, 2, keeps_backup=True),
-    'rotate-fresh': Event(on_things.rotate_fresh, 'derives', movable, DISTURBED),
-    'rotate-in-outage': Event(on_hosts.rotate_in_outage, 'derives',
-                              lambda model, thing: movable(model, thing) and not thing.reshared, (KILLED,)),
-    'create-in-outage': Event(on_hosts.create_in_outage, 'derives', movable, (KILLED,)),
-    'reshare': Event(on_things.reshare, 'reshare', active, DISTURBED, 2),
-    'hide-copy': Event(smuggling.hide_copy, 'seal', lambda model, thing: movable(model, thing) and not thing.has_hidden,
-                       weight=2),
-    'keep-parcel': Event(smuggling.keep_parcel, 'seal', movable, weight=4),
-    'freeze': Event(on_things.freeze, 'freeze', active, DISTURBED, 2),
-    'unfreeze': Event(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN, DISTURBED, 4),
-    'unfreeze-many': Event(on_things.unfreeze_many, 'is_named', movable),
-    'allow': Event(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,
-                   DISTURBED, 2),
-    'disallow': Event(on_things.disallow, 'disallow', lambda model, thing: thing.guests, DISTURBED, 4),
-    'promote': Event(on_things.promote, 'promote', active, DISTURBED, 2),
-    'retire': Event(on_things.retire, 'retire', lambda model, thing: thing.old_builds, DISTURBED, 4),
-    'widen-alone': Event(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
-    'replace-alone': Event(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
-    'destroy-alone': Event(on_things.alone('destroy_alone'), 'destroy_alone', keeps_backup=True),
-    'substitute': Event(on_names.substitute, 'has_named_shares', lambda *now: whole(*now) and active(*now)),
-    'plant': Event(on_names.plant, 'is_created_on_demand', lambda *now: whole(*now) and active(*now)),
-    'delete': Event(on_things.delete, 'delete', always, DISTURBED),
+    'create': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True),
+    'use': Event(on_things.unless_changed(on_things.use), 'use', usable, keeps_backup=True),
+    'verify': Event(on_things.unless_changed(on_things.verify), 'verify', keeps_backup=True, is_toured=False),
+    'attempt': Event(on_things.attempt, 'attempt', has_ended, keeps_backup=True, is_toured=False),
+    'rotate': change(on_things.rotate, 'rotate', rotatable, needs_every_vault=by_ceremony, keeps_backup=True),
+    'rotate-fresh': change(on_things.rotate_fresh, 'derives', movable, needs_every_vault=always),
+    'rotate-in-outage': change(on_hosts.rotate_in_outage, 'derives',
+                               lambda model, thing: movable(model, thing) and not thing.reshared),
+    'create-in-outage': change(on_hosts.create_in_outage, 'derives', movable),
+    'reshare': change(on_things.reshare, 'reshare', needs_every_vault=always),
+    'hide-copy': change(smuggling.hide_copy, 'seal', lambda model, thing: movable(model, thing) and not thing.has_hidden),
+    'keep-parcel': change(smuggling.keep_parcel, 'seal', movable),
+    'freeze': change_of_rights(on_things.freeze, 'freeze'),
+    'unfreeze': change_of_rights(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN,
+                                 needs_every_vault=always),
+    'unfreeze-many': change(on_things.unfreeze_many, 'is_named', movable),
+    'allow': change_of_rights(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,
+                              needs_every_vault=always),
+    'disallow': change_of_rights(on_things.disallow, 'disallow', lambda model, thing: thing.guests),
+    'promote': change_of_rights(on_things.promote, 'promote', needs_every_vault=always),
+    'retire': change_of_rights(on_things.retire, 'retire', lambda model, thing: thing.old_builds),
+    'widen-alone': change(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
+    'replace-alone': change(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
+    'destroy-alone': change(on_things.alone('destroy_alone'), 'destroy_alone', keeps_backup=True),
+    'substitute': change(on_names.substitute, 'has_named_shares', movable),
+    'plant': change(on_names.plant, 'is_created_on_demand', movable),
+    'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=always),
 
-    'kill': Event(on_hosts.outage(on_hosts.killed), None, whole),
-    'silence': Event(on_hosts.outage(on_hosts.silent), None, whole, weight=0.3),
-    'fill': Event(on_hosts.outage(on_hosts.full), None, whole, weight=0.5),
-    'roll-back': Event(on_hosts.outage(on_hosts.rolled_back), None, lambda *now: whole(*now) and active(*now)),
-    'update': Event(on_hosts.update, None, always, weight=0.5, keeps_backup=True),
-    'replace': Event(on_hosts.replace, None, always, ANY, 1.5, REPAIR),
-    'lose': Event(on_hosts.lose(1), None, spare(1), ANY, 1, REPAIR),
-    'lose-two': Event(on_hosts.lose(2), None, spare(2), ANY, 0.5, REPAIR),
-    'repair': Event(on_hosts.repair, None, always, DISTURBED, 1, REPAIR),
-    'lose-unattended': Event(on_hosts.lose_unattended, None, spare(1), DISTURBED, 1, ('lose', *REPAIR)),
-    'maintain': Event(on_hosts.maintain, None, whole, DISTURBED, includes=('backup',), keeps_backup=True),
-    'backup': Event(on_hosts.back_up, None, whole, DISTURBED, keeps_backup=True),
-    'lose-all': Event(on_hosts.lose_all, None, whole, ANY, 0.5, ('backup',), keeps_backup=True),
-    'restore': Event(on_hosts.restore, None, lambda model, thing: model.awaits_restore, (KILLED,)),
-    'join': Event(on_people.join, None, always, DISTURBED, 0.5),
-    'leave': Event(on_people.leave, None, lambda model, thing: not model.having(FROZEN), DISTURBED),
-    'lose-laptop': Event(on_people.lose_laptop, None, always, DISTURBED),
-    'restart-agent': Event(on_hosts.restart_agents, None, always, keeps_backup=True),
-    'wait': Event(on_hosts.wait, None, always, weight=0.5, keeps_backup=True),
+    'kill': of_all(on_hosts.outage(on_hosts.killed), is_ready),
+    'silence': of_all(on_hosts.outage(on_hosts.silent), is_ready),
+    'fill': of_all(on_hosts.outage(on_hosts.full), is_ready),
+    'roll-back': of_all(on_hosts.outage(on_hosts.rolled_back), lambda *now: is_ready(*now) and active(*now)),
+    'update': of_all(on_hosts.update, keeps_backup=True),
+    'replace': of_all(on_hosts.replace, is_resumed=True, can_omit=True, includes=REPAIR),
+    'lose': of_all(on_hosts.lose(1), spare(1), is_resumed=True, can_omit=True, includes=REPAIR),
+    'lose-two': of_all(on_hosts.lose(2), spare(2), can_omit=True, includes=REPAIR),
+    'repair': of_all(on_hosts.repair, includes=REPAIR),
+    'lose-unattended': of_all(on_hosts.lose_unattended, spare(1), includes=('lose', *REPAIR)),
+    'maintain': of_all(on_hosts.maintain, whole, includes=('backup',), keeps_backup=True),
+    'backup': of_all(on_hosts.back_up, whole, keeps_backup=True),
+    'lose-all': of_all(on_hosts.lose_all, whole, includes=('backup',), keeps_backup=True),
+    'restore': of_all(on_hosts.restore, lambda model, thing: model.awaits_restore),
+    'join': of_all(on_people.join, is_resumed=True),
+    'leave': of_all(on_people.leave, lambda model, thing: not model.having(FROZEN)),
+    'lose-laptop': of_all(on_people.lose_laptop),
+    'restart-agent': of_all(on_hosts.restart_agents, keeps_backup=True),
+    'wait': of_all(on_hosts.wait, keeps_backup=True),
     # `update` and `wait` know only simulated machines.
-    'rent': Event(renting.rent, None, whole, ANY, 0, REPAIR),
+    'rent': of_all(renting.rent, whole, includes=REPAIR, is_toured=False),
+
+    'status': Event(checks.status_is_true_in_a_crowd, None, always, is_shared=True, keeps_backup=True, is_toured=False),
+    'put': of_agents(on_agents.SharedPath, on_agents.SharedPath.put),
+    'get': of_agents(on_agents.SharedPath, on_agents.SharedPath.get),
+    'encrypt': of_agents(on_agents.SharedKey, on_agents.SharedKey.encrypt),
+    'rotate-shared': of_agents(on_agents.SharedKey, on_agents.SharedKey.rotate),
 }
-# Seeds and the tour take these. An event without a weight happens only in a history that names it.
-PLANNED = {name: event for name, event in EVENTS.items() if event.weight}
+TOURED = {name: event for name, event in EVENTS.items() if event.is_toured}

@@ -1,37 +1,45 @@
-"""One deployment, which takes steps and is checked after each."""
+"""One deployment, which takes the steps of a history and collects what breaks an invariant."""
+import copy
 import random
-import signal
-from concurrent.futures import ThreadPoolExecutor
+import threading
+import time
+from collections import Counter
 
+import control
+import judge
 from checks import CHECKS
 from events import EVENTS
-from load import Load
-from model import ACTIVE, CONCURRENT, FROZEN, KILLED, LOST, OMITTED, Model, Violation
+from history import CHECKED, SETUP, Step
+from model import ACTIVE, FROZEN, LOST, SPOILED, Model, Violation
 from operators import Broken
 from reference import Failed
 from things import THINGS
-
-
-def happenings(step):
-    """The names under which a step enters the history of each thing that it concerns."""
-    included = () if step.twist == OMITTED else EVENTS[step.event].includes
-    return {step.event, f'{step.event}:{step.twist}', *included}
+from troubles import Troubles
 
 
 class Life:
-    def __init__(self, team, checks):
-        self.team, self.checks, self.model = team, checks, Model()
-        self.steps, self.covered, self.twists = [], set(), []
-        self.is_over = self.expects_failure = False
-        self.load = Load(team, self.model)
+    """Each lane has a shallow copy, which shares everything but the attributes of its present step."""
 
-    def concerned(self, step):
-        return [thing for thing in self.model.having(ACTIVE, FROZEN, LOST)
-                if thing.kind == step.thing or not EVENTS[step.event].needs]
+    def __init__(self, team, checks):
+        self.team, self.checks, self.model, self.troubles = team, checks, Model(), Troubles(team)
+        self.violations, self.covered, self.skipped, self.began, self.labels = [], set(), [], [], Counter()
+        self.is_over = self.is_crowded = self.is_resuming = False
+        self.begin(Step(SETUP, 'start'))
+
+    def begin(self, step, thing=None):
+        """Every random choice depends on the step alone, so that dropping another step changes little."""
+        self.labels[str(step)] += 1
+        self.step, self.label = step, f'{step} {self.labels[str(step)]}'
+        self.thing, self.touched, self.sampled, self.omits = thing, [], [], step.omits
+        control.reseed(self.label)
+        self.roll('event')
+
+    def roll(self, purpose):
+        self.dice = random.Random(f'{self.label} {purpose}')
 
     def admin(self):
         """The person of this step, unless they have just left."""
-        return self.steps[-1].person if self.steps[-1].person in self.team.admins else self.team.admins[0]
+        return self.step.person if self.step.person in self.team.admins else self.team.admins[0]
 
     def sample(self, cases, thing):
         """Two cases for the step's thing, one for any other that it concerned, and all the others at the end."""
@@ -41,66 +49,146 @@ class Life:
         self.sampled += [(thing, case) for case in chosen]
         return chosen
 
-    def roll(self, purpose):
-        """Every choice depends on the steps alone, so their list is enough for a replay."""
-        self.dice = random.Random(f'{self.steps} {purpose}')
+    # ---- Violations
 
-    def take(self, step):
-        self.steps.append(step)
-        self.roll('event')
-        event, admin, self.touched = EVENTS[step.event], self.admin(), self.concerned(step)
-        self.thing, self.omits = self.model.find(step.thing), step.twist == OMITTED
-        if step.event == 'create':
-            kind, options = THINGS[step.thing]
-            self.thing = kind(self.team, step.thing, admin, options)
-            self.touched = [self.thing]
-        self.team.disturb = {KILLED: self.kill, CONCURRENT: self.compete}.get(step.twist)
-        try:
-            event.happen(self, self.thing, admin)
-            self.team.disturb = None
-            self.check(*CHECKS)
-        except (Failed, Broken) as failure:
-            raise Violation('command', self.thing if event.needs else None, failure) from None
-        self.twists += [OMITTED] * self.omits
-        if not event.keeps_backup:
-            self.model.backed_up = None
-        for thing in self.touched:
-            thing.history.append(happenings(step))
-            self.covered.add((thing.kind, step.event))
-            if thing.state == ACTIVE:
-                thing.keep_descriptor()
+    def record(self, violation):
+        things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
+        past = [*self.model.past, *(word for thing in things for word in thing.past), *self.troubles.words()]
+        kind = violation.thing.kind if violation.thing else self.step.thing
+        self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
+                                'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})
+        control.note('broken', f'the invariant "{violation.invariant}" is broken: {violation}')
+
+    def spoil(self, violation):
+        self.record(violation)
+        for thing in [violation.thing] if violation.thing else self.model.named_in(str(violation)):
+            thing.state = SPOILED
+
+    def judge(self, failure):
+        event = EVENTS[self.step.event]
+        needs_every_vault = event.needs_every_vault(self.model, self.thing)
+        if violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.thing, failure):
+            self.record(violation)
 
     def check(self, *names):
-        if self.load.violation:
-            raise self.load.violation
-        if not self.is_over:
-            self.sampled = []
+        """A check that finds a broken thing goes on with the others."""
         for name in names:
-            if name in self.checks:
+            while name in self.checks and not self.model.is_spoiled:
                 self.roll(name)
-                CHECKS[name](self)
+                try:
+                    CHECKS[name](self)
+                except Failed as failure:
+                    self.spoil(Violation(name, None, failure))
+                except Violation as violation:
+                    self.spoil(violation)
+                    if violation.thing:
+                        continue
+                break
+
+    # ---- Steps
+
+    def is_possible(self, step):
+        event, model = EVENTS[step.event], self.model
+        thing = model.find(step.thing)
+        if model.is_spoiled or (model.having(LOST) and step.event != 'restore'):  # No backup undoes every loss.
+            return False
+        if step.omits and 'backup' in event.includes and model.backed_up is None:
+            return False
+        if step.event == 'create':
+            return not thing
+        if event.needs and (thing not in model.having(ACTIVE, FROZEN, LOST) or (event.is_change and thing.is_busy)):
+            return False
+        return event.concerns(step.thing) and bool(event.when(model, thing))
+
+    def take(self, step):
+        """Faults are armed even if the step is skipped."""
+        time.sleep(step.delay)
+        self.begin(step, self.model.find(step.thing))
+        self.began.append((str(step), control.now()))
+        control.note('step', step)
+        for fault in step.faults:
+            self.troubles.arm(fault)
+        if not self.is_possible(step):
+            self.skipped.append(str(step))
+            self.team.note(f'{step.word} is not possible now')
+            return
+        if step.event == 'create':
+            kind, options = THINGS[step.thing]
+            self.thing = kind(self.team, step.thing, self.admin(), options)
+            self.model.begun.append(self.thing)
+        if self.carry_out() and step.lane == CHECKED:
+            self.check(*CHECKS)
+
+    def resume(self, step, thing):
+        """After the faults, somebody makes a change that had failed."""
+        lane = copy.copy(self)
+        lane.begin(step, thing)
+        lane.is_resuming = True
+        control.note('step', f'{step.word}, which had failed')
+        if not thing or thing.state != SPOILED:
+            lane.carry_out()
+
+    def carry_out(self):
+        """Returns whether the step has succeeded."""
+        event, thing, model = EVENTS[self.step.event], self.thing, self.model
+        self.touched = [thing] if event.needs else [] if event.is_shared else model.having(ACTIVE, FROZEN, LOST)
+        self.covered.update((each.kind, self.step.event) for each in self.touched)
+        past = thing.past if event.needs else [] if event.is_shared else model.past
+        past.append(self.step.event)
+        if event.is_change:
+            thing.is_busy, thing.is_in_doubt = True, event.changes_rights
+            thing.changes += event.changes_rights
+        has_worked = self.happen(event)
+        if not has_worked:
+            past.append(self.step.event + ':failed')
+        if not has_worked and self.is_crowded and event.is_resumed:
+            model.unfinished.append((self.step, thing if event.needs else None))
+        elif event.is_change:
+            thing.is_busy = thing.is_in_doubt = False
+        if not event.keeps_backup:
+            model.backed_up = None
+        for each in self.touched:
+            if has_worked and each.state == ACTIVE and not each.is_busy:
+                each.keep_descriptor()
+        if not event.needs and not self.is_crowded:
+            self.team.rest()
+        return has_worked
+
+    def happen(self, event):
+        """Outside the crowd, the model does not go on from a call with an unknown outcome."""
+        try:
+            event.happen(self, self.thing, self.admin())
+            return True
+        except Failed as failure:
+            self.judge(failure)
+            if self.is_crowded:
+                return False
+        except Broken as error:
+            self.record(Violation('crash', self.thing, error))
+        except Violation as violation:
+            self.spoil(violation)
+        if event.needs:
+            self.thing.state = SPOILED
+        elif not event.is_shared:
+            self.model.is_spoiled = True
+        return False
+
+    def run(self, steps):
+        for step in steps:
+            self.take(step)
+
+    def run_crowd(self, history):
+        self.troubles.keep_disks([fault for step in history.steps for fault in step.faults])
+        threads = []
+        for name in history.crowd():
+            lane = copy.copy(self)
+            lane.is_crowded = True
+            threads.append(threading.Thread(target=lane.run, args=[history.lane(name)]))
+            threads[-1].start()
+        for thread in threads:
+            thread.join()
 
     def finish(self):
+        self.begin(Step(CHECKED, 'end'))
         self.is_over = True
         self.check(*CHECKS)
-
-    def kill(self, command):
-        """Kills it before a change of a file or after a message. Its user then repeats it, as the manual says."""
-        point = {self.dice.choice(['KILL_AT', 'KILL_AT_MESSAGE', 'KILL_AT_MESSAGE']):
-                 str(self.dice.choice([2, 4, 6, 9, 14, 20, 28, 40, 60]))}
-        self.team.note(f'the next command has {point}')
-        try:
-            return command(point)
-        except Failed as failure:
-            self.twists += [KILLED] * (failure.status == -signal.SIGKILL)
-            raise
-
-    def compete(self, command):
-        """Another administrator repairs everything at the same time, which may fail."""
-        self.twists.append(CONCURRENT)
-        with ThreadPoolExecutor() as pool:
-            rival = pool.submit(self.team.at, self.team.colleague(self.admin()), 'repair', '--all')
-            try:
-                return command()
-            finally:
-                rival.result()

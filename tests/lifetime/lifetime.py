@@ -1,155 +1,191 @@
 #!/usr/bin/python3
-"""Takes the reference deployment through histories of events, and checks after each what its users were told."""
+"""Takes the reference deployment through histories in the simulator, and checks what its users were told.
+README.md in this folder describes the histories and the invariants."""
 import argparse
+import glob
 import os
-import re
-import shlex
-import shutil
 import sys
 from collections import Counter
-from contextlib import contextmanager
-from functools import partial
+from dataclasses import replace
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+BUILD = os.path.realpath(HERE + '/../../build/gcc')
+
+
+def numbers(text):
+    return [int(word) for word in text.split(',') if word]
+
+
+def seeds(text):
+    first, _, last = text.partition('-')
+    return range(int(first), int(last or first) + 1) or int('an empty range')
+
+
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument('steps', nargs='*', metavar='EVENT:THING[:PERSON][:TWIST]', help='a history to replay')
-parser.add_argument('--seeds', nargs=2, type=int, metavar=('FIRST', 'LAST'), help='draw a history from each seed')
-parser.add_argument('--length', type=int, default=5, help='the number of steps that each seed draws')
-parser.add_argument('--pairs', action='store_true', help='cover every pair of a thing and an event')
-parser.add_argument('--waiting', nargs='?', const='.', metavar='REGEX', help='run these histories of waiting.tsv')
-parser.add_argument('--release', metavar='BIN', help='use the programs and set-up of 0.2.0, and only the first check')
-parser.add_argument('--expect-loss', action='store_true', help="pass only if the last step loses that step's thing")
-parser.add_argument('--build', default=HERE + '/../../build/gcc', help='the build folder')
-parser.add_argument('--patience', type=int, default=180, metavar='SECONDS', help='how long to repeat a command')
-parser.add_argument('--verbose', action='store_true', help='print every command')
+parser.add_argument('scenarios', nargs='*', type=os.path.abspath, metavar='FILE', help='run this history, or all in this folder')
+parser.add_argument('--seeds', type=seeds, metavar='FIRST[-LAST]', help='draw a history from each seed')
+parser.add_argument('--sweep', metavar='all|NAME[/kill|delay/N]', help='kill or delay a change at each of its requests')
+parser.add_argument('--stride', type=int, default=1, metavar='N', help='let sweeps take only every Nth request')
+parser.add_argument('--tour', metavar='all|THING', help='take things through every event, without faults')
+parser.add_argument('--only', type=numbers, metavar='N,N...', help='keep only these steps and faults, counted from 0')
+parser.add_argument('--timeline', action='store_true', help="print each history with its calls and the programs' logs")
+parser.add_argument('--shrink', type=int, metavar='N', help='shrink so many failures; the default is 1, or 0 in a replay')
+parser.add_argument('--repeat', type=int, default=20, metavar='N', help='run every Nth history twice; 0 runs none twice')
+parser.add_argument('--resume', action='store_true', help='use the saved results of the same programs and tests')
+parser.add_argument('--jobs', type=int, default=len(os.sched_getaffinity(0)), metavar='N', help='histories at once')
+parser.add_argument('--build', type=os.path.realpath, default=BUILD, metavar='FOLDER', help='the build folder')
+parser.add_argument('--programs', type=os.path.realpath, metavar='FOLDER', help="test another build folder's product")
+parser.add_argument('--released', type=os.path.realpath, metavar='FOLDER',
+                    help="give every tenth seed the commands and agents of this release's build folder")
+parser.add_argument('--calm', action='store_true', help='draw histories without faults')
+parser.add_argument('--unscheduled', action='store_true', help='run those in real time, outside the simulator')
+parser.add_argument('--expect', metavar='INVARIANT', help='pass only if the last step of each history breaks this')
 options = parser.parse_args()
+if not (options.scenarios or options.seeds or options.sweep or options.tour):
+    parser.error('name a scenario, or give --seeds, --sweep or --tour')
+if options.jobs < 1 or options.stride < 1:
+    parser.error('--jobs and --stride must be at least 1')
+if options.unscheduled:
+    if options.scenarios or options.sweep or options.tour:
+        parser.error('--unscheduled works only with --seeds')
+    options.calm, options.resume, options.repeat, options.shrink, options.jobs = True, False, 0, 0, 1
+if options.shrink is None:
+    options.shrink = int(not options.timeline)
+if options.timeline:
+    options.resume, options.repeat = False, 0
+for folder in options.programs or options.build, *filter(None, [options.released]):
+    if not os.path.exists(folder + '/tools/pleiad'):
+        parser.error(f'{folder}/tools/pleiad is missing; build it with: ninja -C {folder} lifetime')
 
-BUILD = os.path.abspath(options.build)
-PRELOADS = [f'{BUILD}/tests/{name}.so'
-            for name in ('e2e/libkill_at', 'e2e/upgrade/libkill_at_message', 'compat/libcompat_preload')]
-if not all(map(os.path.exists, PRELOADS)):
-    parser.error(f'build the test first: ninja -C {BUILD} lifetime')
-# Preloaded libraries are measured, so every program gets them. They do nothing until a variable asks.
-os.environ.update(PLEIAD=os.path.realpath((options.release or BUILD + '/tools') + '/pleiad'),
-                  LD_PRELOAD=':'.join(PRELOADS))
+os.environ['PLEIAD'] = options.build + '/tools/pleiad'  # The tables of things and events import the fixtures.
 sys.dont_write_bytecode = True
-sys.path[:0] = HERE, HERE + '/../fixture'
-from reference import end, ok, path, play, skip  # noqa: E402
+sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
+CALLED_FROM = os.getcwd()
+from reference import ok, play, read, skip  # noqa: E402
 
+sys.path.insert(0, HERE)  # before the folders that the fixtures have added
+import launch  # noqa: E402
 import plans  # noqa: E402
+import sweeps  # noqa: E402
 import waiting  # noqa: E402
-from by_hand import ByHand  # noqa: E402
-from checks import CHECKS  # noqa: E402
-from events import PLANNED  # noqa: E402
-from life import Life  # noqa: E402
-from model import Step, Violation  # noqa: E402
-from operators import Operators  # noqa: E402
+from campaign import Campaign, comment  # noqa: E402
+from events import EVENTS, TOURED  # noqa: E402
+from history import CHECKED, History  # noqa: E402
+from runner import Runner  # noqa: E402
 from things import THINGS  # noqa: E402
+from troubles import KINDS  # noqa: E402
 
-covered, totals = set(), Counter()
+
+def short(path):
+    return os.path.relpath(path, CALLED_FROM) if path.startswith(os.path.dirname(os.path.dirname(HERE))) else path
 
 
-@contextmanager
-def new_life():
-    os.environ['COMPAT_CLOCK_SHIFT'] = '0'
-    team = (ByHand if options.release else Operators)(options.patience, options.verbose)
-    life = Life(team, ['lost'] if options.release else list(CHECKS))
+def program():
+    folders = {'--build': options.build != BUILD and options.build, '--programs': options.programs,
+               '--released': options.released}
+    return [short(os.path.join(HERE, 'lifetime.py')),
+            *(word for option, folder in folders.items() if folder for word in (option, short(folder)))]
+
+
+def scenario(path):
     try:
-        yield life
-    finally:
-        life.load.stop()
-        end()
-    for entry in os.scandir(path()):
-        (shutil.rmtree if entry.is_dir(follow_symlinks=False) else os.remove)(entry)
+        history = History.parse(read(path), short(path))
+    except (OSError, ValueError) as error:
+        raise SystemExit(str(error)) from None
+    for step in history.steps:
+        if step.event not in EVENTS or not EVENTS[step.event].concerns(step.thing):
+            raise SystemExit(f'{short(path)}: there is no step {step.word}; see the tables in events.py and things.py')
+        for fault in step.faults:
+            if fault.kind not in KINDS:
+                raise SystemExit(f'{short(path)}: there is no fault {fault.kind}; the kinds are {", ".join(KINDS)}')
+    if not history.steps or (history.clients == 'released' and not options.released):
+        raise SystemExit(f'{short(path)} ' + ('needs --released' if history.steps else 'has no step'))
+    return history
 
 
-def live(life, steps, finish=True):
-    """Returns the first violation, or None."""
-    try:
-        for step in steps:
-            if options.verbose or sys.stdout.isatty():
-                print('#', step, flush=True)
-            life.take(step)
-        if finish:
-            life.finish()
-    except Violation as violation:
-        return violation
-    except Exception:
-        print('#', replay(life))
-        raise
+def drawn(seed):
+    history = plans.drawn(seed).calm() if options.calm else plans.drawn(seed)
+    return replace(history, clients='released') if options.released and seed % 10 == 0 else history
 
 
-def replay(life):
-    release = ['--release', options.release] if options.release else []
-    return 'replay: ' + shlex.join(['tests/lifetime/lifetime.py', '--verbose', *release, *map(str, life.steps)])
+def swept(runner):
+    name = options.sweep.split('/')[0]
+    if name not in ('all', *sweeps.SWEEPS):
+        raise SystemExit(f'There is no sweep {name}; the sweeps are {", ".join(sweeps.SWEEPS)}.')
+    cases = [case for each in sweeps.SWEEPS if name in ('all', each) for case in sweeps.cases(runner, each, options.stride)]
+    return [case for case in cases if name == 'all' or (case.name + '/').startswith(options.sweep + '/')]
 
 
-def explain(life, violation):
-    if not violation:
-        return 'no check has failed', replay(life)
-    return (f'after {life.steps[-1]}, the check "{violation.check}" fails:',
-            *str(violation).encode(errors='replace').decode().splitlines(), replay(life))
+def check_scenario(outcome):
+    """A scenario that is named after a known fault must show it."""
+    history, report = outcome.history, outcome.report
+    name = os.path.splitext(os.path.basename(history.name))[0]
+    if any(row.name == name for row in waiting.ROWS):
+        ok(f'{history.name} shows its known fault', any(row and row.name == name for row in map(waiting.row_of, report['violations'])),
+           'If the fault is fixed, remove its row from waiting.tsv, and keep the scenario.')
+    elif not report['violations'] and not options.only:
+        unfired = [str(fault) for step in history.steps for fault in step.faults if str(fault) not in report['fired']]
+        ok(f'{history.name} takes every step and has every fault', not report['skipped'] + unfired,
+           *report['skipped'], *unfired)
 
 
-def must_pass(name, plan):
-    with new_life() as life:
-        violation = live(life, plan(life))
-        ok(f'{name}: {len(life.steps)} steps', not violation, *explain(life, violation))
-        covered.update(life.covered)
-        totals.update(life.twists, steps=len(life.steps), answers=life.load.answers)
-
-
-def must_fail(name, steps, is_expected):
-    """Returns the violation if it is the expected one, at the last step. Otherwise the test fails."""
-    with new_life() as life:
-        violation = live(life, plans.given(life, steps[:-1]), finish=False)
-        if not violation:
-            life.expects_failure = True
-            violation = live(life, plans.given(life, steps[-1:]))
-            if violation and is_expected(violation):
-                return violation
-        ok(name, False, *explain(life, violation))
-
-
-def print_coverage():
-    """Returns the pairs that are neither covered nor waiting."""
+def check_pairs(outcomes):
+    """A known fault spoils its thing, which then misses the rest of its tour."""
+    covered = {tuple(pair) for outcome in outcomes for pair in outcome.report['covered']}
+    excused = {tuple(reversed(step.split()[1].split(':')[:2])) for outcome in outcomes if outcome.report['violations']
+               for step in outcome.report['skipped']}
+    spoiled = {each['step'].partition(':')[2] for each in outcomes[-1].report['violations']}
     marks = {(kind, name): ' ' if not event.concerns(kind) else 'x' if (kind, name) in covered else
-             'w' if waiting.excuses(kind, name) else '.' for kind in THINGS for name, event in PLANNED.items()}
-    for column, kind in enumerate(THINGS):
-        print(f'# {"":14}{"| " * column}{kind}')
-    for name in PLANNED:
-        print(f'# {name:14}' + ' '.join(marks[kind, name] for kind in THINGS))
+             'w' if (kind, name) in excused or (kind in spoiled and not event.needs) else '.'
+             for kind in THINGS for name, event in TOURED.items()}
+    comment(*(f'{"":18}{"| " * column}{kind}' for column, kind in enumerate(THINGS)),
+            *(f'{name:18}' + ' '.join(marks[kind, name] for kind in THINGS) for name in TOURED))
     count = Counter(marks.values())
-    print(f'# Pairs: {count["x"]} covered (x), {count["w"]} waiting (w), {count["."]} not tried (.)')
-    print('# {steps} steps: {killed} killed, {concurrent} concurrent, {omitted} with an omission; '
-          '{answers} answers under load'.format_map(totals))
-    return [pair for pair, mark in marks.items() if mark == '.']
+    ok(f'{count["x"]} pairs are covered (x), and {count["w"]} follow a fault (w)', not count['.'])
+
+
+def expect(runner, history):
+    outcome = runner.run(history)
+    found = outcome.report['violations'] if outcome.report else []
+    last = history.lane(CHECKED)[-1]
+    is_expected = found and found[0]['invariant'] == options.expect and found[0]['time'] > outcome.report['began'][-1][1]
+    ok(f'{history.name}: {last.word} breaks the invariant "{options.expect}"', is_expected, outcome.run.output)
+    comment(*(each['text'] for each in found[:1]))
 
 
 def test():
-    steps = [Step.parse(text) for text in options.steps]
-    if options.expect_loss:
-        name = f'the first check finds the lost {steps[-1].thing}'
-        if loss := must_fail(name, steps, lambda found: found.check == 'lost' and found.thing.kind == steps[-1].thing):
-            ok(name, True)
-            print('#', str(loss).strip().replace('\n', '\n# '))
-    elif steps:
-        must_pass('the given history', partial(plans.given, steps=steps))
-    for seed in range(options.seeds[0], options.seeds[1] + 1) if options.seeds else ():
-        must_pass(f'seed {seed}', partial(plans.drawn, seed=seed, length=options.length))
-    for row in waiting.ROWS:
-        name = f'{row.thing}: {row.events}'
-        if not options.waiting or not re.search(options.waiting, name):
-            continue
-        if must_fail(name + ' fails as waiting.tsv says; remove its row if it passes', row.steps(), row.explains):
-            skip(name, 'known fault: ' + row.reason)
-    if options.pairs:
-        must_pass('the events that concern all things', plans.common_events)
-        must_pass('the events that concern one thing', plans.own_events)
-        untried = print_coverage()
-        ok('every pair is covered or waiting', not untried, untried)
-    elif options.seeds:
-        print_coverage()
+    runner = Runner(options.build, options.programs, options.released, options.resume, not options.unscheduled)
+    if os.uname().machine == 'x86_64' and not os.path.exists(runner.simulator):
+        raise SystemExit(f'The simulator is missing; build it with: ninja -C {short(options.build)} lifetime')
+    if reason := launch.obstacle(runner.simulator):
+        return skip('the lifetime test', reason)
+    scenarios = [scenario(path) for given in options.scenarios
+                 for path in (sorted(glob.glob(given + '/*.history')) if os.path.isdir(given) else [given])]
+    runner.prepare(not scenarios or any(history.deployment == 'reference' for history in scenarios))
+    if options.expect:
+        return [expect(runner, history) for history in scenarios]
+    tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
+             if options.tour in ('all', name)]
+    cases = [*((history, [history.name]) for history in scenarios),
+             *((drawn(seed), ['--seeds', str(seed), *['--calm'] * options.calm]) for seed in options.seeds or ()),
+             *((history, ['--sweep', history.name]) for history in (swept(runner) if options.sweep else ())),
+             *((history, ['--tour', name]) for history, name in tours)]
+    if not cases:
+        raise SystemExit('Nothing has that name. The things are ' + ', '.join(THINGS) + '.' if options.tour else
+                         'That sweep has no such case.')
+    if options.only is not None:
+        cases = [(history.only(options.only), [*words, '--only', ','.join(map(str, options.only))]) for history, words in cases]
+    campaign = Campaign(runner, options, program())
+    campaign.run(cases)
+    for outcome in campaign.outcomes:
+        if outcome.history.name in [history.name for history in scenarios]:
+            check_scenario(outcome)
+    if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
+        campaign.require_faults(list(dict.fromkeys(map(plans.main_kind, options.seeds))))
+        campaign.require_tolerance()
+    if options.tour == 'all' and len(campaign.outcomes) == len(cases):
+        check_pairs(campaign.outcomes)
+    campaign.sum_up()
 
 
-play(test, end)
+play(test, lambda: None)

@@ -1,35 +1,17 @@
 """What the users were told. The checks compare the product with this, and never with the product's own files."""
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
-ACTIVE, FROZEN, DELETED, LOST = 'active', 'frozen', 'deleted', 'lost'
-KILLED, CONCURRENT, OMITTED = TWISTS = 'killed', 'concurrent', 'omitted'
+# A spoiled thing has broken an invariant. It is left alone from then on, so that one fault is reported once.
+ACTIVE, FROZEN, DELETED, LOST, SPOILED = 'active', 'frozen', 'deleted', 'lost', 'spoiled'
 TOLERATED = 2  # Three replicas, and two of four shares, survive the loss of this many vaults.
 
 
 class Violation(Exception):
-    """`check` names the check that failed, or is `command` if a command failed that should have worked."""
+    """README.md lists the names of the invariants."""
 
-    def __init__(self, check, thing, text):
+    def __init__(self, invariant, thing, text):
         super().__init__(f'{thing.name}: {text}' if thing else text)
-        self.check, self.thing = check, thing
-
-
-class Step(NamedTuple):
-    """Written as EVENT:THING:PERSON:TWIST, of which the last two are optional."""
-    event: str
-    thing: str
-    person: str = ''
-    twist: str = ''
-
-    def __str__(self):
-        return ':'.join(filter(None, self))
-
-    @classmethod
-    def parse(cls, text):
-        words = text.split(':')
-        twist = words.pop() if words[-1] in TWISTS else ''
-        return cls(*words, twist=twist)
+        self.invariant, self.thing = invariant, thing
 
 
 @dataclass(eq=False)
@@ -49,31 +31,50 @@ class Promises:
     missing: int = 0  # vaults that have left since its last repair
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
-    history: list = field(default_factory=list)  # for each step that concerned it, the names of what happened
+    uses: int = 0  # acknowledged since a vault's log was last destroyed
+    is_created: bool = False
+    is_busy: bool = False  # Somebody is changing it, or has left a change unfinished.
+    is_in_doubt: bool = False  # That change concerns who may use it.
+    changes: int = 0  # how many such changes have begun
+    past: list = field(default_factory=list)  # the events that concerned it alone, for waiting.tsv
+
+    def mark(self):
+        """A value that differs from every later one if the rights to use it may have changed in between."""
+        return object() if self.is_in_doubt else self.changes
 
 
 @dataclass
 class Model:
-    things: list = field(default_factory=list)
+    things: list = field(default_factory=list)  # those whose creation and first use were acknowledged
+    begun: list = field(default_factory=list)  # every thing that somebody has tried to create
+    unfinished: list = field(default_factory=list)  # each failed change, as its step and its thing
+    shared: dict = field(default_factory=dict)  # the paths and Transit keys that both agents change at once
+    past: list = field(default_factory=list)  # the events that concerned all things, for waiting.tsv
     old_folders: list = field(default_factory=list)  # of leavers and of lost laptops
     keepsakes: list = field(default_factory=list)  # folders and disks from before a change of administrators
     unrepaired: int = 0  # vaults that have left since the last repair
     backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable
     awaits_restore: bool = False
+    is_spoiled: bool = False  # The deployment as a whole has broken an invariant, so the history ends.
 
     def having(self, *states):
         return [thing for thing in self.things if thing.state in states]
 
     def find(self, kind):
-        return next((thing for thing in self.having(ACTIVE, FROZEN, LOST) if thing.kind == kind), None)
+        return next((thing for thing in self.begun if thing.kind == kind and thing.state != DELETED), None)
+
+    def named_in(self, text):
+        return [thing for thing in self.begun if thing.is_named_in(text)]
+
+    def has_spoiled(self):
+        return self.is_spoiled or any(thing.state == SPOILED for thing in self.begun)
 
     def missing(self):
         return max([self.unrepaired] + [thing.missing for thing in self.having(ACTIVE, FROZEN)])
 
     def repaired(self):
-        """A frozen key is sure to get a new copy only if the vaults rebuild it."""
         self.unrepaired = 0
-        for thing in self.having(ACTIVE) + [thing for thing in self.having(FROZEN) if thing.is_rebuilt]:
+        for thing in self.having(ACTIVE, FROZEN):
             thing.reshared |= thing.missing > 0
             thing.missing, thing.behind = 0, False
 

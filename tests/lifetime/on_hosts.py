@@ -2,27 +2,30 @@
 import glob
 import json
 import os
-import resource
 import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor, wait as wait_for
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
 import advice
+import control
 import on_things
 import vault_host
 from checks import agents_wait, must_work, report_is_true
-from model import ACTIVE, FROZEN, LOST, Violation
+from model import ACTIVE, FROZEN, LOST, SPOILED, Violation
 from reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
+EXCHANGES = 'replace', 'lose'
 
 
 def victims(life, thing, count):
-    """Prefers the hosts that hold the thing, and among those the oldest, which hold what has not been repaired."""
-    holders = [life.team.endpoints.get(vault) for vault in thing.holders()]
+    """Prefers the host in the place that the step names, then the hosts that hold the thing, and then the oldest, which
+    hold what has not been repaired."""
+    holders = [life.team.endpoints.get(vault) for vault in thing.holders()] if thing else []
     hosts = life.dice.sample(life.team.hosts, len(life.team.hosts))
-    return sorted(hosts, key=lambda host: (host.endpoint not in holders, max(host.number, len(hosts))))[:count]
+    return sorted(hosts, key=lambda host: (host.place != life.step.thing, host.endpoint not in holders,
+                                           max(host.number, len(hosts))))[:count]
 
 
 # ---- One vault fails for a while
@@ -43,8 +46,9 @@ def silent(host, *_):
 
 @contextmanager
 def full(host, *_):
-    resource.prlimit(host.process.pid, resource.RLIMIT_FSIZE, (0, 0))
+    control.arm(f'full-disk on={host.node} for={WEEK_S * 1000}')
     yield
+    control.end_faults()
     host.kill()
     host.start()
 
@@ -103,6 +107,7 @@ def rotate_in_outage(life, thing, admin):
 def create_in_outage(life, thing, admin):
     """Makes a second thing of this kind, which lacks a member until the repair."""
     other = type(thing)(life.team, thing.kind, admin, ' '.join(thing.options))
+    life.model.begun.append(other)
     with killed(*victims(life, thing, 1)):
         on_things.create(life, other, admin)
     life.touched.append(other)
@@ -114,14 +119,15 @@ def create_in_outage(life, thing, admin):
 def update(life, _, admin):
     """The command names each host in a file, and this restarts that host with the new build."""
     team = life.team
-    build = os.path.abspath(shutil.copy(team.hosts[0].build, team.new_name('vaultd')))
+    build = os.path.abspath(shutil.copy(team.hosts[0].build, team.new_name('pleiad-vaultd')))
     with open(build, 'ab') as program:
         program.write(b'\0')
     profile = write(build + '.profile', team.does(admin, 'sim', 'measure', '--as', 'vault', '--', build))
+    life.troubles.changed.append(('each in turn', life.step))
     with ThreadPoolExecutor() as pool:
-        command = pool.submit(team.must, admin, 'constellation', 'update', '--build', profile, '--wait', '300',
+        command = pool.submit(team.does, admin, 'constellation', 'update', '--build', profile, '--wait', '300',
                               '--run', f'touch "{build}-$PLEIAD_ENDPOINT"', *team.quorum(admin))
-        while wait_for([command], 0.05).not_done:
+        while wait_for([command], 0.25).not_done:
             for host in team.hosts:
                 if host.build != build and os.path.exists(f'{build}-{host.endpoint}'):
                     host.kill()
@@ -129,7 +135,7 @@ def update(life, _, admin):
                     host.start()
         command.result()
     if any(host.build != build for host in team.hosts):
-        raise Violation('command', None, 'the update has left out a host')
+        raise Violation('status', None, 'the update has left out a host')
 
 
 def restart_agents(life, _, admin):
@@ -142,7 +148,7 @@ def wait(life, _, admin):
     team = life.team
     for host in team.hosts:
         host.switch_off()
-    os.environ['COMPAT_CLOCK_SHIFT'] = str(int(os.environ['COMPAT_CLOCK_SHIFT']) + WEEK_S + 3600)
+    control.skip(WEEK_S + 3600)
     for host in team.hosts:
         host.machine = vault_host.start_machine(host.number)
         host.start()
@@ -156,34 +162,66 @@ def add_vaults(team, admin, *options):
     """If no vault is left to give this folder the annex, the refusal says where to get it."""
     command = admin, 'constellation', 'add', '--yes', *options, *team.quorum(admin)
     try:
-        team.main(*command)
+        team.does(*command)
     except Failed as refusal:
         if 'copy the files annex.*.json' not in refusal.text:
             raise
         for folder in 'backups/*', *(team.folder(other) for other in team.admins if other != admin):
             for file in glob.glob(folder + '/annex.*.json'):
                 shutil.copy(file, team.folder(admin))
-        team.main(*command)
+        team.does(*command)
 
 
 def exchange(life, admin, old, new=None, options=()):
-    """Replaces hosts without --force. The successor of a dead host has its address."""
+    """Replaces hosts without --force. The successor of a dead host has its address. After a failure in a crowd, the
+    new hosts go on running, since nobody knows how far the change has got."""
     team = life.team
+    ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
+    life.troubles.changed += [(host.place, life.step) for host in old]
     new = new or [Host(len(vault_host.hosts) + 1, None if host.process else host.endpoint, host.build,
                        team.folder(admin)) for host in old]
-    ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
+    for host, successor in zip(old, new):
+        successor.place = host.place
+        team.predecessors[successor] = {ids[host.endpoint], *team.predecessors.get(host, ())}
+    team.exchange = old, new, [ids[host.endpoint] for host in old]
     try:
-        team.insist(add_vaults, team, admin, *options, *[host.endpoint for host in new],
-                    *[word for host in old for word in ('--replace', ids[host.endpoint])])
+        add_vaults(team, admin, *options, *[host.endpoint for host in new],
+                   *[word for host in old for word in ('--replace', ids[host.endpoint])])
     except Failed:
-        for host in new:
+        for host in () if life.is_crowded else new:
             host.switch_off()
         raise
-    for host, successor in zip(old, new):
+    adopt_successors(life)
+    if life.is_crowded:
+        team.learn_vaults(admin)
+    else:
+        team.await_vaults()
+
+
+def adopt_successors(life):
+    team = life.team
+    (old, new, _), team.exchange = team.exchange, None
+    for host in old:
         host.switch_off()
-        team.predecessors[successor] = {ids[host.endpoint], *team.predecessors.get(host, ())}
     team.hosts = [host for host in team.hosts if host not in old] + new
-    team.await_vaults()
+
+
+def settle_exchange(life):
+    """Finds out whether a failed replacement has taken effect. Returns whether there was one that has."""
+    team = life.team
+    team.learn_vaults(life.admin())
+    if not team.exchange or set(team.exchange[2]) & set(team.endpoints):
+        return False
+    adopt_successors(life)
+    life.model.unfinished = [(step, thing) for step, thing in life.model.unfinished if step.event not in EXCHANGES]
+    return True
+
+
+def resume_exchange(life, admin):
+    """The same hosts take part again, unless the failure came only after their exchange."""
+    if life.team.exchange and not settle_exchange(life):
+        exchange(life, admin, *life.team.exchange[:2])
+        finish_exchange(life, admin, 1)
 
 
 def finish_exchange(life, admin, count):
@@ -194,19 +232,24 @@ def finish_exchange(life, admin, count):
 
 def replace(life, thing, admin):
     """The host is running, so the product must refuse if anything would be lost."""
+    if life.is_resuming:
+        return resume_exchange(life, admin)
     old = victims(life, thing, 1)
     try:
         exchange(life, admin, old)
     except Failed as refusal:
+        if life.is_crowded:
+            raise
+        life.team.exchange = None
         if 'pleiad key track' in refusal.text:
             advice.track_all(life)
         elif not life.model.missing() or '`pleiad status` advises' not in refusal.text:
             raise
-        must_work(life, 'advice', None, advice.follow_status, life)
+        must_work('healed', None, advice.follow_status, life)
         life.model.repaired()
         if life.model.missing():
             return
-        must_work(life, 'advice', None, exchange, life, admin, old)
+        must_work('healed', None, exchange, life, admin, old)
     finish_exchange(life, admin, 1)
 
 
@@ -214,42 +257,47 @@ def destroy(life, admin, hosts):
     for host in hosts:
         life.team.note(f'vault {host.number} is lost')
         host.switch_off()
+    for thing in life.model.begun:
+        thing.uses = 0
     exchange(life, admin, hosts)
 
 
 def lose(count):
     def happen(life, thing, admin):
+        if life.is_resuming:
+            return resume_exchange(life, admin)
         destroy(life, admin, victims(life, thing, count))
         finish_exchange(life, admin, count)
     return happen
 
 
+def beyond_repair(model):
+    return {thing.label for thing in model.begun if thing.state in (LOST, SPOILED)}
+
+
 def repair(life, _, admin):
-    """Everybody repairs what they may. Only the last repair must succeed, unless it has to leave a frozen key."""
+    """In release 0.2.0, only the user of a secret can repair it."""
     team, model = life.team, life.model
     for thing in model.having(ACTIVE):
         if thing.missing or thing.behind:
-            team.insist(thing.repair, admin)
-
-    def everybody():
-        with suppress(Failed):
-            return team.main(admin, 'repair', '--all')
-        for who in sorted({thing.repairer() for thing in model.having(ACTIVE)} - {None, admin}):
-            team.at(who, 'repair', '--all')
-        done = team.at(admin, 'repair', '--all', '--json')
-        lines = [json.loads(line) for line in done.stdout.splitlines()]
-        left = {line['key'].split('@')[0] for line in lines if line['status'] == 'left'}
-        if done.returncode and not (left and left <= {thing.label for thing in model.having(FROZEN, LOST)}):
-            raise Failed(done.returncode, said(done))
-    team.insist(everybody)
-    model.repaired()
+            thing.repair(admin)
+    for who in sorted({thing.repairer() for thing in model.having(ACTIVE)} - {None, admin}):
+        team.at(who, 'repair', '--all')
+    done = team.at(admin, 'repair', '--all', '--json')
+    lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
+    left = {line['key'].split('@')[0] for line in lines if line['status'] == 'left'}
+    if done.returncode and not (left and left <= beyond_repair(model)):
+        kept = [json.dumps(line) for line in lines if line['status'] == 'left']
+        raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *kept, done.stderr]), admin)
+    if not life.is_crowded:
+        model.repaired()
 
 
 # ---- Backups
 
 def back_up(life, _, admin):
-    life.team.insist(life.team.main, admin, 'constellation', 'backup', 'backups')
-    life.team.must(admin, 'constellation', 'backup', '--rehearse', 'backups')
+    life.team.does(admin, 'constellation', 'backup', 'backups')
+    life.team.does(admin, 'constellation', 'backup', '--rehearse', 'backups')
     note_backup(life)
 
 
@@ -261,33 +309,31 @@ def maintain(life, _, admin):
     """One pass of the maintainer. It backs up new keys, and may leave other changes for an hour."""
     team = life.team
     before = glob.glob('backups/2*')
-    team.insist(team.join, 'maintainer', admin)
-    team.insist(maintainers_pass, life)
+    team.join('maintainer', admin)
+    maintainers_pass(life)
     if set(glob.glob('backups/2*')) - set(before):
         note_backup(life)
 
 
 def maintainers_pass(life):
-    """Like a repair, it must leave frozen and lost keys to people."""
+    """Like a repair, it must leave lost keys to people."""
     try:
-        life.team.main('maintainer', 'maintain', '--once', '--json', '--backup', 'backups')
+        life.team.does('maintainer', 'maintain', '--once', '--json', '--backup', 'backups')
     except Failed as failure:
         lines = [json.loads(line) for line in failure.text.splitlines() if line.startswith('{')]
         left = {line['text'].split(':')[0].split('@')[0] for line in lines
                 if line['code'] and line['event'] != 'repair'}
-        if failure.status != 1 or not left or left - {thing.label for thing in life.model.having(FROZEN, LOST)}:
+        if failure.status != 1 or not left or left - beyond_repair(life.model):
             raise
 
 
 def lose_unattended(life, thing, admin):
     """Nobody runs a repair, except of typed keys whose descriptors an application keeps."""
-    disturb, life.team.disturb = life.team.disturb, None
     destroy(life, admin, victims(life, thing, 1))
     life.model.vaults_left(1)
     for other in life.model.having(ACTIVE):
         if not other.is_rebuilt:
-            life.team.insist(other.repair, admin)
-    life.team.disturb = disturb
+            other.repair(admin)
     maintain(life, None, admin)
     life.model.repaired()
 
@@ -305,25 +351,27 @@ def lose_all(life, _, admin):
 def confirm(team, admin):
     """Returns what the second signer has read."""
     request = team.new_name('request')
-    team.must(admin, 'constellation', 'confirm', '--out', request)
-    team.insist(team.join, team.colleague(admin), admin)  # All addresses may have changed since their last command.
+    team.does(admin, 'constellation', 'confirm', '--out', request)
+    team.join(team.colleague(admin), admin)  # All addresses may have changed since their last command.
     signing = team.at(team.colleague(admin), 'approval', 'sign', request, '--yes', '--out', request + '.signed')
     if signing.returncode:
         raise Failed(signing.returncode, said(signing))
-    team.must(admin, 'team', 'apply', request + '.signed')
-    team.must(admin, 'constellation', 'confirm')
+    team.does(admin, 'team', 'apply', request + '.signed')
+    team.does(admin, 'constellation', 'confirm')
     return signing.stderr.partition('further losses')[0]
 
 
 def restore(life, _, admin):
     team, model = life.team, life.model
     for custodian in life.dice.sample(CUSTODIANS, 2):
-        team.insist(team.join, custodian, admin)
-        team.insist(team.main, custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
-    must_work(life, 'lost', None, agents_wait, team)
+        team.join(custodian, admin)
+        team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
+    must_work('lost', None, agents_wait, team)
     shown = confirm(team, admin)
     model.awaits_restore = False
     for thing, (state, saved) in model.backed_up.items():
+        if thing.state == SPOILED:
+            continue
         thing.state, thing.reshared = state, True
         if not thing.derives:  # A backup has every version that is derived later.
             thing.unsaved += thing.results[saved:]

@@ -11,7 +11,7 @@ def substitute(life, thing, admin):
     """Other shares pose as an unfinished reshare, which the secret's user and their author try to finish."""
     team, admin = life.team, outsider(life, thing, admin)
     file = team.new_name('./other') + '.key'
-    document = json.loads(team.must(admin, 'policy', 'show', '--key', thing.key, '--json'))[0]['policy']
+    document = json.loads(team.does(admin, 'policy', 'show', '--key', thing.key, '--json'))[0]['policy']
     same = write('same.json', json.dumps(document))
     document['operations'].append({'id': 'extra', 'to': ['managers/admins'], 'allow': ['export']})
     team.does(admin, 'key', 'split', '--name', thing.name, '--descriptor', file,
@@ -22,16 +22,16 @@ def substitute(life, thing, admin):
     team.at(admin, 'key', 'list')
     for who in thing.user, admin:
         team.at(who, 'repair', '--key', thing.key)
-        must_work(life, 'quorum', thing, thing.verify, thing.results[-1])
+        must_work('quorum', thing, thing.verify, thing.results[-1])
     for leftover in file, *glob.glob(file + '.retired-*'):
-        team.insist(thing.by_quorum, admin, 'delete', leftover, already='it is deleted')
+        thing.by_quorum(admin, 'delete', leftover)
 
 
 def plant(life, thing, admin):
     """A key that the administrator has made, and that the agents may use too, waits for the application."""
     team, name = life.team, life.team.new_name('planted')
-    team.must(admin, 'key', 'create', '--name', name, '--type', 'aes256_gcm',
+    team.does(admin, 'key', 'create', '--name', name, '--type', 'aes256_gcm',
               '--policy', team.policy_for_creators(admin, thing.key))
     must_refuse('quorum', thing, f'the agent encrypts under a key that {admin} has planted',
                 lambda: thing.call('PUT', 'transit/encrypt/' + name, plaintext=b64(b'text')))
-    team.insist(thing.by_quorum, admin, 'delete', name, already='it is deleted')
+    thing.by_quorum(admin, 'delete', name)

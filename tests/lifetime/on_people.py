@@ -8,13 +8,14 @@ def change_roster(life, admin, *change):
     team = life.team
     if not any(kept.who == 'ann' for kept in life.model.keepsakes):
         keepsakes.keep(life, 'ann')  # the founder
-    team.insist(team.main, admin, 'team', *change, *team.quorum(admin), already='changes nothing|no member')
+    with on_things.unless_done(life, 'changes nothing|no member'):
+        team.does(admin, 'team', *change, *team.quorum(admin))
 
 
 def join(life, _, admin):
     team = life.team
     name = f'admin{len(team.admins) + len(life.model.old_folders) + 1}'
-    change_roster(life, admin, 'add', '--role', 'admin', f'{name}={team.insist(team.join, name, admin)}')
+    change_roster(life, admin, 'add', '--role', 'admin', f'{name}={team.join(name, admin)}')
     team.admins.append(name)
 
 
@@ -41,5 +42,5 @@ def lose_laptop(life, _, loser):
     keepsakes.keep(life, loser)
     team.admins.sort(key=lambda admin: admin == loser)  # so that the two others sign
     team.folders[loser] = team.new_name(loser)
-    change_roster(life, team.admins[0], 'add', f'{loser}={team.insist(team.join, loser, team.admins[0])}')
+    change_roster(life, team.admins[0], 'add', f'{loser}={team.join(loser, team.admins[0])}')
     life.model.old_folders.append(found)

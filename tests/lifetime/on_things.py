@@ -1,27 +1,86 @@
 """Events that concern one thing. Each changes the model only after the product has acknowledged the change."""
-from checks import must_refuse, outsider
-from model import ACTIVE, DELETED, FROZEN
-from reference import Build
+import re
+from contextlib import contextmanager
+
+from checks import ended_cases, must_refuse, outsider
+from model import ACTIVE, DELETED, FROZEN, Violation
+from reference import Build, Failed
 
 SAME_POLICY = 'already in this state'
+MISSED_ONE = re.compile(r'failed at 1 of \d vaults|^1 key failed: vault \w+: [^;\n]*$', re.M)
+
+
+@contextmanager
+def unless_done(life, refusal):
+    """A change that is resumed after the faults may get this refusal, which shows that it had taken effect."""
+    try:
+        yield
+    except Failed as failure:
+        if not life.is_resuming or not re.search(refusal, failure.text):
+            raise
+
+
+@contextmanager
+def restricting(life, thing):
+    """An administrator's restriction counts as acknowledged if it has missed only one vault."""
+    try:
+        yield
+    except Failed as failure:
+        if not life.is_crowded or not MISSED_ONE.search(failure.text):
+            raise
+        life.judge(failure)
+        thing.past.append('missed')
+        if life.step.event == 'delete':  # No repair finishes a deletion, and the status says so.
+            life.model.unfinished.append((life.step, thing))
 
 
 def create(life, thing, admin):
-    if thing.shares_key and life.model.unrepaired:  # Other things may be beyond this repair.
+    if thing.shares_key and life.model.unrepaired and not life.is_crowded:  # Other things may be beyond this repair.
         life.team.at(admin, 'repair', '--all')
-    life.team.insist(thing.create, already='exists already|already exists')
+    if not thing.is_created:
+        with unless_done(life, 'exists already|already exists'):
+            thing.create()
+        thing.is_created = True
     if not life.omits:
-        life.team.insist(thing.follow_up, admin)
+        thing.follow_up(admin)
     use(life, thing, admin)
     life.model.things.append(thing)
 
 
 def use(life, thing, admin):
-    thing.results.append(life.team.insist(thing.use))
+    thing.results.append(thing.use())
+    thing.uses += 1
+
+
+def unless_changed(action):
+    """For a step that does not keep others from changing the thing. They may then have it refused."""
+    def happen(life, thing, admin):
+        mark = thing.mark()
+        try:
+            action(life, thing, admin)
+        except Failed:
+            if thing.mark() == mark:
+                raise
+    return happen
+
+
+def verify(life, thing, admin):
+    thing.verify(life.dice.choice(thing.results))
+
+
+def attempt(life, thing, admin):
+    """Somebody whose right has ended tries a use. A vault that is cut off may still use a replica."""
+    mark, cases = thing.mark(), ended_cases(life.model, thing)
+    try:
+        must_refuse('ended', thing, 'it is used after its right has ended', thing.attempt, *life.dice.choice(cases))
+    except Violation:
+        may_be_cut_off = 'missed' in thing.past and thing.threshold() == 1 and life.troubles.vaults()
+        if thing.mark() == mark and not may_be_cut_off:
+            raise
 
 
 def rotate(life, thing, admin):
-    life.team.insist(thing.rotate, admin)
+    thing.rotate(admin)
     if thing.rotates_by_ceremony:
         life.model.backed_up = None
     thing.reshared = False
@@ -29,25 +88,26 @@ def rotate(life, thing, admin):
 
 
 def rotate_fresh(life, thing, admin):
-    life.team.insist(thing.rotate_fresh, admin)
+    thing.rotate_fresh(admin)
     thing.reshared = False
     use(life, thing, admin)
 
 
 def reshare(life, thing, admin):
-    life.team.insist(thing.reshare, admin)
     thing.reshared = True
+    thing.reshare(admin)
     if not life.omits:
-        life.team.insist(thing.follow_up, admin)
+        thing.follow_up(admin)
 
 
 def freeze(life, thing, admin):
-    life.team.insist(thing.freeze, admin)
+    with restricting(life, thing):
+        thing.freeze(admin)
     thing.state = FROZEN
 
 
 def unfreeze(life, thing, admin):
-    life.team.insist(thing.unfreeze, admin)
+    thing.unfreeze(admin)
     thing.state = ACTIVE
 
 
@@ -60,44 +120,48 @@ def unfreeze_many(life, thing, admin):
     # A pattern selects the form for many keys even if there is only one.
     command = 'key', 'unfreeze', '--key', ','.join(f'[{key.name[0]}]{key.name[1:]}' for key in keys)
     unsigned = team.new_name('unsigned')
-    team.must(admin, *command, '--out', unsigned)
+    team.does(admin, *command, '--out', unsigned)
     must_refuse('quorum', thing, f'{admin} applies requests that nobody has signed',
                 team.does, admin, *command, '--yes', '--approval', unsigned)
     life.check('ended')
-    team.must(admin, *command, '--yes', *team.insist(team.approval, admin, *command))
+    team.does(admin, *command, '--yes', *team.approval(admin, *command))
     for key in keys:
-        key.state = ACTIVE
+        key.state = ACTIVE if key.state == FROZEN else key.state
 
 
 def allow(life, thing, admin):
     guest = outsider(life, thing, admin)
-    life.team.insist(thing.allow, admin, guest, already=SAME_POLICY)
-    life.team.insist(thing.attempt, guest)
-    thing.guests.append(guest)
     thing.barred = [who for who in thing.barred if who != guest]
+    with unless_done(life, SAME_POLICY):
+        thing.allow(admin, guest)
+    thing.attempt(guest)
+    thing.guests.append(guest)
 
 
 def disallow(life, thing, admin):
-    life.team.insist(thing.disallow, admin, thing.guests[-1], already=SAME_POLICY)
+    with unless_done(life, SAME_POLICY), restricting(life, thing):
+        thing.disallow(admin, thing.guests[-1])
     thing.barred.append(thing.guests.pop())
 
 
 def promote(life, thing, admin):
     build = Build(life.team.new_name('build'))
-    life.team.insist(thing.stage, admin, build)
+    thing.stage(admin, build)
     must_refuse('quorum', thing, f'a build that only {admin} has staged uses it', thing.attempt, build)
-    life.team.insist(thing.promote, admin, build)
+    thing.promote(admin, build)
     thing.old_builds.append(thing.user)
     thing.user = build
 
 
 def retire(life, thing, admin):
-    life.team.insist(thing.retire, admin, thing.old_builds[-1])
+    with restricting(life, thing):
+        thing.retire(admin, thing.old_builds[-1])
     thing.barred.append(thing.old_builds.pop())
 
 
 def delete(life, thing, admin):
-    life.team.insist(thing.delete, admin, already='it is deleted')
+    with unless_done(life, 'it is deleted'), restricting(life, thing):
+        thing.delete(admin)
     thing.state = DELETED
 
 

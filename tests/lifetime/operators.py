@@ -1,114 +1,164 @@
-"""The reference deployment in the hands of patient people, whose commands are sometimes disturbed."""
+"""The reference deployment in the hands of its people. Each call is made once, and goes into the trace."""
+import http.client
 import json
+import os
 import re
 import signal
-import threading
+import subprocess
 import time
+from collections import Counter
 
-from reference import AGENTS, Agent, Failed, Reference, said
+import control
+import vault_host
+from reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said
+from services import Service
 
-TRY_AGAIN = 3, 4, 500, 503, 504  # the statuses after which the manual expects a repetition
-SLOW = re.compile('is working on|another command is|timed out|in time|did not answer|does not answer')
-REPETITIONS = 3
+NO_ANSWER = 0  # the status of a request whose connection failed
+REST_S = 12  # longer than the agents keep a roster, and than the vaults wait before they dial a peer again
+START_S = 120
 
 
 class Broken(Exception):
     """A program crashed, or did not understand its command line. That never counts as a refusal."""
 
 
+def node_of(who):
+    """Each member has a computer, and the application has one. Everybody else shares one."""
+    return 'app' if isinstance(who, Build) else who if re.fullmatch(r'[a-z]+\d*', who) else 'elsewhere'
+
+
 class Operators(Reference):
     rebuilds = True  # Its vaults can rebuild a lost share.
 
-    def __init__(self, patience_s, verbose):
-        self.patience_s, self.verbose = patience_s, verbose
+    def __init__(self, kept=None, clients=PLEIAD):
+        """`kept` is the archive of a deployment from keep(). People and agents run the program `clients`."""
+        self.kept, self.clients = kept, clients
         self.agents, self.agent_options = {}, ()
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
-        self.busy = threading.Event()  # set at each command
-        self.disturb = None  # runs the next main command
+        self.exchange = None  # the old and new hosts of a replacement that has failed
+        self.calls = Counter()
         super().__init__()
-        self.agents = {who: self.agent(who) for who in AGENTS}
+        self.agent_services = {who: Service(who, self.start_agent) for who in AGENTS}
+        self.maintainer = None
 
     def set_up(self):
-        self.insist(super().set_up)
-        self.take_over_hosts()
+        if self.kept:
+            self.rest()  # until after the dates in the archive
+            subprocess.run(['tar', 'xf', self.kept], check=True)
+        else:
+            super().set_up()
+            self.stop_for_hosts()
+        self.start_hosts()
         self.await_vaults()
 
-    def note(self, text):
-        if self.verbose:
-            text = re.sub(r'[^\n -~]', '?', text.strip())
-            print('#  ', time.strftime('%T'), text.replace('\n', '\n#       '), flush=True)
+    def program_of(self, who):
+        """The application's build is measured, so it stays the same."""
+        return self.program if isinstance(who, Build) or self.clients == PLEIAD else self.clients
 
-    def at(self, who, *args, **more):
-        self.busy.set()
-        done = super().at(who, *args, **more)
-        self.note(f'{who}$ pleiad {" ".join(args)}' +
-                  (f'\nstatus {done.returncode}: {said(done)[-1500:]}' if done.returncode else ''))
+    @staticmethod
+    def note(text):
+        control.note('note', text)
+
+    def at(self, who, *args, env=None, **more):
+        command = f'{who}$ pleiad {" ".join(args)}'
+        control.note('call', command)
+        try:
+            done = super().at(who, *args, env=control.on_node(node_of(who), env), **more)
+        except subprocess.TimeoutExpired as hang:
+            raise Broken(f'{command} has not ended after {hang.timeout:.0f} seconds') from None
+        self.calls['failed' if done.returncode else 'succeeded'] += 1
+        if done.returncode:
+            control.note('result', f'{command}: status {done.returncode}\n{said(done)[-2000:]}')
         if done.returncode not in (0, 1, 3, 4, -signal.SIGKILL):
-            raise Broken(f'status {done.returncode}: {who}: {" ".join(args)}\n{done.stderr}')
+            raise Broken(f'status {done.returncode}: {command}\n{done.stderr}')
         return done
 
-    def main(self, who, *args, **more):
-        """Like does(), for the command of a step that may be killed or get a rival."""
-        disturb, self.disturb = self.disturb, None
-
-        def command(env=None):
-            return self.does(who, *args, env=env, **more)
-        return disturb(command) if disturb else command()
+    def http(self, who, method, route, headers=None, **body):
+        """Returns an agent's response, or raises Failed."""
+        request = f'{who}: {method} {route}'
+        control.note('call', request)
+        try:
+            status, response = self.agents[who].http(method, '/v1/' + route, json.dumps(body) if body else None, headers)
+        except (OSError, http.client.HTTPException) as error:
+            status, response = NO_ANSWER, repr(error)
+        self.calls['succeeded' if status // 100 == 2 else 'failed'] += 1
+        if status // 100 != 2:
+            control.note('result', f'{request}: status {status}: {response}')
+            raise Failed(status, f'{request}: {response}', who)
+        return response or {}
 
     def request(self, who, method, route, **body):
-        """Returns the `data` of an agent's response, or raises Failed."""
-        try:
-            status, response = self.agents[who].http(method, '/v1/' + route, json.dumps(body) if body else None)
-        except OSError as error:
-            status, response = 503, repr(error)
-        if threading.current_thread() is threading.main_thread():
-            self.note(f'{who}: {method} {route}' + (f'\nstatus {status}: {response}' if status >= 300 else ''))
-        if status >= 300:
-            raise Failed(status, f'{who}: {method} {route}: {response}')
-        return (response or {}).get('data')
+        return self.http(who, method, route, **body).get('data')
 
     def request_once(self, who, kv_policy, *request, **body):
         """The same through an agent that this person starts for the purpose."""
         try:
             self.agents[who] = Agent(self.new_name('run'), '--dir', self.folder(who), '--kv', 'secret',
-                                     '--kv-policy', kv_policy)
+                                     '--kv-policy', kv_policy, env=control.on_node(node_of(who)))
         except RuntimeError as error:
-            self.note(f'{who}: {error}')
-            raise Failed(1, error) from None
+            control.note('result', f'{who}: {error}')
+            raise Failed(1, str(error), who) from None
         try:
             return self.request(who, *request, **body)
         finally:
             self.agents.pop(who).process.kill()
 
-    def insist(self, action, *args, already=None, patience_s=None):
-        """Repeats an action until it succeeds, so that a slow machine fails no test. A definite refusal stands after a
-        few repetitions. `already` matches the refusal that shows that an earlier attempt has done the work."""
-        deadline, attempts, refusals, first = time.monotonic() + (patience_s or self.patience_s), 0, 0, None
-        while True:
-            try:
-                return action(*args)
-            except Failed as failure:
-                if attempts and already and re.search(already, str(failure)):
-                    return None
-                attempts, first = attempts + 1, first or failure
-                refusals += failure.status not in TRY_AGAIN and not SLOW.search(str(failure))
-                if refusals > REPETITIONS or (attempts > 1 and time.monotonic() > deadline):
-                    raise Failed(failure.status, f'{failure.text}\nThe first attempt ended with {first}') from None
-                time.sleep(min(0.1 * 3 ** (attempts - 1), 5))
-
-    def must(self, who, *args):
-        return self.insist(self.does, who, *args)
-
     def track(self, admin, *what):
-        self.must(admin, 'key', 'track', *what)
+        self.does(admin, 'key', 'track', *what)
 
-    def await_vaults(self):
-        """Waits until all vaults serve, and learns their ids."""
-        status = json.loads(self.must(self.admins[0], 'constellation', 'status', '--json'))
-        self.endpoints = {vault['vault_id']: vault['endpoint'] for vault in status['vaults']}
+    def agent(self, who, *options):
+        return super().agent(who, *options, command=(self.program_of(who), 'agent'), env=control.on_node(who))
+
+    def start_agent(self, who):
+        self.agents[who] = self.agent(who, *self.agent_options)
+        return self.agents[who].process
 
     def restart_agent(self, who):
         self.note(f'{who} is killed and started again')
-        self.agents[who].process.kill()
-        self.agents[who].process.wait()
-        self.agents[who] = self.agent(who, *self.agent_options)
+        self.agent_services[who].stop()
+        self.agent_services[who] = Service(who, self.start_agent)
+
+    def start_maintainer(self):
+        def start(who):
+            with open('maintainer.log', 'a') as log:
+                return subprocess.Popen([self.program_of(who), 'maintain', '--json', '--interval=4', '--dir', self.folder(who),
+                                         '--backup', HOME + '/backups'], env=control.on_node(who), stdout=log, stderr=log)
+        self.maintainer = Service('maintainer', start)
+
+    def stop_maintainer(self):
+        if self.maintainer:
+            self.maintainer.stop()
+
+    def stop(self):
+        self.stop_maintainer()
+        for service in self.agent_services.values():
+            service.stop()
+
+    def learn_vaults(self, admin):
+        """A vault that is down is listed too."""
+        done = self.at(admin, 'constellation', 'status', '--json')
+        if not done.stdout:
+            raise Failed(done.returncode, f'{admin}: constellation status\n{said(done)}', admin)
+        self.endpoints = {vault['vault_id']: vault['endpoint'] for vault in json.loads(done.stdout)['vaults']}
+
+    def await_vaults(self):
+        """Waits until each vault has logged that it serves, and until the others have had time to notice."""
+        deadline = time.monotonic() + START_S
+        while late := [host for host in self.hosts if not host.events('ready')]:
+            if time.monotonic() > deadline:
+                raise Failed(3, f'{late[0].node} does not serve after {START_S} seconds')
+            time.sleep(0.5)
+        self.rest()
+        self.learn_vaults(self.admins[0])
+
+    @staticmethod
+    def rest():
+        time.sleep(REST_S * control.IS_SIMULATED)
+
+
+def keep(archive):
+    """Founds the reference deployment, and saves its folder, in which the vaults' logs are mostly zeros."""
+    Reference().stop_for_hosts()
+    subprocess.run(['find', HOME, '-name', 'log.0*', '-exec', 'fallocate', '--dig-holes', '{}', ';'], check=True)
+    subprocess.run(['tar', '--sparse', '-cf', archive + '.new', HOME, vault_host.ENDPOINTS], check=True)
+    os.rename(archive + '.new', archive)

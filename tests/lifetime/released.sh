@@ -19,13 +19,9 @@ if [[ -z $bin ]]; then
 fi
 ci/meson.py build gcc lifetime > /dev/null
 
-tests/lifetime/upgrade.py "$bin/pleiad" build/gcc/tools/pleiad
+build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py "$bin/pleiad" build/gcc/tools/pleiad
 
-# Three running hosts are replaced, and nobody gives the thing new shares in between.
-for thing in kv-secret disk; do
-    replace=replace:$thing:omitted
-    tests/lifetime/lifetime.py --release "$bin" --expect-loss "create:$thing" "$replace" "$replace" "$replace"
-done
+tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
 # That release's repair must also leave a tracked descriptor alone.
 ci/meson.py build gcc tests/inventory/overwrite_record > /dev/null

@@ -1,7 +1,7 @@
 """A workload's role: it logs in at one agent, and uses a Transit key at the other."""
 import json
 
-from reference import AGENTS, Failed, b64, read, until, write
+from reference import AGENTS, b64, read, write
 
 
 class Role:
@@ -14,9 +14,10 @@ class Role:
         file = write(self.team.new_name('logins'), json.dumps({
             'pleiad_logins': 1, 'agents': 'agents', 'mounts': {'approle': {'type': 'approle', 'roles': roles}},
             'policies': {name: [{'keys': [name], 'operations': ['encrypt', 'decrypt']}] for name in roles}}))
-        self.team.main(admin, 'team', 'add', '--logins', file, 'main', '--out', file + '.request', *signers)
+        self.team.does(admin, 'team', 'add', '--logins', file, 'main', '--out', file + '.request', *signers)
         if not signers:  # Writing a request succeeds, and changes nothing.
             self.team.does(admin, 'team', 'apply', file + '.request')
+        self.team.rest()  # until the agents have fetched the roster
 
     def new_role(self, who):
         """Returns a new secret id, and a role that admits it."""
@@ -25,14 +26,7 @@ class Role:
         return read(file), {'role_id': self.name, 'secret_ids': [entry], 'policies': [self.name]}
 
     def put(self, agent, route, token='', **body):
-        """A role that an agent has not seen yet is worth a repetition, like an agent that is down."""
-        try:
-            status, response = self.team.agents[agent].http('PUT', '/v1/' + route, json.dumps(body),
-                                                            {'X-Vault-Token': token})
-        except OSError as error:
-            status, response = 503, repr(error)
-        if status != 200:
-            raise Failed(503 if not self.results else status, f'{agent}: {route}: {response}')
+        response = self.team.http(agent, 'PUT', route, {'X-Vault-Token': token}, **body)
         return response['auth'] or response['data']
 
     def log_in(self, secret):
@@ -63,9 +57,7 @@ class Role:
         self.decrypt(self.token if who in AGENTS else self.log_in(self.new_role(who)[0]), self.results[0])
 
     def delete(self, admin):
-        reader = self.team.agents[self.reader]
         self.approve(admin, None, *self.team.quorum(admin))
-        until(lambda: reader.http('GET', '/v1/auth/token/lookup-self', None, {'X-Vault-Token': self.token})[0] == 403)
 
     def replace_alone(self, admin):
         self.approve(admin, self.new_role(admin)[1])

@@ -13,7 +13,7 @@ class Smuggled:
     def create(self):
         policy = json.loads(self.team.does(self.user, 'policy', 'new', 'signing', '--client', self.user))
         policy.setdefault('lifecycle', {})['replicas'] = 8
-        self.team.main(self.user, 'key', 'create', '--name', self.name, *self.options,
+        self.team.does(self.user, 'key', 'create', '--name', self.name, *self.options,
                        '--policy', write(self.name + '.json', json.dumps(policy)))
 
     def courier(self, admin):
@@ -29,27 +29,27 @@ class Smuggled:
 
 
 def keep_parcel(life, thing, admin):
-    thing.kept = *life.team.insist(thing.seal, admin, 0)[1:], list(thing.guests)
+    thing.kept = *thing.seal(admin, 0)[1:], list(thing.guests)
 
 
 def hide_copy(life, thing, admin):
     """A colleague freezes the key. After the check, the quorum unfreezes it and destroys the hidden copy."""
     team, thing.has_hidden = life.team, True
-    source, target, parcel = team.insist(thing.seal, admin, -1)
-    team.insist(thing.courier(admin).deliver, target, parcel, already='key-exists')
-    team.insist(thing.freeze, team.colleague(admin))
+    source, target, parcel = thing.seal(admin, -1)
+    thing.courier(admin).deliver(target, parcel)
+    thing.freeze(team.colleague(admin))
     no_copy_is_active(life, thing)
-    team.insist(thing.unfreeze, admin)
+    thing.unfreeze(admin)
     remove = 'key', 'hand-over', '--key', thing.key, '--from', target, '--to', source, '--destroy-source'
     for _ in 'delete', 'destroy':
-        team.insist(lambda: team.does(admin, *remove, *team.approval(admin, *remove, option='--request')))
+        team.does(admin, *remove, *team.approval(admin, *remove, option='--request'))
 
 
 def no_copy_is_active(life, thing):
     """Part of the check `ended`, for a key that is frozen or deleted."""
     courier = thing.courier(life.admin())
     for vault in life.team.endpoints:
-        if life.team.insist(courier.state, vault, thing.handle) == ACTIVE:
+        if courier.state(vault, thing.handle) == ACTIVE:
             raise Violation('ended', thing, f'vault {vault[:8]} still has an active copy')
 
 

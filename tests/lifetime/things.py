@@ -1,11 +1,12 @@
 """The table of things, and the public commands that create, use and change each.
 
 A thing takes part in an event if it has the method that the event's row names. Each method is one attempt: it raises
-Failed unless the product acknowledges it, and may be repeated.
+Failed unless the product acknowledges it.
 """
 import glob
 import json
 import os
+import re
 import shutil
 
 from cryptography.exceptions import InvalidSignature
@@ -29,6 +30,7 @@ class Thing(Promises):
     is_rebuilt = False  # The vaults rebuild its lost shares among themselves, even while it is frozen.
     is_recorded = True  # Otherwise the status cannot name it once all its copies are lost.
     derives = False  # It is a threshold key whose members derive its versions.
+    logged_as = None  # the operation under which the team's audit shows each use()
 
     def __init__(self, team, kind, admin, options=''):
         super().__init__(kind, team.new_name(kind), self.owner or admin)
@@ -40,6 +42,9 @@ class Thing(Promises):
         """If so, its next rotation needs every member, and a new backup."""
         return self.derives and self.reshared
 
+    def is_named_in(self, text):
+        return any(re.search(rf'(?<![\w-]){re.escape(name)}(?![\w-])', text) for name in (self.name, self.label))
+
     def expect(self, got, wanted):
         if got != wanted:
             raise Violation('lost', self, f'it gives {got!r} instead of {wanted!r}')
@@ -47,6 +52,10 @@ class Thing(Promises):
     def holders(self):
         """The ids of its vaults, as far as a user can know them."""
         return []
+
+    def threshold(self):
+        """How many of its vaults can use it."""
+        return 2
 
     def keep_descriptor(self):
         """Copies the present descriptor, if there is one, to `old_files`."""
@@ -85,29 +94,29 @@ class Key(Thing):
 
     def by_quorum(self, admin, verb, key):
         approval = self.team.approval(admin, 'approval', 'request', '--op', verb, '--key', key, '--minutes', '30')
-        self.team.main(admin, 'key', verb, '--key', key, *approval)
+        self.team.does(admin, 'key', verb, '--key', key, *approval)
 
     def right(self, guest):
         return '--key', self.key, '--to', guest, '--op', self.operations
 
     def create(self):
-        self.team.main(self.user, 'key', 'create', '--name', self.name, *self.options)
+        self.team.does(self.user, 'key', 'create', '--name', self.name, *self.options)
 
     def rotate(self, admin):
-        self.team.main(admin, 'key', 'rotate', '--key', self.key)
+        self.team.does(admin, 'key', 'rotate', '--key', self.key)
 
     def rotate_fresh(self, admin):
-        self.team.main(admin, 'key', 'rotate', '--fresh', '--key', self.key)
+        self.team.does(admin, 'key', 'rotate', '--fresh', '--key', self.key)
 
     def allow(self, admin, guest):
         command = 'key', 'allow', *self.right(guest)
-        self.team.main(admin, *command, *self.team.approval(admin, *command))
+        self.team.does(admin, *command, *self.team.approval(admin, *command))
 
     def disallow(self, admin, guest):
-        self.team.main(admin, 'key', 'disallow', *self.right(guest))
+        self.team.does(admin, 'key', 'disallow', *self.right(guest))
 
     def freeze(self, admin):
-        self.team.main(admin, 'key', 'freeze', '--key', self.key)
+        self.team.does(admin, 'key', 'freeze', '--key', self.key)
 
     def unfreeze(self, admin):
         self.by_quorum(admin, 'unfreeze', self.key)
@@ -126,11 +135,11 @@ class Key(Thing):
 
 
 class Cipher(Key):
-    operations = 'wrap,unwrap'
+    operations, logged_as = 'wrap,unwrap', 'wrap'
 
     def use(self):
         text = self.team.new_name('text')
-        return text, self.team.main(self.user, 'wrap', '--key', self.key, input=text)
+        return text, self.team.does(self.user, 'wrap', '--key', self.key, input=text)
 
     def verify(self, result):
         self.expect(self.team.does(self.user, 'unwrap', '--key', self.key, input=result[1]), result[0])
@@ -140,12 +149,15 @@ class Cipher(Key):
 
 
 class Signer(Key):
-    operations = 'sign,verify'
+    operations, logged_as = 'sign,verify', 'sign'
     scheme = ()  # what the public key needs to verify
 
     def use(self):
         """Returns the version that signed, and its public key."""
-        signed = json.loads(self.team.main(self.user, 'sign', '--key', self.key, '--json', input='text'))
+        least = max((version for version, _ in self.results), default=1)
+        signed = json.loads(self.team.does(self.user, 'sign', '--key', self.key, '--json', input='text'))
+        if signed['version'] < least:
+            raise Violation('order', self, f'it signs with version {signed["version"]} after version {least}')
         return signed['version'], self.public(signed['version'])
 
     def public(self, version):
@@ -154,10 +166,9 @@ class Signer(Key):
     def verify(self, result):
         """An old signature verifies without the private key, so this asks for a new one."""
         version, public = result
-        if version != self.results[-1][0]:
-            return self.expect(self.public(version), public)
+        signature = self.team.does(self.user, 'sign', '--key', self.key, '--key-version', str(version), input='text')
         try:
-            load_pem_public_key(public.encode()).verify(os.fsencode(self.attempt(self.user)), b'text', *self.scheme)
+            load_pem_public_key(public.encode()).verify(os.fsencode(signature), b'text', *self.scheme)
         except InvalidSignature:
             raise Violation('lost', self, f'it no longer signs with version {version}') from None
 
@@ -176,14 +187,14 @@ class Imported(Signer):
         if self.user == 'ben':
             self.import_offline(file)
         else:
-            self.team.main(self.user, 'key', 'import', '--name', self.name, *self.options, file)
+            self.team.does(self.user, 'key', 'import', '--name', self.name, *self.options, file)
 
     def import_offline(self, file):
         offer = self.team.does(self.user, 'import', 'prepare', '--name', self.name, '--type', 'ed25519')
         rosters, = glob.glob(self.team.folder(self.user) + '/rosters.*.json')
         sealed = self.team.does(self.user, 'import', 'seal', '--offer', write(self.name + '.offer', offer),
                                 '--anchor', ANCHOR, '--rosters', rosters, file)
-        self.team.main(self.user, 'import', 'load', input=sealed)
+        self.team.does(self.user, 'import', 'load', input=sealed)
 
 
 class SmuggledSigner(Smuggled, Signer):
@@ -198,18 +209,18 @@ class ThresholdSigner(Signer):
     derives = True
 
     def reshare(self, admin):
-        self.team.main(admin, 'key', 'reshare', '--key', self.key)
+        self.team.does(admin, 'key', 'reshare', '--key', self.key)
 
 
 class ThresholdAgreer(ThresholdSigner):
-    operations = 'agree'
+    operations = logged_as = 'agree'
     derives, rotates_by_ceremony = False, True
 
     def use(self):
         """Returns the version that answered, a peer's key, and the secret that this peer computes."""
         peer = X25519PrivateKey.generate()
         pem = peer.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
-        version = json.loads(self.team.main(self.user, 'agree', '--key', self.key, '--json', input=pem))['version']
+        version = json.loads(self.team.does(self.user, 'agree', '--key', self.key, '--json', input=pem))['version']
         return version, pem, peer.exchange(load_pem_public_key(self.public(version).encode()))
 
     def verify(self, result):
@@ -231,7 +242,7 @@ class Secret(Key):
     has_named_shares = is_rebuilt = True
 
     def create(self):
-        self.team.main(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
+        self.team.does(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
 
     def use(self):
         return 'the secret of ' + self.name
@@ -243,7 +254,7 @@ class Secret(Key):
         return self.team.does(who, 'key', 'recover', '--key', key or self.key)
 
     def reshare(self, admin):
-        self.team.main(self.user, 'key', 'reshare', '--key', self.key)
+        self.team.does(self.user, 'key', 'reshare', '--key', self.key)
 
     def repairer(self):
         return None if self.team.rebuilds else self.user
@@ -272,20 +283,17 @@ class Attested(Key):
         team, key, review = self.team, ('--key', self.key), self.team.new_name('review')
         team.does(admin, 'profile', 'review', *key, '--out', review, build)
         approval = team.approval(admin, 'approval', 'request', '--op', 'promote', '--profile', build, *key)
-        # After a kill, the same command is repeated: a build that is promoted already cannot be reviewed again.
-        team.insist(team.main, admin, 'profile', 'promote', *key, '--reviewed', review, *approval, build,
-                    already='STAGED_NONE')
+        team.does(admin, 'profile', 'promote', *key, '--reviewed', review, *approval, build)
 
     def retire(self, admin, build):
-        self.team.main(admin, 'profile', 'retire', '--key', self.key, 'billing-v1' if build == APP else build)
+        self.team.does(admin, 'profile', 'retire', '--key', self.key, 'billing-v1' if build == APP else build)
 
 
 class Disk(Attested):
     operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
     is_rebuilt, deletion = True, None
 
-    def holders(self):
-        return []
+    holders, threshold = Thing.holders, Thing.threshold
 
     def keep_descriptor(self):
         """The first snapshot is enough, since no later one has older shares."""
@@ -294,7 +302,7 @@ class Disk(Attested):
             must('cp', '--sparse=always', self.key, self.old_files[0])
 
     def create(self):
-        self.team.main(self.user, 'luks', 'format', '--name', self.name, *self.options, '--size', '17', self.key)
+        self.team.does(self.user, 'luks', 'format', '--name', self.name, *self.options, '--size', '17', self.key)
 
     def use(self):
         """Opening is its only use, which verify() makes."""
@@ -312,23 +320,23 @@ class Disk(Attested):
                            '--pbkdf', 'pbkdf2', '--pbkdf-force-iterations', '1000', 'copy.img')
 
     def reshare(self, admin):
-        self.team.main(self.user, 'luks', 'reshare', *self.options, self.key)
+        self.team.does(self.user, 'luks', 'reshare', *self.options, self.key)
 
     def delete(self, admin):
         """A folder of requests covers every generation. A repetition uses the same one."""
         command = 'key', 'delete', '--key', self.key
         self.deletion = self.deletion or self.team.approval(admin, *command)
-        self.team.main(admin, *command, *self.deletion)
+        self.team.does(admin, *command, *self.deletion)
 
     def follow_up(self, admin):
         super().follow_up(admin)
         for old_shares in glob.glob(self.key + '.token*.retired-*[0-9a-f][0-9a-f][0-9a-f]'):
-            self.team.insist(self.by_quorum, admin, 'delete', old_shares, already='it is deleted')
+            self.by_quorum(admin, 'delete', old_shares)
             os.remove(old_shares)
 
     def repair(self, admin):
         if not self.team.rebuilds:
-            self.team.insist(self.reshare, admin)
+            self.reshare(admin)
         self.follow_up(admin)
 
 
@@ -346,7 +354,7 @@ class ApplicationKey(Attested, Cipher):
         return self.name + self.suffix
 
     def create(self):
-        self.team.main(self.user, 'key', 'create', '--name', self.name, '--descriptor', self.descriptor(),
+        self.team.does(self.user, 'key', 'create', '--name', self.name, '--descriptor', self.descriptor(),
                        *self.options)
 
     def verify(self, result):
@@ -391,12 +399,12 @@ class DataOwnersKey(Thing):
             self.approve(self.team.admins[0], APP)
             self.team.does(self.person, 'identity', 'new')
             self.grant = self.saved(self.person, 'grant', 'issue', '--policy', self.proposed, '--name', 'note')
-        self.team.main(self.user, 'key', 'create', '--name', 'note', '--descriptor', self.key, '--grant', self.grant,
+        self.team.does(self.user, 'key', 'create', '--name', 'note', '--descriptor', self.key, '--grant', self.grant,
                        *self.options)
 
     def use(self):
         text = self.team.new_name('text')
-        return text, self.team.main(self.user, 'wrap', '--key', self.key, '--anchor', self.grant, input=text)
+        return text, self.team.does(self.user, 'wrap', '--key', self.key, '--anchor', self.grant, input=text)
 
     def unwrap(self, who, grant, result):
         return self.team.does(who, 'unwrap', '--key', self.key, '--anchor', grant, input=result[1])
@@ -410,7 +418,7 @@ class DataOwnersKey(Thing):
     def decide(self, admin, *change):
         """The owner signs, and an administrator relays that."""
         self.grant = self.saved(self.person, 'grant', 'amend', self.grant, *change)
-        self.team.main(admin, 'grant', 'apply', self.grant, '--descriptor', self.key)
+        self.team.does(admin, 'grant', 'apply', self.grant, '--descriptor', self.key)
 
     def is_named_lost(self, admin):
         done = self.team.at(admin, 'grant', 'apply', self.grant, '--descriptor', self.key)
@@ -453,7 +461,7 @@ class Served(Thing):
 class TransitKey(Served, Key):
     derives = True
     is_created_on_demand = True
-    operations = 'wrap,unwrap'
+    operations, logged_as = 'wrap,unwrap', 'wrap'
 
     def create(self):
         self.call('PUT', 'transit/keys/' + self.name, type='aes256-gcm96')
@@ -486,7 +494,7 @@ class TransitKey(Served, Key):
             clients[guest] = {'kind': 'team', 'member': guest, 'team': clients['agents']['team']}
         file = write('policy.json', json.dumps(document))
         approval = team.approval(admin, 'approval', 'request', '--op', 'update-policy', '--policy', file, *key)
-        team.main(admin, 'policy', 'set', '--yes', *key, *approval, file)
+        team.does(admin, 'policy', 'set', '--yes', *key, *approval, file)
 
     allow = set_guest
 
@@ -522,11 +530,11 @@ class KvSecret(Served):
         self.call('DELETE', 'secret/metadata/' + self.name)
 
     def repairer(self):
-        return self.user
+        return None if self.team.rebuilds else self.user
 
     def replace_alone(self, admin):
         """A policy that names only the team needs no approval."""
-        own = write('own.json', self.team.must(admin, 'policy', 'new', 'secret', '--client', 'creators'))
+        own = write('own.json', self.team.does(admin, 'policy', 'new', 'secret', '--client', 'creators'))
         self.team.request_once(admin, own, 'PUT', self.route, data={'value': 'chosen by ' + admin})
 
     def destroy_alone(self, admin):

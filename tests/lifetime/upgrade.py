@@ -14,7 +14,8 @@ OLD, NEW = map(os.path.realpath, sys.argv[1:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-sys.path += [os.path.abspath(f'{os.path.dirname(__file__)}/../{name}') for name in ('fixture', 'locksmith', 'maintain')]
+sys.path += [os.path.abspath(f'{os.path.dirname(__file__)}/../{name}')
+             for name in ('fixture', 'locksmith', 'maintain', 'simulation')]
 from reference import Agent, Build, Failed, Host, end, ok, play, policy, read, said, write  # noqa: E402
 
 from by_hand import ByHand  # noqa: E402
@@ -32,17 +33,11 @@ class Team(ByHand):
     track = Operators.track
 
     def set_up(self):
-        self.released = self.new = None
         super().set_up()
         self.custodians = list(map(Holder, ('Dee', 'Eli', 'Fay')))
-        self.must('ann', 'team', 'custodians', keyring('custodians.asc', *self.custodians), *self.quorum())
-        self.released = self
+        self.does('ann', 'team', 'custodians', keyring('custodians.asc', *self.custodians), *self.quorum())
         self.new = copy.copy(self)
         self.new.program = NEW
-
-    def insist(self, action, *args, **more):
-        """Once the team is set up, the things' commands are not repeated."""
-        return action(*args) if self.released else super().insist(action, *args, **more)
 
     def agent(self, who):
         """The second agent is updated from the start."""
@@ -69,7 +64,7 @@ class Upgrade:
     """The steps of "Upgrading from 0.2.0" in CHANGELOG.md."""
 
     def __init__(self):
-        self.old = old = Team(patience_s=120, verbose=False)
+        self.old = old = Team()
         self.team = team = old.new
         team.agents = old.agents
         self.things, self.phase = create_all(old, 'ann'), Phase()
@@ -249,10 +244,9 @@ def rebuilt_shares(team, outside_key):
         old.switch_off()
         team.hosts.append(Host(team.hosts[-1].number + 2, old.endpoint, NEW_VAULT))
         team.new.does('ann', 'constellation', 'add', '--yes', old.endpoint, '--replace', old.endpoint, *team.quorum())
-        # On a slow machine, the new vault's witnesses may be late, and the repair then asks to be repeated.
-        Operators.insist(team, team.new.does, 'ann', 'repair', '--key', outside_key.key)
+        team.new.does('ann', 'repair', '--key', outside_key.key)
         outside_key.follow_up('ann')
-        Operators.insist(team, team.new.does, 'ann', 'repair', '--all')
+        team.new.does('ann', 'repair', '--all')
         team.new.does('cy', 'team', 'show')
     ok('a released client recovers from rebuilt shares',
        team.does('cy', 'key', 'recover', '--key', 'cy-split') == 'a secret')

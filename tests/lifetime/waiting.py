@@ -1,48 +1,41 @@
-"""Reads waiting.tsv, the histories that the product is known to fail."""
-import fnmatch
+"""Reads waiting.tsv, the kinds of fault that the product is known to have."""
 import os
 import re
 from typing import NamedTuple
 
-from life import happenings
-from model import Step
-from things import THINGS
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 class Row(NamedTuple):
-    thing: str
-    events: str
-    check: str
-    symptom: str
+    name: str
+    invariant: str
+    step: str
+    past: str
+    message: str
     reason: str
 
-    def steps(self):
-        kind = fnmatch.filter(THINGS, self.thing)[0]
-        steps = [Step(event, kind, twist=twist)
-                 for event, _, twist in (word.split('|')[0].partition(':') for word in self.events.split())]
-        return steps if any(step.event == 'create' for step in steps) else [Step('create', kind), *steps]
-
     def explains(self, violation):
-        return violation.check == self.check and re.search(self.symptom, str(violation))
-
-    def is_completed_by(self, history, step):
-        """A restore cannot be avoided once all vaults are lost, so the loss counts as the last event."""
-        *earlier, last = [set(word.split('|')) for word in self.events.removesuffix(' restore').split()]
-        past = iter(history)
-        return last & happenings(step) and all(any(word & names for names in past) for word in earlier)
+        return (re.fullmatch(self.invariant, violation['invariant']) and re.fullmatch(self.step, violation['step']) and
+                all(any(re.fullmatch(wanted, word) for word in violation['past']) for wanted in self.past.split()) and
+                re.search(self.message, violation['text'], re.S))
 
 
-with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), 'waiting.tsv')) as file:
-    ROWS = [Row(*line.rstrip('\n').split('\t')) for line in file if not line.startswith('#')]
+def read_rows(path):
+    with open(path, encoding='utf-8-sig') as file:
+        for number, line in enumerate(file, 1):
+            if line.strip() and not line.startswith('#'):
+                try:
+                    row = Row(*line.rstrip('\r\n').split('\t'))
+                    for pattern in row.invariant, row.step, row.message, *row.past.split():
+                        re.compile(pattern)
+                except (TypeError, re.error) as error:
+                    raise SystemExit(f'{path}, line {number}: a row has six columns, separated by tabs, of which the '
+                                     f'second to fifth are regular expressions ({error})') from None
+                yield row
 
 
-def blocks(life, step):
-    """Whether the step would give some thing a history that is listed."""
-    histories = {step.thing: [], **{thing.kind: thing.history for thing in life.concerned(step)}}
-    return any(row.is_completed_by(histories[kind], step)
-               for row in ROWS for kind in fnmatch.filter(histories, row.thing))
+ROWS = list(read_rows(HERE + '/waiting.tsv'))
 
 
-def excuses(kind, event):
-    """Whether no history at all can cover this pair."""
-    return any(fnmatch.fnmatch(kind, row.thing) and row.events in ('create', event) for row in ROWS)
+def row_of(violation):
+    return next((row for row in ROWS if row.explains(violation)), None)

@@ -1,0 +1,102 @@
+"""Runs many histories, reports each as a test, and explains the first failures."""
+import shlex
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import shrinking
+import timeline
+import waiting
+from reference import ok, skip
+
+SAFETY = 'lost', 'order', 'ended', 'quorum', 'log', 'crash'
+
+
+def comment(*lines):
+    for line in lines:
+        print('#', str(line).rstrip().replace('\n', '\n# '), flush=True)
+
+
+def violations_of(outcome):
+    """Clients of an earlier release owe only safety."""
+    return [each for each in outcome.report['violations']
+            if outcome.history.clients == 'present' or each['invariant'] in SAFETY]
+
+
+class Campaign:
+    def __init__(self, runner, options, program):
+        """`program` is the beginning of a command that replays a history."""
+        self.runner, self.options, self.program = runner, options, program
+        self.outcomes, self.known, self.explained = [], Counter(), []
+
+    def run(self, cases):
+        """Each case is a history, and the words that select it on the command line."""
+        def work(numbered):
+            number, (history, _) = numbered
+            is_repeated = self.options.repeat and number % self.options.repeat == 0
+            return self.runner.run_once(history), is_repeated and self.runner.run_once(history, 'again')
+
+        with ThreadPoolExecutor(self.options.jobs) as pool:
+            try:
+                for (outcome, again), (_, words) in zip(pool.map(work, enumerate(cases)), cases):
+                    self.report(outcome, words)
+                    if again:
+                        ok(f'{outcome.history.name} replays with the trace {outcome.run.hash}',
+                           (again.run.hash, again.report) == (outcome.run.hash, outcome.report),
+                           'its replay differs; see "How it works" in tests/simulation/README.md')
+            finally:
+                pool.shutdown(cancel_futures=True)
+
+    def replay(self, *words):
+        return shlex.join([*self.program, *words, '--timeline'])
+
+    def report(self, outcome, words):
+        name = outcome.history.name
+        if self.options.timeline:
+            comment(outcome.history, *timeline.whole(outcome.run.trace), f'Its trace is {outcome.run.hash}.')
+        if not outcome.report:
+            ok(f'{name}: the test runs to its end', False, outcome.run.output, 'Replay it: ' + self.replay(*words))
+            return
+        self.outcomes.append(outcome)
+        found, calls = violations_of(outcome), Counter(outcome.report['calls'])
+        rows = list(dict.fromkeys(row.name for row in map(waiting.row_of, found) if row))
+        new = [each for each in found if not waiting.row_of(each)]
+        self.known.update(rows)
+        ok(f'{name}: {calls.total()} calls, of which {calls["failed"]} failed or were refused; '
+           f'{len(outcome.report["fired"])} faults' + f'; known: {", ".join(rows)}' * bool(rows), not new)
+        for each in new:
+            comment(f'At {each["time"]:.3f} s, {each["step"]} breaks the invariant "{each["invariant"]}":',
+                    each['text'][-2000:], 'Its past: ' + ' '.join(each['past']))
+        if new:
+            comment('Replay it: ' + self.replay(*words))
+            self.explain(outcome, new[0], words)
+
+    def explain(self, outcome, violation, words):
+        if len(self.explained) >= self.options.shrink or shrinking.signature(violation) in self.explained:
+            return
+        self.explained.append(shrinking.signature(violation))
+        shrinker = shrinking.Shrinker(self.runner, outcome, violation)
+        kept = shrinker.shrink()
+        scenario, small = shrinking.with_named_points(self.runner, outcome.history.only(kept))
+        if len(kept) < len(shrinker.parts) and '--only' not in words:
+            comment(f'After {shrinker.runs} runs, {len(kept)} of its {len(shrinker.parts)} steps and faults are left. '
+                    'Replay those: ' + self.replay(*words, '--only', ','.join(map(str, kept))))
+        comment('To keep it, save these lines in tests/lifetime/scenarios/:', '', scenario, '',
+                *timeline.before(small.run.trace, shrinking.same(small, violation)['time']))
+
+    def require_faults(self, kinds):
+        effects = sum((Counter(outcome.report['effects']) for outcome in self.outcomes), Counter())
+        missing = [kind for kind in kinds if not effects[kind]]
+        ok('each kind of fault has had an effect: ' + ', '.join(kinds), not missing, 'not ' + ', '.join(missing))
+
+    def require_tolerance(self):
+        count = sum(outcome.report['is_tolerable'] for outcome in self.outcomes)
+        ok(f'{count} of {len(self.outcomes)} histories stayed within the tolerated faults', 2 * count >= len(self.outcomes))
+
+    def sum_up(self):
+        for row in waiting.ROWS:
+            if self.known[row.name]:
+                skip(f'{row.name}, in {self.known[row.name]} of {len(self.outcomes)} histories', 'known fault: ' + row.reason)
+        if self.options.timeline:  # whose output is the same each time
+            return
+        comment(f'{len(self.outcomes)} histories took {sum(each.run.processor_s for each in self.outcomes):.0f} s of '
+                f'processor time, for {sum(each.report["seconds"] for each in self.outcomes):.0f} simulated seconds.')

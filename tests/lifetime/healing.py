@@ -1,0 +1,112 @@
+"""After the faults, the maintainer and the advice of `pleiad status` must reach a state without problems."""
+import re
+import time
+
+import advice
+import control
+import on_hosts
+from history import CHECKED, Step
+from model import ACTIVE, FROZEN, SPOILED, Violation
+from operators import Broken
+from reference import Failed, said
+
+# When somebody reads the status, in seconds after the faults. The advice is not followed at the first and last reading.
+READINGS_S = 15, 70, 140, 210, 300
+
+
+def adviser(life):
+    """A caller who was killed never returns."""
+    killed = [fault.node for fault in life.troubles.fired() if fault.kind in ('kill', 'power-cut')]
+    return next((admin for admin in life.team.admins if admin not in killed), life.team.admins[0])
+
+
+def problems(life):
+    try:
+        status = life.team.status(life.admin())
+    except Failed as failure:
+        return [{'text': f'there is no status: {failure}', 'command': '', 'as': ''}]
+    found = [piece for piece in status['advice'] if piece['status'] != 'ok']
+    if status['status'] != 'ok' and not found:
+        return [{'text': f'the status is {status["status"]}, and has no advice', 'command': '', 'as': ''}]
+    return found
+
+
+def resume(life, is_meant):
+    for step, thing in [each for each in life.model.unfinished if is_meant(*each)]:
+        life.model.unfinished.remove((step, thing))
+        life.resume(step, thing)
+
+
+def restart_named_vaults(life, text):
+    """A vault that could not write its log asks for a restart."""
+    if '`pleiad constellation status` shows more' in text:
+        text += '\n' + said(life.team.at(life.admin(), 'constellation', 'status'))
+    for host in life.team.hosts:
+        if host.process and re.search(rf'{host.endpoint}.*restart (it|the vault)', text):
+            life.team.note(f'{host.node} is restarted, as the status advises')
+            host.kill()
+            host.start()
+
+
+def follow(life, pieces):
+    """Returns what each command has said."""
+    outputs = {}
+    for piece in pieces:
+        command = piece['command']
+        restart_named_vaults(life, piece['text'])
+        if 'repeat its command' in piece['text']:
+            resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
+        if command.startswith(('pleiad dev up', 'pleiad constellation add')):  # A host has died.
+            resume(life, lambda step, thing: not thing)
+        elif command and command not in outputs:
+            try:
+                outputs[command] = advice.carry_out(life, piece)
+            except (Failed, Broken) as failure:
+                outputs[command] = str(failure)
+    return outputs
+
+
+def await_health(life, start):
+    outputs = {}
+    for moment in READINGS_S:
+        time.sleep(max(0, start + moment - control.now()))
+        if not (left := problems(life)):
+            return
+        if moment not in (READINGS_S[0], READINGS_S[-1]):
+            outputs.update(follow(life, left))
+    for piece in left:
+        text = f'the status still says: {piece["text"]}\nIts command is "{piece["command"]}", which said: '
+        violation = Violation('healed', None, text + (outputs.get(piece['command']) or 'nothing'))
+        life.record(violation)
+        named = life.model.named_in(piece['text'])
+        life.model.is_spoiled |= not named
+        for thing in named:
+            thing.state = SPOILED
+
+
+def heal(life, starts_maintainer):
+    model = life.model
+    life.troubles.end()
+    start = control.now()
+    life.begin(Step(CHECKED, 'heal', person=adviser(life)))
+    if starts_maintainer:
+        life.team.start_maintainer()
+    time.sleep(READINGS_S[0] * control.IS_SIMULATED)
+    life.is_over = True  # Restrictions must hold in every case before anybody repairs.
+    life.check('ended')
+    life.is_over = False
+    await_health(life, start - READINGS_S[0] * (not control.IS_SIMULATED))
+    life.team.stop_maintainer()  # The model predicts what the next steps leave undone.
+    time.sleep(max(0, start + READINGS_S[-1] - control.now()) * control.IS_SIMULATED)
+    if model.is_spoiled:
+        return
+    model.repaired()
+    on_hosts.settle_exchange(life)
+    resume(life, lambda step, thing: True)
+    model.backed_up = None
+    for thing in model.having(ACTIVE, FROZEN):
+        thing.reshared = True  # or at least it may be
+    for thing in model.having(FROZEN):
+        life.take(Step('healed', 'unfreeze', thing.kind))
+    for thing in model.having(ACTIVE):
+        life.take(Step('healed', 'use', thing.kind))

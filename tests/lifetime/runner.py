@@ -1,0 +1,87 @@
+"""Runs histories in the simulator, and keeps their reports in the build folder, so that a campaign can be resumed."""
+import fcntl
+import glob
+import hashlib
+import json
+import os
+import shutil
+from typing import NamedTuple
+
+import launch
+from history import History
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ROOT = os.path.dirname(os.path.dirname(HERE))
+PROGRAMS = 'tools/pleiad*', 'daemons/*/pleiad-*', 'client/libpleiad*', 'integrations/locksmith/pleiad-*'
+SOURCES = [f'{ROOT}/tests/{pattern}.py' for pattern in
+           ('lifetime/*', 'simulation/control', 'fixture/*', 'custody/constellation', 'agent/world', 'e2e/scene')]
+INSIDE = '/usr/bin/python3', HERE + '/simulated.py'
+LIMIT_S = 6 * 3600
+
+
+class Outcome(NamedTuple):
+    history: History
+    report: dict | None  # None if the test itself has failed
+    run: launch.Run  # without its trace, if it is from an earlier campaign
+
+
+def digest(patterns):
+    found = hashlib.sha256()
+    for name in sorted(name for pattern in patterns for name in glob.glob(pattern) if os.path.isfile(name)):
+        with open(name, 'rb') as file:
+            found.update(hashlib.file_digest(file, 'sha256').digest())
+    return found.hexdigest()[:16]
+
+
+class Runner:
+    def __init__(self, build, programs=None, released=None, resumes=False, is_scheduled=True):
+        """`programs` is the build folder whose product is tested, and `released` that of an earlier release."""
+        self.simulator, self.programs, self.resumes = build + '/tests/simulation/simulate', programs or build, resumes
+        builds = [self.programs, *filter(None, [released])]
+        self.cache = f'{build}/tests/lifetime/kept/' + digest(
+            [f'{self.programs}/{pattern}' for pattern in PROGRAMS] + [build + '/tests/simulation/*simulat*'])
+        self.sources = digest(SOURCES + [f'{each}/{pattern}' for each in builds[1:] for pattern in PROGRAMS])
+        self.folders = {'simulator': os.path.dirname(self.simulator), 'kept': self.cache,
+                        **dict(zip(('build', 'released'), builds)), 'main': ROOT}
+        self.env = {'PLEIAD': self.programs + '/tools/pleiad', 'RELEASED_PLEIAD': '/mnt/released/tools/pleiad'}
+        self.is_scheduled = is_scheduled
+        self.archive = f'{self.cache}/{"un" * (not is_scheduled)}scheduled-{digest([f"{ROOT}/tests/fixture/*.py"])}.tar'
+
+    def simulate(self, *words, **more):
+        if not self.is_scheduled:
+            status, output, processor_s = launch.measured([*INSIDE, *words], {**os.environ, **launch.ENVIRONMENT, **self.env})
+            return launch.Run(status, output, '', [], processor_s)
+        return launch.simulate(self.simulator, *INSIDE, *words, limit_s=LIMIT_S, folders=self.folders, env=self.env,
+                               **more)
+
+    def prepare(self, keeps_deployment=True):
+        """Founds the deployment from which all histories start, unless these programs have done that already."""
+        parent = os.path.dirname(self.cache)
+        os.makedirs(self.cache, exist_ok=True)
+        with open(parent + '.lock', 'w') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            os.utime(self.cache)
+            for old in sorted(glob.glob(parent + '/*'), key=os.path.getmtime)[:-3]:
+                shutil.rmtree(old)
+            if keeps_deployment and not os.path.exists(self.archive):
+                if (run := self.simulate('keep', self.archive, seed=0)).status:
+                    raise SystemExit('The reference deployment does not start:\n' + run.output)
+
+    def run(self, history, detail=launch.EVENTS):
+        kept = [self.archive] * (history.deployment == 'reference')
+        run = self.simulate(str(history), *kept, seed=history.seed, step_us=history.pace, detail=detail)
+        return Outcome(history, json.loads(run.output.splitlines()[-1]) if run.status == 0 else None, run)
+
+    def run_once(self, history, purpose=''):
+        """Like run(), but saves the outcome, and when resuming returns a saved one."""
+        path = f'{self.cache}/{hashlib.sha256(f"{self.sources}{purpose}{history}".encode()).hexdigest()[:32]}.json'
+        if self.resumes and os.path.exists(path):
+            with open(path) as file:
+                report, run = json.load(file)
+            return Outcome(history, report, launch.Run(*run))
+        outcome = self.run(history)
+        if outcome.report and self.is_scheduled:
+            with open(new := f'{path}.{os.getpid()}', 'w') as file:
+                json.dump([outcome.report, outcome.run._replace(trace=[], output='')], file)
+            os.replace(new, path)
+        return outcome

@@ -1,0 +1,82 @@
+"""The side of the lifetime test that runs in the simulator. runner.py starts it.
+
+    simulated.py keep ARCHIVE       founds the reference deployment and saves it
+    simulated.py HISTORY [ARCHIVE]  takes it through the history, and prints a report as the last line
+"""
+import json
+import os
+import shutil
+import sys
+import threading
+import traceback
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
+from reference import PLEIAD, end, path  # noqa: E402
+
+sys.path.insert(0, HERE)  # before the folders that the fixtures have added
+import control  # noqa: E402
+import healing  # noqa: E402
+import logs  # noqa: E402
+import operators  # noqa: E402
+import vault_host  # noqa: E402
+from by_hand import ByHand  # noqa: E402
+from checks import CHECKS  # noqa: E402
+from history import CHECKED, SETUP, History  # noqa: E402
+from life import Life  # noqa: E402
+from model import Violation  # noqa: E402
+
+
+def abandon(_, error, *rest):
+    """A mistake of the test itself ends the run without a report."""
+    traceback.print_exception(error)
+    sys.stderr.flush()
+    os._exit(1)
+
+
+def live(life, history):
+    """Returns whether the faults stayed within what the product tolerates."""
+    life.run(history.lane(SETUP))
+    if history.maintainer == 'first':
+        life.team.start_maintainer()
+    is_tolerable = True
+    if history.crowd():
+        logs.follow(life)
+        life.run_crowd(history)
+        is_tolerable = life.troubles.is_within_tolerance()
+        healing.heal(life, history.maintainer == 'late')
+    life.run(history.lane(CHECKED))
+    life.finish()
+    if control.crashes():
+        life.record(Violation('crash', None, f'{control.crashes()} processes have crashed'))
+    return is_tolerable
+
+
+def main(text, kept=None):
+    history = History.parse(text)
+    if history.deployment == 'by-hand':
+        life = Life(ByHand(), ['lost'])
+    else:
+        clients = os.environ['RELEASED_PLEIAD'] if history.clients == 'released' else PLEIAD
+        life = Life(operators.Operators(kept, clients), list(CHECKS))
+    is_tolerable = live(life, history)
+    print(json.dumps({
+        'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,
+        'covered': sorted(life.covered), 'skipped': life.skipped, 'began': life.began,
+        'fired': [str(fault) for fault in life.troubles.fired()], 'effects': life.troubles.effects(),
+        'seconds': control.now()}), flush=True)
+    if not control.IS_SIMULATED:
+        life.team.stop()
+        end()
+        shutil.rmtree(path())
+    os._exit(0)  # which ends the simulation with all of its processes
+
+
+sys.excepthook = abandon
+threading.excepthook = lambda failure: abandon(*failure)
+vault_host.Host.restarts_after_failure = True
+if sys.argv[1] == 'keep':
+    operators.keep(sys.argv[2])
+    shutil.rmtree(path())
+else:
+    main(*sys.argv[1:])

@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""Tests the parts of the lifetime test that need no deployment: each rule with a case that it refuses."""
+import os
+import sys
+from types import SimpleNamespace
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+os.environ['PLEIAD'] = '/nonexistent'
+sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
+from reference import Failed, ok, play  # noqa: E402
+
+sys.path.insert(0, HERE)  # before the folders that the fixtures have added
+import judge  # noqa: E402
+import launch  # noqa: E402
+import plans  # noqa: E402
+import shrinking  # noqa: E402
+import waiting  # noqa: E402
+from history import Fault, History  # noqa: E402
+from model import Violation  # noqa: E402
+from runner import Outcome  # noqa: E402
+from versions import Versions  # noqa: E402
+
+
+def broken(*calls):
+    """Returns the invariant that these calls on one path break."""
+    path, began = Versions('path'), {}
+    try:
+        for verb, value, *version in map(str.split, calls):
+            if verb == 'offer':
+                began[value] = path.begin_write(value)
+            elif verb == 'refuse':
+                path.refuse(value)
+            elif verb == 'miss':
+                path.saw_nothing(path.newest)
+            else:
+                path.saw(int(version[0]), value, began[value] if verb == 'wrote' else path.newest)
+    except Violation as violation:
+        return violation.invariant
+
+
+def test_versions():
+    for name, invariant, *calls in [
+            ('overlapping writes may end in either order', None, 'offer a', 'offer b', 'wrote a 2', 'wrote b 1'),
+            ('an unanswered write may take effect later', None, 'offer a', 'offer b', 'wrote b 1', 'read a 2'),
+            ('a read goes back', 'order', 'offer a', 'wrote a 1', 'offer b', 'wrote b 2', 'read a 1'),
+            ('two writes share a version', 'order', 'offer a', 'offer b', 'wrote a 1', 'wrote b 1'),
+            ('a later write gets an earlier version', 'order', 'offer a', 'offer b', 'wrote b 2', 'offer c', 'wrote c 1'),
+            ('a write takes effect twice', 'order', 'offer a', 'offer b', 'read a 1', 'read a 2'),
+            ('there are more versions than writes', 'order', 'offer a', 'wrote a 2'),
+            ('a refused write is read', 'refusal', 'offer a', 'refuse a', 'read a 1'),
+            ('a write that was read is refused', 'refusal', 'offer a', 'read a 1', 'refuse a'),
+            ('a value comes from nowhere', 'lost', 'offer a', 'read b 1'),
+            ('a written path is absent', 'lost', 'offer a', 'wrote a 1', 'miss -')]:
+        ok(f'{name}: {invariant or "allowed"}', broken(*calls) == invariant, broken(*calls))
+
+
+def test_judge():
+    for status, own, vaults, needs_every_vault, invariant in [
+            (3, [], 0, False, 'available'), (503, [], 1, False, 'available'), (3, [], 2, False, None),
+            (3, ['partition'], 0, False, None), (3, [], 1, True, None), (3, [], 0, True, 'available'),
+            (-9, ['kill'], 0, False, None), (0, [], 0, False, 'available'), (1, [], 2, True, 'refusal'),
+            (403, ['pause'], 0, False, 'refusal'), (500, [], 4, False, 'refusal'), (1, ['full-disk'], 0, False, None)]:
+        troubles = SimpleNamespace(on=lambda node: own, vaults=lambda but=None: set(range(vaults)))
+        found = judge.verdict(troubles, None, needs_every_vault, None, Failed(status, '', 'ann'))
+        ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, needing every vault {needs_every_vault}: '
+           f'{invariant or "allowed"}', (found and found.invariant) == invariant)
+
+
+def test_text():
+    histories = [plans.drawn(seed) for seed in range(200)] + list(plans.tours())
+    ok('every planned history is read back from its text',
+       all(str(History.parse(str(history))) == str(history) for history in histories))
+    text = 'seed 3\nann +0.5 freeze:disk:ben\n    kill on=ben nth=2 at=send:*\n'
+    ok('a file from Windows gives the same history',
+       History.parse('\ufeff# a comment\r\n' + text.replace('\n', ' \r\n').replace('    ', '\t')) == History.parse(text))
+    for wrong in 'seed x', 'maintainer soon', 'ann', 'ann a:b:c:d', 'kill on=ann', 'ann use:disk\nkill for=3', \
+            'checked use:disk\nkill on=ann':
+        try:
+            History.parse(wrong, 'file')
+            message = ''
+        except ValueError as error:
+            message = str(error)
+        ok(f'{wrong!r} is refused with its place', message.startswith(f'file, line {wrong.count(chr(10)) + 1}:'), message)
+
+
+def test_waiting():
+    row = waiting.Row('name', 'refusal', 'create:.*', 'replace|lose kill:caller', r'\[CODE\]', '')
+    violation = {'invariant': 'refusal', 'step': 'create:disk', 'past': ['lose', 'kill:caller'], 'text': 'a [CODE]'}
+    ok('a row explains its own fault', row.explains(violation))
+    for field, value in {'invariant': 'lost', 'step': 'use:disk', 'past': ['lose'], 'text': 'a [OTHER]'}.items():
+        ok(f'and no fault with another {field}', not row.explains({**violation, field: value}))
+
+
+def test_shrinking():
+    """The stand-in for the simulator fails whenever two of the faults are there."""
+    history = next(each for each in map(plans.drawn, range(100)) if sum(len(step.faults) for step in each.steps) > 12)
+    faults = [fault for step in history.steps for fault in step.faults]
+    violation = {'invariant': 'lost', 'step': 'use:disk', 'text': '[CODE]', 'time': 9}
+
+    def run(smaller):
+        left = [fault for step in smaller.steps for fault in step.faults]
+        report = {'violations': [violation] * (faults[2] in left and faults[9] in left), 'fired': list(map(str, left)),
+                  'began': []}
+        return Outcome(smaller, report, launch.Run(0, '', '', [], 1))
+    small = history.only(shrinking.Shrinker(SimpleNamespace(run=run), run(history), violation).shrink())
+    ok('shrinking leaves the two faults that matter, and their steps',
+       [fault for step in small.steps for fault in step.faults] == [faults[2], faults[9]] and
+       all(step.faults for step in small.steps), small)
+
+    fault, route = Fault.parse('kill on=ann nth=3 at=send:*'), 'send:vault-2:POST:/v1/keys/%s/activate'
+    trace = [launch.Line(0, 'ann', '', *line) for line in [
+        ('point', route % ('0' * 32)), ('armed', str(fault)), ('point', route % ('1' * 32)), ('point', 'send:vault-2:'),
+        ('point', route % ('2' * 32)), ('fault', f'{fault} ({route % ("2" * 32)})')]]
+    named = str(shrinking.named(fault, trace))
+    ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
+
+
+play(lambda: [test() for test in (test_versions, test_judge, test_text, test_waiting, test_shrinking)], lambda: None)

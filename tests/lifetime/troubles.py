@@ -1,0 +1,95 @@
+"""The faults of a history: arming them, and knowing which nodes they have reached."""
+import os
+import shutil
+import threading
+import time
+
+import control
+import vault_host
+
+OLD_DISK = 'old-disk'
+KINDS = *control.KINDS, OLD_DISK
+LOCAL_KINDS = 'full-disk', 'clock-skew'  # A command may refuse to work on a computer that has these.
+SETTLING_S = 5
+
+
+def is_vault(node):
+    return node.startswith('vault-')
+
+
+class Troubles:
+    def __init__(self, team):
+        self.team, self.armed, self.old_disks = team, [], {}
+        self.changed = []  # hosts that are being replaced or updated, which count as faulty
+        self.are_over, self.ending = False, threading.Event()
+        self.swaps, self.has_lost_entries = [], False
+
+    def keep_disks(self, faults):
+        for host in self.team.hosts:
+            if any(fault.kind == OLD_DISK and fault.node == host.node for fault in faults):
+                self.old_disks[host] = host.keep_disk(host.disk + '.old')
+
+    def arm(self, fault):
+        if fault.kind != OLD_DISK:
+            self.armed.append((fault, control.arm(str(fault))))
+        elif host := next((host for host in self.old_disks if host.node == fault.node and host.process), None):
+            self.armed.append((fault, None))
+            control.note('fault', f'{fault} (at once)')
+            self.swaps.append(threading.Thread(target=self.run_old_disk,
+                                               args=(host, self.old_disks.pop(host), int(fault.fields['for']) / 1000)))
+            self.swaps[-1].start()
+
+    def run_old_disk(self, host, old, seconds):
+        """As the runbook says, the newest disk is put back if the vault refuses to serve from the old one."""
+        starts = len(host.events('ready'))
+        self.swap(host, old, host.disk + '.newest')
+        self.ending.wait(seconds)
+        time.sleep(SETTLING_S)
+        if len(host.events('ready')) > starts:
+            self.has_lost_entries = True
+            shutil.rmtree(host.disk + '.newest')
+        else:
+            self.team.note(f'{host.node} gets its newest disk back')
+            self.swap(host, host.disk + '.newest', old)
+
+    @staticmethod
+    def swap(host, disk, aside):
+        """The host starts its vault again by itself."""
+        if host.process:
+            host.process.kill()
+        os.rename(host.disk, aside)
+        os.rename(disk, host.disk)
+
+    def fired(self):
+        return [fault for fault, number in self.armed if number is None or control.fired(number)]
+
+    def on(self, node):
+        """The kinds of fault that have reached the node. It counts as faulty until all faults have ended."""
+        return [] if self.are_over else [fault.kind for fault in self.fired() if fault.node == node]
+
+    def vaults(self, but=None):
+        """The places of the vaults that are faulty, or are changed by another step than `but`."""
+        if self.are_over:
+            return set()
+        places = {host.node: host.place for host in vault_host.hosts}
+        return ({places.get(fault.node, fault.node) for fault in self.fired() if is_vault(fault.node)} |
+                {place for place, step in self.changed if step is not but})
+
+    def words(self):
+        """For waiting.tsv, such as `pause:vault` or `kill:caller`."""
+        return [f'{fault.kind}:{"vault" if is_vault(fault.node) else "maintainer" if fault.node == "maintainer" else "caller"}'
+                for fault in self.fired()]
+
+    def is_within_tolerance(self):
+        return len(self.vaults()) <= 1 and all(is_vault(fault.node) or fault.node == 'maintainer' for fault in self.fired())
+
+    def effects(self):
+        return {**control.effects(), OLD_DISK: len(self.swaps)}
+
+    def end(self):
+        control.end_faults()
+        self.ending.set()
+        for swap in self.swaps:
+            swap.join()
+        self.are_over = True
+        control.note('fault', 'all faults have ended')
