@@ -7,12 +7,15 @@
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct); -SUITE leaves one out
     ci/meson.py check sanitize|gcc       build, run this configuration's share of the check tier
     ci/meson.py rest                     build, run gcc's share of the long tier
+    ci/meson.py promises                 build, run the tests of both compatibility promises
 
 The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
 
     long, siege   only in the long tier
     plain         in gcc's build, and never under a sanitizer
     sweep         in gcc's build, and under sanitizers in the long tier
+    promise       in gcc's build with the tests named compat_*, which .ci/run and the long tier run
+    manual        reads the manual, so an edit of the manual voids its recorded pass
 
 Sanitizers triple the cost of starting a process, so the end-to-end suites (e2e, story, client, registry, sim) count
 as `sweep`, except those in ALWAYS_SANITIZED. So does every test that needs the `pleiad` command, which saves building
@@ -21,12 +24,17 @@ A test that the sanitizers' build does not define runs in gcc's.
 """
 import contextlib
 import fcntl
-import glob
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+from meson_tests import Test, run_all
+from passes import sources
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # For builds that only tests run: a report needs lines, not variables, and lld links fastest.
@@ -36,7 +44,6 @@ INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=lld -Wl,--threads=1,--b
 
 CONFIGS = {
     'gcc': ('gcc', []),
-    'clang': ('clang', ['-Ddebug=false']),
     # Optimising instrumented code takes longer than it saves the tests, except in what core/meson.build calls hot.
     'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0']),
     'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED]),
@@ -80,8 +87,11 @@ def configure(config, source=ROOT):
     # Set by ./check; in any other build a new compiler's warning is only a warning. The builds of ci/fuzz.py stay the
     # same, so that running it by hand does not rebuild them; `sanitize` compiles their files with clang too.
     if os.environ.get('CHECK_WERROR') and config not in ('fuzz', 'coverage'):
-        # Debug information costs the compiler time, and also each test that measures a program by hashing it.
-        options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dct_check=true'] if config == 'gcc' else [])]
+        options = [*options, '-Dwerror=true']
+        if config == 'gcc':
+            # Debug information costs the compiler time, and also each test that measures a program by hashing it.
+            cc = shlex.quote(os.path.join(source, 'ci', 'check-gcc'))
+            options += ['-Doptimization=1', '-Ddebug=false', '-Dct_check=true']
     if os.environ.get('CHECK_FULL'):
         options = [*options, '-Dfull_size=true']
     out = os.path.join(source, 'build', config)
@@ -176,25 +186,9 @@ def suites(test):
     names = {s.split(':')[-1] for s in test['suite']}
     is_costly = (names & END_TO_END and test['name'] not in ALWAYS_SANITIZED or
                  any(target.endswith('@@pleiad@exe') for target in test['depends']))
+    if test['name'].startswith('compat_'):
+        names.add('promise')
     return names | {'sweep'} if is_costly and not names & {'siege', 'ct'} else names
-
-
-def tap(entry):
-    """TAP lines of one meson test: its own, or one for the whole program."""
-    name, ok = entry['name'].split(' / ')[-1], entry['result'] in ('OK', 'SKIP', 'EXPECTEDFAIL')
-    out = entry.get('stdout') or ''
-    own = [line for line in out.splitlines() if re.match(r'(not )?ok\b|#', line)]
-    lines = [re.sub(r'^((?:not )?ok) *\d* *-? *', rf'\1 - {name}: ', line) for line in own]
-    failed = any(line.startswith('not ok') for line in lines)
-    if not ok and not failed:
-        lines += ['# ' + line for line in (out + (entry.get('stderr') or '')).splitlines()[-40:]]
-        lines += [f'not ok - {name}: {entry["result"]}, status {entry["returncode"]}']
-    elif not ok:
-        lines += ['# ' + line for line in (entry.get('stderr') or '').splitlines()[-40:]]
-    elif not any(line.startswith('ok') for line in lines):
-        reason = re.search(r'^1\.\.0 # SKIP (.*)', out, re.M)
-        lines += [f'ok - {name}' + (f' # SKIP {reason[1] if reason else "by meson"}' if entry['result'] == 'SKIP' else '')]
-    return lines
 
 
 def reporting(path):
@@ -215,7 +209,8 @@ def test(config, names, wrapper=''):
 def share(config):
     """The tests of the check tier that belong to `config`."""
     sanitized = {t['name'] for t in introspect('sanitize', 'tests') if not suites(t) & CHECKED_WITH_GCC}
-    return [t for t in introspect(config, 'tests') if not suites(t) & NOT_IN_CHECK
+    elsewhere = NOT_IN_CHECK | ({'promise'} if config == 'gcc' else set())
+    return [t for t in introspect(config, 'tests') if not suites(t) & elsewhere
             and (t['name'] in sanitized) == (config == 'sanitize')]
 
 
@@ -227,15 +222,32 @@ def rest():
     if not os.environ.get('CHECK_FULL'):
         done |= {t['name'] for t in introspect('sanitize', 'tests') if 'long' in suites(t) and 'plain' not in suites(t)}
         done |= {'siege_hostile', 'siege_kill', 'siege_memory'}
-    return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done and 'ct' not in suites(t)])
+    return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done
+                             and not suites(t) & {'ct', 'promise'}])
+
+
+def promises():
+    build_product('gcc')
+    return test('gcc', ['promise'])
 
 
 def check(config):
     """Runs the tests of the check tier that belong to `config`. Only the long tier compiles every test."""
     if config == 'gcc':
         build_product(config)
-        os.environ['MALLOC_PERTURB_'] = '0'  # meson's default fills every allocation; the long tier has the sanitizers
+        os.environ['MALLOC_PERTURB_'] = '0'  # filling every allocation takes time; the long tier has the sanitizers
     return run_tests(config, share(config))
+
+
+def described(config, test, files, wrapper):
+    """A test as ci/meson_tests.py runs it. `files` has the built files of each target."""
+    reports = Path(folder(config), 'meson-logs', 'report.' + test['name'])
+    env = {**(reporting(reports) if config in SANITIZED else {}), **test['env']}
+    libraries = [path for place in env.get('LD_LIBRARY_PATH', '').split(':') if place for path in Path(place).glob('*.so')]
+    programs = [*(file for target in test['depends'] for file in files[target]), *map(str, libraries)]
+    return Test(test['name'], [*wrapper.split(), *test['cmd']], Path(test['workdir'] or folder(config)), env,
+                test['timeout'], speaks_tap=test['protocol'] == 'tap', runs_alone=not test['is_parallel'],
+                reads_manual='manual' in suites(test), programs=programs, reports=reports)
 
 
 def run_tests(config, wanted, wrapper=''):
@@ -243,35 +255,13 @@ def run_tests(config, wanted, wrapper=''):
     if not wanted:
         print(f'not ok - {config}: no test to run')
         return False
-    needed = {target for t in wanted for target in t['depends']}
-    build(config, 'build.ninja', *(os.path.relpath(f, out) for t in introspect(config, 'targets')
-                                   if t['id'] in needed for f in t['filename']))
-    select = sorted({t['name'] for t in wanted})
-    logs = os.path.join(out, 'meson-logs', 'testlog*.json')  # the name of the wrapper is part of it
-    reports = os.path.join(out, 'meson-logs', 'report')
-    for log in glob.glob(logs) + glob.glob(reports + '.*'):
-        os.unlink(log)
-    # Tests also wait, so two more run than there are processors. A time limit only has to catch a hang.
-    run = ['meson', 'test', '-C', out, '--no-rebuild', '--num-processes', str(len(os.sched_getaffinity(0)) + 2),
-           '-t', str(4 * float(os.environ.get('CHECK_SLOW', '1')))]
-    done = subprocess.run([*run, *select, *([f'--wrapper={wrapper}'] if wrapper else [])],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          env={**os.environ, **(reporting(reports) if config in SANITIZED else {})})
-    if not glob.glob(logs):
-        print(done.stdout + f'not ok - {config}: meson ran no test')
-        return False
-    entries = [json.loads(line) for line in open(glob.glob(logs)[0])]
-    for entry in entries:
-        print('\n'.join(tap(entry)))
-    slowest = sorted(entries, key=lambda e: -e['duration'])[:10]
-    print('Slowest: ' + ', '.join(f'{e["name"].split(" / ")[-1]} {e["duration"]:.0f} s' for e in slowest))
-    for report in glob.glob(reports + '.*')[:5]:
-        with open(report, errors='replace') as f:
-            print(''.join('# ' + line for line in f.readlines()[:30]) + f'not ok - {config}: a sanitizer wrote {report}')
-    if len(entries) != len(wanted):
-        print(f'not ok - {config}: {len(entries)} of {len(wanted)} tests ran')
-        return False
-    return done.returncode == 0 and not glob.glob(reports + '.*')
+    tree = sources()
+    files = {t['id']: t['filename'] for t in introspect(config, 'targets')}
+    needed = {file for t in wanted for target in t['depends'] for file in files[target]}
+    build(config, 'build.ninja', *(os.path.relpath(file, out) for file in sorted(needed)))
+    os.environ.setdefault('MALLOC_PERTURB_', '165')  # malloc fills its memory, as under `meson test`
+    tests = [described(config, t, files, wrapper) for t in sorted(wanted, key=lambda t: -t['priority'])]
+    return run_all(config, tests, Path(out, 'meson-logs', 'tests'), tree)
 
 
 def main(args):
@@ -291,6 +281,8 @@ def main(args):
         sys.exit(not check(args[1]))
     elif args == ['rest']:
         sys.exit(not rest())
+    elif args == ['promises']:
+        sys.exit(not promises())
     else:
         sys.exit(__doc__ + '\nCONFIG: ' + ' '.join(CONFIGS))
 

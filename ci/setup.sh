@@ -1,11 +1,14 @@
 # shellcheck shell=bash
 # What ./check and ./demo begin with: packages. Sourced from the root of the tree.
 
-# Package groups that the named suites need; without names those of the check tier, or of all with --long.
+# The names of the suites of these tiers.
+suites_of() {
+    awk -F'\t' -v tiers=" $* " '!/^#/ && NF && index(tiers, " " $2 " ") { print $1 }' ci/suites.tsv
+}
+
+# Package groups that the named suites need.
 suite_groups() {
-    awk -F'\t' -v names="$*" 'BEGIN { n = split(names, a, " "); for (i = 1; i <= n; i++)
-            if (a[i] !~ /^-/) { want[a[i]] = 1; some = 1 } else if (a[i] == "--long") long = 1 }
-        !/^#/ && NF && (some ? $1 in want : $2 != "long" || long) { gsub(",", "\n", $4); print $4 }' ci/suites.tsv
+    awk -F'\t' -v names=" $* " '!/^#/ && NF && index(names, " " $1 " ") { gsub(",", "\n", $4); print $4 }' ci/suites.tsv
 }
 
 # Packages of the groups that are not installed.

@@ -2,7 +2,7 @@
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
 The bindings also pass gofmt, go vet, rustfmt and clippy.
-With --quick, as in ./check, clang-tidy runs without clang's analyzer. With --deep,
+With --quick, as in .ci/run, clang-tidy runs without clang's analyzer. With --deep,
 as in the long tier, only clang-tidy runs, with the analyzer.
 """
 import json

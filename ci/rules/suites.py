@@ -11,8 +11,10 @@ def main():
     tap, rows = Tap(), table('ci/suites.tsv')
     # The group `long` is for meson tests of the long tier, and may be empty.
     groups = {g for row in table('ci/packages.txt') for g in row[1].split(',')} | {'long'}
-    bad = [f'not five columns: {row}' for row in rows if len(row) != 5]
-    bad += [f'{row[0]}: tier {row[1]}' for row in rows if row[1] not in ('check', 'parallel', 'long')]
+    bad = [f'not five or six columns: {row}' for row in rows if len(row) not in (5, 6)]
+    bad += [f'{row[0]}: recorded as {row[5]}' for row in rows if row[5:] not in ([], ['each'], ['manual'])]
+    bad += [f'{row[0]}: listed twice' for i, row in enumerate(rows) if row[0] in (other[0] for other in rows[:i])]
+    bad += [f'{row[0]}: tier {row[1]}' for row in rows if row[1] not in ('check', 'parallel', 'long', 'release')]
     bad += [f'{row[0]}: no package group {g}' for row in rows for g in row[3].split(',') if g not in groups]
     tap.check('suites.tsv is well formed', bad)
     tap.end()

@@ -1,4 +1,4 @@
-# Unlocking at boot. long.sh, in the long tier, boots a guest.
+# Unlocking at boot. long.sh, in the release tier, boots a guest.
 test('boot_unlock', find_program('unlock.py'), env: e2e_env + kill_at_env,
   depends: [pleiad, pleiad_console, simd, vaultd_sim, registryd], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 180)
 test('boot_predict', find_program('predict.py'), depends: pleiad, suite: 'e2e', protocol: 'tap', timeout: 120,

@@ -2,9 +2,8 @@
 # suites `long` and `sweep` mean.
 bash = find_program('bash')
 e2e_env = {'PLEIAD': pleiad.full_path()}
-foreach name, script : {'cli': 'cli.sh', 'share_cli': 'share.sh'}
-  test(name, bash, args: files(script), env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
-endforeach
+test('cli', bash, args: files('cli.sh'), env: e2e_env, depends: pleiad, suite: ['e2e', 'manual'], protocol: 'tap')
+test('share_cli', bash, args: files('share.sh'), env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
 test('collateral_cli', find_program('collateral.py'), args: meson.project_source_root() / '..' / 'shared',
   env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 test('attest_cli', find_program('attest.py'), args: meson.project_source_root() / '..' / 'shared',

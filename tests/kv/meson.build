@@ -1,6 +1,6 @@
 # Vault's KV engine in the agent, with the real programs.
 foreach name, more : {'kv': ['kv.py', ['plain']], 'kv_faults': ['faults.py', ['long']],
-                      'kv_clients': ['clients.py', ['long']], 'kv_guide': ['guide.py', ['long']]}
+                      'kv_clients': ['clients.py', ['long']], 'kv_guide': ['guide.py', ['long', 'manual']]}
   test(name, find_program(more[0]), env: custody_env + {'LATER': agent_later.full_path()}, suite: ['e2e'] + more[1],
     depends: typed_programs + [pleiad_agent, agent_later], protocol: 'tap', timeout: 600)
 endforeach

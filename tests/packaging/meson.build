@@ -1,4 +1,4 @@
-# Services and installation. long.sh, in the long tier, builds and installs the packages.
+# Services and installation. long.sh, in the release tier, builds and installs the packages.
 test('services', find_program('services.py'), depends: [pleiad, simd, vaultd_sim, registryd, witnessd],
   env: tee_env + {'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee',
                   'VAULTD': vaultd_sim.full_path(), 'SIMD': simd.full_path(),

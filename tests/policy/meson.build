@@ -12,5 +12,5 @@ test('policy_lockout', find_program('lockout.py'), suite: ['policy', 'long'], pr
   args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])
 test('policy_words', find_program('snapshots.py'), suite: 'policy', protocol: 'tap',
   args: [pleiad, meson.project_source_root()])
-test('policy_scenarios', find_program('scenarios.py'), suite: 'policy', protocol: 'tap',
+test('policy_scenarios', find_program('scenarios.py'), suite: ['policy', 'manual'], protocol: 'tap',
   args: [pleiad, meson.project_source_root()])

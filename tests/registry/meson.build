@@ -24,7 +24,7 @@ test('registry_clients', find_program('clients.py'), suite: ['registry', 'long']
         'RECORDED': registryd_recorded.full_path(),
         'EXAMPLES': meson.project_source_root() / 'examples'})
 # The store in etcd. Filling a machine's quota of withdrawn vaults takes a thousand commits.
-foreach name, suites : {'etcd_store': ['registry', 'long'], 'etcd_failover': ['registry', 'long']}
+foreach name, suites : {'etcd_store': ['registry', 'long', 'promise'], 'etcd_failover': ['registry', 'long']}
   test(name, find_program('with_etcd.py'), suite: suites, protocol: 'tap', timeout: 240,
     args: executable('test_' + name, 'test_' + name + '.c', kwargs: registry_test_args,
       link_with: [lib_test] + registryd_libs, dependencies: registryd_deps + [fixture_dep]),

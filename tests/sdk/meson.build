@@ -8,6 +8,7 @@ if get_option('b_sanitize') == 'none'
     'sdk_python': ['story.py', ['python', 'Story']],
   }
     test(name, find_program(run[0]), args: [meson.project_build_root()] + run.get(1, []), env: reference_env,
-      depends: sdk_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+      depends: sdk_programs, suite: ['e2e', 'plain'] + (name == 'sdk_declarations' ? ['manual'] : []),
+      protocol: 'tap', timeout: 300)
   endforeach
 endif

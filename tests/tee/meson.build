@@ -18,7 +18,7 @@ tee_env = {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd.full_path(),
 test('tee_vault_start', find_program('vault_start.py'),
   env: tee_env + {'VAULTD': vaultd_doubled.full_path(), 'INVENTED_ROOT': invented_root.full_path()},
   depends: [pleiad, vaultd_doubled, invented_root],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
+  suite: ['e2e', 'plain', 'promise'], protocol: 'tap', timeout: 120)
 test('tee_tpm', find_program('tpm.py'), env: tee_env, depends: [pleiad, vaultd],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('tee_container', find_program('container.py'), env: tee_env, depends: pleiad,
@@ -26,7 +26,7 @@ test('tee_container', find_program('container.py'), env: tee_env, depends: pleia
 test('tee_simulated_container', find_program('simulated_container.py'), env: reference_env,
   depends: reference_programs, suite: ['long', 'plain'], protocol: 'tap', timeout: 120)
 test('tee_predict', find_program('predict.py'), env: tee_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
-test('tee_manifest', find_program('manifest.py'), env: tee_env, suite: ['e2e', 'plain'], protocol: 'tap')
+test('tee_manifest', find_program('manifest.py'), env: tee_env, suite: ['e2e', 'plain', 'manual'], protocol: 'tap')
 
 if host_machine.cpu_family() == 'x86_64'
   gramine_host = executable('gramine_host', 'gramine_host.c', include_directories: root_inc,

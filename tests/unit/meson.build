@@ -77,7 +77,7 @@ api_docs = executable('api_docs', 'api_docs.c',
 policy_docs = executable('policy_docs', 'policy_docs.c',
   include_directories: test_inc, link_with: core_libs, dependencies: crypto_deps)
 docs_args = [files('docs_current.sh'), api_docs, policy_docs, meson.project_source_root() / 'docs']
-test('api_docs', find_program('sh'), args: docs_args, suite: 'unit', protocol: 'tap')
+test('api_docs', find_program('sh'), args: docs_args, suite: ['unit', 'manual'], protocol: 'tap')
 run_target('docs', command: ['sh'] + docs_args + ['write'])
 test('nfc_table', find_program('check_nfc.py'), suite: 'unit', protocol: 'tap',
   args: meson.project_source_root() / 'core/base/json_jcs.c')
@@ -94,5 +94,5 @@ fido2 = executable('test_fido2', 'test_fido2.c', '../../tools/fido2.c', '../../t
 test('fido2', fido2, suite: 'unit', protocol: 'tap')
 test('advice', find_program('advice.py'), suite: 'unit', protocol: 'tap',
   args: meson.project_source_root())
-test('check_resume', find_program('check_resume.py'), suite: ['unit', 'plain'], protocol: 'tap')
-test('layer_rows', find_program('layer_rows.py'), suite: ['unit', 'plain'], protocol: 'tap')
+test('check_resume', find_program('check_resume.py'), suite: ['unit', 'plain', 'long'], protocol: 'tap', timeout: 120)
+test('layer_rows', find_program('layer_rows.py'), suite: ['unit', 'plain', 'manual'], protocol: 'tap')

@@ -10,7 +10,7 @@ invented_root = executable('invented_root', 'invented_root.c', include_directori
 test('unlock_invented', find_program('invented.py'), env: unlock_env + {'INVENTED_ROOT': invented_root.full_path()},
   suite: ['e2e', 'plain'], depends: typed_programs + [invented_root], protocol: 'tap', timeout: 600)
 foreach name, how : {'year': [['simulator', '5', '1'], ['long']],
-                     'deployment_guide': [['hosts'] + (full_size ? ['200', '12'] : ['40', '3']), ['long']]}
+                     'deployment_guide': [['hosts'] + (full_size ? ['200', '12'] : ['40', '3']), ['long', 'manual']]}
   test(name, find_program('year.py'), args: how[0], env: unlock_env + {'VAULTD': vaultd.full_path()},
     suite: ['e2e', 'plain'] + how[1], depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd], protocol: 'tap', timeout: 3600)
 endforeach
