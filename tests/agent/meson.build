@@ -3,14 +3,14 @@ agent_later = executable('pleiad-agent-later', 'later.c', objects: pleiad_agent.
   link_with: core_libs, dependencies: agent_dep, link_args: '-Wl,--wrap=time')
 foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']],
                       'agent_growth': ['growth.py', ['long'], full_size ? '10000' : '3000'],
-                      'agent_spreading': ['spreading.py', []]}
+                      'agent_spreading': ['spreading.py', ['long']]}
   test(name, find_program(more[0]), args: more.get(2, []),
     env: {'PLEIAD': pleiad.full_path(), 'LATER': agent_later.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, agent_later, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1],
     protocol: 'tap', timeout: 600)
 endforeach
 foreach name, more : {
-  'agent_maintenance': [['--witnesses'], []],
+  'agent_maintenance': [['--witnesses'], ['long']],
   'agent_maintenance_long': [['--long'], ['long']],
   'agent_maintenance_witnessed_long': [['--long', '--witnesses'], ['long']],
 }

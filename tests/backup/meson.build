@@ -18,9 +18,9 @@ test('backup_contested', find_program('contested.py'),
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
-foreach name, run : {'keeping': ['keeping.py', [], []], 'outage': ['keeping.py', ['--long'], ['long']],
-    'writes': ['writes.py', [], ['long']], 'load': ['writes.py', ['--load'], ['long']]}
-  test('backup_' + name, find_program(run[0]), args: run[1], suite: ['e2e', 'plain'] + run[2], protocol: 'tap',
+foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['--long']],
+    'writes': ['writes.py', []], 'load': ['writes.py', ['--load']]}
+  test('backup_' + name, find_program(run[0]), args: run[1], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
     env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
 endforeach

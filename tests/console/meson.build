@@ -8,8 +8,8 @@ foreach name : ['outages', 'roster', 'team']
     suite: ['e2e', 'long'], protocol: 'tap', timeout: 900)
 endforeach
 test('console_overview', find_program('overview.py'), env: reference_env, depends: reference_programs + [pleiad_console],
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 test('connections', find_program('connections.py'), env: reference_env, depends: reference_programs + [pleiad_console],
-  suite: 'e2e', protocol: 'tap', timeout: 300)
+  suite: ['e2e', 'long'], protocol: 'tap', timeout: 300)
 test('console_guide', find_program('guide.py'), env: reference_env, depends: reference_programs + [pleiad_console],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)

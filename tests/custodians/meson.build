@@ -1,6 +1,6 @@
 # A team's custodians, with real gpg keys; see people.py.
 custodian_programs = typed_programs + [pleiad_secret, kill_at, kill_at_message]
-foreach name, suites : {'recover': [], 'appoint': ['long'], 'guards': ['long'], 'changes': ['long'],
+foreach name, suites : {'recover': ['long'], 'appoint': ['long'], 'guards': ['long'], 'changes': ['long'],
                         'interrupted': ['plain', 'long']}
   test('custodians_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e'] + suites,
     depends: custodian_programs, protocol: 'tap', timeout: 600)

@@ -9,7 +9,7 @@ custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
 foreach name, run : {
   'repair': ['repair.py', [], []],
   'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
-  'custody_guards': ['guards.py', [], ['plain']],
+  'custody_guards': ['guards.py', [], ['plain', 'long']],
   'custody_owners': ['owners.py', [], ['plain']],
   'custody_histories': ['histories.py', ['20'], ['plain', 'long']],
   'custody_histories_team': ['histories.py', [full_size ? '100' : '30', '1', 'team'], ['plain', 'long']],

@@ -5,5 +5,5 @@ foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unl
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors']
   test('data_owners_upkeep_' + name, find_program('upkeep.py'), args: name, env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain'] + (name == 'acceptance' ? [] : ['long']), protocol: 'tap', timeout: 600)
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach

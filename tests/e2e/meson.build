@@ -37,7 +37,7 @@ test('decides', find_program('decides.py'), depends: [pleiad, simd, vaultd_sim, 
   env: vaultd_env, suite: 'story', protocol: 'tap', timeout: 120)
 test('vaultd', find_program('vaultd.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env,
   suite: ['e2e', 'threads'], protocol: 'tap', timeout: 120)
-test('log', find_program('../ledger/live.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env, suite: 'e2e',
+test('log', find_program('../ledger/live.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env, suite: ['e2e', 'long'],
   protocol: 'tap', timeout: 180)
 foreach name : ['history', 'hostile', 'tokens']
   test(name, find_program(name + '.py'), depends: [pleiad, simd, vaultd_sim, registryd, client_kit],
@@ -62,7 +62,7 @@ test('away', find_program('away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.
 test('put_away', find_program('put_away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('packing', find_program('packing.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit], suite: 'e2e', protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['e2e', 'long'], protocol: 'tap', timeout: 180)
 test('witnesses', find_program('witnesses.py'), env: vaultd_env + {'WITNESSD': witnessd.full_path(),
   'SERVE_LOG': serve_log.full_path()}, depends: [pleiad, simd, vaultd_sim, client_kit, witnessd, serve_log],
   suite: ['story', 'long'], protocol: 'tap', timeout: 180, priority: 1)
@@ -74,9 +74,9 @@ test('succession', find_program('succession.py'), env: vaultd_env, depends: [ple
 test('tamper', find_program('tamper.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: ['story', 'long'], protocol: 'tap', timeout: 360)
 test('backup', find_program('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: 'story', protocol: 'tap', timeout: 180)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: 'story', protocol: 'tap', timeout: 180)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 subdir('typed')
 subdir('replicas')
 subdir('import')

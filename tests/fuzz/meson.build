@@ -140,8 +140,8 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
 # Each check runs only the seeds of these, and the long tier runs the altered copies: those of `slowest_targets` without
 # sanitizers.
 slowest_targets = ['ceremony', 'request']
-slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'logins', 'pkcs11',
-  'proof', 'rsa_parts', 'state', 'web']
+slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'key_file', 'logins',
+  'pkcs11', 'proof', 'rsa_parts', 'state', 'web']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets
   more = fuzz_more.get(name, {})

@@ -13,8 +13,7 @@ foreach script, scenarios : {
 }
   foreach name : scenarios
     test('generations_' + name, find_program(script), args: name, env: generations_env, protocol: 'tap', timeout: 900,
-      depends: reference_programs + generation_preloads,
-      suite: ['e2e', 'plain'] + (name == 'power_cut' ? [] : ['long']))
+      depends: reference_programs + generation_preloads, suite: ['e2e', 'plain', 'long'])
   endforeach
 endforeach
 test('generations_paired', executable('test_paired', 'test_paired.c', c_args: test_args, include_directories: test_inc,

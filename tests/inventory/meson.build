@@ -1,7 +1,7 @@
 # What status, drill and repair say of the inventory.
 overwrite_record = executable('overwrite_record', 'overwrite_record.c', c_args: test_args,
   include_directories: test_inc, dependencies: client_sim_dep, link_with: core_libs)
-foreach name, suites : {'status': [], 'records': ['long']}
+foreach name, suites : {'status': ['long'], 'records': ['long']}
   test('inventory_' + name, find_program(name + '.py'), suite: ['e2e'] + suites, protocol: 'tap', timeout: 300,
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record])
@@ -10,5 +10,5 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
                  ['leftovers', 'templates'], ['races', 'overtaken', 'late'], ['interrupted_reshares', 'interrupted'],
                  ['secrets', 'unrecorded', 'false_successor', 'missed_vault']]
   test('inventory_' + parts[0], find_program('generations.py'), args: parts, protocol: 'tap', timeout: 300,
-    suite: parts[0] == 'restrictions' ? 'e2e' : ['e2e', 'long', 'plain'], env: reference_env, depends: reference_programs)
+    suite: ['e2e', 'long'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env, depends: reference_programs)
 endforeach

@@ -33,13 +33,13 @@ keytypes_with_programs = {
           'AGE_PLUGIN': age_plugin.full_path()},
   'depends': [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module, age_plugin],
   'protocol': 'tap', 'timeout': 600}
-test('keytypes_programs', find_program('programs.py'), args: ['p384', 'rsa2048'], suite: ['e2e', 'plain'],
+test('keytypes_programs', find_program('programs.py'), args: ['p384', 'rsa2048'], suite: ['e2e', 'plain', 'long'],
   kwargs: keytypes_with_programs)
 test('keytypes_large_rsa', find_program('programs.py'), args: ['rsa3072', 'rsa4096'], suite: ['e2e', 'plain', 'long'],
   kwargs: keytypes_with_programs)
 test('keytypes_generation', find_program('generation.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
-test('keytypes_formats', find_program('formats.py'), suite: 'e2e', kwargs: keytypes_with_programs)
-test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain'], kwargs: keytypes_with_programs)
+test('keytypes_formats', find_program('formats.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
+test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain', 'long'], kwargs: keytypes_with_programs)
 test('keytypes_openpgp', find_program('openpgp.py'), suite: 'e2e', kwargs: keytypes_with_programs)
 test('keytypes_post_quantum', find_program('post_quantum.py'), args: post_quantum_units, suite: ['e2e', 'plain', 'long'],
   kwargs: keytypes_with_programs)

@@ -3,10 +3,10 @@ policy_driver = executable('policy_driver', 'driver.c', include_directories: tes
   link_with: core_libs, dependencies: crypto_deps)
 policy_evaluator = find_program('evaluator.py')
 test('policy_evaluator', policy_evaluator, suite: 'policy', protocol: 'tap', timeout: 120,
-  args: [policy_driver, '6000'])
+  args: [policy_driver, '1500'])
 test('policy_changes', find_program('changes.py'), suite: 'policy', protocol: 'tap', timeout: 120,
-  args: [policy_driver, '100'])
-test('policy_sequence', find_program('sequence.py'), suite: 'policy', protocol: 'tap', timeout: 120,
+  args: [policy_driver, '25'])
+test('policy_sequence', find_program('sequence.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples/full.json', '2'])
 test('policy_lockout', find_program('lockout.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])

@@ -6,6 +6,6 @@ foreach script, scenarios : {
   foreach name : scenarios
     test('rebuild_' + name, find_program(script), args: name, protocol: 'tap', timeout: 900,
       env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()}, depends: reference_programs + [vaultd_lying],
-      suite: ['e2e', 'plain'] + (name == 'dishonest' ? [] : ['long']))
+      suite: ['e2e', 'plain', 'long'])
   endforeach
 endforeach

@@ -1,5 +1,5 @@
 # A team's rosters and keys, with the real programs.
-foreach name, suites : {'access': ['plain'], 'rosters': [], 'keys': ['plain'], 'leaver': ['plain', 'long'],
+foreach name, suites : {'access': ['plain'], 'rosters': ['long'], 'keys': ['plain', 'long'], 'leaver': ['plain', 'long'],
     'threshold': ['plain', 'long']}
   test('team_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e'] + suites,
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 600)
@@ -9,10 +9,9 @@ test('team_parcels', find_program('parcels.py'), env: custody_env + {'VAULTD': v
   suite: ['e2e', 'plain'], depends: typed_programs + [vaultd_clock], protocol: 'tap', timeout: 120)
 test('team_events', find_program('events.py'), args: full_size ? '1000' : '100', env: custody_env, suite: ['e2e', 'plain', 'long'],
   depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
-foreach name, suites : {'signing': [], 'commands': ['long'], 'following': ['long'], 'reshared': ['long'],
-  'moved': ['long'], 'unfinished': ['long'], 'whole_logs': ['long'], 'auditors': ['long']}
+foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfinished', 'whole_logs', 'auditors']
   test('many_keys_' + name, find_program('many_keys.py'), args: name, env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
+    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 900)
 endforeach
 test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e', 'plain'], depends: pleiad,
   protocol: 'tap', timeout: 300)
@@ -26,5 +25,5 @@ test('team_founding', find_program('founding.py'), env: reference_env, suite: ['
   depends: reference_programs, protocol: 'tap', timeout: 300)
 foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner']
   test('defaults_' + name, find_program('defaults.py'), args: name, env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + (name == 'commands' ? [] : ['long']), protocol: 'tap', timeout: 300)
+    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach

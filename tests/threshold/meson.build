@@ -20,7 +20,7 @@ endforeach
 foreach name, run : {
   'custody': ['custody.py', [], ['long']],
   'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'long']],
-  'policies': ['policies.py', [], []],
+  'policies': ['policies.py', [], ['long']],
   'losses': ['losses.py', [], ['plain', 'long']],
   'kills': ['kills.py', ['29', 'ed25519'], ['plain', 'long']],
   'kills_signing': ['kills.py', [full_size ? '1' : '7', 'ed25519'], ['plain', 'long']],
@@ -50,7 +50,7 @@ endif
 # Vaults in memory, against a client that has broken one of them.
 test('threshold_guards', executable('threshold_guards', 'guards/agreement.c', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
   'guards/epochs.c', 'guards/generations.c', 'guards/rsa.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
-  link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: 'threshold', protocol: 'tap', timeout: 120)
+  link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: ['threshold', 'sweep'], protocol: 'tap', timeout: 120)
 if is_variable('siege_search')
   test('threshold_no_key_anywhere', find_program('no_key_anywhere.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap',
     env: {'PLEIAD': pleiad.full_path(), 'LYING': vaultd_lying.full_path(), 'SEARCH': siege_search.full_path(),

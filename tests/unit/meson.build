@@ -66,7 +66,8 @@ foreach name, deps : unit_tests
     include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs,
     dependencies: deps + crypto_deps,
     link_args: name == 'net' ? ['-Wl,--wrap=getaddrinfo'] : [])
-  test(name, exe, suite: {'net': ['unit', 'threads'], 'tree': 'sweep'}.get(name, 'unit'), protocol: 'tap')
+  suites = {'net': ['unit', 'threads'], 'tree': 'sweep', 'transfer': ['unit', 'sweep']}
+  test(name, exe, suite: suites.get(name, 'unit'), protocol: 'tap')
   post_quantum_units += name == 'transfer' ? [exe] : []
 endforeach
 api = executable('test_api', 'test_api.c', c_args: test_args,

@@ -27,5 +27,5 @@ foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'ro
 endforeach
 foreach name : ['guards', 'late', 'owner', 'owner_witnessed']
   test('removal_' + name, find_program('removal.py'), args: name, depends: reference_programs, env: reference_env,
-    suite: ['e2e', 'plain'] + (name in ['guards', 'owner'] ? [] : ['long']), protocol: 'tap', timeout: 300)
+    suite: ['e2e', 'plain'] + (name == 'owner' ? [] : ['long']), protocol: 'tap', timeout: 300)
 endforeach
