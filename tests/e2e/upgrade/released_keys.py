@@ -31,7 +31,8 @@ def reshared():
            done.stderr)
     ok("a promoted profile is kept",
        "billing-v2" in f.json("policy", "show", *f.key("early-staged"))[0]["policy"]["profiles"])
-    for name in "early-frozen", "late-deleted", "late-approved", "pinned":
+    refused("early-frozen is not", reshare("early-frozen"), "STATE")
+    for name in "late-deleted", "late-approved", "pinned":
         refused(f"{name} is not", reshare(name), "RECOVER_FEW")
     done = reshare("late-approved", "--identity", "asker.pem", "--approval", "late-approved.unused")
     ok("an approval of the release allows a reshare", done.returncode == 0, done.stderr)
