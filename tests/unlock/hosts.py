@@ -8,15 +8,29 @@ import pty
 import re
 import shutil
 import subprocess
+import sys
 from types import SimpleNamespace
 
 from updates import all_serve, status
 
-from people import PLEIAD, ok, read, until, write
+from people import PLEIAD, ok, read, roster, said, until, write
 from world import path
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..')
-GUIDES = 'deployment', 'operate', 'recover'
+sys.path += [os.path.join(ROOT, 'tests', folder) for folder in ('fixture', 'maintain')]
+from reference import Reference  # noqa: E402
+from watch import Service, eventually, is_safe  # noqa: E402
+
+GUIDES = 'deployment', 'operate', 'recover', 'maintenance'
+# The four steps that the guides abbreviate with the comment `# quorum`.
+QUORUM = '''quorum() {
+    rm -f request.json signed.json
+    "$@" --out request.json
+    PLEIAD_HOME=ben pleiad approval sign request.json --out signed.json
+    pleiad team apply signed.json
+    if [ "$2" = constellation ]; then "$@"; fi
+}
+'''
 HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
 STAND_INS = {
     'ssh': '''host=$SCENE/$1; shift
@@ -108,43 +122,87 @@ def lose(*hosts):
         install(host)
 
 
-def follow(section, number=0, person=None):
-    """Runs a block of the guide at a terminal, where the user answers yes."""
+def follow(section, number=0, person=None, lines=slice(None), awaits_quorum=False):
+    """Runs a block of the guide at a terminal, where the user answers yes.
+
+    With `awaits_quorum`, one of its commands must stop and ask for a second signature, and the user types the rest."""
     guide = ''.join(read(os.path.join(ROOT, 'docs', 'guides', name + '.md')) for name in GUIDES)
     text = re.search(rf'^## {section}\n(.*?)(^##? |\Z)', guide, re.M | re.S)[1]
     block = re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)[number]
     functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
-    script = block.replace('approval sign', 'approval sign --yes')  # It asks at the controlling terminal.
-    done = shell(functions + script, person and person.env, stdin=terminal)
+    script = ''.join(line for line in block.splitlines(True)[lines] if '# only without a maintainer' not in line)
+    script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', script, flags=re.M)
+    script = script.replace('approval sign', 'approval sign --yes')  # It asks at the controlling terminal.
+    done = shell('set +e\n' * awaits_quorum + functions + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
-    if done.returncode:
+    if ('nothing has changed yet' not in done.stderr) if awaits_quorum else done.returncode:
         logs = shell('tail -n 6 host*/vault.log | cut -c 1-240').stdout
         raise RuntimeError(block + done.stdout + done.stderr + logs)
     return block, done
+
+
+def request_of(done):
+    """The file that a command wrote when it stopped for the quorum."""
+    return re.search(r'roster-\d+\.json', done.stderr)[0]
+
+
+class Team(Reference):
+    """The folders of the people and the maintainer. The guide founds the team."""
+
+    def set_up(self):
+        self.folders.update({who: who for who in ('ben', 'cy', 'maintainer')})
+
+    def colleague(self, admin):
+        """Cy signs Ben's request, because Ben makes one only when Ann has lost her key."""
+        return 'ben' if admin == 'ann' else 'cy'
+
+    def sign(self, request, signed):
+        self.does('ben', 'approval', 'sign', request, '--yes', '--out', signed)
+        return signed
 
 
 class Hosts:
     """The steps that year.py takes."""
 
     def __init__(self):
-        self.releases = 0
+        self.releases, self.team = 0, Team()
         write('archive', '0')
         make_desk()
         for number, host in enumerate(HOSTS, 1):
             make_host(number, host)
 
-    def set_up(self):
+    def set_up(self, custodians):
         must('for who in ben cy; do pleiad identity new --out $who.pem; done')
         _, done = follow('Set up')
         ok('the set-up asks about the measurement', 'Type yes' in done.stderr, done.stderr)
-        follow('Set up', 1, SimpleNamespace(env={'PLEIAD_HOME': 'founder-ben'}))
+        follow('Set up', 1, SimpleNamespace(env={'PLEIAD_HOME': 'ben'}))
         follow('Set up', 2)
+        for admin in 'ben', 'cy':
+            self.team.does(admin, 'join', 'invitation.json', '--identity', admin + '.pem')
+        for custodian in custodians:
+            custodian.join()
+            custodian.renew()
         follow('Set up', 3)
-        must('pleiad team set --quorum 1 --sign-with ben.pem')  # the later blocks leave out the second signature
+        follow('Back up and monitor')
+        self.install_maintainer()
+        follow('Back up and monitor', 1)
         must('cp .pleiad/anchor.json first-anchor.json; cp .pleiad/tpm-ca.key kept-ca.key')
+
+    def install_maintainer(self):
+        shutil.copy(self.team.join('maintainer'), 'identity.pem.pub')
+        follow('Install the service', 1)
+        self.team.does('ann', 'team', 'apply', self.team.sign('request.json', 'keeper.json'))
+        self.maintainer = Service(self.team, '--backup=maintained')
+        self.await_maintainer('the maintainer starts, and all is backed up')
+
+    def await_maintainer(self, what):
+        ok(what, eventually(lambda: is_safe(self.team)), said(self.team.at('ann', 'status')), self.maintainer.log())
+
+    def change_team(self, admin, *args):
+        self.team.does(admin, 'team', 'apply', self.team.approval(admin, 'team', *args)[1])
 
     def release(self):
         self.releases += 1
@@ -172,6 +230,8 @@ class Hosts:
 
     def open_locked(self, first, second):
         follow('Open several locked vaults')
+        self.team.does('ben', 'join', 'invitation.json')
+        os.replace(self.team.sign('roster.json', 'signed-roster.json'), 'roster.json')
         follow('Open several locked vaults', 1, first)
         follow('Open several locked vaults', 1, second)
 
@@ -181,22 +241,30 @@ class Hosts:
     def replace_one(self):
         lose('host2')
         follow('Replace lost hosts')
+        self.await_maintainer('the maintainer fills the new vault')
         self.check_lost_host()
 
     def replace_two(self):
         lose('host1', 'host3')
         follow('Replace lost hosts', 1)
+        self.await_maintainer('the maintainer fills both new vaults')
 
     def back_up(self):
-        follow('Back up and monitor')
-        follow('Back up and monitor', 1)
+        self.await_maintainer('the maintainer has backed up everything')
+        must('rm -r backups; cp -r maintained backups; pleiad constellation backup --verify backups')
 
     def restore(self, first, second):
         lose(*HOSTS[:4])
-        follow('Restore a backup')
+        _, done = follow('Restore a backup', awaits_quorum=True)
+        self.team.does('ben', 'join', 'invitation.json')
+        self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'new-vaults.json'))
+        follow('Restore a backup', lines=slice(-2, None))
         follow('Restore a backup', 1, first)
         follow('Restore a backup', 1, second)
+        _, done = follow('Restore a backup', 2, awaits_quorum=True)
+        self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'confirmed.json'))
         follow('Restore a backup', 2)
+        self.await_maintainer('the maintainer backs up the restored vaults')
 
     def check_lost_host(self):
         on(['spare'], 'power-off TERM; rm -r state chip etc/pleiad')
@@ -208,6 +276,8 @@ class Hosts:
         on(['spare'], 'power-off TERM')
 
     def check_end(self):
+        ok('the quorum is still two', roster()['quorum'] == 2, roster())
+        ok('the maintainer has run throughout', self.maintainer.process.poll() is None, self.maintainer.log())
         ok('the four hosts serve', all_serve() and sorted(v['endpoint'] for v in status()) ==
            [host + ':8443' for host in HOSTS[:4]], status())
         done = shell('pleiad key recover --key db | cmp - secret; pleiad key public --key release > release.pem;'

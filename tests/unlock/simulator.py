@@ -1,7 +1,7 @@
 """The steps that year.py takes, on a development constellation."""
 from updates import REBOOT, new_build
 
-from desks import pleiad, stop, vaults, write
+from desks import does, join, pleiad, stop, vaults, write
 
 
 def send_parts(first, second, *options):
@@ -18,10 +18,16 @@ def replace(count):
 
 
 class Simulator:
-    def set_up(self):
+    def set_up(self, custodians):
         pleiad('team', 'init', 'ann', '--no-passphrase', '--custodians', 'custodians.asc', '--custodian-quorum', '2')
         pleiad('dev', 'up', '--witnesses')
         write('invitation.json', pleiad('team', 'invite'))
+        pleiad('team', 'add', '--role', 'admin', '--quorum', '1', join('ben'), join('cy'))
+        for custodian in custodians:
+            custodian.join()
+
+    def change_team(self, admin, *args):
+        does(admin, 'team', *args)
 
     def update(self):
         new_build()

@@ -4,6 +4,7 @@
 usage: year.py simulator|hosts KEYS UPDATES
 
 With `hosts`, it follows the deployment guide in new PID, mount and network namespaces, which end with the test.
+As in that guide, two administrators are the quorum, and a maintainer does the repairs and takes the backups.
 """
 import base64
 import os
@@ -16,7 +17,9 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
 ON_HOSTS, KEYS, UPDATES = sys.argv[1] == 'hosts', int(sys.argv[2]), int(sys.argv[3])
-if ON_HOSTS and os.getppid() != 1:
+MOUNTS = os.readlink('/proc/self/ns/mnt')
+# The hosts replace /etc and add network devices, so this script first starts itself again in new namespaces.
+if ON_HOSTS and os.environ.setdefault('YEAR_OUTER_MOUNTS', MOUNTS) == MOUNTS:
     isolate = ['unshare', '--map-root-user', '--pid', '--fork', '--kill-child', '--mount-proc', '--net']
     if subprocess.run([*isolate, 'true']).returncode:
         print('1..0 # SKIP this user cannot create namespaces')
@@ -40,7 +43,6 @@ class Estate:
         typed = range(KEYS * 9 // 20)
         self.signers, self.ciphers = [f'signer-{i}' for i in typed], [f'data-{i}' for i in typed]
         self.secrets = [f'secret-{i}' for i in range(KEYS - 2 * len(typed))]
-        pleiad('team', 'add', join('app'))
         for purpose, kind, names in ('signing', 'ed25519', self.signers), ('encryption', 'aes256_gcm', self.ciphers):
             write('policy.json', pleiad('policy', 'new', purpose, '--client', 'app'))
             for name in names:
@@ -87,8 +89,8 @@ class Estate:
         ok(f'{name}: every key works and has all its copies', not damage, damage)
 
 
-def leaver():
-    pleiad('team', 'remove', 'cy')
+def leaver(site):
+    site.change_team('ann', 'remove', 'cy')
     refused('the leaver can change nothing', at('cy', 'key', 'freeze', '--key', 'signer-0'))
 
 
@@ -100,7 +102,7 @@ def lost_laptop(site):
         for name in key_of('ann'), key_of('ann') + '.pub':
             os.remove(name)
     pleiad('join', write('invitation.json', does('ben', 'team', 'invite')), '--no-passphrase')
-    does('ben', 'team', 'add', f'ann={key_of("ann")}.pub')
+    site.change_team('ben', 'add', f'ann={key_of("ann")}.pub')
     site.new_laptop()
     refused('the finder of the laptop gets nothing', at('found', 'key', 'recover', '--key', 'secret-0'))
 
@@ -109,18 +111,16 @@ def test():
     dee, eli, fay = custodians = Custodian('Dee'), Custodian('Eli'), Custodian('Fay')
     keyring('custodians.asc', *custodians)
     site = Hosts() if ON_HOSTS else Simulator()
-    site.set_up()
-    pleiad('team', 'add', '--role', 'admin', '--quorum', '1', join('ben'), join('cy'))
-    for custodian in custodians:
-        custodian.join()
+    site.set_up(custodians)
+    site.change_team('ann', 'add', join('app'))
     estate = Estate()
     others = [
         ('a power cut', True, site.power_cut),
         ('a surprise update of one host', False, lambda: surprise(site, 1, site.accept)),
         ('a surprise update of all hosts', True, lambda: surprise(site, 4, lambda: site.open_locked(dee, eli))),
         ('a dead host', False, site.replace_one),
-        ('a leaver', False, leaver),
-        ('a lost laptop', False, lambda: lost_laptop(site)),
+        ('a lost laptop', False, lambda: lost_laptop(site)),  # while Ben and Cy can still form a quorum
+        ('a leaver', False, lambda: leaver(site)),
         ('two dead hosts', True, site.replace_two),
         ('a restore', True, lambda: (site.back_up(), site.restore(fay, dee))),
     ]
