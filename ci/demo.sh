@@ -24,6 +24,7 @@ keeps() { # [STORY]
 if [[ ${1-} == --long ]]; then
     keeps
     plays tour
+    plays faults
 else
     plays
     keeps tour

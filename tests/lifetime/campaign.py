@@ -90,12 +90,14 @@ class Campaign:
 
     def require_tolerance(self):
         count = sum(outcome.report['is_tolerable'] for outcome in self.outcomes)
-        ok(f'{count} of {len(self.outcomes)} histories stayed within the tolerated faults', 2 * count >= len(self.outcomes))
+        ok(f'{count} of {len(self.outcomes)} histories stayed within the tolerated faults',
+           2 * count >= len(self.outcomes))
 
     def sum_up(self):
         for row in waiting.ROWS:
             if self.known[row.name]:
-                skip(f'{row.name}, in {self.known[row.name]} of {len(self.outcomes)} histories', 'known fault: ' + row.reason)
+                skip(f'{row.name}, in {self.known[row.name]} of {len(self.outcomes)} histories',
+                     'known fault: ' + row.reason)
         if self.options.timeline:  # whose output is the same each time
             return
         comment(f'{len(self.outcomes)} histories took {sum(each.run.processor_s for each in self.outcomes):.0f} s of '

@@ -2,13 +2,16 @@
 
 Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
 """
+import itertools
 import re
 
 import advice
+import control
 import keepsakes
 import logs
 import smuggling
 from model import ACTIVE, DELETED, FROZEN, LOST, Violation
+from operators import node_of
 from reference import AGENTS, Failed
 
 
@@ -103,6 +106,22 @@ def what_ended_stays_ended(life):
         for who, file in life.sample(ended_cases(life.model, thing), thing):
             must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it through {file or "its name"}',
                         thing.attempt, who, file)
+        if 'missed' in thing.past and thing.threshold() == 1 and life.is_over:
+            no_replica_serves(life, thing)
+
+
+def no_replica_serves(life, thing):
+    """A client stops at the first refusal, so this lets it reach only one replica at a time."""
+    holders = [host for host in life.team.hosts if host.endpoint in map(life.team.endpoints.get, thing.holders())]
+    for host, (who, file) in itertools.product(holders, ended_cases(life.model, thing)[:1]):
+        for other in holders:
+            if other is not host:
+                control.arm(f'partition on={other.node} from={node_of(who)} for=600000')
+        try:
+            must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it at {host.node}',
+                        thing.attempt, who, file)
+        finally:
+            control.end_faults()
 
 
 def one_person_is_no_quorum(life):

@@ -12,6 +12,7 @@ from reference import Failed, said
 
 # When somebody reads the status, in seconds after the faults. The advice is not followed at the first and last reading.
 READINGS_S = 15, 70, 140, 210, 300
+NEED_A_HOST = 'pleiad dev up', 'pleiad constellation add'  # Every other host is running.
 
 
 def adviser(life):
@@ -56,9 +57,9 @@ def follow(life, pieces):
         restart_named_vaults(life, piece['text'])
         if 'repeat its command' in piece['text']:
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
-        if command.startswith(('pleiad dev up', 'pleiad constellation add')):  # A host has died.
-            resume(life, lambda step, thing: not thing)
-        elif command and command not in outputs:
+        if life.team.exchange and any(host.endpoint in piece['text'] for host in life.team.exchange[0]):
+            resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)  # The host that was to leave is dead.
+        elif command and command not in outputs and not command.startswith(NEED_A_HOST):
             try:
                 outputs[command] = advice.carry_out(life, piece)
             except (Failed, Broken) as failure:
@@ -79,7 +80,9 @@ def await_health(life, start):
         violation = Violation('healed', None, text + (outputs.get(piece['command']) or 'nothing'))
         life.record(violation)
         named = life.model.named_in(piece['text'])
-        life.model.is_spoiled |= not named
+        if not named:  # The problems that follow are mostly consequences of this one.
+            life.model.is_spoiled = True
+            return
         for thing in named:
             thing.state = SPOILED
 

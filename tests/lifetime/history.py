@@ -65,7 +65,8 @@ class History:
                 'clients': ('present', 'released'), 'deployment': ('reference', 'by-hand')}
 
     def __str__(self):
-        lines = [f'{name} {getattr(self, name)}' for name in self.SETTINGS if getattr(self, name) != getattr(History, name)]
+        lines = [f'{name} {getattr(self, name)}' for name in self.SETTINGS
+                 if getattr(self, name) != getattr(History, name)]
         for step in self.steps:
             lines += [str(step), *(f'    {fault}' for fault in step.faults)]
         return '\n'.join(lines) + '\n'

@@ -1,5 +1,6 @@
 """One deployment, which takes the steps of a history and collects what breaks an invariant."""
 import copy
+import math
 import random
 import threading
 import time
@@ -16,6 +17,8 @@ from reference import Failed
 from things import THINGS
 from troubles import Troubles
 
+AFTERMATH_S = 10  # for which clients may still have the earlier roster
+
 
 class Life:
     """Each lane has a shallow copy, which shares everything but the attributes of its present step."""
@@ -30,6 +33,7 @@ class Life:
         """Every random choice depends on the step alone, so that dropping another step changes little."""
         self.labels[str(step)] += 1
         self.step, self.label = step, f'{step} {self.labels[str(step)]}'
+        self.start = control.now()
         self.thing, self.touched, self.sampled, self.omits = thing, [], [], step.omits
         control.reseed(self.label)
         self.roll('event')
@@ -54,6 +58,7 @@ class Life:
     def record(self, violation):
         things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
         past = [*self.model.past, *(word for thing in things for word in thing.past), *self.troubles.words()]
+        past += [f'during:{event}' for event, end in self.model.ends.items() if self.start < end + AFTERMATH_S]
         kind = violation.thing.kind if violation.thing else self.step.thing
         self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
                                 'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})
@@ -138,7 +143,10 @@ class Life:
         if event.is_change:
             thing.is_busy, thing.is_in_doubt = True, event.changes_rights
             thing.changes += event.changes_rights
+        ends = model.ends if past is model.past and self.is_crowded else {}
+        ends[self.step.event] = math.inf
         has_worked = self.happen(event)
+        ends[self.step.event] = control.now()
         if not has_worked:
             past.append(self.step.event + ':failed')
         if not has_worked and self.is_crowded and event.is_resumed:

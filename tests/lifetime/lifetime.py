@@ -22,14 +22,15 @@ def seeds(text):
 
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument('scenarios', nargs='*', type=os.path.abspath, metavar='FILE', help='run this history, or all in this folder')
+parser.add_argument('scenarios', nargs='*', type=os.path.abspath, metavar='FILE',
+                    help='run this history, or all in this folder')
 parser.add_argument('--seeds', type=seeds, metavar='FIRST[-LAST]', help='draw a history from each seed')
 parser.add_argument('--sweep', metavar='all|NAME[/kill|delay/N]', help='kill or delay a change at each of its requests')
 parser.add_argument('--stride', type=int, default=1, metavar='N', help='let sweeps take only every Nth request')
 parser.add_argument('--tour', metavar='all|THING', help='take things through every event, without faults')
 parser.add_argument('--only', type=numbers, metavar='N,N...', help='keep only these steps and faults, counted from 0')
-parser.add_argument('--timeline', action='store_true', help="print each history with its calls and the programs' logs")
-parser.add_argument('--shrink', type=int, metavar='N', help='shrink so many failures; the default is 1, or 0 in a replay')
+parser.add_argument('--timeline', action='store_true', help='print each history with its calls, faults and logs')
+parser.add_argument('--shrink', type=int, metavar='N', help='shrink N failures; by default 1, or 0 with --timeline')
 parser.add_argument('--repeat', type=int, default=20, metavar='N', help='run every Nth history twice; 0 runs none twice')
 parser.add_argument('--resume', action='store_true', help='use the saved results of the same programs and tests')
 parser.add_argument('--jobs', type=int, default=len(os.sched_getaffinity(0)), metavar='N', help='histories at once')
@@ -112,7 +113,8 @@ def swept(runner):
     name = options.sweep.split('/')[0]
     if name not in ('all', *sweeps.SWEEPS):
         raise SystemExit(f'There is no sweep {name}; the sweeps are {", ".join(sweeps.SWEEPS)}.')
-    cases = [case for each in sweeps.SWEEPS if name in ('all', each) for case in sweeps.cases(runner, each, options.stride)]
+    cases = [case for each in sweeps.SWEEPS if name in ('all', each)
+             for case in sweeps.cases(runner, each, options.stride)]
     return [case for case in cases if name == 'all' or (case.name + '/').startswith(options.sweep + '/')]
 
 
@@ -121,7 +123,8 @@ def check_scenario(outcome):
     history, report = outcome.history, outcome.report
     name = os.path.splitext(os.path.basename(history.name))[0]
     if any(row.name == name for row in waiting.ROWS):
-        ok(f'{history.name} shows its known fault', any(row and row.name == name for row in map(waiting.row_of, report['violations'])),
+        ok(f'{history.name} shows its known fault',
+           any(row and row.name == name for row in map(waiting.row_of, report['violations'])),
            'If the fault is fixed, remove its row from waiting.tsv, and keep the scenario.')
     elif not report['violations'] and not options.only:
         unfired = [str(fault) for step in history.steps for fault in step.faults if str(fault) not in report['fired']]
@@ -148,7 +151,8 @@ def expect(runner, history):
     outcome = runner.run(history)
     found = outcome.report['violations'] if outcome.report else []
     last = history.lane(CHECKED)[-1]
-    is_expected = found and found[0]['invariant'] == options.expect and found[0]['time'] > outcome.report['began'][-1][1]
+    is_expected = (found and found[0]['invariant'] == options.expect and
+                   found[0]['time'] > outcome.report['began'][-1][1])
     ok(f'{history.name}: {last.word} breaks the invariant "{options.expect}"', is_expected, outcome.run.output)
     comment(*(each['text'] for each in found[:1]))
 
@@ -174,7 +178,8 @@ def test():
         raise SystemExit('Nothing has that name. The things are ' + ', '.join(THINGS) + '.' if options.tour else
                          'That sweep has no such case.')
     if options.only is not None:
-        cases = [(history.only(options.only), [*words, '--only', ','.join(map(str, options.only))]) for history, words in cases]
+        only = ['--only', ','.join(map(str, options.only))]
+        cases = [(history.only(options.only), words + only) for history, words in cases]
     campaign = Campaign(runner, options, program())
     campaign.run(cases)
     for outcome in campaign.outcomes:

@@ -50,6 +50,7 @@ class Model:
     unfinished: list = field(default_factory=list)  # each failed change, as its step and its thing
     shared: dict = field(default_factory=dict)  # the paths and Transit keys that both agents change at once
     past: list = field(default_factory=list)  # the events that concerned all things, for waiting.tsv
+    ends: dict = field(default_factory=dict)  # when each of those last ended in the crowd, or infinity
     old_folders: list = field(default_factory=list)  # of leavers and of lost laptops
     keepsakes: list = field(default_factory=list)  # folders and disks from before a change of administrators
     unrepaired: int = 0  # vaults that have left since the last repair

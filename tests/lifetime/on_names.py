@@ -4,7 +4,7 @@ import json
 import shutil
 
 from checks import must_refuse, must_work, outsider
-from reference import b64, write
+from reference import Failed, b64, write
 
 
 def substitute(life, thing, admin):
@@ -24,7 +24,11 @@ def substitute(life, thing, admin):
         team.at(who, 'repair', '--key', thing.key)
         must_work('quorum', thing, thing.verify, thing.results[-1])
     for leftover in file, *glob.glob(file + '.retired-*'):
-        thing.by_quorum(admin, 'delete', leftover)
+        try:
+            thing.by_quorum(admin, 'delete', leftover)
+        except Failed as failure:  # The command points out that the real secret still exists.
+            if "the team's secret of this name has other shares" not in failure.text:
+                raise
 
 
 def plant(life, thing, admin):

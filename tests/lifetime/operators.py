@@ -78,7 +78,8 @@ class Operators(Reference):
         request = f'{who}: {method} {route}'
         control.note('call', request)
         try:
-            status, response = self.agents[who].http(method, '/v1/' + route, json.dumps(body) if body else None, headers)
+            text = json.dumps(body) if body else None
+            status, response = self.agents[who].http(method, '/v1/' + route, text, headers)
         except (OSError, http.client.HTTPException) as error:
             status, response = NO_ANSWER, repr(error)
         self.calls['succeeded' if status // 100 == 2 else 'failed'] += 1
@@ -120,9 +121,9 @@ class Operators(Reference):
 
     def start_maintainer(self):
         def start(who):
+            command = 'maintain', '--json', '--interval=4', '--dir', self.folder(who), '--backup', HOME + '/backups'
             with open('maintainer.log', 'a') as log:
-                return subprocess.Popen([self.program_of(who), 'maintain', '--json', '--interval=4', '--dir', self.folder(who),
-                                         '--backup', HOME + '/backups'], env=control.on_node(who), stdout=log, stderr=log)
+                return subprocess.Popen([self.program_of(who), *command], env=control.on_node(who), stdout=log, stderr=log)
         self.maintainer = Service('maintainer', start)
 
     def stop_maintainer(self):

@@ -18,16 +18,17 @@ THING_WEIGHTS = {'replicated-key': 3, 'threshold-signer': 3, 'threshold-cipher':
                  'application-replicas': 1, 'data-owners-key': 1}
 # For each state of a thing: the changes that it allows, with their weights and the state that follows.
 CHANGES = {
-    'active': {'rotate': (4, 'active'), 'freeze': (5, 'frozen'), 'reshare': (2, 'active'), 'rotate-fresh': (1, 'active'),
-               'allow': (2, 'lent'), 'promote': (3, 'promoted'), 'delete': (1.5, 'absent'),
-               'widen-alone': (0.3, 'active'), 'replace-alone': (0.3, 'active'), 'destroy-alone': (0.3, 'active')},
+    'active': {'rotate': (4, 'active'), 'freeze': (5, 'frozen'), 'reshare': (2, 'active'),
+               'rotate-fresh': (1, 'active'), 'allow': (2, 'lent'), 'promote': (3, 'promoted'),
+               'delete': (1.5, 'absent'), 'widen-alone': (0.3, 'active'), 'replace-alone': (0.3, 'active'),
+               'destroy-alone': (0.3, 'active')},
     'frozen': {'attempt': (3, 'frozen'), 'unfreeze': (2, 'active'), 'delete': (0.5, 'absent')},
     'lent': {'disallow': (1, 'active')},
     'promoted': {'retire': (1, 'active')},
     'absent': {'create': (1, 'active')},
 }
 CHANGES_ROSTER = 'create', 'promote'  # for a data owner's key, so only the operator's lane could have them
-OPERATIONS = {'replace': 5, 'lose': 2, 'update': 1, 'join': 2, 'repair': 3, 'backup': 1, 'status': 1}
+OPERATIONS = {'replace': 4, 'lose': 1.5, 'update': 1, 'join': 2, 'repair': 4, 'backup': 1, 'status': 2}
 REQUESTS = {'put': 4, 'get': 4, 'encrypt': 2, 'rotate-shared': 1.5}
 EPILOGUES = [['lose-all', 'restore'], ['lose-two'], ['leave'], ['lose-laptop'], ['wait'], ['lose-unattended']]
 # Points of a step's caller, with about as many of each as a command passes.

@@ -49,7 +49,8 @@ class Runner:
 
     def simulate(self, *words, **more):
         if not self.is_scheduled:
-            status, output, processor_s = launch.measured([*INSIDE, *words], {**os.environ, **launch.ENVIRONMENT, **self.env})
+            env = {**os.environ, **launch.ENVIRONMENT, **self.env}
+            status, output, processor_s = launch.measured([*INSIDE, *words], env)
             return launch.Run(status, output, '', [], processor_s)
         return launch.simulate(self.simulator, *INSIDE, *words, limit_s=LIMIT_S, folders=self.folders, env=self.env,
                                **more)

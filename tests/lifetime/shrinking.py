@@ -61,7 +61,8 @@ class Shrinker:
     def plain_steps(self, lanes):
         """Those without a fault that is still kept."""
         faulty = [self.parts[number][0] for number in self.kept if self.is_fault(number)]
-        return [number for number in self.kept if self.step_of(number).lane in lanes and self.parts[number][0] not in faulty]
+        return [number for number in self.kept
+                if self.step_of(number).lane in lanes and self.parts[number][0] not in faulty]
 
     def shrink(self):
         """Returns the numbers of the parts that are left."""
@@ -92,7 +93,8 @@ def with_named_points(runner, history):
 
 def named(fault, trace):
     armed = next((i for i, line in enumerate(trace) if line.kind == 'armed' and line.text == str(fault)), None)
-    fired = next((i for i, line in enumerate(trace) if line.kind == 'fault' and line.text.startswith(f'{fault} (')), None)
+    fired = next((i for i, line in enumerate(trace)
+                  if line.kind == 'fault' and line.text.startswith(f'{fault} (')), None)
     if 'at' not in fault.fields or fired is None:
         return fault
     point, node = trace[fired].text[len(str(fault)) + 2:-1], trace[fired].node

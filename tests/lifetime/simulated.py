@@ -63,7 +63,7 @@ def main(text, kept=None):
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,
         'covered': sorted(life.covered), 'skipped': life.skipped, 'began': life.began,
-        'fired': [str(fault) for fault in life.troubles.fired()], 'effects': life.troubles.effects(),
+        'fired': [str(fault) for fault in life.troubles.fired()], 'effects': life.troubles.effects,
         'seconds': control.now()}), flush=True)
     if not control.IS_SIMULATED:
         life.team.stop()

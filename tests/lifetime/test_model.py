@@ -44,7 +44,8 @@ def test_versions():
             ('an unanswered write may take effect later', None, 'offer a', 'offer b', 'wrote b 1', 'read a 2'),
             ('a read goes back', 'order', 'offer a', 'wrote a 1', 'offer b', 'wrote b 2', 'read a 1'),
             ('two writes share a version', 'order', 'offer a', 'offer b', 'wrote a 1', 'wrote b 1'),
-            ('a later write gets an earlier version', 'order', 'offer a', 'offer b', 'wrote b 2', 'offer c', 'wrote c 1'),
+            ('a later write gets an earlier version', 'order', 'offer a', 'offer b', 'wrote b 2', 'offer c',
+             'wrote c 1'),
             ('a write takes effect twice', 'order', 'offer a', 'offer b', 'read a 1', 'read a 2'),
             ('there are more versions than writes', 'order', 'offer a', 'wrote a 2'),
             ('a refused write is read', 'refusal', 'offer a', 'refuse a', 'read a 1'),
@@ -62,8 +63,8 @@ def test_judge():
             (403, ['pause'], 0, False, 'refusal'), (500, [], 4, False, 'refusal'), (1, ['full-disk'], 0, False, None)]:
         troubles = SimpleNamespace(on=lambda node: own, vaults=lambda but=None: set(range(vaults)))
         found = judge.verdict(troubles, None, needs_every_vault, None, Failed(status, '', 'ann'))
-        ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, needing every vault {needs_every_vault}: '
-           f'{invariant or "allowed"}', (found and found.invariant) == invariant)
+        ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, '
+           f'needing every vault {needs_every_vault}: {invariant or "allowed"}', (found and found.invariant) == invariant)
 
 
 def test_text():
@@ -71,8 +72,9 @@ def test_text():
     ok('every planned history is read back from its text',
        all(str(History.parse(str(history))) == str(history) for history in histories))
     text = 'seed 3\nann +0.5 freeze:disk:ben\n    kill on=ben nth=2 at=send:*\n'
+    saved = '\ufeff# a comment\r\n' + text.replace('\n', ' \r\n').replace('    ', '\t')
     ok('a file from Windows gives the same history',
-       History.parse('\ufeff# a comment\r\n' + text.replace('\n', ' \r\n').replace('    ', '\t')) == History.parse(text))
+       History.parse(saved) == History.parse(text))
     for wrong in 'seed x', 'maintainer soon', 'ann', 'ann a:b:c:d', 'kill on=ann', 'ann use:disk\nkill for=3', \
             'checked use:disk\nkill on=ann':
         try:
@@ -80,7 +82,8 @@ def test_text():
             message = ''
         except ValueError as error:
             message = str(error)
-        ok(f'{wrong!r} is refused with its place', message.startswith(f'file, line {wrong.count(chr(10)) + 1}:'), message)
+        last_line = len(wrong.splitlines())
+        ok(f'{wrong!r} is refused with its place', message.startswith(f'file, line {last_line}:'), message)
 
 
 def test_waiting():

@@ -13,8 +13,8 @@ LOCAL_KINDS = 'full-disk', 'clock-skew'  # A command may refuse to work on a com
 SETTLING_S = 5
 
 
-def is_vault(node):
-    return node.startswith('vault-')
+def role_of(node):
+    return 'vault' if node.startswith('vault-') else node if node == 'maintainer' else 'caller'
 
 
 class Troubles:
@@ -22,7 +22,7 @@ class Troubles:
         self.team, self.armed, self.old_disks = team, [], {}
         self.changed = []  # hosts that are being replaced or updated, which count as faulty
         self.are_over, self.ending = False, threading.Event()
-        self.swaps, self.has_lost_entries = [], False
+        self.swaps, self.has_lost_entries, self.effects = [], False, {}
 
     def keep_disks(self, faults):
         for host in self.team.hosts:
@@ -72,24 +72,20 @@ class Troubles:
         if self.are_over:
             return set()
         places = {host.node: host.place for host in vault_host.hosts}
-        return ({places.get(fault.node, fault.node) for fault in self.fired() if is_vault(fault.node)} |
+        return ({places.get(fault.node, fault.node) for fault in self.fired() if role_of(fault.node) == 'vault'} |
                 {place for place, step in self.changed if step is not but})
 
     def words(self):
         """For waiting.tsv, such as `pause:vault` or `kill:caller`."""
-        return [f'{fault.kind}:{"vault" if is_vault(fault.node) else "maintainer" if fault.node == "maintainer" else "caller"}'
-                for fault in self.fired()]
+        return [f'{fault.kind}:{role_of(fault.node)}' for fault in self.fired()]
 
     def is_within_tolerance(self):
-        return len(self.vaults()) <= 1 and all(is_vault(fault.node) or fault.node == 'maintainer' for fault in self.fired())
-
-    def effects(self):
-        return {**control.effects(), OLD_DISK: len(self.swaps)}
+        return len(self.vaults()) <= 1 and all(role_of(fault.node) != 'caller' for fault in self.fired())
 
     def end(self):
         control.end_faults()
         self.ending.set()
         for swap in self.swaps:
             swap.join()
-        self.are_over = True
+        self.are_over, self.effects = True, {**control.effects(), OLD_DISK: len(self.swaps)}
         control.note('fault', 'all faults have ended')

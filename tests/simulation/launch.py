@@ -8,7 +8,8 @@ from typing import NamedTuple
 NO_NAMESPACES = 126
 EVENTS, POINTS, STEPS = 1, 2, 3
 # Nothing of the caller's environment gets in, so that a run does not depend on who starts it.
-ENVIRONMENT = {'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC', 'PYTHONDONTWRITEBYTECODE': '1'}
+ENVIRONMENT = {'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC',
+               'PYTHONDONTWRITEBYTECODE': '1'}
 
 
 class Line(NamedTuple):
