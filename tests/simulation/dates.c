@@ -33,6 +33,7 @@ static bool has_real_date(const struct stat *st)
 EXPORT int fstatat(int folder, const char *path, struct stat *st, int flags)
 {
     attach();
+    *st = (struct stat){0};
     const long raw = RAW(newfstatat, folder, path, st, flags);
     if (raw != 0 || (st->st_dev != world->device && !is_product))
         return status(raw); /* Python compares the real dates of its modules with their caches. */

@@ -89,7 +89,11 @@ struct unsynced *remember_name(enum change what, const char *path, const char *o
     if (!entry)
         return NULL;
     snprintf(entry->old_path, sizeof(entry->old_path), "%s", old_path);
-    if (what != CREATED && RAW(link, path, saved_path(world->next_saved + 1)) == 0)
+    /* GnuPG's locks count a file's links, so a file with another name must not get a third. */
+    struct stat st = {0};
+    RAW(lstat, path, &st);
+    if (what != CREATED && st.st_nlink == 1 &&
+        RAW(link, path, saved_path(world->next_saved + 1)) == 0)
         entry->saved = ++world->next_saved;
     return entry;
 }

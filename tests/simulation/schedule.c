@@ -53,7 +53,7 @@ void make_ready(struct thread *t)
 /* Waiting threads have lent their descriptors to one epoll set, which every process can read. */
 static void wake_those_with_ready_descriptors(void)
 {
-    struct epoll_event events[EVENTS_AT_ONCE];
+    struct epoll_event events[EVENTS_AT_ONCE] = {0};
     for (long n = EVENTS_AT_ONCE; n == EVENTS_AT_ONCE;) {
         n = RAW(epoll_wait, READY_FD, events, EVENTS_AT_ONCE, 0);
         for (long i = 0; i < n; i++) {

@@ -7,9 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { LOOK_MS = 5000, LOOKS = 6 };
+enum { LOOK_MS = 5000, LOOKS = 6, SPINNING_S = 300 };
 
 /* The bell, and then one descriptor for each living process. */
 static struct pollfd watched[THREADS_MAX] = {{BELL_FD, POLLIN, 0}};
@@ -49,11 +50,26 @@ static bool holder_sleeps(void)
     return strstr(text, ") S ") != NULL;
 }
 
+/* Whether the holder has used so much processor time in one step that it must be in a loop. */
+static bool holder_spins(void)
+{
+    static uint64_t step = UINT64_MAX;
+    static time_t start_s;
+    struct timespec used = {0};
+    clockid_t clock = 0;
+    if (clock_getcpuclockid(world->threads[world->holder].pid, &clock) != 0 ||
+        clock_gettime(clock, &used) != 0)
+        return false;
+    start_s = step == world->steps ? start_s : used.tv_sec;
+    step = world->steps;
+    return used.tv_sec - start_s > SPINNING_S;
+}
+
 static int report_blocked_holder(void)
 {
     char text[256];
     read_about_holder(text, sizeof(text), "syscall");
-    fprintf(stderr, "simulate: %s blocks outside the scheduler, in system call %s\n",
+    fprintf(stderr, "simulate: %s blocks or spins outside the scheduler; its system call is: %s\n",
             world->threads[world->holder].program, text);
     return BROKEN;
 }
@@ -80,7 +96,7 @@ int supervise(int first)
         const uint64_t steps = world->steps;
         const bool is_quiet = poll(watched, watched_n, LOOK_MS) == 0 && steps == world->steps;
         looks = is_quiet && holder_sleeps() ? looks + 1 : 0;
-        if (looks == LOOKS)
+        if (looks == LOOKS || (is_quiet && holder_spins()))
             return report_blocked_holder();
         RAW(read, BELL_FD, &(uint64_t){0}, sizeof(uint64_t));
         for (nfds_t i = watched_n - 1; i > 0; i--) {
