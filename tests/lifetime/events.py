@@ -98,6 +98,7 @@ def is_ready(model, thing):
 REPAIR = 'repair', 'reshare'
 EVENTS = {
     'create': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True),
+    'create-another': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True, is_toured=False),
     'use': Event(on_things.unless_changed(on_things.use), 'use', usable, keeps_backup=True),
     'verify': Event(on_things.unless_changed(on_things.verify), 'verify', keeps_backup=True, is_toured=False),
     'attempt': Event(on_things.attempt, 'attempt', has_ended, keeps_backup=True, is_toured=False),

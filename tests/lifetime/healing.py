@@ -10,8 +10,8 @@ from model import ACTIVE, FROZEN, SPOILED, Violation
 from operators import Broken
 from reference import Failed, said
 
-# When somebody reads the status, in seconds after the faults. The advice is not followed at the first and last reading.
-READINGS_S = 15, 70, 140, 210, 300
+# When somebody reads the status, in seconds after the faults. They follow its advice except at 15 and at 300.
+READINGS_S = 15, 45, 90, 190, 300
 NEED_A_HOST = 'pleiad dev up', 'pleiad constellation add'  # Every other host is running.
 
 
@@ -69,7 +69,8 @@ def follow(life, pieces):
 
 def await_health(life, start):
     outputs = {}
-    for moment in READINGS_S:
+    # The maintainer takes an interrupted change over only after its lease, before which the status may not show it.
+    for moment in READINGS_S[bool(life.model.unfinished) * control.IS_SIMULATED * 2:]:
         time.sleep(max(0, start + moment - control.now()))
         if not (left := problems(life)):
             return

@@ -99,8 +99,8 @@ class Life:
             return False
         if step.omits and 'backup' in event.includes and model.backed_up is None:
             return False
-        if step.event == 'create':
-            return not thing
+        if event.needs == 'create':
+            return not thing or step.event == 'create-another'
         if event.needs and (thing not in model.having(ACTIVE, FROZEN, LOST) or (event.is_change and thing.is_busy)):
             return False
         return event.concerns(step.thing) and bool(event.when(model, thing))
@@ -117,7 +117,7 @@ class Life:
             self.skipped.append(str(step))
             self.team.note(f'{step.word} is not possible now')
             return
-        if step.event == 'create':
+        if EVENTS[step.event].needs == 'create':
             kind, options = THINGS[step.thing]
             self.thing = kind(self.team, step.thing, self.admin(), options)
             self.model.begun.append(self.thing)

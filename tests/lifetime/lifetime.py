@@ -31,7 +31,7 @@ parser.add_argument('--tour', metavar='all|THING', help='take things through eve
 parser.add_argument('--only', type=numbers, metavar='N,N...', help='keep only these steps and faults, counted from 0')
 parser.add_argument('--timeline', action='store_true', help='print each history with its calls, faults and logs')
 parser.add_argument('--shrink', type=int, metavar='N', help='shrink N failures; by default 1, or 0 with --timeline')
-parser.add_argument('--repeat', type=int, default=20, metavar='N', help='run every Nth history twice; 0 runs none twice')
+parser.add_argument('--repeat', type=int, default=20, metavar='N', help='run every Nth history twice, or none if 0')
 parser.add_argument('--resume', action='store_true', help='use the saved results of the same programs and tests')
 parser.add_argument('--jobs', type=int, default=len(os.sched_getaffinity(0)), metavar='N', help='histories at once')
 parser.add_argument('--build', type=os.path.realpath, default=BUILD, metavar='FOLDER', help='the build folder')

@@ -6,7 +6,7 @@ lifetime_runs = {
   'lifetime': [['--seeds', '1-4'], []],
   'lifetime_tours': [['--tour', 'all'], ['long']],
   'lifetime_scenarios': [[meson.current_source_dir() / 'scenarios'], ['long']],
-  'lifetime_sweeps': [['--sweep', 'all', '--stride', '11'], ['long']],
+  'lifetime_sweeps': [['--sweep', 'all', '--stride', '7'], ['long']],
   'lifetime_seeds_a': [['--seeds', '101-140'], ['long']],
   'lifetime_seeds_b': [['--seeds', '141-180'], ['long']],
   'lifetime_seeds_c': [['--seeds', '181-220'], ['long']],

@@ -85,8 +85,13 @@ class Operators(Reference):
         self.calls['succeeded' if status // 100 == 2 else 'failed'] += 1
         if status // 100 != 2:
             control.note('result', f'{request}: status {status}: {response}')
-            raise Failed(status, f'{request}: {response}', who)
+            raise Failed(status, f'{request}: {response}{self.hidden_reason(who) if status == 403 else ""}', who)
         return response or {}
+
+    def hidden_reason(self, who):
+        """An agent tells only its log why it has refused."""
+        return ''.join(f'; its log says: {event.get("reason") or event["text"]} [{event["code"]}]'
+                       for event in self.agents[who].events('denied')[-1:] if 'code' in event)
 
     def request(self, who, method, route, **body):
         return self.http(who, method, route, **body).get('data')
@@ -123,7 +128,8 @@ class Operators(Reference):
         def start(who):
             command = 'maintain', '--json', '--interval=4', '--dir', self.folder(who), '--backup', HOME + '/backups'
             with open('maintainer.log', 'a') as log:
-                return subprocess.Popen([self.program_of(who), *command], env=control.on_node(who), stdout=log, stderr=log)
+                return subprocess.Popen([self.program_of(who), *command], env=control.on_node(who),
+                                        stdout=log, stderr=log)
         self.maintainer = Service('maintainer', start)
 
     def stop_maintainer(self):

@@ -29,6 +29,8 @@ CHANGES = {
 }
 CHANGES_ROSTER = 'create', 'promote'  # for a data owner's key, so only the operator's lane could have them
 OPERATIONS = {'replace': 4, 'lose': 1.5, 'update': 1, 'join': 2, 'repair': 4, 'backup': 1, 'status': 2}
+PLANNED_CHANGES = 'replace', 'update', 'join'
+EVERYDAY_KEYS = 'threshold-signer', 'threshold-cipher', 'replicated-key'
 REQUESTS = {'put': 4, 'get': 4, 'encrypt': 2, 'rotate-shared': 1.5}
 EPILOGUES = [['lose-all', 'restore'], ['lose-two'], ['leave'], ['lose-laptop'], ['wait'], ['lose-unattended']]
 # Points of a step's caller, with about as many of each as a command passes.
@@ -48,7 +50,7 @@ class Drawing:
     def __init__(self, seed):
         self.seed, self.dice = seed, random.Random(seed)
         self.is_tolerable = seed % 2 == 0 or self.dice.random() < 0.2
-        self.weak_vault = self.dice.choice(VAULTS)
+        self.weak_vault, self.pace = self.dice.choice(VAULTS), self.dice.choice([50, 200, 200, 1000])
         self.states, self.users, self.steps = {}, {}, []
 
     def pick(self, weights):
@@ -86,6 +88,13 @@ class Drawing:
             for kind in self.dice.sample([kinds[0], kinds[1], self.dice.choice(kinds)], 3):
                 self.change(admin, kind, admin)
 
+    def create_meanwhile(self):
+        """A change of the team or its hosts has short phases, which a single creation would rarely meet."""
+        start = sum(step.delay for step in self.steps if step.lane == 'ann') + self.dice.random() * self.pace / 400
+        for number in range(self.dice.choice([0, 2, 4]) * all(step.lane != 'creator' for step in self.steps)):
+            self.steps.append(Step('creator', 'create-another', self.dice.choice(EVERYDAY_KEYS), 'cy',
+                                   delay=0 if number else round(start, 3)))
+
     def draw_others(self):
         for _ in range(self.dice.choice([1, 1, 2])):
             event = self.pick(OPERATIONS)
@@ -94,6 +103,8 @@ class Drawing:
             self.add('ann', event, vault * can_omit, 'ann', can_omit and self.dice.random() < 0.5)
             if event == 'lose':
                 self.steps[-1] = self.steps[-1]._replace(delay=round(self.steps[-1].delay + 0.5, 3))
+            if event in PLANNED_CHANGES:
+                self.create_meanwhile()
             if can_omit or event == 'update':
                 break
         for _ in range(4):
@@ -151,9 +162,9 @@ class Drawing:
         self.draw_faults()
         for event in self.dice.choice(EPILOGUES) if self.dice.random() < 0.1 else ():
             self.add(CHECKED, event, person=self.dice.choice(ADMINS[1:]))
-        lanes = [SETUP, *ADMINS, 'users', *AGENTS, CHECKED]
-        return History(tuple(sorted(self.steps, key=lambda step: lanes.index(step.lane))), self.seed,
-                       self.dice.choice([50, 200, 200, 1000]), 'first', name=f'seed {self.seed}')
+        lanes = [SETUP, *ADMINS, 'creator', 'users', *AGENTS, CHECKED]
+        return History(tuple(sorted(self.steps, key=lambda step: lanes.index(step.lane))), self.seed, self.pace,
+                       'first', name=f'seed {self.seed}')
 
 
 def drawn(seed):

@@ -1,11 +1,14 @@
 """A sweep makes one change again and again. Each time, it kills the command or delays a vault at another request."""
 import fnmatch
+import re
 from dataclasses import replace
 
 import launch
 from history import Fault, History
+from shrinking import general
 
-REQUEST = 'send:*:[A-Z]*'
+# A fault at a request that only reads leaves the vaults as it would at the previous request that changes something.
+CHANGING_REQUEST = re.compile(r'send:[^:]*:(POST|PUT|DELETE):(?!/v1/session$|/v1/team/records/(read|list)$)')
 DELAY_MS = 2500  # A vault waits two seconds for its disk and its witnesses.
 # The maintainer starts late, or it would do a part of the work. Ann makes the change, and Ben follows the advice.
 SWEEPS = {
@@ -27,16 +30,15 @@ def requests(runner, history):
     start = dict(outcome.report['began'])[str(history.steps[-1])]
     end = next(line.time for line in outcome.run.trace if line.kind == 'fault')
     return [line.text for line in outcome.run.trace if line.kind == 'point' and line.node == 'ann' and
-            start <= line.time <= end and fnmatch.fnmatchcase(line.text, REQUEST)]
+            start <= line.time <= end and CHANGING_REQUEST.match(line.text)]
 
 
 def cases(runner, name, stride=1):
-    """A request that changes nothing may never reach the vault's disk, so the whole vault pauses for it."""
     history = History.parse(f'maintainer late\n{SWEEPS[name]}', name)
-    for nth, point in list(enumerate(requests(runner, history), 1))[::stride]:
-        _, vault, method, _ = point.split(':', 3)
-        at = {'when': 'ann', 'nth': nth, 'at': REQUEST}
-        delay = Fault('pause' if method == 'GET' else 'slow-write', {'on': vault, 'for': DELAY_MS, **at})
+    points = requests(runner, history)
+    for number, point in list(enumerate(points, 1))[::stride]:
+        at = {'when': 'ann', 'nth': len(fnmatch.filter(points[:number], general(point))), 'at': general(point)}
+        delay = Fault('slow-write', {'on': point.split(':')[1], 'for': DELAY_MS, **at})
         for word, fault in ('kill', Fault('kill', {'on': 'ann', **at})), ('delay', delay):
-            yield replace(history, name=f'{name}/{word}/{nth}',
+            yield replace(history, name=f'{name}/{word}/{number}',
                           steps=(*history.steps[:-1], history.steps[-1]._replace(faults=(fault,))))

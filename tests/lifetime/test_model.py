@@ -64,7 +64,8 @@ def test_judge():
         troubles = SimpleNamespace(on=lambda node: own, vaults=lambda but=None: set(range(vaults)))
         found = judge.verdict(troubles, None, needs_every_vault, None, Failed(status, '', 'ann'))
         ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, '
-           f'needing every vault {needs_every_vault}: {invariant or "allowed"}', (found and found.invariant) == invariant)
+           f'needing every vault {needs_every_vault}: {invariant or "allowed"}',
+           (found and found.invariant) == invariant)
 
 
 def test_text():
