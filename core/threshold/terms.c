@@ -114,7 +114,8 @@ static pl_err check_kind(const struct pl_terms *terms)
     const bool is_new = pl_terms_are_new(terms);
     PL_REQUIRE(m->has_handle != is_new && m->has_previous != is_new, CEREMONY_TERMS);
     PL_REQUIRE(m->has_policy == (m->kind != PL_API_CEREMONY_ROTATE), CEREMONY_TERMS);
-    PL_REQUIRE(!m->has_absent || m->kind == PL_API_CEREMONY_RESHARE, CEREMONY_TERMS);
+    PL_REQUIRE(!(m->has_absent || m->has_frozen) || m->kind == PL_API_CEREMONY_RESHARE,
+               CEREMONY_TERMS);
     PL_REQUIRE(m->has_sharing == (m->kind == PL_API_CEREMONY_IMPORT), CEREMONY_TERMS);
     PL_REQUIRE(!m->has_sharing || terms->type != PL_KEY_AES256_GCM, THRESHOLD_TYPE);
     PL_REQUIRE(is_new ? m->votes == 0 && m->min_version == 1 : m->votes >= 2, CEREMONY_TERMS);

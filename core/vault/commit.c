@@ -136,10 +136,19 @@ static pl_err check_accepts(const struct pl_turn *t)
     return allowed || (accepts == PL_TRUE && alone) ? PL_OK : PL_FAIL(DENIED);
 }
 
+/* A frozen member adds only a version that another member already has. */
+static pl_err check_state(const struct pl_turn *t)
+{
+    enum pl_state next;
+    const struct record *r = t->record;
+    if (t->asked == PL_OP_ROTATE && r->state == PL_STATE_FROZEN)
+        PL_REQUIRE(t->facts.restores && !pl_record_stale(r, t->since), STATE);
+    return pl_record_next(&next, r, t->since, t->asked);
+}
+
 /* State, expiry and type are looked at only after the policy said yes. */
 static pl_err check_key(const struct pl_turn *t)
 {
-    enum pl_state next;
     const struct record *r = t->record;
     bool drops = t->creator && t->asked == PL_OP_DELETE;
     const bool relays = t->asked == PL_OP_CEREMONY && (t->ceremony || t->rebuild) && t->principal;
@@ -148,8 +157,7 @@ static pl_err check_key(const struct pl_turn *t)
         PL_TRY(check_accepts(t));
     PL_TRY(t->rebuild ? PL_OK : pl_record_fits(r, t->asked));
     PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
-    if (!t->answered)
-        PL_TRY(pl_record_next(&next, r, t->since, t->asked));
+    PL_TRY(t->answered ? PL_OK : check_state(t));
     const struct pl_op_row *row = pl_op_row(t->asked);
     bool harmless = row->event == PL_EVENT_LOOK || row->narrows || t->asked == PL_OP_DESTROY;
     PL_REQUIRE(harmless || pl_policy_expired(r->policy->policy, t->change.now) == PL_FALSE,
@@ -470,10 +478,13 @@ static void share_policy(const struct pl_vault *v, struct policy_ref **mine, str
 }
 
 /* Does what was prepared still hold? It does for a frozen key that was only frozen again: else
- * whoever may freeze could make everybody start over for ever. */
+ * whoever may freeze could make everybody start over for ever. A member's next state is computed
+ * from the record, so that must be the present one. */
 static bool catch_up(struct pl_turn *t, struct record *is)
 {
     struct record *was = t->record;
+    if (t->ceremony || t->call.op == PL_OP_ROTATE)
+        return was == is;
     if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&
         was->policy_version == is->policy_version && was->accepted == is->accepted &&
         was->staged_n == is->staged_n && pl_span_eq(pl_record_cards(was), pl_record_cards(is)) &&

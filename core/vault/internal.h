@@ -287,6 +287,8 @@ void pl_policy_put(struct policy_ref *p);
 /* A clock that goes back by more than a day was wrong before: what it said then was never a time.
  */
 bool pl_never_came(int64_t s, struct pl_interval now);
+/* Whether only the vault's team owns the key, or a data owner who relies on that team. */
+bool pl_record_is_authoritys(const struct record *r);
 /* Does it hang on a part of whom the vault believes that is newer than what its owners accepted?
  * since: of the vault. Then it is as good as frozen while it is active: */
 bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELIEFS]);

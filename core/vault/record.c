@@ -129,7 +129,7 @@ bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32])
 /* A team can consent only in a vault whose authority it is, and it stays that authority. So its
  * quorum has signed every later configuration, and need not accept it again for each key. A data
  * owner who lets the team open the vaults relies on that quorum too. */
-static bool is_authoritys(const struct record *r)
+bool pl_record_is_authoritys(const struct record *r)
 {
     const struct pl_policy *p = r->policy->policy;
     const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
@@ -145,14 +145,14 @@ bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELI
     for (unsigned i = 0; i < PL_BELIEFS; i++)
         stale |= (r->accepted < since[i] || r->accepted == 0) &&
                  pl_policy_hangs_on(r->policy->policy, (enum pl_belief)i);
-    return stale && (r->accepted == 0 || !is_authoritys(r));
+    return stale && (r->accepted == 0 || !pl_record_is_authoritys(r));
 }
 
 /* A team's restored key that the confirmation leaves frozen. */
 static bool is_held_back(const struct record *r)
 {
     return r->accepted == 0 && r->state == PL_STATE_FROZEN && !r->birth.awaits_confirmation &&
-           is_authoritys(r);
+           pl_record_is_authoritys(r);
 }
 
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS])
@@ -160,6 +160,18 @@ enum pl_state pl_record_state(const struct record *r, const uint64_t since[stati
     if (r->state == PL_STATE_HANDED_OVER)
         return PL_STATE_FROZEN;
     return r->state == PL_STATE_ACTIVE && pl_record_stale(r, since) ? PL_STATE_FROZEN : r->state;
+}
+
+/* A frozen key must outlast its hosts, so it still makes frozen copies. A share helps to rebuild
+ * another. A team's key is replicated or reshared, and first gets any version that it has missed.
+ * pl_ceremony_check_freeze() and check_key() limit the last two. */
+static bool restores_frozen(const struct record *r, enum pl_op op)
+{
+    if (r->birth.type == PL_KEY_RAW_SHARE && op == PL_OP_CEREMONY)
+        return true;
+    return pl_record_is_authoritys(r) &&
+           (op == PL_OP_REPLICATE ||
+            (r->birth.typed.threshold && (op == PL_OP_CEREMONY || op == PL_OP_ROTATE)));
 }
 
 /* Whatever a frozen key allows, an active one does, too. Its policy can be replaced where something
@@ -174,11 +186,7 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
     /* A ceremony generates a prepared key. Its first parcels are subject to pl_check_transfer(). */
     if (r->state == PL_STATE_PREPARED && (op == PL_OP_CEREMONY || op == PL_OP_REPLICATE))
         return PL_OK;
-    /* A frozen share still helps to rebuild another, which is then frozen too. */
-    if (r->state == PL_STATE_FROZEN && op == PL_OP_CEREMONY && r->birth.type == PL_KEY_RAW_SHARE)
-        return PL_OK;
-    /* So is the new replica of a team's frozen key, which must outlast its hosts. */
-    if (r->state == PL_STATE_FROZEN && op == PL_OP_REPLICATE && is_authoritys(r))
+    if (r->state == PL_STATE_FROZEN && restores_frozen(r, op))
         return PL_OK;
     if (pl_owned_keeps_state(r, op))
         return PL_OK;

@@ -19,11 +19,13 @@ struct pl_span pl_ceremony_terms(const struct pl_turn *t) { return t->ceremony->
 
 static const char label[] = "pleiad ceremony 1"; /* signed with its NUL */
 enum { SIGNED_BYTES = sizeof(label) + 1 + 32 + 32 };
+/* The first byte after the label is the step, or this for the vote of frozen.c. */
+enum { FROZEN_VOTE = 0x80 | PL_API_STEP_VOTE };
 
 /* An offer covers the terms, and every later contribution the ceremony's id. A certificate and a
  * vote are only a signature, over the outcome. */
 static pl_err signed_text(uint8_t out[static SIGNED_BYTES], const struct ceremony *c,
-                          struct pl_crypto *crypto, enum pl_api_step step, struct pl_span data)
+                          struct pl_crypto *crypto, unsigned step, struct pl_span data)
 {
     struct pl_wr w = pl_wr_fixed(out, SIGNED_BYTES);
     pl_wr_bytes(&w, PL_ARR(label));
@@ -46,8 +48,8 @@ pl_err pl_ceremony_blame(struct pl_turn *t, size_t i, pl_err e)
     return e;
 }
 
-static pl_err verify(const struct ceremony *c, const struct pl_env *env, enum pl_api_step step,
-                     size_t i, struct pl_span contribution)
+static pl_err verify(const struct ceremony *c, const struct pl_env *env, unsigned step, size_t i,
+                     struct pl_span contribution)
 {
     uint8_t text[SIGNED_BYTES];
     struct pl_pub key;
@@ -63,14 +65,20 @@ static pl_err verify(const struct ceremony *c, const struct pl_env *env, enum pl
 pl_err pl_contribution_verify(struct pl_turn *t, const struct pl_env *env, enum pl_api_step step,
                               size_t i, struct pl_span contribution)
 {
-    return pl_ceremony_blame(t, i, verify(t->ceremony, env, step, i, contribution));
+    pl_err e = verify(t->ceremony, env, step, i, contribution);
+    if (e != PL_OK && step == PL_API_STEP_VOTE && pl_ceremony_keeps_freeze(t))
+        e = verify(t->ceremony, env, FROZEN_VOTE, i, contribution);
+    return pl_ceremony_blame(t, i, e);
 }
 
-static pl_err sign(struct pl_wr *contribution, const struct ceremony *c, const struct pl_env *env)
+static pl_err sign(struct pl_wr *contribution, const struct pl_turn *t, const struct pl_env *env)
 {
+    const struct ceremony *c = t->ceremony;
+    const bool frozen = c->m.step == PL_API_STEP_VOTE && pl_ceremony_votes_frozen(t);
     uint8_t text[SIGNED_BYTES];
     PL_TRY(pl_wr_end(contribution));
-    PL_TRY(signed_text(text, c, env->crypto, c->m.step, pl_wr_span(contribution)));
+    PL_TRY(signed_text(text, c, env->crypto, frozen ? FROZEN_VOTE : c->m.step,
+                       pl_wr_span(contribution)));
     uint8_t *signature = pl_wr_take(contribution, PL_CONTRIBUTION_SIGNATURE_BYTES);
     PL_REQUIRE(signature, NO_SPACE);
     return pl_priv_sign(env->crypto, signature, c->signer, PL_ARR(text));
@@ -192,6 +200,7 @@ pl_err pl_prepare_member(struct pl_turn *t, const struct pl_env *env, const stru
     memcpy(t->handle, handle_of(&c->terms), sizeof(t->handle));
     PL_TRY(check_key(&c->terms, &t->change.birth, t->handle));
     t->change.created = env->now;
+    t->change.frozen = c->terms.m.frozen;
     t->change.birth.typed =
         (struct typed){.threshold = true,
                        .origin = imported ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED,
@@ -274,6 +283,7 @@ pl_err pl_prepare_ceremony(struct pl_turn *t, const struct pl_env *env)
                CEREMONY_CLOSED);
     t->change.use.version = t->record->birth.typed.versions;
     t->change.min_version = t->record->birth.typed.min_version;
+    PL_TRY(pl_ceremony_check_freeze(t));
     PL_TRY(prepare_step(t, env));
     return t->sealed.n ? pl_seal_done(t, env) : PL_OK;
 }
@@ -330,6 +340,14 @@ static pl_err write_dealing(struct pl_wr *out, const struct pl_turn *t, const st
     return pl_ceremony_scheme(&t->ceremony->terms)->deal(out, t, env);
 }
 
+/* Only a frozen dealer vouches for a frozen member, so whoever relays cannot freeze a new one. */
+static bool vouches(const struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    return t->asked == PL_OP_HAND_OVER && c->self->dealer &&
+           (!c->terms.m.frozen || t->record->state == PL_STATE_FROZEN);
+}
+
 pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
                           struct pl_span statement, struct pl_wr *body)
 {
@@ -339,12 +357,12 @@ pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env, con
     const enum pl_api_step step = c->m.step;
     if (step == PL_API_STEP_OPEN)
         PL_TRY(write_offer(&data, c, env));
-    if (step == PL_API_STEP_OPEN && t->asked == PL_OP_HAND_OVER && c->self->dealer)
+    if (step == PL_API_STEP_OPEN && vouches(t))
         PL_TRY(pl_voucher_write(&voucher, t, env, c->terms.text));
     if (step == PL_API_STEP_DEAL)
         PL_TRY(write_dealing(&data, t, env));
     if (step != PL_API_STEP_COMMIT)
-        PL_TRY(sign(&data, c, env));
+        PL_TRY(sign(&data, t, env));
     struct pl_api_contribution m = {.has_data = data.n > 0,
                                     .data = pl_wr_span(&data),
                                     .index = p->index,

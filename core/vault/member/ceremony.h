@@ -58,6 +58,15 @@ PL_CHECKED pl_err pl_signers_choose(struct pl_turn *t, const struct pl_env *env)
 /* The key with which participant i signs. */
 PL_CHECKED pl_err pl_signers_key(struct pl_pub *out, const struct ceremony *c, size_t i);
 
+/* ---- frozen.c ------------------------------------------------------------------------------- */
+
+/* Whether the step is allowed, given the state of this copy and of the dealers. STATE. */
+PL_CHECKED pl_err pl_ceremony_check_freeze(const struct pl_turn *t);
+/* Whether this vault's part in the outcome leaves a frozen key as unusable as it was. */
+bool pl_ceremony_keeps_freeze(const struct pl_turn *t);
+/* Whether this dealer is frozen, and the terms of the reshare do not say so. */
+bool pl_ceremony_votes_frozen(const struct pl_turn *t);
+
 /* ---- open.c --------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env);

@@ -275,6 +275,24 @@ static bool is_beyond_one_member(const struct pl_turn *t)
     return beyond;
 }
 
+/* Whether the reshare gives no member a share that it lacks, as far as this member can tell. A
+ * dealer sees that all members deal. One that does not deal knows that it could. */
+static bool only_refreshes(const struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    const struct member *own = &c->member;
+    if (!own->number || own->voted || c->terms.n != own->of.n ||
+        memcmp(own->digest, c->terms.m.previous, sizeof(own->digest)) != 0)
+        return false;
+    bool same = own->of.vacancies == 0;
+    for (unsigned i = 1; i <= c->terms.n; i++)
+        same &= memcmp(pl_terms_member(&c->terms, i)->vault_id, pl_membership_id(&own->of, i),
+                       HOLDER_BYTES) == 0;
+    if (c->self->dealer)
+        return same && c->terms.dealers == pl_members_all(own->of.n);
+    return same && t->record->birth.typed.versions == pl_terms_latest(&c->terms, &own->of);
+}
+
 void pl_line_of(uint8_t out[static PL_LINE_BYTES], const struct pl_api_participant *member)
 {
     out[0] = (uint8_t)member->member;
@@ -343,7 +361,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     const struct pl_api_terms *m = &c->terms.m;
     const bool deals_old = c->self->dealer && !pl_terms_are_new(&c->terms);
     const struct member before = c->member;
-    t->facts.restores = t->asked == PL_OP_HAND_OVER;
+    t->facts.restores = t->asked == PL_OP_HAND_OVER && !only_refreshes(t);
     PL_REQUIRE(m->date - DATE_SKEW_S <= env->now.latest_s &&
                    m->date + DATE_SKEW_S >= env->now.earliest_s,
                CEREMONY_TERMS);

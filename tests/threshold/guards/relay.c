@@ -48,7 +48,7 @@ static void plan(struct relay *r, const char *type, unsigned k, const char *deal
                               .threshold = k,
                               .type = type}};
     test_fill(r->m.nonce, sizeof(r->m.nonce), ++ceremonies);
-    CHECK_OK(pl_policy_load(&policy, vault->c, pl_span_str(world_policy(vault, 1)), NULL));
+    CHECK_OK(pl_policy_load(&policy, vault->c, pl_span_str(policy_at(0)), NULL));
     CHECK_OK(pl_policy_shared_sha256(vault->c, r->m.policy, policy, NULL));
     pl_policy_free(policy);
     for (size_t i = 0; dealers[i]; i++)
@@ -163,7 +163,7 @@ static pl_err send_step(const struct relay *r, const struct pl_api_ceremony *m, 
     const struct pl_api_create create = {.has_ceremony = true,
                                          .ceremony = pl_span_str(text),
                                          .has_commitment = true,
-                                         .policy = pl_span_str(world_policy(&vault[v], 1)),
+                                         .policy = pl_span_str(policy_at(v)),
                                          .type = r->m.type};
     struct pl_peer *const relay = caller;
     caller = &owner;

@@ -36,6 +36,9 @@ struct pl_span kept(struct pl_span bytes);
 enum policy { USUAL, NO_SIGNING, OTHER_BUILD, COUNTED_ROTATION };
 void choose_policy(enum policy policy);
 pl_err update_policy(unsigned v, enum policy policy);
+/* Unless it is NULL, this replaces those policies until stop(). */
+extern const char *other_policy;
+const char *policy_at(unsigned v);
 
 /* The key that the functions below work on. */
 extern uint8_t handle[PL_HANDLE_BYTES];

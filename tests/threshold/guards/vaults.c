@@ -65,6 +65,13 @@ void choose_policy(enum policy policy)
     }
 }
 
+const char *other_policy;
+
+const char *policy_at(unsigned v)
+{
+    return other_policy ? other_policy : world_policy(&vault[v], 1);
+}
+
 pl_err update_policy(unsigned v, enum policy policy)
 {
     char body[8192];
@@ -228,6 +235,7 @@ void stop(void)
     pl_wr_free(&honest_secrets);
     pl_wr_free(&broken_secrets);
     pl_arena_release(&pool, 0);
+    other_policy = NULL;
 }
 
 void restart(unsigned v, size_t entries)
