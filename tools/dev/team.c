@@ -12,16 +12,16 @@
 enum { CUSTODIANS = 3, WORDS_MAX = 24, FILE_BYTES = 256 * 1024 };
 
 static const struct person {
-    const char *name, *role, *group; /* without a role, they are in the first roster */
+    const char *name, *role; /* without a role, they are in the first roster */
 } people[] = {
-    {"ben", NULL, NULL},
-    {"cy", NULL, NULL},
-    {"agent1", "creator", "agents"},
-    {"agent2", "creator", "agents"},
-    {"maintainer", "maintainer", NULL},
-    {"custodian1", NULL, NULL},
-    {"custodian2", NULL, NULL},
-    {"custodian3", NULL, NULL},
+    {"ben", NULL},
+    {"cy", NULL},
+    {"agent1", "agent"},
+    {"agent2", "agent"},
+    {"maintainer", "maintainer"},
+    {"custodian1", NULL},
+    {"custodian2", NULL},
+    {"custodian3", NULL},
 };
 
 static const struct policy {
@@ -212,10 +212,10 @@ static pl_err add_member(struct dev *d, struct pl_team *team, const struct perso
     size_t n = 0;
     tool_path(path, &d->h, "%s/identity.pem.pub", p->name);
     PL_TRY(tool_dev_about(d, path, pl_public_key_read(spki, &n, path)));
-    PL_TRY(pl_team_change(team,
-                          &PL_TEAM_CHANGE(.member = p->name, .role = p->role, .key = {spki, n})));
-    return p->group ? pl_team_change(team, &PL_TEAM_CHANGE(.member = p->name, .group = p->group))
-                    : PL_OK;
+    if (strcmp(p->role, "agent") == 0)
+        return tool_team_draft_agent(team, p->name, (struct pl_bytes){spki, n});
+    return pl_team_change(team,
+                          &PL_TEAM_CHANGE(.member = p->name, .role = p->role, .key = {spki, n}));
 }
 
 /* Policies for secrets and disks are equal, and a roster takes equal ones for one application. */

@@ -36,7 +36,7 @@ static bool is_agent(const struct tool_team *team, const char *name)
     return group.n && pl_text_from(pl_json_member(group, "members"), quoted).n;
 }
 
-static pl_err draft_agent(struct pl_team *team, const char *name, struct pl_bytes key)
+pl_err tool_team_draft_agent(struct pl_team *team, const char *name, struct pl_bytes key)
 {
     PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .role = "creator", .key = key)));
     PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = name, .group = CLIENTS)));
@@ -60,7 +60,7 @@ static int add_agent(struct tool *t, struct tool_team *team, const char *argumen
     pl_err e = pl_public_key_read(spki, &n, key + 1);
     if (e != PL_OK)
         return tool_use_fail(t, key + 1, e);
-    e = draft_agent(team->team, name, (struct pl_bytes){spki, n});
+    e = tool_team_draft_agent(team->team, name, (struct pl_bytes){spki, n});
     return e == PL_OK ? -1 : tool_use_fail(t, name, e);
 }
 

@@ -85,6 +85,9 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
 const char *tool_team_kind(const struct tool_team *team, const char *name);
 /* The item with this name in one of the roster's lists; empty if there is none. */
 struct pl_span tool_team_find(const struct tool_team *team, const char *list, const char *name);
+/* Adds a creator to the draft, as one of the agents that stand in for each other. */
+PL_CHECKED pl_err tool_team_draft_agent(struct pl_team *team, const char *name,
+                                        struct pl_bytes key);
 
 #define TOOL_SIGN_WITH_OPT                                                                         \
     {                                                                                              \
