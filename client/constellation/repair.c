@@ -230,7 +230,8 @@ static pl_err spread_record(struct job *j, struct pl_custody *c)
 static pl_err report_claimed(void *arg, const char *path, bool temporary)
 {
     char text[2 * PL_HSM_PATH_SIZE];
-    if (temporary || pl_store_former_kind(path) != PL_STORE_CLAIMED)
+    if (temporary || pl_store_former_kind(path) != PL_STORE_CLAIMED ||
+        pl_custody_has_set_aside(&((struct job *)arg)->custody, path))
         return PL_OK;
     snprintf(text, sizeof(text),
              "no administrator recorded these former copies; check them, delete them with `pleiad "
@@ -325,7 +326,7 @@ static pl_err repair_key(struct job *j, const char *key)
         return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
     PL_TRY(e);
     PL_TRY(spread_record(j, c));
-    PL_TRY(pl_custody_survey(c));
+    PL_TRY(pl_custody_survey_current(c));
     PL_EACH_COPY(copy, &c->plan)
         copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
                             pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);

@@ -79,13 +79,16 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
-/* A maintainer cannot rotate a key, so it proves that another holder has the version already. */
-static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c)
+/* A maintainer cannot rotate a key, and nobody can rotate a frozen one. The caller then proves that
+ * another holder has the version already. */
+static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c,
+                           const struct pl_copy *lagging)
 {
     struct pl_api_identity identity;
     const struct pl_copy *holder = NULL;
     if (!m->has_version || !c->plan.of_team ||
-        !pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app)))
+        (lagging->state != PL_COPY_FROZEN &&
+         !pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app))))
         return PL_OK;
     PL_EACH_COPY(copy, &c->plan)
         if (pl_copy_stays(copy) && !copy->unusable &&
@@ -119,7 +122,7 @@ pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, str
                               .statements = {s.carrier, s.n},
                               .has_version = adds && a.at->version,
                               .version = a.at->version + 1};
-    PL_TRY(show_version(&m, &identity, c));
+    PL_TRY(show_version(&m, &identity, c, a.at));
     PL_TRY(pl_api_write_rotate(&r.body, &m));
     PL_TRY(exchange(&rotated, PL_API_rotated, &r, c, a.at, &s));
     *out_version = (uint32_t)rotated.version;
@@ -351,6 +354,27 @@ static pl_err rebuild(struct pl_custody *c, struct pl_action a)
     return pl_custody_survey(c);
 }
 
+/* A maintainer could not freeze the member afterwards. If the member stays prepared, it lapses, and
+ * a reshare then gives that vault a share. */
+static pl_err activate(struct pl_custody *c, struct pl_action a)
+{
+    const bool stays_open = pl_plan_is_stopped(&c->plan) &&
+                            pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app));
+    pl_err e = stays_open ? PL_FAIL(DENIED) : change_state(c, a);
+    if (pl_err_code(e) == PL_E_DENIED)
+        e = pl_hsm_explain(PL_FAIL(STATE),
+                           "the share in vault %s was never activated; it lapses within an hour, "
+                           "and `pleiad repair` then replaces it",
+                           pl_short_id(&pl_location_of(c, a.at)->replica.place).text);
+    if (e != PL_OK) {
+        fail(c, a.kind, a.at, e);
+        return PL_OK;
+    }
+    tell(c, a);
+    a.at->failed = 1U << a.kind; /* what failed while it was hidden may succeed now */
+    return pl_custody_survey(c);
+}
+
 /* A file that cannot be written ends the loop, since nothing is done without a record. */
 static bool is_local(pl_err e)
 {
@@ -381,8 +405,11 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
         [PL_DO_ADOPT] = change_holders,   [PL_DO_UPDATE_PROFILES] = update_profiles,
         [PL_DO_RELEASE] = change_holders};
     /* These learn their effect from the vaults. */
-    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
-        [PL_DO_TRANSFER] = transfer, [PL_DO_RESHARE] = reshare, [PL_DO_REBUILD] = rebuild};
+    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *,
+                                                  struct pl_action) = {[PL_DO_TRANSFER] = transfer,
+                                                                       [PL_DO_RESHARE] = reshare,
+                                                                       [PL_DO_REBUILD] = rebuild,
+                                                                       [PL_DO_ACTIVATE] = activate};
     const bool rewrites = actions[a.kind] == change_holders;
     PL_TRY(hold(c, a, rewrites));
     pl_hsm_enter();

@@ -183,6 +183,9 @@ PL_CHECKED pl_err pl_custody_open_record(struct pl_custody *c);
  * desk acts. `moves`: the descriptor will change, so the caller must be able to write the record.
  */
 PL_CHECKED pl_err pl_custody_hold(struct pl_custody *c, bool moves);
+/* pl_custody_survey() for a key that was opened with `lazy`. If the vaults have a copy that the
+ * files do not name, it takes the lease, reads the record and surveys again. */
+PL_CHECKED pl_err pl_custody_survey_current(struct pl_custody *c);
 /* Replaces the descriptor, in its file and in the team's record. */
 PL_CHECKED pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text);
 /* Removes the team's record of a key whose recorded deletion has left no copy. */
@@ -192,6 +195,8 @@ PL_CHECKED pl_err pl_custody_forget(bool *out_removed, struct pl_custody *c);
 
 /* Adds the copies of each DESCRIPTOR.removed-ID and DESCRIPTOR.retired-ID as former copies. */
 PL_CHECKED pl_err pl_custody_read_formers(struct pl_custody *c);
+/* Whether this file names only copies that the loop finds by itself, and none that serves. */
+bool pl_custody_has_set_aside(const struct pl_custody *c, const char *path);
 /* Writes such a file, with which a person can reach copies that the descriptor no longer names. */
 PL_CHECKED pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                              const uint8_t id[static 4], struct pl_span text);

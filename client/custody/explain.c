@@ -30,6 +30,8 @@ static const struct {
                        "take the %scopy in vault %s out of the descriptor"},
     [PL_DO_RESHARE] = {"reshare", "reshare the key",
                        "reshare the key, with new shares in place of lost ones"},
+    [PL_DO_ACTIVATE] = {"activate", "finish the key's creation",
+                        "activate the %sshare that an interrupted creation left in vault %s"},
     [PL_DO_REBUILD] = {"rebuild", "rebuild a share", "rebuild the lost %sshare in vault %s"},
 };
 

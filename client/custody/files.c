@@ -13,6 +13,7 @@
  *                             vault that may hold a further one
  */
 #include "client/custody/custody.h"
+#include "client/custody/plan_shared.h"
 #include "client/place.h"
 
 #include <stdio.h>
@@ -85,6 +86,19 @@ static pl_err each_file(struct pl_custody *c, pl_store_leftover_fn *found, void 
 }
 
 pl_err pl_custody_read_formers(struct pl_custody *c) { return each_file(c, add_formers, c); }
+
+bool pl_custody_has_set_aside(const struct pl_custody *c, const char *path)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (!c->plan.observes_placement || read_descriptor(&d, c, path) != PL_OK || !d.m.vaults.n)
+        return false;
+    for (size_t i = 0; i < d.m.vaults.n; i++)
+        PL_EACH_COPY(copy, &c->plan)
+            if (memcmp(copy->vault_id, d.m.vaults.v[i].vault_id, PL_ID_BYTES) == 0 &&
+                (copy->role == PL_ROLE_HOLDER || may_serve(copy)))
+                return false;
+    return true;
+}
 
 pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                   const uint8_t id[static 4], struct pl_span text)

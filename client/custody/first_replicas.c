@@ -270,8 +270,8 @@ static pl_err adopt_surveyed(struct pl_custody *c, const struct pl_first_replica
     struct pl_plan *p = &c->plan;
     size_t i;
     PL_EACH_COPY(copy, p) {
-        if (f && was_sent(f, &i, copy) && !pl_copy_is_known(copy)) /* the record must name it */
-            pl_plan_apply(p, (struct pl_action){PL_DO_ABANDON, .at = copy});
+        if (f && was_sent(f, &i, copy) && !pl_copy_is_known(copy)) /* a freeze must seek it */
+            copy->role = PL_ROLE_FORMER;
         if (copy->role != PL_ROLE_UNRECORDED || copy->state != PL_COPY_ACTIVE || copy->unproven ||
             pl_plan_find(p, PL_ROLE_INCOMING))
             continue;

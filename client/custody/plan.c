@@ -1,11 +1,6 @@
 /* The next action of a plan. */
 #include "client/custody/plan_shared.h"
 
-static struct pl_action unanswered(struct pl_copy *c)
-{
-    return left(c->state == PL_COPY_HIDDEN ? PL_LEFT_HIDDEN : PL_LEFT_SILENT, c);
-}
-
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role)
 {
     PL_EACH_COPY(c, p)
@@ -19,14 +14,6 @@ unsigned pl_plan_staying(const struct pl_plan *p)
     unsigned n = 0;
     PL_EACH_COPY(c, p)
         n += pl_copy_stays(c);
-    return n;
-}
-
-static unsigned count_holders(const struct pl_plan *p)
-{
-    unsigned n = 0;
-    PL_EACH_COPY(c, p)
-        n += is_holder(c);
     return n;
 }
 
@@ -105,7 +92,7 @@ bool pl_plan_is_stopped(const struct pl_plan *p)
     return pl_is_narrowing(p->state) && state_in_force(p);
 }
 
-static bool is_being_removed(const struct pl_plan *p)
+bool pl_plan_is_being_removed(const struct pl_plan *p)
 {
     return pl_is_removal(p->state) && state_in_force(p);
 }
@@ -114,17 +101,11 @@ bool pl_plan_removal_is_due(const struct pl_plan *p)
 {
     PL_EACH_COPY(c, p)
         if (is_holder(c) && c->state_due && !c->gone && c->state != PL_COPY_DELETED)
-            return is_being_removed(p);
+            return pl_plan_is_being_removed(p);
     return false;
 }
 
-static bool may_serve(const struct pl_copy *c)
-{
-    return c->state == PL_COPY_ACTIVE || c->state == PL_COPY_HIDDEN;
-}
-
-/* Deletes a copy, or freezes it if the caller may only do that. */
-static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
+struct pl_action pl_plan_remove_copy(struct pl_copy *c, bool destroy)
 {
     if (c->unproven && c->state != PL_COPY_DELETED)
         return may_serve(c) ? act(PL_DO_FREEZE, c, NULL) : nothing;
@@ -140,7 +121,8 @@ static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
 static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
 {
     if (pl_is_removal(p->state) && (c->condemned || state_is_witnessed(p)))
-        return c->state_due || !is_holder(c) ? remove_copy(c, p->state == PL_HSM_DESTROY) : nothing;
+        return c->state_due || !is_holder(c) ? pl_plan_remove_copy(c, p->state == PL_HSM_DESTROY)
+                                             : nothing;
     const bool open =
         c->state == PL_COPY_HIDDEN
             ? c->state_due
@@ -224,7 +206,7 @@ static bool policy_is_witnessed(const struct pl_plan *p)
 
 static struct pl_action plan_policy(const struct pl_plan *p)
 {
-    if (!(p->goals & PL_GOAL_POLICY) || !p->changing || is_being_removed(p))
+    if (!(p->goals & PL_GOAL_POLICY) || !p->changing || pl_plan_is_being_removed(p))
         return nothing;
     if (!policy_in_force(p))
         return left(PL_LEFT_UNREVIEWED, p->copy);
@@ -300,7 +282,10 @@ static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy 
     const bool retires = needs_min_version(p, c);
     if (c->version >= newest && !retires)
         return nothing;
-    if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate(p, c)))
+    /* A frozen member takes only a version that the others have, so that it can deal. */
+    const bool able = c->state == PL_COPY_ACTIVE ||
+                      (pl_plan_can_reshare(p, c) && c->version < pl_plan_usable_version(p));
+    if (!able || c->differs || (c->version < newest && !may_rotate(p, c)))
         return pl_copy_stays(c) ? behind(p, c, newest) : nothing;
     if (c->version < newest && !has_failed(c, PL_DO_ROTATE))
         return act(PL_DO_ROTATE, c, NULL);
@@ -312,7 +297,7 @@ static struct pl_action plan_versions(const struct pl_plan *p)
 {
     const uint32_t newest = pl_plan_newest(p);
     struct pl_action a = nothing;
-    if (!(p->goals & PL_GOAL_VERSIONS) || is_being_removed(p))
+    if (!(p->goals & PL_GOAL_VERSIONS) || pl_plan_is_being_removed(p))
         return nothing;
     PL_EACH_COPY(c, p) {
         if (!in_use(c) || !c->version || c->state == PL_COPY_DELETED)
@@ -342,12 +327,23 @@ static enum pl_obstacle disagreement(const struct pl_copy *a, const struct pl_co
                                                                             : PL_LEFT_NOTHING;
 }
 
+/* Whether the record explains how the holder differs, and new copies can be made regardless.
+ * Members can deal in different states, but not under different policies. */
+static bool is_excused(const struct pl_plan *p, const struct pl_copy *c)
+{
+    const bool live = pl_copy_is_live(c) && !c->differs;
+    if (pl_plan_has_members(p))
+        return (live && c->state_due && state_in_force(p)) ||
+               (p->of_team && c->state == PL_COPY_ABSENT);
+    return live && pl_kind_is_restored(p->kind, PL_BY_REPLICATION) && !pl_plan_is_current(p, c);
+}
+
 /* What the holders that stay disagree about, with each other or with the record. */
-static struct pl_action conflict(const struct pl_plan *p)
+static struct pl_action conflict(const struct pl_plan *p, bool excuses)
 {
     struct pl_copy *first = NULL;
     PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c) || !is_compared(p, c))
+        if (!pl_copy_stays(c) || !is_compared(p, c) || (excuses && is_excused(p, c)))
             continue;
         if (c->state == PL_COPY_ABSENT)
             return left(PL_LEFT_MISSING, c);
@@ -368,8 +364,8 @@ static struct pl_action conflict(const struct pl_plan *p)
 
 static struct pl_action plan_agreement(const struct pl_plan *p)
 {
-    const bool removed = is_being_removed(p);
-    const struct pl_action a = removed ? nothing : conflict(p);
+    const bool removed = pl_plan_is_being_removed(p);
+    const struct pl_action a = removed ? nothing : conflict(p, false);
     const bool told = a.obstacle == PL_LEFT_POLICY && plan_policy(p).obstacle;
     if (a.obstacle && !told)
         return a;
@@ -395,11 +391,14 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c)
            !(pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
 }
 
-/* A replica that its team has frozen makes frozen ones. */
+/* A team's frozen replica makes frozen ones, unless it may be the exception among the holders. */
 static bool can_be_copied(const struct pl_plan *p, const struct pl_copy *c)
 {
+    bool frozen = true;
+    PL_EACH_COPY(h, p)
+        frozen &= !is_holder(h) || h->state != PL_COPY_ACTIVE;
     return c->state == PL_COPY_ACTIVE ||
-           (c->state == PL_COPY_FROZEN && p->state == PL_HSM_FREEZE && p->of_team &&
+           (c->state == PL_COPY_FROZEN && (frozen || p->state == PL_HSM_FREEZE) && p->of_team &&
             pl_kind_is_restored(p->kind, PL_BY_REPLICATION));
 }
 
@@ -428,12 +427,15 @@ bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c)
     return c->eligible && (c->accepted || updatable) && !has_failed(c, PL_DO_TRANSFER);
 }
 
+/* A vault that the holders already count takes up no more of the policy's limit. */
+static unsigned rank_target(const struct pl_copy *c) { return c->successor ? 2 : c->counted; }
+
 static struct pl_copy *find_target(const struct pl_plan *p)
 {
     struct pl_copy *best = NULL;
     PL_EACH_COPY(c, p)
         if (c->role == PL_ROLE_UNRECORDED && c->state == PL_COPY_ABSENT &&
-            pl_plan_can_receive(p, c) && (!best || (c->successor && !best->successor)))
+            pl_plan_can_receive(p, c) && (!best || rank_target(c) > rank_target(best)))
             best = c;
     return best;
 }
@@ -451,34 +453,13 @@ static struct pl_action without_source(const struct pl_plan *p)
     return a;
 }
 
-/* The holders that stay, and have everything that this former copy contains. */
-static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
-{
-    unsigned n = 0;
-    PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c) || (c->state != PL_COPY_ACTIVE && c->state != PL_COPY_FROZEN) ||
-            c->pending || c->differs || c->unusable || c->version < former->version ||
-            former->differs)
-            continue;
-        n += p->insists && !pl_plan_has_members(p) && same_handle(c, former) ? p->needed : 1;
-    }
-    return n;
-}
-
-static bool is_redundant(const struct pl_plan *p, const struct pl_copy *former)
-{
-    const bool margin = !p->insists && (!pl_plan_has_members(p) || count_holders(p) > p->needed);
-    return (p->goals & PL_GOAL_FORMERS) && !former->spared &&
-           (p->assured || survivors(p, former) >= p->needed + margin);
-}
-
 /* A vault holds a key once, so a deleted former copy may be in the way. */
 static struct pl_action without_target(const struct pl_plan *p)
 {
     struct pl_action a = left(PL_LEFT_NO_VAULT, p->copy);
     PL_EACH_COPY(c, p) {
         if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED && pl_plan_can_receive(p, c) &&
-            is_redundant(p, c) && !has_failed(c, PL_DO_DESTROY))
+            pl_plan_is_redundant(p, c) && !has_failed(c, PL_DO_DESTROY))
             return act(PL_DO_DESTROY, c, NULL);
         if (c->role == PL_ROLE_UNRECORDED && c->eligible && !c->accepted &&
             c->state == PL_COPY_ABSENT)
@@ -492,9 +473,14 @@ static struct pl_action add_replica(const struct pl_plan *p)
     struct pl_copy *source = pl_plan_source(p), *target = find_target(p);
     if (!source)
         return without_source(p);
-    PL_EACH_COPY(c, p) /* it counts against the limit, and the descriptor may be outdated */
-        if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c) && !p->insists)
+    PL_EACH_COPY(c, p) {
+        if (pl_plan_can_adopt(p, c, source))
+            return act(PL_DO_CHOOSE, c, NULL);
+        /* It counts against the limit, and the descriptor may be outdated. */
+        if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c) && !p->insists &&
+            !p->observes_placement)
             return left(PL_LEFT_STRAY, c);
+    }
     if (p->copies > p->limit || p->limit < 2)
         return left(PL_LEFT_LIMIT, source);
     if (!target)
@@ -562,9 +548,10 @@ static struct pl_action plan_copies(const struct pl_plan *p)
     const enum pl_restoration by = pl_kind_row(p->kind)->restored_by;
     PL_ASSERT(by != PL_BY_REWRITING); /* records have no plan */
     struct pl_copy *holder = pl_plan_departing(p);
-    const bool lacks = by == PL_BY_REPLICATION ? pl_plan_staying(p) < p->copies
-                                               : p->resharing || pl_plan_member_is_stuck(p);
-    if (!(p->goals & PL_GOAL_COPIES) || is_being_removed(p) || conflict(p).obstacle ||
+    const bool lacks = by == PL_BY_REPLICATION
+                           ? pl_plan_staying(p) < p->copies
+                           : p->resharing || pl_plan_member_is_stuck(p) || pl_plan_lacks_member(p);
+    if (!(p->goals & PL_GOAL_COPIES) || pl_plan_is_being_removed(p) || conflict(p, true).obstacle ||
         pl_plan_find(p, PL_ROLE_INCOMING))
         return nothing;
     if (!lacks && !holder)
@@ -671,12 +658,12 @@ static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *targe
     return adopt(p, target, source, source);
 }
 
-/* Any holder that answers, when all of them agree. */
+/* Any holder that answers, when all of them agree. It is NULL if those have all missed a change. */
 static struct pl_copy *reference(const struct pl_plan *p)
 {
     struct pl_copy *found = NULL;
     PL_EACH_COPY(c, p)
-        if (is_holder(c) && pl_copy_exists(c) &&
+        if (is_holder(c) && pl_copy_exists(c) && !is_excused(p, c) &&
             (!found || (!c->leaving && (found->leaving || c->version < found->version))))
             found = c;
     return found;
@@ -685,7 +672,7 @@ static struct pl_copy *reference(const struct pl_plan *p)
 static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *target)
 {
     struct pl_copy *source = pl_plan_source(p);
-    if (!(p->goals & PL_GOAL_COPIES) || conflict(p).obstacle)
+    if (!(p->goals & PL_GOAL_COPIES) || conflict(p, true).obstacle)
         return nothing;
     if (pl_plan_staying(p) >= p->copies)
         return act(PL_DO_ABANDON, target, NULL);
@@ -707,75 +694,9 @@ static struct pl_action plan_transfer(const struct pl_plan *p)
         return nothing;
     if (!p->owner)
         return p->goals & PL_GOAL_MOVE ? left(PL_LEFT_NOT_OWNER, target) : nothing;
-    if (is_being_removed(p))
+    if (pl_plan_is_being_removed(p))
         return act(PL_DO_ABANDON, target, NULL);
     return p->moves ? plan_move(p, target) : plan_replica(p, target);
-}
-
-/* ---- Former copies --------------------------------------------------------------------------- */
-
-static bool is_kept_frozen(const struct pl_copy *c)
-{
-    return c->retained && pl_copy_is_live(c) && (!may_serve(c) || c->empty);
-}
-
-/* A source that was handed over can repeat that, under the policy that it had then. */
-static bool could_revive(const struct pl_plan *p, const struct pl_copy *c)
-{
-    return p->of_team && c->state == PL_COPY_HANDED_OVER && !has_failed(c, PL_DO_FREEZE) &&
-           survivors(p, c) >= p->needed;
-}
-
-static bool is_to_be_frozen(const struct pl_plan *p, const struct pl_copy *c)
-{
-    return c->state == PL_COPY_ACTIVE && !c->empty && !has_failed(c, PL_DO_FREEZE) &&
-           survivors(p, c) >= p->needed;
-}
-
-/* A member that does not answer may have voted for a reshare in which this copy has certified. */
-static bool may_be_awaited(const struct pl_plan *p, const struct pl_copy *c)
-{
-    PL_EACH_COPY(h, p)
-        if (pl_plan_has_members(p) && is_holder(h) && !h->gone && !pl_copy_is_known(h))
-            return pl_copy_is_live(c) && c->empty;
-    return false;
-}
-
-static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
-{
-    const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
-    if (c->deleted && !pl_copy_is_known(c))
-        return nothing;
-    if (c->serves_blob)
-        return left(PL_LEFT_BLOB, c);
-    if (is_kept_frozen(c) || may_be_awaited(p, c))
-        return nothing;
-    if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
-        return remove_copy(c, p->destroys || pl_plan_has_members(p));
-    if (is_to_be_frozen(p, c))
-        return act(PL_DO_FREEZE, c, NULL);
-    if (!reported || c->state == PL_COPY_DELETED)
-        return nothing;
-    return pl_copy_is_known(c) ? left(PL_LEFT_FORMER, c) : unanswered(c);
-}
-
-static struct pl_action plan_formers(const struct pl_plan *p)
-{
-    struct pl_action a = nothing;
-    if (pl_plan_has_members(p) && p->resharing) /* any of them may turn out to be a member */
-        return nothing;
-    PL_EACH_COPY(c, p) {
-        const bool retires = c->role == PL_ROLE_FORMER && !c->gone && !is_being_removed(p);
-        struct pl_action here = !retires             ? nothing
-                                : could_revive(p, c) ? act(PL_DO_FREEZE, c, NULL)
-                                                     : retire(p, c);
-        if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c))
-            here = left(PL_LEFT_STRAY, c);
-        if (here.kind)
-            return here;
-        a = a.obstacle ? a : here;
-    }
-    return a;
 }
 
 /* ---- The whole ------------------------------------------------------------------------------- */
@@ -783,8 +704,8 @@ static struct pl_action plan_formers(const struct pl_plan *p)
 struct pl_action pl_plan_part(const struct pl_plan *p, unsigned part)
 {
     static struct pl_action (*const parts[PL_PLAN_PARTS])(const struct pl_plan *) = {
-        plan_narrowing, plan_policy, plan_widening, plan_versions,
-        plan_transfer,  plan_copies, plan_formers,  plan_agreement};
+        plan_narrowing, plan_policy, plan_widening,   plan_versions,
+        plan_transfer,  plan_copies, pl_plan_formers, plan_agreement};
     return parts[part](p);
 }
 

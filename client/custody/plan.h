@@ -3,10 +3,12 @@
  *
  * The plan keeps these invariants:
  *
- *  - A copy is made only from a holder that has every recorded change and agrees with the others.
+ *  - A copy is made only from a holder that has every recorded change. The others agree with it,
+ *    unless they are recorded as having missed one.
  *  - A change is finished only where it is recorded as due, and only while a holder that has
  *    confirmed it shows that it was not undone. Without one, a copy is frozen at most.
  *  - A deletion, policy or version is never inferred from one copy.
+ *  - A copy that nothing records is never a source, and is never deleted.
  *  - A former copy is deleted only if its contents survive the loss of any one holder.
  *  - No machine gets a second share of one generation.
  */
@@ -52,7 +54,8 @@ enum pl_action_kind {
     PL_DO_ABANDON,  /* give up the transfer */
     PL_DO_RELEASE,  /* take a holder out of the descriptor */
     PL_DO_RESHARE,
-    PL_DO_REBUILD, /* the other holders give a successor the share that `other` had */
+    PL_DO_REBUILD,  /* the other holders give a successor the share that `other` had */
+    PL_DO_ACTIVATE, /* a member that an interrupted creation has left prepared */
     PL_DO_KINDS,
 };
 
@@ -72,12 +75,15 @@ struct pl_copy {
     bool successor;   /* its vault has taken the place of a holder's */
     bool eligible;    /* its vault serves, and may be chosen for a new replica */
     bool accepted;    /* the key's vault profiles accept its vault */
+    bool counted;     /* a live holder counts its vault among the key's replicas */
+    bool abandoned;   /* by this run */
     bool acceptable;  /* they will after PL_DO_UPDATE_PROFILES */
     bool state_due, policy_due, versions_due; /* it has not confirmed that recorded change */
     unsigned failed;                          /* bit k: action k has failed here in this run */
 
     enum pl_copy_state state;
     bool pending;  /* the vault's operator can still undo the last change */
+    bool prepared; /* it is hidden because it was never activated */
     bool derives;  /* new versions are derived from a secret that all replicas share */
     bool unusable; /* a threshold key's copy without a share that the members use now */
     bool empty;    /* and without any share */
@@ -112,6 +118,9 @@ struct pl_plan {
     unsigned limit;  /* lifecycle.replicas */
     enum pl_custody_kind kind;
     bool of_team;
+    /* It is a team's replicated key under its own name, so no other descriptor can be in use, and
+     * the vaults say where its copies are. */
+    bool observes_placement;
     bool is_value; /* of a KV secret; its write succeeds even if one share is never activated */
     /* A maintainer may have written the record, and must not borrow the caller's rights. Only the
      * command that asks for it then deletes a holder, or is the first to retire versions. */
@@ -219,6 +228,8 @@ struct pl_copy *pl_plan_source(const struct pl_plan *p);
 struct pl_action pl_plan_update_profiles(const struct pl_plan *p);
 /* The newest version that k members of a threshold key have; 0 if too few answer. */
 uint32_t pl_plan_usable_version(const struct pl_plan *p);
+/* Whether a listed member of a threshold key is still prepared, or in a team has no copy. */
+bool pl_plan_lacks_member(const struct pl_plan *p);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */
@@ -232,6 +243,13 @@ bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c);
 static inline bool pl_plan_has_members(const struct pl_plan *p)
 {
     return pl_kind_is_restored(p->kind, PL_BY_CEREMONY);
+}
+
+/* Whether the copy's state lets it take part in a reshare. A frozen dealer makes frozen members. */
+static inline bool pl_plan_can_reshare(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return c->state == PL_COPY_ACTIVE ||
+           (c->state == PL_COPY_FROZEN && p->of_team && pl_plan_has_members(p));
 }
 
 /* Whether each copy is another share, with its own handle. */

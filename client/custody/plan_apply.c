@@ -205,13 +205,13 @@ static void apply_rebuild(const struct pl_plan *p, struct pl_copy *target, struc
 
 void pl_plan_apply(struct pl_plan *p, struct pl_action a)
 {
-    static const enum pl_copy_state states[PL_DO_KINDS] = {[PL_DO_FREEZE] = PL_COPY_FROZEN,
-                                                           [PL_DO_UNFREEZE] = PL_COPY_ACTIVE,
-                                                           [PL_DO_DELETE] = PL_COPY_DELETED,
-                                                           [PL_DO_RESTORE] = PL_COPY_FROZEN,
-                                                           [PL_DO_DESTROY] = PL_COPY_ABSENT};
+    static const enum pl_copy_state states[PL_DO_KINDS] = {
+        [PL_DO_FREEZE] = PL_COPY_FROZEN,   [PL_DO_UNFREEZE] = PL_COPY_ACTIVE,
+        [PL_DO_ACTIVATE] = PL_COPY_ACTIVE, [PL_DO_DELETE] = PL_COPY_DELETED,
+        [PL_DO_RESTORE] = PL_COPY_FROZEN,  [PL_DO_DESTROY] = PL_COPY_ABSENT};
     struct pl_copy *c = a.at;
     c->state = states[a.kind] ? states[a.kind] : c->state;
+    c->prepared &= a.kind != PL_DO_ACTIVATE;
     c->version += a.kind == PL_DO_ROTATE;
     if (a.kind == PL_DO_SET_POLICY)
         memcpy(c->policy, p->policy, sizeof(c->policy));
@@ -229,6 +229,7 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a)
         c->role = PL_ROLE_INCOMING;
     if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)
         make_former(c);
+    c->abandoned |= a.kind == PL_DO_ABANDON;
     if (a.kind == PL_DO_ADOPT)
         apply_adoption(p, c, a.other);
     if (a.kind == PL_DO_ABANDON && p->moves && pl_plan_departing(p))

@@ -11,6 +11,14 @@ struct pl_action pl_plan_update_profiles(const struct pl_plan *p)
     return nothing;
 }
 
+bool pl_plan_lacks_member(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (pl_copy_stays(c) && (c->prepared || (c->state == PL_COPY_ABSENT && p->of_team)))
+            return pl_plan_has_members(p);
+    return false;
+}
+
 /* The ceremony finds out whether enough members and vaults can take part, and says why not. */
 struct pl_action pl_plan_replace_members(const struct pl_plan *p)
 {
@@ -18,8 +26,10 @@ struct pl_action pl_plan_replace_members(const struct pl_plan *p)
     unsigned possible = 0;
     struct pl_copy *inactive = NULL;
     PL_EACH_COPY(c, p) {
+        if (pl_copy_stays(c) && c->prepared)
+            return act(PL_DO_ACTIVATE, c, NULL);
         possible += pl_copy_exists(c) || (is_holder(c) && !c->gone && !pl_copy_is_known(c));
-        inactive = is_holder(c) && pl_copy_exists(c) && c->state != PL_COPY_ACTIVE ? c : inactive;
+        inactive = is_holder(c) && pl_copy_exists(c) && !pl_plan_can_reshare(p, c) ? c : inactive;
     }
     if (possible < p->needed)
         return left(PL_LEFT_LOST, p->copy);

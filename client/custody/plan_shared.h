@@ -47,6 +47,34 @@ static inline struct pl_action left(enum pl_obstacle obstacle, struct pl_copy *a
     return (struct pl_action){.obstacle = obstacle, .at = at};
 }
 
+static inline struct pl_action unanswered(struct pl_copy *c)
+{
+    return left(c->state == PL_COPY_HIDDEN ? PL_LEFT_HIDDEN : PL_LEFT_SILENT, c);
+}
+
+static inline unsigned count_holders(const struct pl_plan *p)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(c, p)
+        n += is_holder(c);
+    return n;
+}
+
+static inline bool may_serve(const struct pl_copy *c)
+{
+    return c->state == PL_COPY_ACTIVE || c->state == PL_COPY_HIDDEN;
+}
+
+/* Whether a recorded deletion or destruction is in force. */
+bool pl_plan_is_being_removed(const struct pl_plan *p);
+/* Deletes a copy, or freezes it if the caller may only do that. */
+struct pl_action pl_plan_remove_copy(struct pl_copy *c, bool destroy);
+/* Whether this command may delete a former copy, since enough holders have its contents. */
+bool pl_plan_is_redundant(const struct pl_plan *p, const struct pl_copy *former);
+/* Whether a copy that is not in use can take the place of a missing replica. */
+bool pl_plan_can_adopt(const struct pl_plan *p, const struct pl_copy *c,
+                       const struct pl_copy *source);
+struct pl_action pl_plan_formers(const struct pl_plan *p);
 /* Whether this vault can take a copy, perhaps after PL_DO_UPDATE_PROFILES. */
 bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c);
 /* Notes the highest derived version that the members can use. */

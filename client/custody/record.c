@@ -285,6 +285,9 @@ pl_err pl_custody_load(struct pl_custody *c)
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
+    c->plan.observes_placement = c->record && c->plan.kind == PL_KIND_REPLICAS &&
+                                 (c->order.goals & PL_GOAL_COPIES) &&
+                                 pl_store_is_named(c->path, d->m.name);
     c->plan.doubts_record =
         pl_roster_has_group(pl_anchor_roster(c->run->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
     c->plan.rebuilds = c->order.rebuilds && pl_descriptor_takes_cards(c->run->anchor, d);

@@ -282,6 +282,18 @@ pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
     return pl_wanted_write(&w);
 }
 
+/* Whether the one missing replica was sent to a vault that has stopped. The source counts it, so no
+ * other vault can take its place. The key already survives the loss of a vault, and its next use or
+ * a repair adds that replica. */
+static bool only_awaits_target(const struct pl_plan *p)
+{
+    const unsigned have = pl_plan_staying(p);
+    PL_EACH_COPY(copy, p)
+        if (copy->role != PL_ROLE_HOLDER && copy->counted && !pl_copy_is_known(copy))
+            return have >= 2 && have + 1 == p->copies;
+    return false;
+}
+
 static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_replicas *first)
 {
     if (!c->creating && !c->order.pending)
@@ -294,20 +306,20 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
     if (!c->surveyed)
         return pl_custody_record(c);
     PL_TRY(pl_custody_settle(c));
-    const pl_err e = outcome(c);
+    const pl_err e = c->order.pending && only_awaits_target(&c->plan) ? PL_OK : outcome(c);
     if (pl_err_code(e) != PL_E_REPLICA_DECLARATION)
         return e;
     return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "a vault that was sent a replica does not answer, "
                                                 "and only an owner can replace it");
 }
 
-pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
-                           struct pl_first_replicas *first)
+static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
+                                struct pl_first_replicas *first, enum pl_custody_mode mode)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const struct pl_custody_order order = {.key = path,
-                                           .mode = pending ? PL_CUSTODY_LOCKED : PL_CUSTODY_PATIENT,
+                                           .mode = mode,
                                            .pending = pending,
                                            .goals = PL_GOAL_ALL & ~(unsigned)PL_GOAL_FORMERS,
                                            .insists = true,
@@ -322,6 +334,13 @@ pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, 
     if (pending)
         PL_TRY(copies ? pl_sync_finish_with(c.record, describe) : pl_sync_keep(c.record));
     return e;
+}
+
+pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
+                           struct pl_first_replicas *first)
+{
+    return open_and_complete(hsm, path, copies, pending, first,
+                             pending ? PL_CUSTODY_LOCKED : PL_CUSTODY_PATIENT);
 }
 
 /* A record that cannot be read is for the commands that change the key to report. */
@@ -342,13 +361,16 @@ void pl_custody_inform(struct pl_hsm_key *key)
     pl_hsm_enter();
 }
 
-/* The key is used with fewer replicas only while no vault can take another. */
+/* The key is used with fewer replicas only while no vault can take another. One that survives the
+ * loss of a vault does not wait for another command either, since that may have died. */
 pl_err pl_custody_before_use(struct pl_hsm_key *key)
 {
     if (!key->incomplete || pl_now_ms() < key->complete_after_ms)
         return PL_OK;
-    const pl_err e = pl_custody_complete(key->hsm, key->path, 0, false, NULL);
-    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
+    const bool waits = pl_hsm_key_follow(key, true)->replicas < 2;
+    const pl_err e = open_and_complete(key->hsm, key->path, 0, false, NULL,
+                                       waits ? PL_CUSTODY_PATIENT : PL_CUSTODY_LOCKED);
+    if (waits && pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
         return e;
     key->incomplete = e != PL_OK && pl_err_code(e) != PL_E_NAME_TAKEN;
     key->complete_after_ms = pl_now_ms() + RETRY_MS;

@@ -31,6 +31,7 @@ void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const
         .error = e, .detail = pl_hsm_result_detail(failure), .answer = failure};
     location->skipped = true;
     copy->state = PL_COPY_UNKNOWN;
+    copy->prepared = false;
     copy->gone = !is_listed(c, copy);
     memset(copy->policy, 0, sizeof(copy->policy));
     copy->version = copy->min_version = 0;
@@ -74,6 +75,7 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     copy->state = state_of(o, &c->plan);
     copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
     copy->unproven = described && c->plan.of_team && !is_of_this_name(c, o);
+    copy->prepared = copy->state == PL_COPY_HIDDEN && o->prepared;
     copy->pending = described && o->key.pending;
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
     copy->version = pl_observed_version(o);
@@ -95,15 +97,16 @@ static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t
     struct pl_survey s PL_CLEANUP(pl_survey_free) = {.hsm = c->run->hsm,
                                                      .replica = replica,
                                                      .as = PL_AS_OWNER,
-                                                     .joint = pl_plan_has_members(&c->plan)};
+                                                     .joint = pl_plan_has_members(&c->plan) ||
+                                                              c->plan.observes_placement};
     uint64_t policies = 0;
     PL_REQUIRE(replica, NO_MEMORY);
     for (size_t i = 0; i < n; i++)
         replica[i] = pl_location_of(c, copy[i])->replica;
     PL_TRY(pl_survey_describe(&s, n, c->order.deadline_ms));
     for (size_t i = 0; i < n; i++) {
-        const bool matters = in_use(copy[i]) || copy[i]->successor || c->order.insists ||
-                             pl_plan_has_members(&c->plan) || pl_custody_binds_all(c);
+        const bool matters = in_use(copy[i]) || copy[i]->successor || c->order.insists || s.joint ||
+                             pl_custody_binds_all(c);
         policies |= (uint64_t)(matters && s.at[i].error == PL_OK) << i;
     }
     PL_TRY(only_adds_version(c) ? PL_OK : pl_survey_policies_of(&s, policies));
@@ -180,6 +183,19 @@ static void compare_material(struct pl_custody *c)
                                  ? pl_observed_differ(&pl_location_of(c, copy)->seen,
                                                       &pl_location_of(c, holder)->seen)
                                  : false;
+    }
+}
+
+static void note_counted(struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        copy->counted = false;
+        PL_EACH_COPY(holder, &c->plan) {
+            const struct pl_observed *seen = &pl_location_of(c, holder)->seen;
+            const bool counts = pl_copy_stays(holder) && pl_copy_is_live(holder);
+            for (size_t i = 0; counts && seen->error == PL_OK && i < seen->key.holders.n; i++)
+                copy->counted |= pl_span_eq(seen->key.holders.v[i], PL_ARR(copy->vault_id));
+        }
     }
 }
 
@@ -324,6 +340,7 @@ static pl_err use_probe(struct pl_custody *c, struct pl_copy *copy)
 static pl_err conclude(struct pl_custody *c)
 {
     compare_material(c);
+    note_counted(c);
     if (pl_plan_has_members(&c->plan))
         pl_members_observe(c);
     PL_TRY(compare_policies(c));

@@ -1,6 +1,8 @@
 /* Where the custody loop meets the record of a team's key. */
 #include "client/custody/custody.h"
 
+#include <string.h>
+
 /* What cannot be read now is read from the files as they are. */
 static pl_err only_pull(struct pl_custody *c)
 {
@@ -61,6 +63,32 @@ pl_err pl_custody_hold(struct pl_custody *c, bool moves)
     PL_TRY(pl_sync_check_absent(c->run->hsm, &c->stored.d, pl_wr_span(&c->stored.text)));
     c->outside = true;
     return PL_OK;
+}
+
+/* A frozen one calls for no action, and may stay for good. */
+static bool has_unrecorded_copy(const struct pl_plan *p)
+{
+    PL_EACH_COPY(copy, p)
+        if (copy->role == PL_ROLE_UNRECORDED &&
+            (copy->state == PL_COPY_ACTIVE || (pl_copy_is_live(copy) && pl_plan_next(p).kind)))
+            return true;
+    return false;
+}
+
+pl_err pl_custody_survey_current(struct pl_custody *c)
+{
+    struct pl_run *run = c->run;
+    struct pl_custody_order order = c->order;
+    char name[sizeof(c->name)];
+    PL_TRY(pl_custody_survey(c));
+    if (!c->record || !c->records || !has_unrecorded_copy(&c->plan))
+        return PL_OK;
+    memcpy(name, c->name, sizeof(name));
+    order.name = name;
+    order.lazy = false;
+    pl_custody_close(c);
+    PL_TRY(pl_custody_open(c, run, &order));
+    return pl_custody_survey(c);
 }
 
 pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text)

@@ -214,39 +214,26 @@ static bool is_unfinished(const struct pl_custody *c, bool voted_only)
 
 static void free_places(struct pl_place **p) { free(*p); }
 
-static pl_err resume_ceremony(const struct pl_custody *c, struct pl_span proof)
-{
-    struct pl_place *live PL_CLEANUP(free_places) = calloc(c->capacity, sizeof(*live));
-    size_t n = 0;
-    PL_REQUIRE(live, NO_MEMORY);
-    PL_EACH_COPY(copy, &c->plan)
-        if (pl_copy_is_live(copy))
-            live[n++] = pl_location_of(c, copy)->replica.place;
-    struct pl_ceremony *ceremony = calloc(1, sizeof(*ceremony));
-    PL_REQUIRE(ceremony, NO_MEMORY);
-    ceremony->hsm = c->run->hsm;
-    ceremony->crypto = c->crypto;
-    ceremony->as = c->order.as;
-    ceremony->approved.deadline_ms = c->order.deadline_ms;
-    const pl_err e = pl_ceremony_resume(ceremony, c->plan.copy->handle, live, n, proof);
-    pl_ceremony_free(ceremony);
-    free(ceremony);
-    return e;
-}
-
-/* The vaults judge each proof, so one that is forged or outdated does no harm. */
 static pl_err send_proofs(struct pl_custody *c, bool votes)
 {
     struct states *s PL_CLEANUP(states_free) = NULL;
+    struct pl_place *live PL_CLEANUP(free_places) = calloc(c->capacity, sizeof(*live));
+    struct pl_span proof[PL_VAULTS_MAX] = {{0}};
+    struct pl_finishing f = {.hsm = c->run->hsm,
+                             .crypto = c->crypto,
+                             .as = c->order.as,
+                             .deadline_ms = c->order.deadline_ms,
+                             .handle = c->plan.copy->handle,
+                             .live = live};
+    PL_REQUIRE(live, NO_MEMORY);
     PL_TRY(ask_states(&s, c));
-    for (size_t i = 0; i < s->n; i++) {
-        bool fresh = s->m[i].has_proof && key_of(c, s->copy[i])->voted == votes;
-        for (size_t earlier = 0; earlier < i; earlier++)
-            fresh &= !pl_span_eq(s->m[earlier].proof, s->m[i].proof);
-        if (fresh)
-            (void)!resume_ceremony(c, s->m[i].proof);
-    }
-    pl_hsm_enter();
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_is_live(copy))
+            live[f.lives++] = pl_location_of(c, copy)->replica.place;
+    for (size_t i = 0; i < s->n; i++)
+        if (key_of(c, s->copy[i])->voted == votes)
+            proof[i] = s->m[i].proof;
+    pl_ceremony_finish(&f, (struct pl_spans){proof, s->n});
     return pl_members_survey(c);
 }
 
@@ -297,6 +284,9 @@ static pl_err rewrite(struct pl_custody *c, const struct pl_members_view *v)
         copy->leaving = false;
         if (copy->role == PL_ROLE_HOLDER && !stays)
             copy->role = PL_ROLE_FORMER;
+        /* It is frozen because a dealer has missed the unfreeze, which is then due here too. */
+        copy->state_due |= stays && copy->role != PL_ROLE_HOLDER && copy->state == PL_COPY_FROZEN &&
+                           c->plan.state == PL_HSM_UNFREEZE;
     }
     PL_TRY(pl_custody_record(c));
     return pl_custody_replace(c, pl_wr_span(&text));
@@ -330,7 +320,7 @@ static bool have_same_terms(const struct pl_custody *c, const struct pl_copy *a,
                             const struct pl_copy *b)
 {
     return a && b && pl_members_latest_at(c, a) == pl_members_latest_at(c, b) &&
-           a->state == PL_COPY_ACTIVE && b->state == PL_COPY_ACTIVE &&
+           pl_plan_can_reshare(&c->plan, a) && pl_plan_can_reshare(&c->plan, b) &&
            memcmp(a->policy, b->policy, sizeof(a->policy)) == 0 &&
            pl_location_of(c, a)->seen.key.min_version == pl_location_of(c, b)->seen.key.min_version;
 }

@@ -85,15 +85,33 @@ static const struct pl_copy *first_member(const struct reshare *r)
     return pl_members_first(r->c, &r->view);
 }
 
+static bool deals(const struct reshare *r, const struct pl_copy *copy)
+{
+    for (size_t i = 0; i < r->ceremony.parties; i++)
+        if (memcmp(r->ceremony.party[i].place.vault_id, copy->vault_id, PL_ID_BYTES) == 0)
+            return r->ceremony.party[i].dealer != 0;
+    return false;
+}
+
+/* Frozen dealers give no share to another active copy. A repair prefers a frozen member to none. */
+static bool state_fits(const struct reshare *r, const struct pl_copy *copy)
+{
+    const bool frozen = r->ceremony.m.frozen;
+    if (copy->state == PL_COPY_ACTIVE)
+        return !frozen || deals(r, copy);
+    return pl_plan_can_reshare(&r->c->plan, copy) && (frozen || r->repairs);
+}
+
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
 {
     const struct pl_copy *first = first_member(r);
-    const bool reusable = first && copy->state == PL_COPY_ACTIVE &&
+    const bool reusable = first && state_fits(r, copy) &&
                           memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0;
     return copy->accepted && (copy->state == PL_COPY_ABSENT || reusable);
 }
 
-static pl_err explain_unable(const uint8_t *vault_id, const struct pl_copy *copy)
+static pl_err explain_unable(const struct reshare *r, const uint8_t *vault_id,
+                             const struct pl_copy *copy)
 {
     const struct pl_short_id id = short_id(vault_id);
     if (!copy || !pl_copy_is_known(copy))
@@ -102,7 +120,12 @@ static pl_err explain_unable(const uint8_t *vault_id, const struct pl_copy *copy
             "every new member must take part, and vault %s does not answer; start "
             "it, or name it with `pleiad key reshare --replace`",
             id.text);
-    if (copy->state != PL_COPY_ACTIVE && copy->state != PL_COPY_ABSENT)
+    if (copy->state == PL_COPY_ACTIVE && !state_fits(r, copy))
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is frozen, but its copy in vault %s is not; have an "
+                              "administrator run `pleiad key freeze`",
+                              id.text);
+    if (copy->state != PL_COPY_ABSENT && !state_fits(r, copy))
         return pl_hsm_explain(
             PL_FAIL(STATE),
             "the key is frozen or deleted in vault %s; unfreeze it, or destroy it "
@@ -128,7 +151,7 @@ static pl_err keeper_of(struct pl_copy **out, const struct reshare *r, unsigned 
         (r->repairs && successor && successor != held))
         return PL_OK;
     if (!copy || !can_be_member(r, copy))
-        return explain_unable(id, copy);
+        return explain_unable(r, id, copy);
     *out = copy;
     return PL_OK;
 }
@@ -168,7 +191,7 @@ static pl_err select_added(struct pl_selection *s, const struct reshare *r)
         if (is_selected(s, (size_t)(place - run->place)))
             continue;
         PL_TRY(copy && can_be_member(r, copy) ? select_member(s, r, copy)
-                                              : explain_unable(place->vault_id, copy));
+                                              : explain_unable(r, place->vault_id, copy));
     }
     return PL_OK;
 }
@@ -235,6 +258,9 @@ static pl_err choose_members(struct reshare *r)
     const size_t n = r->o.members ? r->o.members : r->view.m.n;
     PL_REQUIRE(!r->view.m.encrypts || (k == r->view.m.k && n == r->view.m.n), SUBKEY_RESHARE);
     PL_TRY(pl_hsm_explain(pl_threshold_check(r->c->stored.d.type, k, n), "%zu of %zu", k, n));
+    if (r->ceremony.m.frozen && (k != r->view.m.k || n != r->view.m.n))
+        return pl_hsm_explain(PL_FAIL(STATE), "a frozen key keeps its threshold and its number of "
+                                              "members; unfreeze it first");
     r->n = (unsigned)n;
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {
@@ -318,7 +344,7 @@ static bool can_deal(const struct reshare *r, unsigned number, bool forced)
 {
     const struct pl_copy *copy = r->view.copy[number - 1];
     const uint64_t own = pl_members_latest_at(r->c, copy), latest = r->ceremony.m.latest;
-    return copy && copy->state == PL_COPY_ACTIVE && (forced || !copy->unusable) &&
+    return copy && pl_plan_can_reshare(&r->c->plan, copy) && (forced || !copy->unusable) &&
            (forced && r->o.force ? own >= latest : own == latest) &&
            !(r->distrusted & pl_member(number)) && (copy->accepted || !copy->eligible) &&
            place_of(r, copy) < r->c->run->places;
@@ -330,7 +356,7 @@ static pl_err check_accepted(const struct reshare *r)
     for (unsigned i = 0; i < r->view.m.n; i++) {
         const struct pl_copy *copy = r->view.copy[i];
         if (copy && copy->eligible && !copy->accepted)
-            return explain_unable(copy->vault_id, copy);
+            return explain_unable(r, copy->vault_id, copy);
     }
     return PL_OK;
 }
@@ -380,9 +406,10 @@ static pl_err add_dealers(struct reshare *r)
     m->absent = (struct pl_spans){r->absent, 0};
     for (unsigned i = 1; i <= r->view.m.n; i++) {
         const struct pl_copy *copy = r->view.copy[i - 1];
-        const bool deals = copy && can_deal(r, i, m->has_absent);
-        dealers += deals;
-        if (deals)
+        const bool able = copy && can_deal(r, i, m->has_absent);
+        dealers += able;
+        m->has_frozen = m->frozen |= able && copy->state == PL_COPY_FROZEN;
+        if (able)
             party_of(r, copy)->dealer = i;
         else if (m->has_absent)
             r->absent[m->absent.n++] = pl_span(pl_membership_id(&r->view.m, i), PL_ID_BYTES);
@@ -397,6 +424,9 @@ static pl_err add_dealers(struct reshare *r)
                               "others go on using the key; start those, or have the owners run "
                               "`pleiad key reshare --force`",
                               regular, (unsigned)m->votes);
+    if (pl_plan_is_stopped(&r->c->plan) && !m->frozen && r->repairs)
+        return pl_hsm_explain(PL_FAIL(STATE), "the key's freeze has reached no member that can "
+                                              "deal; have an administrator run `pleiad repair`");
     m->votes = m->has_absent ? r->view.m.k : m->votes;
     return PL_OK;
 }
@@ -506,6 +536,13 @@ static pl_err explain_failure(const struct pl_failure *f)
         f->error, "%.*s; for a reshare, that is `pleiad key reshare --request FILE`", n, f->detail);
 }
 
+/* Whether the vaults have the outcome of a ceremony whose answers were lost. */
+static bool has_taken_effect(const struct reshare *r)
+{
+    return pl_ceremony_has_outcome(&r->ceremony, r->view.digest) && pl_members_are_settled(r->c);
+}
+
+/* Each attempt is made from a new survey, since the last one may have created new members. */
 static pl_err run_ceremony(struct reshare *r)
 {
     struct pl_failure f = {0};
@@ -515,15 +552,21 @@ static pl_err run_ceremony(struct reshare *r)
     for (unsigned attempt = 1;; attempt++) {
         PL_TRY(make_terms(r));
         PL_TRY(record_new_members(r));
-        f.error = pl_ceremony_run(&r->ceremony);
+        f.error = pl_ceremony_attempt(&r->ceremony);
         snprintf(f.detail, sizeof(f.detail), "%s", pl_hsm_detail());
-        if (f.error == PL_OK)
-            note_outcome(r);
-        const bool again = f.error != PL_OK && pass_over(r) && attempt < ATTEMPTS_MAX;
+        const bool again =
+            f.error != PL_OK &&
+            (pass_over(r) ? attempt < ATTEMPTS_MAX
+                          : pl_ceremony_awaits_restart(&r->ceremony, f.error, attempt));
+        const struct pl_threshold_outcome before = r->outcome;
+        note_outcome(r); /* from the membership that is replaced */
         PL_TRY(pl_members_survey(r->c));
         const pl_err e = catch_up(r, &finished);
+        if (f.error == PL_OK || (e == PL_OK && has_taken_effect(r)))
+            return e;
+        r->outcome = before;
         if (!again || e != PL_OK)
-            return f.error == PL_OK ? e : explain_failure(&f);
+            return explain_failure(&f);
     }
 }
 
@@ -533,7 +576,7 @@ pl_err pl_members_repair(struct pl_custody *c)
     PL_TRY(reshare_new(&r, c));
     r->repairs = true;
     PL_TRY(catch_up(r, &r->outcome.resumed));
-    bool lost = c->plan.resharing;
+    bool lost = c->plan.resharing || pl_plan_lacks_member(&c->plan);
     PL_EACH_COPY(copy, &c->plan)
         lost |= copy->role == PL_ROLE_HOLDER &&
                 (!pl_copy_stays(copy) ||

@@ -194,6 +194,14 @@ static pl_err begin(bool *out_resumed, struct rotation *r)
     return r->has_view ? PL_OK : pl_members_read(&r->view, c);
 }
 
+static bool has_active_member(const struct rotation *r)
+{
+    for (unsigned i = 0; i < r->view.m.n; i++)
+        if (has_version(r->view.copy[i], 0))
+            return true;
+    return false;
+}
+
 pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh)
 {
     struct rotation *r PL_CLEANUP(rotation_free) = calloc(1, sizeof(*r));
@@ -202,7 +210,7 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
     r->c = c;
     *out = (struct pl_rotated){0};
     PL_TRY(begin(&out->resumed, r));
-    if (!pl_members_first(c, &r->view))
+    if (!has_active_member(r))
         return pl_hsm_explain(PL_FAIL(STATE),
                               "the key is frozen or deleted; unfreeze or restore it");
     PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);

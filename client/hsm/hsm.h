@@ -101,6 +101,8 @@ struct pl_hsm_key {
     _Atomic int64_t refetch_ms;        /* when its record may be read again */
     struct pl_hsm_key *_Atomic newer;  /* see pl_hsm_key_follow(); NULL: this one is the newest */
     struct pl_hsm_key *older;          /* the others that `newer` has been */
+    /* Runs once, before the record is next read because a call has failed. May be NULL. */
+    void (*_Atomic before_refetch)(struct pl_hsm_key *key, struct pl_hsm *through);
 
     pthread_mutex_t lock; /* guards the members below */
     char *path;           /* of the descriptor; NULL: it was given as bytes */

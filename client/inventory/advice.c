@@ -108,12 +108,17 @@ static const char *needed_reader(const struct pl_health_entry *e, bool lacks_cop
     return lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
 }
 
-static const char *frozen_remedy(const struct pl_health_entry *e)
+/* A repair gives a team's typed key frozen copies, unless it has been frozen ever since a restore.
+ */
+static void say_frozen(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
 {
-    return pl_kind_is_restored(e->kind, PL_BY_REPLICATION)
-               ? "a repair copies it as frozen; a sole owner's key or a restored one can get new "
-                 "copies"
-               : "can get new copies";
+    if (e->key.maker && !pl_kind_is_restored(e->kind, PL_BY_RESHARING))
+        say(p, REPAIR,
+            "%s; a repair copies it as frozen, but a key that was restored frozen can get new "
+            "copies only once it is unfrozen",
+            what);
+    else
+        say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
 }
 
 static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,
@@ -122,7 +127,7 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
     const struct pl_tally t = pl_tally(e);
     const char *reader = needed_reader(e, lacks_copies);
     if (t.suspended && !e->unfinished)
-        say(p, "", "%s; it is frozen, and %s only once it is unfrozen", what, frozen_remedy(e));
+        say_frozen(p, e, what);
     else if (t.ready + t.hidden < e->need.to_survive && !e->unfinished && !e->key.repairable)
         say(p, "", "%s; it is unavailable, and cannot be repaired until more vaults serve", what);
     else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)

@@ -272,10 +272,14 @@ static struct pl_hsm_result *await_following(struct pl_hsm_key *key, const struc
     /* A repair names a successor in the record, however recently that was read. */
     const bool outdated =
         pl_err_code(r->error) == PL_E_NOT_A_MEMBER && (key->opened->path || key->opened->fetched);
+    const bool unfinished = key->threshold && pl_err_code(r->error) == PL_E_RESHARE_UNFINISHED;
+    if (unfinished)
+        pl_joint_finish_ceremony(key, key->hsm);
     if (outdated || pl_hsm_key_may_refetch(key))
         pl_hsm_key_refetch(key, key->hsm, REFETCH_PATIENCE_MS);
     pl_hsm_enter();
-    if (key->opened->newer == newer || e->options.approvals || e->op == PL_HSM_ROTATE)
+    if ((key->opened->newer == newer && !unfinished) || e->options.approvals ||
+        e->op == PL_HSM_ROTATE)
         return r;
     pl_hsm_result_free(r);
     return await_encoded(key, e);

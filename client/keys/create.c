@@ -72,7 +72,7 @@ static pl_err activate_again(struct pl_hsm_key *key)
         return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
     const bool active = is_active(key);
     const pl_err e = pl_threshold_activate(key, false);
-    return active ? PL_OK : e;
+    return active && pl_is_refusal(e) ? PL_OK : e; /* a repair replaces those that have lapsed */
 }
 
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
@@ -271,7 +271,7 @@ static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     const struct files *f = &r.files;
     first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;
     PL_TRY(record_pending(&r, key, placement, first));
-    PL_TRY(key->threshold ? pl_threshold_activate(key, true)
+    PL_TRY(key->threshold ? pl_threshold_activate(key, !key->anchor->team)
            : first        ? pl_first_replicas_deliver(first)
                           : activate(key));
     if (spec->replicas > 1) {

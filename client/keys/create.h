@@ -92,7 +92,8 @@ bool pl_hsm_seems_free(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 PL_CHECKED pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                       const struct pl_hsm_key_spec *spec, struct pl_span imported,
                                       struct pl_sync *unread);
-/* Activates the members of a new key. It is enough that k confirm, unless `all`. */
+/* Activates the members of a new key. Unless `all`, as many may fail as a new key may have
+ * vacancies. */
 PL_CHECKED pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all);
 
 #endif

@@ -217,6 +217,11 @@ static pl_err read_receipt(const struct pl_hsm_result *answer)
 
 pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
 {
+    /* As with vacancies, the others suffice to use the key and to give the missing ones a share. */
+    const size_t members = key->replicas + key->vacancies;
+    const size_t needed =
+        all ? key->replicas
+            : members - pl_threshold_vacancies_max((unsigned)key->threshold, (unsigned)members);
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "POST",
@@ -224,7 +229,7 @@ pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
                                                        .body = PL_LIT("{}"),
                                                        .repeatable = true,
                                                        .idempotent = true,
-                                                       .need = all ? key->replicas : 0};
+                                                       .need = needed};
     size_t active = 0, failed = key->replicas;
     PL_TRY(pl_round_run(&round, key->hsm));
     for (size_t i = 0; i < key->replicas; i++) {
@@ -235,7 +240,7 @@ pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
             failed = i;
     }
     pl_hsm_enter();
-    if (active == key->replicas || (!all && active >= key->threshold))
+    if (active >= needed)
         return PL_OK;
     return read_receipt(round.answer[failed]);
 }

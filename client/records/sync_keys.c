@@ -178,6 +178,10 @@ void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_hsm_key *key = any->opened;
+    void (*const before)(struct pl_hsm_key *, struct pl_hsm *) =
+        atomic_exchange(&key->before_refetch, NULL);
+    if (before)
+        before(key, through);
     if (!key->fetched && pl_sync_open(&r, through, key->path, patience_ms) == PL_OK)
         (void)!pl_sync_pull(r);
     /* An application may keep its descriptor in a database, or in a read-only file. */

@@ -389,6 +389,8 @@ static bool try_again(struct joint *j)
         j->request.options.approvals ? j->located : pl_hsm_key_follow(j->key, true);
     const bool moved = newest != j->located && locate(j, newest) == PL_OK;
     const pl_member_set again = moved ? pl_joint_all(j) : pl_joint_worth_asking(j);
+    if (!moved && pl_joint_awaits_commit(j))
+        j->key->opened->before_refetch = pl_joint_finish_ceremony;
     if (!moved)
         pl_hsm_key_doubt(j->key);
     ask(j, again);

@@ -126,6 +126,8 @@ void pl_busy_end(struct joint *j);
 
 /* When nothing is in flight: the members that may do better if they are asked again. */
 pl_member_set pl_joint_worth_asking(struct joint *j);
+/* Whether a member has given up its share for a reshare that is not committed. */
+bool pl_joint_awaits_commit(const struct joint *j);
 /* Whether so many have refused the item that the others cannot complete it. */
 bool pl_joint_is_refused(const struct joint *j, const struct item *item);
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item);

@@ -20,6 +20,7 @@ struct pl_relay {
     struct pl_span voucher;
     uint8_t session[32], outcome[32];
     bool has_outcome;
+    unsigned failures; /* in the last step */
     struct pl_hsm_result *kept[2 * STEPS * PL_PARTICIPANTS_MAX];
     size_t kept_n;
 };
@@ -166,10 +167,12 @@ static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
                        const struct pl_round *round)
 {
     struct pl_failure first = {0};
+    c->relay->failures = 0;
     for (size_t i = 0; i < c->parties; i++) {
         pl_hsm_enter();
         const pl_err e = round->answer[i] ? take(c, step, i, round->answer[i]) : PL_OK;
         *out_done |= round->answer[i] && e == PL_OK ? bit(i) : 0;
+        c->relay->failures += e != PL_OK;
         if (e == PL_OK || (first.error && (pl_is_refusal(first.error) || !pl_is_refusal(e))))
             continue;
         first.error = e;
@@ -407,26 +410,57 @@ static pl_err deal_and_certify(struct pl_ceremony *c)
     return run_at_all(c, PL_API_STEP_CERTIFY, r->members);
 }
 
-/* A vault withholds an answer if its roster changes meanwhile. That step may have spent approvals.
- */
-static bool was_overtaken(const struct pl_ceremony *c, pl_err e)
+static pl_err conclude(struct pl_ceremony *c)
 {
-    return pl_err_code(e) == PL_E_GENERATION_STALE ||
-           (pl_err_code(e) == PL_E_OUTCOME_UNKNOWN && !c->approved.approvals);
+    return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
 }
 
-/* A change of administrators voids what has been dealt, so the ceremony then starts again. */
+pl_err pl_ceremony_attempt(struct pl_ceremony *c)
+{
+    PL_TRY(deal_and_certify(c));
+    return conclude(c);
+}
+
+/* A change of administrators voids what has been dealt. A vault withholds an answer if its roster
+ * changes meanwhile, or if its disk or its witnesses are slow, and it forgets an open ceremony when
+ * it restarts. The request of an earlier attempt may also arrive late. */
+static bool was_overtaken(const struct pl_ceremony *c, pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    if (code == PL_E_GENERATION_STALE)
+        return true;
+    if (!c->relay || c->approved.approvals) /* a step may have spent them */
+        return false;
+    if (code == PL_E_WITNESSES_AWAY) /* a new key does better without one vault that is cut off */
+        return c->m.has_handle || c->relay->failures > 1;
+    return code == PL_E_OUTCOME_UNKNOWN || code == PL_E_CEREMONY_CLOSED ||
+           (code == PL_E_KEY_EXISTS && c->m.has_handle);
+}
+
+bool pl_ceremony_awaits_restart(const struct pl_ceremony *c, pl_err e, unsigned attempt)
+{
+    enum { RESTARTS = 4 };
+    if (!was_overtaken(c, e) || attempt > RESTARTS)
+        return false;
+    (void)poll(NULL, 0, (int)attempt * 2 * PL_GENERATION_MS);
+    pl_hsm_enter();
+    return true;
+}
+
 pl_err pl_ceremony_run(struct pl_ceremony *c)
 {
-    enum { RESTARTS = 2 };
+    PL_ASSERT(c->m.kind != PL_API_CEREMONY_RESHARE);
     pl_err e = deal_and_certify(c);
-    for (unsigned i = 1; was_overtaken(c, e) && i <= RESTARTS; i++) {
-        (void)poll(NULL, 0, (int)i * 2 * PL_GENERATION_MS);
-        pl_hsm_enter();
+    for (unsigned attempt = 1; pl_ceremony_awaits_restart(c, e, attempt); attempt++)
         e = deal_and_certify(c);
-    }
     PL_TRY(e);
-    return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
+    return conclude(c);
+}
+
+bool pl_ceremony_has_outcome(const struct pl_ceremony *c, const uint8_t digest[static 32])
+{
+    const struct pl_relay *r = c->relay;
+    return r && r->has_outcome && memcmp(r->outcome, digest, sizeof(r->outcome)) == 0;
 }
 
 static void locate(struct pl_ceremony *c, const struct pl_place *live, size_t n)

@@ -53,8 +53,15 @@ struct pl_ceremony {
 };
 void pl_ceremony_free(struct pl_ceremony *c);
 
-/* Runs all steps. It succeeds only if every member has committed. */
+/* Runs all steps once. It succeeds only if every member has committed. */
+PL_CHECKED pl_err pl_ceremony_attempt(struct pl_ceremony *c);
+/* After that has failed for the nth time: whether new terms may succeed. If so, it has waited. A
+ * reshare must first survey again, because the attempt may have created members or got votes. */
+bool pl_ceremony_awaits_restart(const struct pl_ceremony *c, pl_err e, unsigned attempt);
+/* Makes attempts with the same parties, for a new key or a rotation. */
 PL_CHECKED pl_err pl_ceremony_run(struct pl_ceremony *c);
+/* Whether the members of the last attempt have certified the membership with this digest. */
+bool pl_ceremony_has_outcome(const struct pl_ceremony *c, const uint8_t digest[static 32]);
 /* Continues an interrupted ceremony of this key from the proof that a participant has stored, at
  * the participants that are among `live`. The caller sets only hsm, crypto, approved and as. */
 PL_CHECKED pl_err pl_ceremony_resume(struct pl_ceremony *c,
@@ -63,6 +70,22 @@ PL_CHECKED pl_err pl_ceremony_resume(struct pl_ceremony *c,
 /* Sets m.participants as far as the parties say; they borrow from `out`. */
 void pl_ceremony_list(struct pl_api_participant out[static PL_PARTICIPANTS_MAX],
                       struct pl_api_terms *m, const struct pl_ceremony *c);
+
+/* ---- finish.c ------------------------------------------------------------------------------- */
+
+struct pl_finishing {
+    struct pl_hsm *hsm;
+    struct pl_crypto *crypto;
+    enum pl_connect_as as;
+    unsigned deadline_ms;
+    const uint8_t *handle;
+    const struct pl_place *live; /* the vaults that have a copy of the key */
+    size_t lives;
+};
+/* pl_ceremony_resume() for each distinct proof that is not empty. The vaults judge the proofs, so
+ * one that is forged or outdated does no harm. Only they can say whether a ceremony is now
+ * finished. */
+void pl_ceremony_finish(const struct pl_finishing *f, struct pl_spans proofs);
 
 /* ---- import.c: this process as the only dealer ---------------------------------------------- */
 

@@ -1,2 +1,2 @@
-client_sources += files('agree.c', 'busy.c', 'call.c', 'ceremony.c', 'import.c', 'outcome.c', 'rsa.c', 'sharing.c',
+client_sources += files('agree.c', 'busy.c', 'call.c', 'ceremony.c', 'finish.c', 'import.c', 'outcome.c', 'rsa.c', 'sharing.c',
   'sign.c', 'wrap.c')

@@ -34,6 +34,16 @@ static bool is_changing(pl_err e)
            code == PL_E_NOT_A_MEMBER;
 }
 
+bool pl_joint_awaits_commit(const struct joint *j)
+{
+    for (size_t m = 0; m < pl_joint_members(j); m++) {
+        const pl_err e = error_of(j, j->item, m);
+        if (e && pl_err_code(e) == PL_E_RESHARE_UNFINISHED)
+            return true;
+    }
+    return false;
+}
+
 static bool refuses(pl_err e) { return e && !is_unavailable(e) && !is_changing(e); }
 
 /* A newer vault list could explain the failure, and only a second request waits for that list. */

@@ -1,7 +1,7 @@
 # The custody loop: its plan on a model, and the programs on real vaults.
 test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'vaults.c',
   '../../client/custody/plan.c', '../../client/custody/plan_apply.c', '../../client/custody/plan_members.c',
-  '../../client/kinds/kinds.c',
+  '../../client/custody/plan_formers.c', '../../client/kinds/kinds.c',
   c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs), suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
 custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
@@ -17,4 +17,12 @@ foreach name, run : {
 }
   test(name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 900)
+endforeach
+pleiad_interrupted = executable('pleiad-interrupted', 'interrupted.c', c_args: test_args, include_directories: test_inc,
+  objects: pleiad.extract_all_objects(recursive: false), link_with: core_libs + [lib_platform], dependencies: tool_deps,
+  link_args: '-Wl,--wrap=pl_round_run')
+foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'placement']
+  test('converge_' + name, find_program('converge.py'), args: name,
+    env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path()},
+    depends: reference_programs + [pleiad_interrupted], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach

@@ -321,7 +321,7 @@ TEST(random_histories_keep_the_invariants)
     CHECK(broken == 0);
     /* The histories must reach every action that the model has, and many must need nobody. */
     for (unsigned kind = PL_DO_FREEZE; !only && kind < PL_DO_KINDS; kind++)
-        CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES || kind == PL_DO_REBUILD);
+        CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES || kind >= PL_DO_REBUILD);
     CHECK(only || whole > n / 3);
 }
 
@@ -408,6 +408,125 @@ TEST(a_share_is_rebuilt_once_its_holders_have_a_recorded_freeze)
     NEED(CHECK(a.kind == PL_DO_REBUILD && a.at == &copy[3] && a.other == &copy[2]));
     pl_plan_apply(&p, a);
     CHECK(copy[3].state == PL_COPY_FROZEN && pl_plan_next(&p).kind == PL_DO_NOTHING);
+}
+
+/* ---- A team's keys, which the model does not have -------------------------------------------- */
+
+/* Three holders, a lost one, and its successor. A replicated key has only two of those holders. */
+static struct pl_plan team_key(struct pl_copy copy[static 5], enum pl_custody_kind kind,
+                               enum pl_copy_state state)
+{
+    const bool whole = kind == PL_KIND_REPLICAS;
+    for (uint8_t i = 0; i < 3; i++)
+        copy[i] = (struct pl_copy){.vault_id = {i},
+                                   .role = i == 2 && whole ? PL_ROLE_UNRECORDED : PL_ROLE_HOLDER,
+                                   .state = state,
+                                   .derives = whole,
+                                   .version = 2,
+                                   .min_version = 1,
+                                   .policy = {1}};
+    copy[3] = (struct pl_copy){.vault_id = {3}, .role = PL_ROLE_HOLDER, .gone = true};
+    copy[4] = (struct pl_copy){.vault_id = {4},
+                               .state = PL_COPY_ABSENT,
+                               .successor = true,
+                               .eligible = true,
+                               .accepted = true};
+    return (struct pl_plan){.copies = whole ? 3 : 4,
+                            .needed = whole ? 1 : 2,
+                            .limit = 3,
+                            .kind = kind,
+                            .of_team = true,
+                            .observes_placement = whole,
+                            .goals = PL_GOAL_ALL,
+                            .owner = true,
+                            .copy = copy,
+                            .n = 5};
+}
+
+static bool next_is(struct pl_plan *p, enum pl_action_kind kind, const struct pl_copy *at)
+{
+    const struct pl_action a = pl_plan_next(p);
+    if (a.kind != kind || (kind && a.at != at))
+        return false;
+    if (kind)
+        pl_plan_apply(p, a);
+    return true;
+}
+
+TEST(only_a_teams_frozen_key_is_reshared)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_FROZEN);
+    CHECK(pl_plan_next(&p).kind == PL_DO_RESHARE);
+    p.of_team = false;
+    CHECK(pl_plan_part(&p, PL_PART_COPIES).obstacle == PL_LEFT_INACTIVE);
+}
+
+TEST(only_a_recorded_difference_between_members_lets_a_reshare_go_on)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_FROZEN);
+    copy[1].state = PL_COPY_ACTIVE;
+    copy[1].failed = 1U << PL_DO_FREEZE;
+    CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING);
+    p.state = PL_HSM_FREEZE;
+    copy[1].state_due = true;
+    CHECK(pl_plan_next(&p).kind == PL_DO_RESHARE);
+    CHECK(pl_plan_part(&p, PL_PART_AGREEMENT).obstacle == PL_LEFT_STATE);
+}
+
+TEST(a_member_that_was_never_activated_is_activated_or_gets_a_new_share)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_ACTIVE);
+    copy[3] = (struct pl_copy){.role = PL_ROLE_HOLDER, .state = PL_COPY_HIDDEN, .prepared = true};
+    CHECK(next_is(&p, PL_DO_ACTIVATE, &copy[3]) && next_is(&p, PL_DO_NOTHING, NULL));
+    copy[3].state = PL_COPY_ABSENT;
+    CHECK(pl_plan_next(&p).kind == PL_DO_RESHARE);
+}
+
+TEST(an_unrecorded_copy_that_a_holder_counts_catches_up_and_is_adopted)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+    copy[2].counted = true;
+    copy[2].version = 1;
+    CHECK(next_is(&p, PL_DO_CHOOSE, &copy[2]) && next_is(&p, PL_DO_ROTATE, &copy[2]) &&
+          next_is(&p, PL_DO_ADOPT, &copy[2]) && next_is(&p, PL_DO_NOTHING, NULL));
+}
+
+TEST(any_other_unrecorded_copy_is_frozen_and_kept)
+{
+    for (unsigned flaw = 0; flaw < 4; flaw++) {
+        struct pl_copy copy[5];
+        struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+        copy[2].counted = flaw != 0;
+        copy[2].policy[0] = flaw == 1 ? 2 : 1;
+        copy[2].min_version += flaw == 2;
+        copy[2].state = flaw == 3 ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
+        CHECK(next_is(&p, PL_DO_CHOOSE, &copy[4]) && pl_plan_next(&p).other != &copy[2]);
+        CHECK(next_is(&p, PL_DO_TRANSFER, &copy[4]) && next_is(&p, PL_DO_ADOPT, &copy[4]));
+        CHECK(flaw == 3 || next_is(&p, PL_DO_FREEZE, &copy[2]));
+        CHECK(next_is(&p, PL_DO_NOTHING, NULL) && !pl_plan_part(&p, PL_PART_FORMERS).obstacle);
+    }
+}
+
+TEST(an_unrecorded_copy_blocks_a_key_that_may_have_another_descriptor)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+    p.observes_placement = false;
+    copy[2].counted = true;
+    CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING &&
+          pl_plan_part(&p, PL_PART_COPIES).obstacle == PL_LEFT_STRAY);
+}
+
+TEST(frozen_replicas_are_copied_frozen_although_the_record_has_no_freeze)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_FROZEN);
+    CHECK(next_is(&p, PL_DO_CHOOSE, &copy[4]) && next_is(&p, PL_DO_TRANSFER, &copy[4]));
+    CHECK(next_is(&p, PL_DO_ADOPT, &copy[4]) && copy[4].state == PL_COPY_FROZEN);
 }
 
 TEST_MAIN()

@@ -1,0 +1,223 @@
+#!/usr/bin/python3
+"""Whatever is frozen, missed or interrupted, a repair on the reference deployment finishes it."""
+import base64
+import json
+import os
+import signal
+import subprocess
+import sys
+
+INTERRUPTED = os.path.abspath(os.environ['INTERRUPTED'])  # see interrupted.c
+from reference import HOME, Reference, b64, end, ok, play, policy, read, said  # noqa: E402
+from constellation import copies, holders, replace, stop, vaults  # noqa: E402
+
+WITH_TRANSIT_POLICY = '--policy', policy('transit')
+
+
+def step(name):
+    return f'"step":"{name}"'
+
+
+def launch(team, who, at, fault, *args):
+    env = {**os.environ, 'PLEIAD_HOME': team.folder(who), 'AT': at, 'FAULT': fault}
+    return subprocess.Popen([INTERRUPTED, *args], env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True)
+
+
+def finish(process):
+    output = process.communicate()[0]
+    return process.returncode, output
+
+
+def interrupt(team, who, at, fault, *args):
+    """The exit status and output of a command with this fault."""
+    return finish(launch(team, who, at, fault, *args))
+
+
+def meanwhile(team, who, at, args, action):
+    """The same for a command that waits at a round of requests until `action` has run."""
+    process = launch(team, who, at, 'stop', *args)
+    if not os.WIFSTOPPED(os.waitpid(process.pid, os.WUNTRACED)[1]):
+        raise RuntimeError(f'{args} did not reach {at}: {process.stdout.read()}')
+    try:
+        action()
+    finally:
+        process.send_signal(signal.SIGCONT)
+    return finish(process)
+
+
+def create(team, kind, *options, who='ann'):
+    name = team.new_name(kind.replace('_', '-'))
+    team.does(who, 'key', 'create', '--type', kind, '--name', name, *options)
+    return name
+
+
+def repairs(team, who, what, *keys):
+    for options in [('--key', key) for key in keys] or [('--all',)]:
+        done = team.at(who, 'repair', *options)
+        ok(what, done.returncode == 0, said(done))
+
+
+def states(team, key):
+    """Of the copies at the vaults that the key's record names."""
+    team.does('ann', 'key', 'list')
+    return sorted(str(copy.get('state')) for copy in copies(key))
+
+
+def has_states(team, what, key, **counts):
+    found = states(team, key)
+    ok(what, found == sorted(state for state, n in counts.items() for _ in range(n)), found)
+
+
+def signs(team, key, who='ann'):
+    return team.at(who, 'sign', '--key', key, input='text').returncode == 0
+
+
+def is_well(team, what):
+    problems = [advice for advice in team.status()['advice'] if 'backup' not in json.dumps(advice)]
+    ok(what, not problems, problems)
+
+
+def unfreeze(team, key):
+    command = 'key', 'unfreeze', '--key', key
+    team.does('ann', *command, *team.approval('ann', *command))
+
+
+def start_vaults(team):
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+
+
+def frozen(team):
+    signer, wrapper = create(team, 'ed25519'), create(team, 'aes256_gcm')
+    blob = team.does('ann', 'wrap', '--key', wrapper, input='a secret')
+    team.does('ann', 'key', 'freeze', '--key', f'{signer},{wrapper}')
+    for who, vault in zip(('maintainer', 'ben', 'maintainer'), holders(signer)):
+        replace(vault)
+        repairs(team, who, f"{who}'s repair replaces a member of each frozen key")
+        for key in signer, wrapper:
+            has_states(team, 'all four members are frozen', key, frozen=4)
+    ok('the key does not sign', not signs(team, signer))
+    unfreeze(team, signer)
+    unfreeze(team, wrapper)
+    ok('it signs once it is unfrozen', signs(team, signer))
+    ok('the other one decrypts', team.does('ann', 'unwrap', '--key', wrapper, input=blob) == 'a secret')
+    is_well(team, 'nothing is left to do')
+
+
+def missed(team):
+    shared, behind, whole = create(team, 'ed25519'), create(team, 'ed25519'), create(team, 'p256')
+    away, lost = holders(whole)[:2]
+    stop(away)
+    team.does('ann', 'key', 'rotate', '--key', behind)
+    for key in shared, whole:
+        team.at('ann', 'key', 'freeze', '--key', key)
+    start_vaults(team)
+    team.does('ann', 'key', 'freeze', '--key', behind)
+    replace(lost)
+    done = team.at('maintainer', 'repair', '--all')
+    ok('the maintainer reports the freezes that it cannot finish', said(done).count('cannot freeze') == 2, said(done))
+    has_states(team, 'it replaces a member although another has missed the freeze', shared, frozen=3, active=1)
+    has_states(team, 'and so a replica', whole, frozen=2, active=1)
+    has_states(team, 'a frozen member catches up with a rotation, and deals', behind, frozen=4)
+    ok('the member that missed the freeze does not sign with the new one', not signs(team, shared))
+    repairs(team, 'ben', "an administrator's repair finishes the freezes")
+    has_states(team, 'all members are then frozen', shared, frozen=4)
+
+
+def ceremonies(team):
+    faults = ('deal', 'OUTCOME_UNKNOWN'), ('certify', 'WITNESSES_AWAY'), ('commit', 'OUTCOME_UNKNOWN')
+    keys, overtaken, halfway = [create(team, 'ed25519') for _ in faults], *(create(team, 'ed25519') for _ in 'ab')
+    status, output = interrupt(team, 'maintainer', step('commit'), 'die', 'key', 'reshare', '--key', halfway)
+    ok('a maintainer does not reshare a healthy key', status == 1 and 'DENIED' in output, output)
+    replace(holders(halfway)[0])
+    for key, (at, fault) in zip(keys, faults):
+        status, output = interrupt(team, 'ann', step(at), fault, 'repair', '--key', key)
+        ok(f'a repair survives {fault} in the step {at}', status == 0, output)
+        has_states(team, 'the key has its members', key, active=4)
+    team.does('ann', 'identity', 'new', '--no-passphrase', '--out', 'dee.pem')
+    status, output = meanwhile(team, 'cy', step('deal'), ('repair', '--key', overtaken), lambda: team.does(
+        'ann', 'team', 'add', '--role', 'admin', 'dee=dee.pem.pub', *team.quorum()))
+    ok('and a change of administrators', status == 0, output)
+
+    interrupt(team, 'ann', step('vote'), 'cut 1', 'repair', '--key', halfway)
+    team.at('ann', 'key', 'freeze', '--key', halfway)
+    repairs(team, 'maintainer', 'a reshare is finished although the key was frozen after the first vote', halfway)
+    has_states(team, 'its members are frozen', halfway, frozen=4)
+
+
+def users(team):
+    key, agent = create(team, 'ed25519'), team.agent()
+    served = create(team, 'ed25519', *WITH_TRANSIT_POLICY, who='agent1')
+    ok('the agent signs', agent.put('sign/' + served, input=b64(b'text'))[0] == 200)
+    for name in key, served:
+        ok('a reshare dies after the votes, with its lease',
+           interrupt(team, 'ben', step('commit'), 'die', 'key', 'reshare', '--key', name)[0] == 9)
+    ok('a command finishes it, and signs', signs(team, key))
+    answer = agent.put('sign/' + served, input=b64(b'text'))
+    ok('so does an agent', answer[0] == 200, answer)
+
+    other = team.agent('agent2')
+    agent.put('keys/orders')
+    for rotator in other, agent, other:
+        rotator.put('keys/orders/rotate')
+    wanted = json.loads(read(f'{HOME}/agent2/keys/orders.key.wanted'))
+    ok("the second agent records its rotations of the first one's key", wanted.get('wanted', wanted)['version'] == 4,
+       wanted)
+
+
+def creations(team):
+    for reached, who in (1, 'ann'), (3, 'maintainer'):
+        name = team.new_name('cut')
+        interrupt(team, 'cy', '/activate', f'cut {reached}', 'key', 'create', '--type', 'ed25519', '--name', name)
+        repairs(team, who, f"{who}'s repair finishes a creation that has activated {reached} of 4 members")
+        has_states(team, 'all are active', name, active=4)
+
+    victim = next(iter(vaults()))
+    status, output = meanwhile(team, 'agent1', '/activate', (
+        'key', 'create', '--type', 'aes256_gcm', '--name', 'data', *WITH_TRANSIT_POLICY), lambda: stop(victim))
+    ok('a creation passes over a vault that stops before its activation', status == 0, output)
+    start_vaults(team)
+    repairs(team, 'maintainer', 'the maintainer activates that member')
+    has_states(team, 'the key has four members', 'data', active=4)
+
+    def stop_target():
+        """The source has sealed a parcel for the next two vaults after the one that the handle selects."""
+        pending = json.loads(read(f'{HOME}/agent1/keys/whole.key.pending'))
+        source = pending.get('descriptor', pending)['vaults'][0]
+        listed = [vault['vault_id'] for vault in team.status()['vaults']]
+        first = base64.urlsafe_b64decode(source['handle'] + '==')[0] % len(listed)
+        stop(next(vault for vault in listed[first:] + listed[:first] if vault != source['vault_id']))
+
+    status, output = meanwhile(team, 'agent1', '"parcel"', (
+        'key', 'create', '--type', 'p256', '--name', 'whole', *WITH_TRANSIT_POLICY), stop_target)
+    ok('and over the target of a replica', status == 0 and len(holders('whole', team.folder('agent1'))) == 2, output)
+    start_vaults(team)
+    repairs(team, 'maintainer', 'the maintainer makes that replica')
+    has_states(team, 'the key has three', 'whole', active=3)
+    is_well(team, 'nothing is left to do')
+
+
+def outsider(key):
+    return next(vault for vault in vaults() if vault not in holders(key))
+
+
+def placement(team):
+    moved = create(team, 'p256')
+    team.does('ben', 'key', 'list')
+    status, output = meanwhile(team, 'ann', '?copies', ('repair', '--all'), lambda: team.does(
+        'ben', 'key', 'hand-over', '--key', moved, '--from', holders(moved)[0], '--to', outsider(moved)))
+    ok("a repair follows a colleague's move", status == 0 and 'KEY_EXISTS' not in output, output)
+    has_states(team, 'and leaves the new holder alone', moved, active=3)
+
+    key = create(team, 'p256', *WITH_TRANSIT_POLICY, who='agent1')
+    team.does('ann', 'key', 'list')
+    team.does('ann', 'key', 'hand-over', '--key', key, '--from', holders(key)[0], '--to', outsider(key))
+    team.does('ann', 'repair', '--all')
+    team.does('agent1', 'key', 'rotate', '--key', key)
+    replace(holders(key)[1])
+    repairs(team, 'maintainer', "a former copy that an agent's record forgets is no obstacle")
+    has_states(team, 'the lost replica is replaced', key, active=3)
+    is_well(team, 'nothing is left to do')
+
+
+play(lambda: globals()[sys.argv[1]](Reference()), end)

@@ -1,0 +1,69 @@
+/* The `pleiad` command, with a fault at the rounds of requests whose path or body contains $AT.
+ * $FAULT says which:
+ *
+ *   stop     The process stops before the first such round, until it gets SIGCONT.
+ *   die      It ends there at once, and keeps its lease.
+ *   cut N    The first such round reaches only N vaults. It then fails, as do all later ones.
+ *   CODE     In the first such round, one vault acts, but its answer is this error. */
+#include "client/hsm/round.h"
+
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
+pl_err __real_pl_round_run(struct pl_round *r, struct pl_hsm *hsm);
+pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm);
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
+
+static bool contains(struct pl_span text, const char *part)
+{
+    return text.n && memmem(text.p, text.n, part, strlen(part));
+}
+
+static bool matches(const struct pl_round *r, const char *at)
+{
+    return at && r->vaults &&
+           ((r->path && strstr(r->path, at)) ||
+            contains(r->each ? r->each[__builtin_ctzll(r->vaults)].body : r->body, at));
+}
+
+static pl_err cut(struct pl_round *r, struct pl_hsm *hsm, long reached)
+{
+    while (__builtin_popcountll(r->vaults) > reached)
+        r->vaults &= r->vaults - 1;
+    r->need = 0;
+    PL_TRY(r->vaults ? __real_pl_round_run(r, hsm) : PL_OK);
+    return PL_FAIL(NO_MEMORY);
+}
+
+static pl_err replace_answer(struct pl_round *r, struct pl_hsm *hsm, const char *code)
+{
+    struct pl_hsm_result **answer = &r->answer[__builtin_ctzll(r->vaults)];
+    PL_TRY(__real_pl_round_run(r, hsm));
+    pl_hsm_result_free(*answer);
+    *answer = pl_result_failed(strcmp(code, "WITNESSES_AWAY") == 0 ? PL_FAIL(WITNESSES_AWAY)
+                                                                   : PL_FAIL(OUTCOME_UNKNOWN),
+                               "");
+    return PL_OK;
+}
+
+pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
+{
+    static atomic_bool happened;
+    const char *fault = getenv("FAULT");
+    if (!fault || !matches(r, getenv("AT")))
+        return __real_pl_round_run(r, hsm);
+    const bool first = !atomic_exchange(&happened, true);
+    if (strncmp(fault, "cut ", 4) == 0)
+        return cut(r, hsm, first ? strtol(fault + 4, NULL, 10) : 0);
+    if (strcmp(fault, "die") == 0)
+        _exit(9);
+    if (first && strcmp(fault, "stop") != 0)
+        return replace_answer(r, hsm, fault);
+    if (first)
+        (void)raise(SIGSTOP);
+    return __real_pl_round_run(r, hsm);
+}
