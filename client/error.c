@@ -33,7 +33,7 @@ const char *pl_library_version(void) { return PL_VERSION; }
 
 /* One record a code: the site is the other end of the wire. */
 static const struct pl_site told[PL_E_COUNT] = {
-#define PL_ERR(name, class_, http, retry, text) {PL_E_##name, 0, "vault"},
+#define PL_ERR(name, class_, http, retry, outlook, topic, text) {PL_E_##name, 0, "vault"},
 #include "base/err.def"
 #undef PL_ERR
 };

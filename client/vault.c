@@ -1,5 +1,7 @@
 /* One vault: connect, verify, bind the session, ask. The order is the state's: a request needs
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
+#include "api/feature.h"
+#include "client/hsm/older.h"
 #include "client/vault_list/list.h"
 #include "client/base/behalf.h"
 #include "client/vault_list/team.h"
@@ -258,6 +260,7 @@ static pl_err send(struct pl_vc *vc)
             vc->fan->anchor ? pl_token_for(app_of(vc), vc->place.vault_id) : (struct pl_span){0},
         .on_behalf_of = vc->fan->anchor && *pl_on_behalf_of() ? pl_span_str(pl_on_behalf_of())
                                                               : (struct pl_span){0},
+        .features = PL_FEATURES_ALL,
         .body = pl_wr_span(&vc->body),
     };
     return pl_link_request(vc->link, &stream, &r, left_ms(vc));
@@ -287,16 +290,31 @@ void pl_vc_ask_with(struct pl_vc *vc, const char *method, const char *path, stru
         lost(vc, e);
 }
 
+static void take_causes(struct pl_diagnosis *out, const struct pl_api_problem *p)
+{
+    out->cause = p->cause;
+    out->approvable = p->approvable;
+    out->culprit_bytes = p->has_culprit ? sizeof(out->culprit) : 0;
+    memcpy(out->culprit, p->culprit, sizeof(out->culprit));
+}
+
 /* What a problem document says; an answer that is none is no answer. */
-pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_api_in *in)
+pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, struct pl_api_in *in,
+                       uint32_t features)
 {
     struct pl_api_problem p;
+    *out = (struct pl_diagnosis){0};
     PL_TRY(pl_api_read_problem(&p, in));
     if (p.has_request_id)
         pl_b64u(seen->request_id, PL_ARR(p.request_id));
+    memcpy(out->request_id, seen->request_id, sizeof(out->request_id));
+    if (pl_features_have(features, PL_FEATURE_CAUSES))
+        take_causes(out, &p);
+    else
+        pl_older_diagnose(out, &p);
     /* These travel under codes that released clients know. */
-    PL_REQUIRE(!p.has_detail || strcmp(p.detail, "GENERATION_AWAITED") != 0, GENERATION_AWAITED);
-    PL_REQUIRE(!p.has_detail || strcmp(p.detail, "GENERATION_STALE") != 0, GENERATION_STALE);
+    PL_REQUIRE(out->cause != PL_API_CAUSE_GENERATION_AWAITED, GENERATION_AWAITED);
+    PL_REQUIRE(out->cause != PL_API_CAUSE_GENERATION_STALE, GENERATION_STALE);
     snprintf(seen->detail, sizeof(seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
              p.has_pointer && p.has_detail ? ": " : "", p.has_detail ? p.detail : "");
     return pl_told_err(pl_api_code_of(pl_span_str(p.code)));
@@ -304,7 +322,8 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_api_in *in)
 
 static pl_err take_problem(struct pl_vc *vc, struct pl_api_in *in)
 {
-    return pl_problem_read(vc->seen, in);
+    struct pl_diagnosis unused; /* a report has no room for it */
+    return pl_problem_read(vc->seen, &unused, in, vc->features);
 }
 
 static void ask_again(struct pl_vc *vc)
@@ -336,6 +355,7 @@ static bool again(struct pl_vc *vc, pl_err e)
 static void on_answer(struct pl_vc *vc, const struct pl_response *r)
 {
     bool good = r->status >= 200 && r->status < 300;
+    vc->features = r->features;
     if (vc->state == PL_VC_BINDING) {
         pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
         if (e == PL_OK || (vc->fan->inspects && pl_err_code(e) == PL_E_WITNESSES_AWAITED))

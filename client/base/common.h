@@ -4,27 +4,31 @@
 
 #include "api/api.h"
 #include "client/text.h"
+#include "platform/failure.h"
 #include "platform/platform.h"
 #include "pleiad/key.h"
 
-enum { PL_DETAIL_SIZE = PL_REPORT_LINE };
+_Static_assert((int)PL_DETAIL_SIZE == (int)PL_REPORT_LINE, "a detail holds a line of a report");
 
 /* ---- result.c -------------------------------------------------------------------------------- */
 
 struct pl_hsm_result {
     pl_err error;
     uint32_t version;
-    bool fresh; /* see pl_hsm_result_is_fresh() */
-    int status; /* HTTP, of an answer in a round; 0: there was no response */
+    bool fresh;                    /* see pl_hsm_result_is_fresh() */
+    int status;                    /* HTTP, of an answer in a round; 0: there was no response */
+    uint32_t features;             /* that the vault named in that response; see api/feature.h */
+    struct pl_diagnosis diagnosis; /* of an error */
     struct pl_hsm_result **item;
     size_t items;
     size_t n; /* of `bytes`, which hold the detail when there is an error */
     uint8_t *bytes;
 };
 
-/* These three never return NULL: without memory, the result is the error NO_MEMORY. */
+/* These four never return NULL: without memory, the result is the error NO_MEMORY. */
 struct pl_hsm_result *pl_result_new(struct pl_span bytes, uint32_t version);
 struct pl_hsm_result *pl_result_failed(pl_err e, const char *detail);
+struct pl_hsm_result *pl_result_diagnosed(pl_err e, const char *detail, struct pl_diagnosis d);
 struct pl_hsm_result *pl_result_list(size_t items); /* the caller sets each item */
 /* Ends a blocking call: returns the result's error and sets the thread's detail. Moves a successful
  * result to *out if `out` is not NULL, and frees it otherwise. */
@@ -33,15 +37,15 @@ PL_CHECKED pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_re
 PL_CHECKED pl_err pl_result_of(struct pl_hsm_result **out, const struct pl_wr *w, uint32_t version);
 void pl_result_cleanup(struct pl_hsm_result **r); /* for PL_CLEANUP */
 
-/* An error that is kept for later. */
-struct pl_failure {
-    pl_err error; /* NULL: none */
-    char detail[PL_DETAIL_SIZE];
-};
+/* Returns the result's error, which becomes the thread's failure. */
+pl_err pl_result_check(const struct pl_hsm_result *r);
+/* A result with the error `e`, and with the thread's detail and diagnosis. */
+struct pl_hsm_result *pl_result_of_failure(pl_err e);
 
-/* Sets the thread's detail unless `e` is success, and returns `e`. */
+/* Sets the thread's detail unless `e` is success, and returns `e`. If that is the thread's failure
+ * already, only its words change, and its diagnosis stays. */
 pl_err pl_hsm_explain(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Starts a public function: clears the thread's detail. */
+/* Starts a public function: clears the thread's failure. */
 void pl_hsm_enter(void);
 /* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it
  * has no size or sets members that this library does not know. */

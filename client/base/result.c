@@ -7,14 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-static _Thread_local char thread_detail[PL_DETAIL_SIZE];
-
 static const struct pl_site no_memory_site = {PL_E_NO_MEMORY, __LINE__, __FILE_NAME__};
 static struct pl_hsm_result no_memory = {.error = &no_memory_site};
 
-const char *pl_hsm_detail(void) { return thread_detail; }
+const char *pl_hsm_detail(void) { return pl_failure_last()->detail; }
 
-void pl_hsm_enter(void) { thread_detail[0] = '\0'; }
+void pl_hsm_enter(void) { pl_failure_clear(); }
 
 pl_err pl_hsm_explain(pl_err e, const char *format, ...)
 {
@@ -25,8 +23,7 @@ pl_err pl_hsm_explain(pl_err e, const char *format, ...)
     va_start(ap, format);
     vsnprintf(text, sizeof(text), format, ap);
     va_end(ap);
-    memcpy(thread_detail, text, strlen(text) + 1);
-    return e;
+    return pl_failure_set(e, text, pl_failure_diagnosis(e));
 }
 
 pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given)
@@ -59,12 +56,29 @@ struct pl_hsm_result *pl_result_new(struct pl_span bytes, uint32_t version)
     return r;
 }
 
-struct pl_hsm_result *pl_result_failed(pl_err e, const char *detail)
+struct pl_hsm_result *pl_result_diagnosed(pl_err e, const char *detail, struct pl_diagnosis d)
 {
     struct pl_hsm_result *r = pl_result_new(pl_span_str(detail), 0);
-    if (r != &no_memory)
+    if (r != &no_memory) {
         r->error = e;
+        r->diagnosis = d;
+    }
     return r;
+}
+
+struct pl_hsm_result *pl_result_failed(pl_err e, const char *detail)
+{
+    return pl_result_diagnosed(e, detail, (struct pl_diagnosis){0});
+}
+
+struct pl_hsm_result *pl_result_of_failure(pl_err e)
+{
+    return pl_result_diagnosed(e, pl_hsm_detail(), pl_failure_diagnosis(e));
+}
+
+pl_err pl_result_check(const struct pl_hsm_result *r)
+{
+    return pl_failure_set(r->error, pl_hsm_result_detail(r), r->diagnosis);
 }
 
 struct pl_hsm_result *pl_result_list(size_t items)
@@ -101,7 +115,7 @@ void pl_result_cleanup(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_result *r)
 {
-    const pl_err e = pl_hsm_explain(r->error, "%s", pl_hsm_result_detail(r));
+    const pl_err e = pl_result_check(r);
     if (e == PL_OK && out)
         *out = r;
     else

@@ -7,7 +7,7 @@ static pl_err take_answer(struct pl_vault_changes *out, const struct pl_hsm_resu
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_changes m;
-    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_result_check(answer));
     PL_TRY(pl_parse(&memory, PL_API_changes, &m, pl_span(answer->bytes, answer->n)));
     out->starts = m.starts;
     out->material = m.material;

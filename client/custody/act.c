@@ -47,7 +47,7 @@ static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const s
     PL_TRY(pl_wr_end(&r->body));
     PL_TRY(pl_round_run(&r->round, c->run->hsm));
     const struct pl_hsm_result *answer = r->round.answer[0];
-    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_result_check(answer));
     return pl_parse(&r->memory, kind, out, pl_span(answer->bytes, answer->n));
 }
 
@@ -281,10 +281,8 @@ static void fail(struct pl_custody *c, enum pl_action_kind kind, struct pl_copy 
 {
     struct pl_failure *f = &c->failure[kind];
     copy->failed |= 1U << kind;
-    if (!f->error || (pl_is_refusal(e) && !pl_is_refusal(f->error))) {
-        f->error = e;
-        snprintf(f->detail, sizeof(f->detail), "%s", pl_hsm_detail());
-    }
+    if (!f->error || (pl_is_refusal(e) && !pl_is_refusal(f->error)))
+        pl_failure_keep(f, e);
     if (!pl_is_refusal(e))
         pl_custody_lose(c, copy, e, pl_hsm_detail());
 }
@@ -409,7 +407,7 @@ static pl_err read_rotated(struct pl_wr *out, const struct pl_hsm_result *answer
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_rotated m;
-    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_result_check(answer));
     PL_TRY(pl_parse(&memory, PL_API_rotated, &m, pl_span(answer->bytes, answer->n)));
     pl_wr_be64(out, m.version);
     pl_wr_bytes(out, pl_span(m.seed, m.has_seed ? sizeof(m.seed) : 0));

@@ -59,7 +59,7 @@ static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_cu
     const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
     if (f->error || seen->error != PL_OK) {
         snprintf(detail, PL_DETAIL_SIZE, "%s", f->error ? f->detail : seen->detail);
-        return f->error ? f->error : seen->error;
+        return f->error ? pl_failure_restore(f) : seen->error;
     }
     snprintf(detail, PL_DETAIL_SIZE, "it is %s in vault %s", seen->key.state,
              pl_short_id(&pl_location_of(c, copy)->replica.place).text);

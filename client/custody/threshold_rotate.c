@@ -61,7 +61,7 @@ static pl_err advance(struct rotation *r, uint32_t version, unsigned needed)
     if (have >= needed)
         return PL_OK;
     if (have < r->view.m.k && f->error)
-        return pl_hsm_explain(f->error, "%s", f->detail);
+        return pl_failure_restore(f);
     return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
                           "%u members have version %u, and %u must have it; %s", have,
                           (unsigned)version, needed, f->error ? f->detail : "start the others");

@@ -1,6 +1,7 @@
 /* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
+#include "api/feature.h"
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
@@ -45,6 +46,8 @@ static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_
     const struct pl_place *place = &x->replica[x->at].place;
     memcpy(seen.vault_id, place->vault_id, sizeof(seen.vault_id));
     memcpy(seen.endpoint, place->endpoint, sizeof(seen.endpoint));
+    x->diagnosis.at_vault = true;
+    memcpy(x->diagnosis.vault_id, place->vault_id, sizeof(x->diagnosis.vault_id));
     if (!pl_redial_explain(detail, x, seen.why))
         pl_vault_detail(detail, &seen);
     seen.step = seen.step ? seen.step : x->step ? x->step : PL_STEP_CONNECT;
@@ -150,6 +153,7 @@ static void route_timer(struct pl_channels *all, struct pl_exchange *x)
 
 void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
 {
+    x->diagnosis = (struct pl_diagnosis){0};
     if (x->replicas == 0) {
         route_timer(all, x);
         return;
@@ -195,6 +199,7 @@ static void fail_over(struct pl_channels *all, struct pl_exchange *x,
         pl_channels_route(all, x);
     } else if (x->refusal) {
         x->at = x->refused_at;
+        x->diagnosis = (struct pl_diagnosis){0};
         fail(all, x, x->refusal);
     } else if (pl_redial_is_due(all->hsm, x) && delay(all, x, PL_REDIAL_MS, seen->why)) {
         x->failed = x->absent;
@@ -237,7 +242,7 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
         x->refusal = seen->why;
         x->refused_at = x->at;
         fail_over(ch->all, x, seen);
-    } else if (locked || unknown || pl_is_handed_over(seen)) {
+    } else if (locked || unknown || x->diagnosis.cause == PL_API_CAUSE_HANDED_OVER) {
         if (x->replicas > 1)
             mark_down(ch, SILENT_BACKOFF_MS);
         fail_over(ch->all, x, seen);
@@ -261,7 +266,7 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
 {
     struct pl_channels *all = c->channel->all;
     struct pl_report_vault seen = {0};
-    seen.why = pl_problem_read(&seen, in);
+    seen.why = pl_problem_read(&seen, &x->diagnosis, in, r->features);
     const enum pl_code code = pl_err_code(seen.why);
     const bool expired = code == PL_E_SESSION_EXPIRED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN;
@@ -313,6 +318,7 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     }
     struct pl_api_in in = {.body = r->body, .scratch = &all->scratch};
     x->status = r->status;
+    x->features = r->features;
     const bool good = r->status >= 200 && r->status < 300;
     const pl_err verdict = good && x->judge ? x->judge(x, &in) : PL_OK;
     if (!good) {
@@ -507,6 +513,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
                              ? pl_token_for(c->channel->all->app, replica->place.vault_id)
                              : (struct pl_span){0},
         .on_behalf_of = *x->on_behalf_of ? pl_span_str(x->on_behalf_of) : (struct pl_span){0},
+        .features = PL_FEATURES_ALL,
         .body = x->body,
     };
     PL_TRY(pl_link_request(c->link, &c->stream[c->streams].id, &r,

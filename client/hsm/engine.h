@@ -103,7 +103,9 @@ struct pl_exchange {
     bool routed;               /* only its first attempt can be spread */
     bool diverted;             /* `at` is not the preferred replica, although that is up */
     int64_t sent_ms;
-    int status; /* of the last response; 0: none */
+    int status;                    /* of the last response; 0: none */
+    uint32_t features;             /* that it named */
+    struct pl_diagnosis diagnosis; /* of the failure, when `done` is called */
     _Atomic bool cancelled;
     struct pl_pub signer; /* the attestation key of the vault that it was sent to */
 };
@@ -114,6 +116,10 @@ static inline bool pl_replica_is_outdated(const struct pl_exchange *x, enum pl_c
     return code == PL_E_KEY_VERSION || code == PL_E_NO_POST_QUANTUM ||
            (x->any_version && code == PL_E_BLOB_CONTEXT);
 }
+
+/* For `done`: a result with a copy of the response's body, or with the failure. */
+struct pl_hsm_result *pl_exchange_result(const struct pl_exchange *x, pl_err e,
+                                         const struct pl_api_in *in, const char *detail);
 
 /* Names a vault and what it said, for an error's detail. */
 void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen);

@@ -29,7 +29,7 @@ struct pl_hsm_result *pl_waiter_finish(struct pl_waiter *w, pl_err started)
         continue;
     pl_engine_rest(w->engine);
     sem_destroy(&w->ready);
-    return started == PL_OK ? w->result : pl_result_failed(started, pl_hsm_detail());
+    return started == PL_OK ? w->result : pl_result_of_failure(started);
 }
 
 /* In an outage, vaults get the time for a restart, unless the caller chose a deadline. */
@@ -55,6 +55,18 @@ pl_err pl_replica_accepts(const struct pl_replica *replica, const struct connect
                                        pl_session_claims(&c->session), pl_app_now());
 }
 
+struct pl_hsm_result *pl_exchange_result(const struct pl_exchange *x, pl_err e,
+                                         const struct pl_api_in *in, const char *detail)
+{
+    struct pl_hsm_result *r =
+        e == PL_OK ? pl_result_new(in->body, 0) : pl_result_diagnosed(e, detail, x->diagnosis);
+    if (pl_err_code(r->error) != PL_E_NO_MEMORY) { /* that result is shared */
+        r->status = x->status;
+        r->features = x->features;
+    }
+    return r;
+}
+
 /* ---- Any request ----------------------------------------------------------------------------- */
 
 struct raw_call {
@@ -66,8 +78,7 @@ struct raw_call {
 static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
 {
     struct raw_call *c = (struct raw_call *)(void *)x;
-    pl_waiter_wake(&c->waiter,
-                   e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail));
+    pl_waiter_wake(&c->waiter, pl_exchange_result(x, e, in, detail));
 }
 
 static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_exchange *x)

@@ -38,7 +38,7 @@ static void release(struct flight *f)
 static void on_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
 {
     struct request *q = (struct request *)(void *)x;
-    q->answer = e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail);
+    q->answer = pl_exchange_result(x, e, in, detail);
     if (--q->flight->unawaited < 0 || e != PL_OK)
         sem_post(&q->flight->completed);
     release(q->flight);

@@ -1,25 +1,13 @@
 #include "client/hsm/redial.h"
 #include "base/message.h"
 
-#include <string.h>
-
-/* The error code is that of any frozen key, so only the vault's explanation shows this. */
-bool pl_is_handed_over(const struct pl_report_vault *seen)
-{
-    return pl_err_code(seen->why) == PL_E_STATE && strstr(seen->detail, "handed over");
-}
-
-bool pl_is_prepared(const struct pl_report_vault *seen)
-{
-    return strstr(seen->detail, "it is prepared") != NULL;
-}
-
 /* Whether a newer vault list could explain the failure. */
-static bool is_unexpected(const struct pl_report_vault *seen)
+static bool is_unexpected(const struct pl_exchange *x, const struct pl_report_vault *seen)
 {
     const enum pl_code code = pl_err_code(seen->why);
-    return strncmp(pl_code_name(code), "PROFILE_", 8) == 0 || code == PL_E_VAULT_OTHER ||
-           code == PL_E_VAULT_UNLISTED || code == PL_E_UNTRUSTED_ROOT || pl_is_handed_over(seen);
+    return pl_code_topic(code) == PL_TOPIC_PROFILE || code == PL_E_VAULT_OTHER ||
+           code == PL_E_VAULT_UNLISTED || code == PL_E_UNTRUSTED_ROOT ||
+           x->diagnosis.cause == PL_API_CAUSE_HANDED_OVER;
 }
 
 static bool is_restarting(const struct pl_report_vault *seen)
@@ -45,7 +33,7 @@ void pl_redial_note(struct pl_exchange *x, const struct pl_report_vault *seen)
     const enum pl_code code = pl_err_code(seen->why);
     x->failed |= replica;
     x->restarting |= is_restarting(seen);
-    x->unexpected |= is_unexpected(seen);
+    x->unexpected |= is_unexpected(x, seen);
     x->silent = with_bit(x->silent, replica, pl_code_is_silence(code));
     x->unwitnessed = with_bit(x->unwitnessed, replica, lacks_witnesses(code));
     x->unconfirmed = with_bit(x->unconfirmed, replica, code == PL_E_OUTCOME_UNKNOWN);

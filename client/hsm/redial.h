@@ -5,9 +5,6 @@
 
 #include "client/hsm/hsm.h"
 
-bool pl_is_handed_over(const struct pl_report_vault *seen);
-/* Whether the vault has refused because its copy was never activated. */
-bool pl_is_prepared(const struct pl_report_vault *seen);
 /* Records that the replica in use has certainly not performed the request. */
 void pl_redial_note(struct pl_exchange *x, const struct pl_report_vault *seen);
 /* After every replica has failed: is there reason to expect more from another round? */

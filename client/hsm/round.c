@@ -37,9 +37,7 @@ static void on_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const
 {
     struct call *c = (struct call *)(void *)x;
     sem_t *completed = c->completed;
-    c->result = e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail);
-    if (pl_err_code(c->result->error) != PL_E_NO_MEMORY) /* that result is shared */
-        c->result->status = x->status;
+    c->result = pl_exchange_result(x, e, in, detail);
     c->done = true;
     sem_post(completed);
 }

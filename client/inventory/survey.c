@@ -1,5 +1,4 @@
 #include "client/inventory/survey.h"
-#include "client/hsm/redial.h"
 #include "policy/change.h"
 
 #include <stdlib.h>
@@ -24,8 +23,10 @@ static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
     o->error = o->answer->error;
     o->detail = pl_hsm_result_detail(o->answer);
     o->answered = o->error == PL_OK || pl_err_code(o->error) == PL_E_DENIED;
-    o->explained = r->report->vault[i].detail[0] != '\0';
-    o->prepared = pl_is_prepared(&r->report->vault[i]);
+    o->cause = o->answer->diagnosis.cause;
+    o->features = o->answer->features;
+    o->explained = o->error != PL_OK && o->cause != PL_API_CAUSE_ABSENT;
+    o->prepared = o->cause == PL_API_CAUSE_PREPARED;
     o->signer = r->self[i].use[PL_USE_ATTESTATION];
     if (o->error == PL_OK)
         o->error =

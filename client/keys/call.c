@@ -181,7 +181,7 @@ static void on_call_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, 
     void *const arg = c->arg;
     (void)in;
     if (e != PL_OK && (!c->result || c->withheld))
-        merge(c, pl_result_failed(e, detail));
+        merge(c, pl_result_diagnosed(e, detail, x->diagnosis));
     struct pl_hsm_result *result = c->result;
     c->result = NULL;
     call_free(c);

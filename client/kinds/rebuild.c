@@ -148,7 +148,7 @@ static pl_err collect(struct pl_wr *slot, const struct run *r, uint64_t set)
     for (; set; set &= set - 1) {
         const size_t i = first_of(set);
         const struct pl_hsm_result *answer = r->round.answer[i];
-        PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+        PL_TRY(pl_result_check(answer));
         PL_TRY(slot ? pl_share_relay_keep(&slot[i], answer_of(r, i)) : PL_OK);
     }
     return PL_OK;

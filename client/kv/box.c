@@ -193,7 +193,7 @@ static pl_err unwrap(struct pl_hsm_result **out, struct pl_kv *kv, struct pl_spa
     const pl_err e = pl_hsm_run(key, call, out);
     if (e == PL_OK)
         return PL_OK;
-    struct pl_hsm_result *failure = pl_result_failed(e, pl_hsm_detail());
+    struct pl_hsm_result *failure = pl_result_of_failure(e);
     pl_kv_key_forget(kv, key);
     if (pl_kv_key_open(&again, kv, name, policy) != PL_OK ||
         pl_span_eq(pl_wr_span(&key->descriptor), pl_wr_span(&again->descriptor)))

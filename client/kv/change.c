@@ -149,7 +149,7 @@ static pl_err add_in_parts(struct change *c)
         e = update(c, commit);
     if (e == PL_OK)
         return PL_OK;
-    struct pl_hsm_result *failure = pl_result_failed(e, pl_hsm_detail());
+    struct pl_hsm_result *failure = pl_result_of_failure(e);
     (void)!update(c, withdraw); /* or else it expires */
     return pl_result_deliver(NULL, failure);
 }

@@ -206,12 +206,11 @@ static void discard_dropped(const struct change *c)
 
 static pl_err give_up(struct change *c, pl_err error)
 {
-    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
-        pl_result_failed(error, pl_hsm_detail());
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) = pl_result_of_failure(error);
     c->stored = false;
     if (note_dropped(c, c->sealed) == PL_OK && swap(c, withdraw) == PL_OK)
         discard_dropped(c);
-    return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
+    return pl_failure_set(error, pl_hsm_result_detail(failure), failure->diagnosis);
 }
 
 static pl_err write_value(struct change *c, struct pl_span value)
@@ -249,10 +248,9 @@ static bool was_never_added(const struct change *c)
 /* A failure may mean that a migration has converted the record, with or without the new value. */
 static pl_err unless_converted(struct change *c, pl_err error)
 {
-    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
-        pl_result_failed(error, pl_hsm_detail());
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) = pl_result_of_failure(error);
     if (pl_kv_entry_read(c->entry) != PL_OK || !*c->entry->policy)
-        return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
+        return pl_failure_set(error, pl_hsm_result_detail(failure), failure->diagnosis);
     pl_hsm_enter();
     if (has_converted(c->entry, &c->sealed))
         return PL_OK;

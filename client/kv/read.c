@@ -109,15 +109,14 @@ pl_err pl_kv_unless_dropped(pl_err error, const struct pl_kv_entry *entry,
     if (error == PL_OK)
         return PL_OK;
     struct pl_kv_entry *now PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
-    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
-        pl_result_failed(error, pl_hsm_detail());
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) = pl_result_of_failure(error);
     PL_TRY(pl_kv_entry_new(&now, entry->hsm, entry->path, NULL));
     PL_TRY(pl_kv_entry_read(now));
     const struct pl_kv_slot *slot = pl_kv_slots_find(&now->slots, sealed->id);
     PL_REQUIRE(slot && slot->version, NAME_UNKNOWN);
     if (pl_err_code(error) == PL_E_NAME_UNKNOWN)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the value's record");
-    return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
+    return pl_failure_set(error, pl_hsm_result_detail(failure), failure->diagnosis);
 }
 
 pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv_entry *entry, uint32_t version)

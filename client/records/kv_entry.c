@@ -277,10 +277,9 @@ pl_err pl_kv_entry_load(struct pl_kv_entry *e)
     const pl_err error = load_plain(e);
     if (error == PL_OK)
         return PL_OK;
-    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
-        pl_result_failed(error, pl_hsm_detail());
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) = pl_result_of_failure(error);
     if (pl_guarded_read(&e->reg, &e->cell, NULL) != PL_OK || !*e->cell.value.policy)
-        return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
+        return pl_failure_set(error, pl_hsm_result_detail(failure), failure->diagnosis);
     PL_TRY(pl_kv_entry_parse(e, &e->cell.value));
     return PL_FAIL(RECORD_GUARDED);
 }

@@ -3,7 +3,6 @@
  * A creator's record adds only replicas, versions and freezes to another member's wanted state. Its
  * descriptors of former copies become DESCRIPTOR.claimed-ID, which a repair reports and does not
  * act on. */
-#include "client/hsm/redial.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/records/wanted.h"
@@ -218,18 +217,16 @@ static enum pl_tri is_deleted(const struct pl_hsm_result *answer)
     return strcmp(m.state, "deleted") == 0 ? PL_TRUE : PL_FALSE;
 }
 
-/* A vault gives the reason for a refusal to the key's principals, and to nobody if it has no such
- * key. A share that the write of a KV value never activated does not keep that value alive. */
+/* A share that the write of a KV value never activated does not keep that value alive. */
 static enum pl_tri is_gone_at(const struct pl_round *round, size_t i, bool is_value)
 {
-    if (is_value && pl_is_prepared(&round->report->vault[i]))
+    const enum pl_api_cause cause = round->answer[i]->diagnosis.cause;
+    if (is_value && cause == PL_API_CAUSE_PREPARED)
         return PL_UNKNOWN;
     if (pl_err_code(round->answer[i]->error) != PL_E_DENIED)
         return is_deleted(round->answer[i]);
-    return round->report->vault[i].detail[0] ? PL_FALSE : PL_TRUE;
+    return cause == PL_API_CAUSE_ABSENT ? PL_TRUE : PL_FALSE;
 }
-
-static void free_report(struct pl_report **r) { free(*r); }
 
 bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor)
 {
@@ -244,14 +241,10 @@ enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*vault));
-    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = vault,
-                                                       .method = "GET",
-                                                       .path = "",
-                                                       .deadline_ms = r->reg.deadline_ms,
-                                                       .report = report};
+    struct pl_round round PL_CLEANUP(pl_round_free) = {
+        .replica = vault, .method = "GET", .path = "", .deadline_ms = r->reg.deadline_ms};
     size_t n = 0, gone = 0;
-    if (!vault || !report || pl_descriptor_read(&d, NULL, descriptor) != PL_OK)
+    if (!vault || pl_descriptor_read(&d, NULL, descriptor) != PL_OK)
         return PL_UNKNOWN;
     for (size_t i = 0; i < d.m.vaults.n && n < PL_VAULTS_MAX; i++) {
         pl_hsm_locate(&vault[n], r->hsm, &d, i);

@@ -59,7 +59,7 @@ static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_relay *r = c->relay;
     struct pl_api_contribution m;
-    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_result_check(answer));
     PL_TRY(pl_parse(&parsed, PL_API_contribution, &m, pl_span(answer->bytes, answer->n)));
     PL_TRY(keep(&r->data[step][i], r, m.data));
     PL_TRY(r->voucher.n ? PL_OK : keep(&r->voucher, r, m.voucher));
@@ -76,14 +76,12 @@ static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
 /* A vault names the participant whose contribution or evidence it refuses. */
 static void find_culprit(struct pl_ceremony *c, size_t failed, pl_err e)
 {
-    const char *cause = strstr(pl_hsm_detail(), "the cause is vault ");
+    const struct pl_diagnosis diagnosis = pl_failure_diagnosis(e);
     c->culprit = failed;
-    for (size_t i = 0; cause && i < c->parties; i++)
-        if (strstr(cause, pl_short_id(&c->party[i].place).text)) {
+    for (size_t i = 0; i < c->parties; i++)
+        if (pl_diagnosis_blames(&diagnosis, c->party[i].place.vault_id)) {
             c->culprit = i;
-            c->accused =
-                strncmp(pl_error_name(e), "DKG_", 4) == 0 || pl_err_code(e) == PL_E_RESHARE_KEY ||
-                pl_err_code(e) == PL_E_GROUP_ELEMENT || pl_err_code(e) == PL_E_CEREMONY_SIGNATURE;
+            c->accused = pl_err_is_about(e, PL_TOPIC_DEALING);
         }
 }
 
@@ -172,11 +170,10 @@ static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
         *out_done |= round->answer[i] && e == PL_OK ? bit(i) : 0;
         if (e == PL_OK || (first.error && (pl_is_refusal(first.error) || !pl_is_refusal(e))))
             continue;
-        first.error = e;
-        memcpy(first.detail, pl_hsm_detail(), strlen(pl_hsm_detail()) + 1);
+        pl_failure_keep(&first, e);
         find_culprit(c, i, e);
     }
-    return first.error ? pl_hsm_explain(first.error, "%s", first.detail) : PL_OK;
+    return pl_failure_restore(&first);
 }
 
 static pl_err run_step(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_step step,
@@ -336,7 +333,7 @@ static pl_err gather_evidence(struct pl_ceremony *c, struct identities *ids)
         const struct pl_claims *claims = &round->claims[ids->at[i]];
         const struct pl_pub *key = &round->self[ids->at[i]].use[PL_USE_ATTESTATION];
         c->culprit = offer->error == PL_OK ? c->parties : i;
-        PL_TRY(pl_hsm_explain(offer->error, "%s", pl_hsm_result_detail(offer)));
+        PL_TRY(pl_result_check(offer));
         c->relay->evidence[i] = pl_span(offer->bytes, offer->n);
         p->key = pl_span(ids->spki[i], pl_pub_to_spki(ids->spki[i], key));
         PL_TRY(pl_sha256_one(c->crypto, p->machine,

@@ -128,7 +128,8 @@ static struct pl_hsm_result *failure_of(const struct joint *j, const struct item
     const struct member *member = &j->member[m];
     snprintf(detail, sizeof(detail), "vault %s", pl_short_id(&j->located->replica[m].place).text);
     const bool own = member->error && member->detail && !(j->faulty & pl_bit(m));
-    return pl_result_failed(error_of(j, item, m), own ? member->detail : detail);
+    return own ? pl_result_diagnosed(error_of(j, item, m), member->detail, member->x.diagnosis)
+               : pl_result_failed(error_of(j, item, m), detail);
 }
 
 static struct pl_hsm_result *too_few(const struct joint *j, const struct item *item)

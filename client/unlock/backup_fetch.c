@@ -160,7 +160,7 @@ static pl_err take_answer(bool *out_more, struct fetching *f, size_t i,
         stop_judging(f);
         return set_request(f, i);
     }
-    PL_TRY(pl_hsm_explain(a->error, "%s", pl_hsm_result_detail(a)));
+    PL_TRY(pl_result_check(a));
     PL_TRY(take_batch(out_more, f, i, pl_span(a->bytes, a->n)));
     if (*out_more && s->spare <= 0)
         return pl_hsm_explain(PL_FAIL(BACKUP_INCOMPLETE),

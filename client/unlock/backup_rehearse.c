@@ -76,7 +76,7 @@ static pl_err explain_refusal(const struct sender *s, const struct pl_hsm_result
     if (pl_err_class(a->error) == PL_C_CORRUPT)
         return pl_hsm_explain(a->error, "%s, line %zu: the vault cannot open it", s->file.path,
                               s->file.lines);
-    return pl_hsm_explain(a->error, "%s", pl_hsm_result_detail(a));
+    return pl_result_check(a);
 }
 
 static pl_err take_answer(bool *out_more, struct rehearsing *r, size_t i,

@@ -10,10 +10,13 @@ struct code_row {
     enum pl_class class_;
     int http;
     bool retry;
+    enum pl_outlook outlook;
+    enum pl_topic topic;
 };
 
 static const struct code_row codes[] = {
-#define PL_ERR(name, class_, http, retry, text) {#name, text, PL_C_##class_, http, retry},
+#define PL_ERR(name, class_, http, retry, outlook, topic, text)                                    \
+    {#name, text, PL_C_##class_, http, retry, PL_OUTLOOK_##outlook, PL_TOPIC_##topic},
 #include "base/err.def"
 #undef PL_ERR
 };
@@ -30,6 +33,8 @@ const char *pl_code_text(enum pl_code c) { return row(c)->text; }
 int pl_code_http(enum pl_code c) { return row(c)->http; }
 bool pl_code_retry(enum pl_code c) { return row(c)->retry; }
 enum pl_class pl_code_class(enum pl_code c) { return row(c)->class_; }
+enum pl_outlook pl_code_outlook(enum pl_code c) { return row(c)->outlook; }
+enum pl_topic pl_code_topic(enum pl_code c) { return row(c)->topic; }
 
 const char *pl_class_name(enum pl_class c)
 {

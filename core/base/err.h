@@ -27,9 +27,30 @@ enum pl_class {
     PL_C_CORRUPT,   /* stored bytes are not what was written */
 };
 
+/* Whether a call that ended with a code is worth making again. */
+enum pl_outlook {
+    PL_OUTLOOK_FINAL = 0, /* it will fail again, until somebody changes something */
+    PL_OUTLOOK_TEMPORARY, /* the cause may pass by itself */
+    PL_OUTLOOK_UNKNOWN,   /* the same, and the request may have taken effect */
+};
+
+/* What a code is about, for callers that treat a family of codes alike. */
+enum pl_topic {
+    PL_TOPIC_OTHER = 0,
+    PL_TOPIC_NETWORK,   /* a connection, or a limit of the HTTP layer */
+    PL_TOPIC_FILE,      /* a file of the caller's */
+    PL_TOPIC_JSON,      /* the form of a document */
+    PL_TOPIC_SIGNATURE, /* a signature that the caller gave */
+    PL_TOPIC_PROFILE,   /* valid evidence that a profile does not accept */
+    PL_TOPIC_ANCHOR,    /* an anchor, or a descriptor that it does not accept */
+    PL_TOPIC_CONFIG,    /* a vault's configuration */
+    PL_TOPIC_RECORD,    /* a team's records */
+    PL_TOPIC_DEALING,   /* a participant's wrong contribution to a ceremony */
+};
+
 /* One code for each line of err.def; stable names, numbers are internal. */
 enum pl_code {
-#define PL_ERR(name, class_, http, retry, text) PL_E_##name,
+#define PL_ERR(name, class_, http, retry, outlook, topic, text) PL_E_##name,
 #include "base/err.def"
 #undef PL_ERR
     PL_E_COUNT
@@ -95,5 +116,12 @@ const char *pl_class_name(enum pl_class c);
 int pl_code_http(enum pl_code c);   /* HTTP status */
 bool pl_code_retry(enum pl_code c); /* the same request may succeed later */
 enum pl_class pl_code_class(enum pl_code c);
+enum pl_outlook pl_code_outlook(enum pl_code c);
+enum pl_topic pl_code_topic(enum pl_code c);
+
+static inline bool pl_err_is_about(pl_err e, enum pl_topic topic)
+{
+    return pl_code_topic(pl_err_code(e)) == topic;
+}
 
 #endif

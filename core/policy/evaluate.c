@@ -10,6 +10,7 @@ struct eval {
     struct pl_interval now;
     uint64_t is;               /* principals, with those by a bare token where these count */
     uint64_t room, room_could; /* principals to whom every quota leaves room; may leave it */
+    bool all_approve;          /* a supposition, for pl_policy_is_approvable() */
 };
 
 /* ---- Kleene's logic ------------------------------------------------------------------------- */
@@ -124,7 +125,7 @@ static enum pl_tri quorum_value(const struct eval *e, const struct quorum *q, un
     unsigned certain = approvals(e, q, true), possible = approvals(e, q, false);
     if (e->trace)
         e->trace->have[demand] = (uint8_t)certain;
-    return value_of(certain >= q->at_least, possible >= q->at_least);
+    return value_of(e->all_approve || certain >= q->at_least, possible >= q->at_least);
 }
 
 static enum pl_tri step_value(const struct eval *e, const struct node *n)
@@ -252,7 +253,8 @@ static enum pl_tri rule_value(const struct eval *e, unsigned i)
  * least asks himself (or, at a birth, by a grant) and the others may have signed approvals. */
 static enum pl_tri by_value(const struct eval *e, uint64_t by, uint64_t consent)
 {
-    uint64_t owners = by & e->p->group[PL_GROUP_OWNER], others = by & ~owners, signers = 0;
+    uint64_t owners = by & e->p->group[PL_GROUP_OWNER], others = by & ~owners;
+    uint64_t signers = e->all_approve ? owners : 0;
     uint64_t is = e->is | consent;
     int quorum = (int)e->p->owner_quorum;
     for (unsigned i = 0; i < e->f->approvals; i++)
@@ -418,10 +420,12 @@ bool pl_facts_exceed_role(const struct pl_facts *f)
     return f->maintainer && (f->beyond_transfer || !(allowed & PL_OP_BIT(f->op)));
 }
 
-struct pl_decision pl_policy_evaluate(const struct pl_policy *p, const struct pl_facts *f,
-                                      struct pl_trace *trace)
+static struct pl_decision evaluate(struct eval e)
 {
-    struct eval e = {.p = p, .f = f, .trace = trace, .now = f->now, .is = pl_facts_is(f)};
+    const struct pl_policy *p = e.p;
+    const struct pl_facts *f = e.f;
+    struct pl_trace *trace = e.trace;
+    e.now = f->now;
     if (e.now.earliest_s < 0)
         e.now.earliest_s = 0; /* nobody asks before 1970 */
     if (e.now.earliest_s > e.now.latest_s)
@@ -443,4 +447,20 @@ struct pl_decision pl_policy_evaluate(const struct pl_policy *p, const struct pl
         trace->denied = s.denied;
     }
     return decide(&s, basis);
+}
+
+struct pl_decision pl_policy_evaluate(const struct pl_policy *p, const struct pl_facts *f,
+                                      struct pl_trace *trace)
+{
+    return evaluate((struct eval){.p = p, .f = f, .trace = trace, .is = pl_facts_is(f)});
+}
+
+bool pl_policy_is_approvable(const struct pl_policy *p, const struct pl_facts *f, uint64_t view)
+{
+    uint64_t teams = 0;
+    for (unsigned i = 0; f->admins && i < p->principals; i++)
+        teams |= (uint64_t)(p->principal[i].kind == PL_KIND_TEAM) << i;
+    const struct eval e = {
+        .p = p, .f = f, .is = pl_facts_is(f) | (teams & view), .all_approve = true};
+    return evaluate(e).verdict == PL_ALLOW;
 }

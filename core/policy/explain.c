@@ -1,5 +1,6 @@
 /* How a decision came about, in the words of the policy. Nothing is decided here: each value is one
  * that the evaluator left in its trace. */
+#include "api/phrase.h"
 #include "api/api.h"
 #include "policy/internal.h"
 #include "policy/rights.h"
@@ -372,11 +373,20 @@ static bool keep_first(void *arg, const struct pl_reason *r)
     return false;
 }
 
+static bool keep_first_approval(void *arg, const struct pl_reason *r)
+{
+    return r->next != next_steps[PL_COND_APPROVALS] || keep_first(arg, r);
+}
+
 void pl_policy_advice(char out[static PL_ADVICE_TEXT], const struct pl_policy *p,
                       const struct pl_facts *f, const struct pl_trace *t)
 {
     struct pl_wr w = pl_wr_fixed(out, PL_ADVICE_TEXT - 1);
-    pl_policy_explain(p, f, t, pl_policy_view(p, f), keep_first, &w);
+    const uint64_t view = pl_policy_view(p, f);
+    if (pl_policy_is_approvable(p, f, view))
+        pl_policy_explain(p, f, t, view, keep_first_approval, &w);
+    if (w.n == 0)
+        pl_policy_explain(p, f, t, view, keep_first, &w);
     if (w.n == 0)
         pl_say(&w, "no rule of the policy lets you %s; ask an owner of the key",
                pl_op_row(f->op)->word);

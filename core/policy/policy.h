@@ -401,6 +401,11 @@ struct pl_trace {
 struct pl_decision pl_policy_evaluate(const struct pl_policy *p, const struct pl_facts *f,
                                       struct pl_trace *trace);
 
+/* Whether approvals alone could allow it: the policy would, if everybody whom it names as an
+ * approver or owner had approved. A team's quorum counts only if an administrator asks and `view`,
+ * from pl_policy_view(), includes the team. The order of rules and conditions never matters. */
+bool pl_policy_is_approvable(const struct pl_policy *p, const struct pl_facts *f, uint64_t view);
+
 /* ---- Explaining ----------------------------------------------------------------------------- */
 
 /* The principals whose rules this caller may be told of. Owners, auditors and whoever the rules let
@@ -440,7 +445,8 @@ void pl_policy_explain(const struct pl_policy *p, const struct pl_facts *f,
 PL_CHECKED pl_err pl_policy_explained(struct pl_wr *out, const struct pl_policy *p,
                                       const struct pl_facts *f, const struct pl_trace *t,
                                       uint64_t view, enum pl_code code);
-/* The short form: what stands in the way first, and what to do about it. */
+/* The short form: what stands in the way first, and what to do about it. Missing approvals come
+ * first if they alone would do. */
 enum { PL_ADVICE_TEXT = 256 };
 void pl_policy_advice(char out[static PL_ADVICE_TEXT], const struct pl_policy *p,
                       const struct pl_facts *f, const struct pl_trace *t);

@@ -172,6 +172,7 @@ void pl_vault_status(const struct pl_vault *v, struct pl_vault_status *out)
         .backup = v->backup,
         .draining = pl_vault_drains(v),
         .snapshot = v->snapshot,
+        .floor_s = v->floor_s,
     };
     if (!v->config)
         return;

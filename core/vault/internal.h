@@ -565,6 +565,9 @@ PL_CHECKED pl_err pl_policy_ref_load(struct policy_ref **out, struct pl_crypto *
 int64_t pl_ends_after(struct pl_interval now, int64_t s);
 /* It is certain that time has ended it. Such a key is as good as gone, swept or not. */
 bool pl_record_lapsed(const struct record *r, struct pl_interval now);
+/* A LAPSE entry without keys. Its earliest time becomes the floor, so that is the present floor, or
+ * `floor_s` if it is higher, and never the clock's reading. */
+struct change pl_lapse_entry(const struct pl_vault *v, struct pl_interval now, int64_t floor_s);
 
 /* ---- turn.c
  * -------------------------------------------------------------------------------------- */
@@ -763,6 +766,8 @@ struct pl_turn {
     uint64_t next_page;
     struct holdings holdings;
     struct pl_refusal why;
+    bool has_culprit; /* `why` blames this participant of a ceremony */
+    uint8_t culprit[32];
     char rule[64], principals[PRINCIPALS_TEXT], approvers[PRINCIPALS_TEXT], back[PRINCIPALS_TEXT],
         by[STAGED_BY];
 };

@@ -1,4 +1,5 @@
 #include "vault/data_owner.h"
+#include "api/phrase.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -199,6 +200,7 @@ static void explain_refusal(struct pl_turn *t, struct pl_told *told)
         t->why.text[why.n] = 0;
     else
         pl_policy_advice(t->why.text, p, &t->facts, &t->trace);
+    told->approvable = !unexportable && pl_policy_is_approvable(p, &t->facts, view);
     t->entry.n = 0;
     uint8_t *room = pl_wr_take(&t->entry, TRACE_MAX);
     struct pl_wr w = pl_wr_fixed(room, room ? TRACE_MAX : 0);
@@ -211,13 +213,12 @@ static void explain_state(struct pl_turn *t)
     struct pl_wr why = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
     const enum pl_state s = pl_record_state(t->record, t->since);
     const bool stale = pl_record_stale(t->record, t->since);
-    pl_wr_str(&why, "it is ");
-    pl_wr_str(&why, pl_state_word(s));
-    /* Clients fail over when they read "handed over". A new member of the problem document cannot
-     * replace these words, because released clients refuse members that they do not know. */
+    pl_wr_str(&why, s == PL_STATE_PREPARED ? PL_PHRASE_PREPARED : "it is ");
+    pl_wr_str(&why, s == PL_STATE_PREPARED ? "" : pl_state_word(s));
     if (t->record->state == PL_STATE_HANDED_OVER)
-        pl_wr_str(&why, " because it was handed over to another vault; use it there, or repeat an "
-                        "interrupted `pleiad key hand-over` or `pleiad luks hand-over`");
+        pl_wr_str(&why, " because it was " PL_PHRASE_HANDED_OVER " to another vault; use it there, "
+                        "or repeat an interrupted `pleiad key hand-over` or `pleiad luks "
+                        "hand-over`");
     if (t->record->birth.awaits_confirmation)
         pl_wr_str(&why, " because it was restored from a backup; `pleiad constellation confirm` "
                         "unfreezes the team's keys, and other owners unfreeze their own");
@@ -232,6 +233,13 @@ static void explain_state(struct pl_turn *t)
     t->why.text[why.n] = 0;
 }
 
+static enum pl_api_cause cause_of_state(const struct record *r)
+{
+    if (r->state == PL_STATE_PREPARED)
+        return PL_API_CAUSE_PREPARED;
+    return r->state == PL_STATE_HANDED_OVER && !pl_record_grant(r) ? PL_API_CAUSE_HANDED_OVER : 0;
+}
+
 static void explain(struct pl_turn *t, struct pl_told *told)
 {
     const bool denied = t->decided && told->code == PL_E_DENIED && !t->call.explain;
@@ -243,6 +251,8 @@ static void explain(struct pl_turn *t, struct pl_told *told)
         told->detail = pl_owned_explain_state(t->record);
     else if (told->code == PL_E_STATE)
         explain_state(t);
+    if (told->code == PL_E_STATE)
+        told->cause = cause_of_state(t->record);
 }
 
 pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
@@ -250,18 +260,25 @@ pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
     struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
     pl_wr_str(&w, cause);
     t->why.text[w.n] = 0;
+    t->has_culprit = false;
     return e;
 }
 
 /* Those who repair a team's keys must not take one that excludes them for one that is gone. Nor is
- * a prepared one gone, since its creator can still activate it. Clients recognise those words,
- * which the creator gets from explain_state(). */
-static const char *explain_hidden(const struct pl_turn *t)
+ * a prepared one gone, since its creator can still activate it. To everybody else it is absent. */
+static struct pl_told tell_non_principal(const struct pl_turn *t, bool hidden)
 {
+    struct pl_told told = {.code = PL_E_DENIED,
+                           .pointer = "",
+                           .detail = PL_PHRASE_ABSENT,
+                           .hidden = hidden,
+                           .cause = PL_API_CAUSE_ABSENT};
     if (!t->record || !pl_team_manages(t))
-        return "";
-    return t->record->state == PL_STATE_PREPARED ? "it is prepared"
-                                                 : "the key's policy does not name you";
+        return told;
+    const bool prepared = t->record->state == PL_STATE_PREPARED;
+    told.cause = prepared ? PL_API_CAUSE_PREPARED : PL_API_CAUSE_HIDDEN;
+    told.detail = prepared ? PL_PHRASE_PREPARED : PL_PHRASE_HIDDEN;
+    return told;
 }
 
 struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
@@ -277,10 +294,10 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
         told.pointer = told.detail = "";
     else if (t->principal)
         explain(t, &told);
+    told.culprit = t->has_culprit && *told.detail ? t->culprit : NULL;
     if (t->principal || (birth && t->peer.has_key) || (about_the_request(code) && !shows))
         return told;
     if (code == PL_E_GRANT_OUTDATED) /* the caller knows the key's whole id */
         return told;
-    return (struct pl_told){
-        .code = PL_E_DENIED, .pointer = "", .detail = explain_hidden(t), .hidden = hidden};
+    return tell_non_principal(t, hidden);
 }

@@ -19,6 +19,7 @@
 #ifndef PL_VAULT_VAULT_H
 #define PL_VAULT_VAULT_H
 
+#include "api/api.h"
 #include "attest/identity.h"
 #include "key/type.h"
 #include "crypto/edwards.h"
@@ -192,6 +193,7 @@ struct pl_vault_status {
     struct pl_backup backup;
     bool draining;     /* it makes no new keys */
     uint64_t snapshot; /* entries that the last one had, as the log says */
+    int64_t floor_s;   /* statements that expire at or before it are refused; INT64_MIN: none */
 };
 void pl_vault_status(const struct pl_vault *v, struct pl_vault_status *out);
 /* The configuration in force, counted: give it back with pl_config_put. NULL while unborn. */
@@ -373,6 +375,10 @@ struct pl_told {
     const char *pointer, *detail;
     bool hidden;
     struct pl_span trace;
+    /* These say as data what `detail` and `trace` say, and so go to nobody who lacks those. */
+    enum pl_api_cause cause; /* 0: none */
+    const uint8_t *culprit;  /* a vault's id; NULL: none */
+    bool approvable;
     bool numbered; /* the caller has filled number, by pl_turn_number */
     uint8_t number[PL_NUMBER_BYTES];
 };

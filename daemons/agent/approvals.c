@@ -7,6 +7,7 @@
  * vault decides whether the signatures suffice. With --to, the request is also posted to a console,
  * whose signatures are tried like a file. */
 #include "daemons/agent/internal.h"
+#include "platform/failure.h"
 #include "pleiad/approval.h"
 
 #include <dirent.h>
@@ -54,11 +55,8 @@ static pl_err attempt(struct pl_hsm_result **out, struct agent_key *key,
     return e;
 }
 
-/* A vault's denial names the first unmet condition of a rule for this caller, with its remedy. */
-static bool lacks_approvals(pl_err e)
-{
-    return pl_err_code(e) == PL_E_DENIED && strstr(agent_detail(), PL_DETAIL_NEEDS_APPROVAL);
-}
+/* `e` is the outcome of the last attempt. */
+static bool lacks_approvals(pl_err e) { return pl_failure_diagnosis(e).approvable; }
 
 /* ---- The directory --------------------------------------------------------------------------- */
 

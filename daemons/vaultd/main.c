@@ -1,5 +1,6 @@
 #include "generation.h"
 
+#include "api/feature.h"
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,6 +103,7 @@ static pl_err serve(struct vaultd *vd)
         .tls = vd->leaf.ctx,
         .handler = &vaultd_handler,
         .arg = vd,
+        .features = PL_FEATURES_ALL,
         .requests_per_s = vd->opt.rate,
         .requests_burst = vd->opt.rate / 5,
         .pace_ms = PACE_MS,

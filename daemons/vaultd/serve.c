@@ -152,7 +152,7 @@ static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, enum pl_o
                        .status = pl_code_http(told.code),
                        .on = asked ? asked->on : pl_wait_hold(&k),
                        .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
-    if (write_problem(&p.body, told, NULL) != PL_OK)
+    if (write_problem(&p.body, told, NULL, 0) != PL_OK)
         p.body.n = 0;
     if (asked)
         p.confirmation = asked->confirmation;
@@ -318,7 +318,7 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
 }
 
 /* To say why not costs more than to decide it. Whose address has no budget is told the verdict. */
-static void refuse(struct pl_conn *c, struct worker *w, struct parked *p, pl_err e)
+static void refuse(struct pl_conn *c, uint32_t stream, struct worker *w, struct parked *p, pl_err e)
 {
     const bool bare =
         pl_turn_known(w->turn) && pl_err_code(e) == PL_E_DENIED && !pl_conn_budget(c, 0);
@@ -330,7 +330,8 @@ static void refuse(struct pl_conn *c, struct worker *w, struct parked *p, pl_err
     p->hidden = told.hidden;
     p->status = pl_code_http(told.code);
     told.numbered = pl_turn_number(told.number, w->turn, &w->env, e) == PL_OK;
-    if (write_problem(&p->body, told, NULL) != PL_OK)
+    const uint32_t features = pl_request_features(w->w, pl_conn_id_of(c), stream);
+    if (write_problem(&p->body, told, NULL, features) != PL_OK)
         p->body.n = 0;
 }
 
@@ -399,7 +400,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     }
     bool later = hand_on(c, stream, call, &p, &e);
     if (e != PL_OK && !later)
-        refuse(c, w, &p, e);
+        refuse(c, stream, w, &p, e);
     pay_for_pass(c, w, call, shown, p.problem);
     if (w->place)
         history_release(w->vd);

@@ -418,9 +418,11 @@ void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, b
                struct pl_span body);
 /* Clients of release 0.2.0 give up on a code that they do not know. So a refusal that passes with a
  * new generation travels under a code on which they wait or try another vault, with its own name as
- * the detail. pl_problem_read() restores it. */
+ * the detail and the cause. pl_problem_read() restores it. */
 struct pl_told told_compatibly(struct pl_told told);
-PL_CHECKED pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index);
+/* `features` are those that the request named. */
+PL_CHECKED pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index,
+                                uint32_t features);
 void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_told told,
                   const uint64_t *index);
 void answer_error(struct worker *w, pl_conn_id conn, uint32_t stream, pl_err e);

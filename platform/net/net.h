@@ -38,6 +38,7 @@ struct pl_request {
     struct pl_span content_type, authorization, idempotency_key; /* .p NULL: absent */
     struct pl_span if_match, if_none_match;                      /* the same */
     struct pl_span on_behalf_of;                                 /* the same */
+    uint32_t features; /* pleiad-features, as in api/feature.h. HTTP/2 only */
     struct pl_span body;
 };
 
@@ -48,6 +49,7 @@ struct pl_response {
     struct pl_span cache;        /* cache-control; empty: none. A client does not read it */
     uint32_t retry_after_s;      /* 0: none */
     uint32_t spread;             /* pleiad-spread, at most 9 digits; 0: none. HTTP/2 only */
+    uint32_t features;           /* that a client received; a server sends those of its config */
     struct pl_span body;
 };
 
@@ -88,7 +90,8 @@ struct pl_server_config {
     unsigned workers;    /* 1 to 64 */
     struct pl_tls_ctx *tls;
     const struct pl_handler *handler;
-    void *arg; /* on_start's; pl_worker_arg without on_start */
+    void *arg;         /* on_start's; pl_worker_arg without on_start */
+    uint32_t features; /* named in every response; see api/feature.h */
     /* 0: the default of the limits above. */
     unsigned connections, connections_per_peer; /* per peer: one IPv4 address or IPv6 /64 */
     unsigned handshake_ms, idle_ms, request_ms, response_ms, parked_ms;
@@ -166,6 +169,9 @@ void pl_conn_close(struct pl_conn *c);
  * memory is short (500 or 503 was sent instead). */
 PL_CHECKED pl_err pl_respond(struct pl_worker *w, pl_conn_id conn, uint32_t stream,
                              const struct pl_response *r);
+
+/* The features that a request named; 0 once it is gone. From its worker's thread. */
+uint32_t pl_request_features(struct pl_worker *w, pl_conn_id conn, uint32_t stream);
 
 /* Hands a request that has no answer yet to on_request once more; nothing happens when it is gone.
  * From its worker's thread, not from within on_request. */

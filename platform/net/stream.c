@@ -1,4 +1,5 @@
 #include "platform/net/stream.h"
+#include "api/feature.h"
 
 #include <string.h>
 
@@ -126,6 +127,7 @@ static const struct {
     [H2_RETRY_AFTER] = {"retry-after", false, true},
     [H2_ETAG] = {"etag", false, true},
     [H2_SPREAD] = {"pleiad-spread", false, true},
+    [H2_FEATURES] = {"pleiad-features", true, true},
 };
 
 /* Decimal, at most 9 digits; -1 otherwise. */
@@ -206,6 +208,7 @@ struct pl_request pl_h2_request_of(const struct h2_stream *s)
         .if_match = s->field[H2_IF_MATCH],
         .if_none_match = s->field[H2_IF_NONE_MATCH],
         .on_behalf_of = s->field[H2_ON_BEHALF_OF],
+        .features = pl_features_read(s->field[H2_FEATURES]),
         .body = pl_span(s->in.p, s->in.n),
     };
 }
@@ -221,6 +224,7 @@ bool pl_h2_response_of(const struct h2_stream *s, struct pl_response *out)
         .etag = s->field[H2_ETAG],
         .retry_after_s = retry > 0 ? (uint32_t)retry : 0,
         .spread = spread > 0 ? (uint32_t)spread : 0,
+        .features = pl_features_read(s->field[H2_FEATURES]),
         .body = pl_span(s->in.p, s->in.n),
     };
     return status >= 200 && status <= 599;

@@ -24,6 +24,7 @@ enum h2_field {
     H2_RETRY_AFTER,
     H2_ETAG,
     H2_SPREAD,
+    H2_FEATURES,
     H2_FIELDS
 };
 

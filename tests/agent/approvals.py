@@ -12,12 +12,13 @@ from world import AGENT, EXAMPLES, PLEIAD, Agent, UnixHTTP, b64, must, ok, pleia
 DENIED = (403, {'errors': ['permission denied']})
 
 
-def create(name, caller, needed):
+def create(name, caller, needed, condition=lambda approvals: approvals):
     policy = json.loads(read(EXAMPLES + '/release-enclave.json'))
     for manager, entry in policy['principals']['managers'].items():
         entry['spki_sha256'] = read(manager + '.id')
     policy['operations'][0]['to'] = [caller]
     policy['operations'][0]['when']['approvals']['at_least'] = needed
+    policy['operations'][0]['when'] = condition(policy['operations'][0]['when'])
     pleiad('key', 'create', '--type', 'ed25519', '--name', name, '--policy', write('policy.json', json.dumps(policy)),
            '--set', 'profiles.ci-v1=@agent.profile')
 
@@ -86,6 +87,18 @@ def other_endings(agent, pool):
        and 'not approved within 1 s' in reason(hasty) and hasty.stop(), read(hasty.log))
 
 
+def among_conditions(agent, pool):
+    ended = {'time': {'until': '2025-01-01T00:00:00Z'}}
+    create('either', 'owner/*', 1, lambda approvals: {'any': [ended, approvals]})
+    create('both', 'owner/*', 1, lambda approvals: {'all': [approvals, ended]})
+    call = pool.submit(agent.put, 'sign/either', input='')
+    approve(waiting(agent), 'ann')
+    ok('an approval is requested although another condition comes first', call.result()[0] == 200, call.result())
+    asked = len(agent.events('approval-needed'))
+    ok('and none is if it would not suffice', agent.put('sign/both', input='') == DENIED
+       and len(agent.events('approval-needed')) == asked, read(agent.log))
+
+
 def crowded():
     """TCP clients count as a user of their own."""
     agent = Agent('queue', '--listen', '127.0.0.1:0')
@@ -127,5 +140,6 @@ def test(agent):
     two_managers(agent)
     pool = ThreadPoolExecutor(2)
     other_endings(agent, pool)
+    among_conditions(agent, pool)
     crowded()
     attested(pool)

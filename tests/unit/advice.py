@@ -16,7 +16,7 @@ allow define filter omit provide reconnect reduce review select withdraw
 # Success; and what strangers are told, whatever the reason: principals get advice of their own.
 BARE = {"OK", "DENIED"}
 TITLE = 256                     # bytes of `title` in api.def
-ROW = re.compile(r'^PL_ERR\((\w+), \w+, \d+, \d,\s*((?:"(?:[^"\\]|\\.)*"\s*)+)\)', re.M)
+ROW = re.compile(r'^PL_ERR\((\w+), \w+, \d+, \d, \w+, \w+,\s*((?:"(?:[^"\\]|\\.)*"\s*)+)\)', re.M)
 
 def advises(text):
     return any(part.split()[0].strip(",") in VERBS for part in re.split(r"[;:] ", text)[1:] if part.split())

@@ -50,6 +50,7 @@ unit_tests = {
   'vault_quota': [],
   'counter': [],
   'denial': [],
+  'causes': [client_sim_dep],
   'change': [],
   'vault_config': [],
   'release': [],

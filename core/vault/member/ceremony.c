@@ -1,5 +1,6 @@
 /* A step of a ceremony in the request pipeline, and the signatures on its messages. */
 #include "vault/member/ceremony.h"
+#include "api/phrase.h"
 #include "policy/params.h"
 
 #include <string.h>
@@ -39,8 +40,10 @@ pl_err pl_ceremony_blame(struct pl_turn *t, size_t i, pl_err e)
     char id[9];
     if (e == PL_OK)
         return e;
-    pl_hex(id, pl_span(t->ceremony->terms.m.participants.v[i].vault_id, 4));
-    pl_wr_str(&w, "the cause is vault ");
+    t->has_culprit = true;
+    memcpy(t->culprit, t->ceremony->terms.m.participants.v[i].vault_id, sizeof(t->culprit));
+    pl_hex(id, pl_span(t->culprit, 4));
+    pl_wr_str(&w, PL_PHRASE_CULPRIT);
     pl_wr_str(&w, id);
     t->why.text[w.n] = 0;
     return e;

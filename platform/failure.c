@@ -1,0 +1,48 @@
+#include "platform/failure.h"
+
+#include <string.h>
+
+static _Thread_local struct pl_failure last;
+
+const struct pl_failure *pl_failure_last(void) { return &last; }
+
+struct pl_diagnosis pl_failure_diagnosis(pl_err e)
+{
+    return e == last.error ? last.diagnosis : (struct pl_diagnosis){0};
+}
+
+void pl_failure_clear(void)
+{
+    last.error = NULL;
+    last.detail[0] = '\0';
+    last.diagnosis = (struct pl_diagnosis){0};
+}
+
+pl_err pl_failure_set(pl_err e, const char *detail, struct pl_diagnosis diagnosis)
+{
+    if (e == PL_OK)
+        return e;
+    const size_t n = strnlen(detail, sizeof(last.detail) - 1);
+    memmove(last.detail, detail, n);
+    last.detail[n] = '\0';
+    last.error = e;
+    last.diagnosis = diagnosis;
+    return e;
+}
+
+void pl_failure_keep(struct pl_failure *out, pl_err e)
+{
+    out->error = e;
+    memcpy(out->detail, last.detail, strlen(last.detail) + 1);
+    out->diagnosis = pl_failure_diagnosis(e);
+}
+
+pl_err pl_failure_restore(const struct pl_failure *kept)
+{
+    return kept->error ? pl_failure_set(kept->error, kept->detail, kept->diagnosis) : PL_OK;
+}
+
+bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32])
+{
+    return d->culprit_bytes && memcmp(d->culprit, vault_id, d->culprit_bytes) == 0;
+}

@@ -1,0 +1,46 @@
+/* Why the calling thread's last call failed: a sentence for people, and data for programs.
+ *
+ * A pl_err says only what kind of thing went wrong. The rest is kept here, for each thread, until
+ * the next failure or pl_failure_clear(). Programs decide by the error and the diagnosis, and never
+ * by the words of the detail. */
+#ifndef PL_PLATFORM_FAILURE_H
+#define PL_PLATFORM_FAILURE_H
+
+#include "api/api.h"
+
+enum { PL_DETAIL_SIZE = 1024 };
+
+/* What is known of a failure at one vault. Zero means that nothing is. */
+struct pl_diagnosis {
+    bool at_vault; /* `vault_id` is set; the vault has refused, or could not be reached */
+    uint8_t vault_id[32];
+    char request_id[24];     /* of its problem document; "": none */
+    enum pl_api_cause cause; /* 0: none */
+    bool approvable;         /* approvals alone would allow the request */
+    uint8_t culprit[32];     /* the participant of a ceremony whom the vault blames */
+    uint8_t culprit_bytes;   /* how many of those it has named; 0: it blames nobody */
+};
+
+struct pl_failure {
+    pl_err error; /* NULL: none */
+    char detail[PL_DETAIL_SIZE];
+    struct pl_diagnosis diagnosis;
+};
+
+/* The thread's failure. It is never NULL. */
+const struct pl_failure *pl_failure_last(void);
+/* Its diagnosis if it is the failure of `e`, and otherwise zeros. */
+struct pl_diagnosis pl_failure_diagnosis(pl_err e);
+void pl_failure_clear(void);
+/* Makes this the thread's failure unless `e` is success, and returns `e`. `detail` is cut to fit,
+ * and may be the present one. */
+pl_err pl_failure_set(pl_err e, const char *detail, struct pl_diagnosis diagnosis);
+/* Copies the thread's detail and diagnosis into *out, as those of `e`. */
+void pl_failure_keep(struct pl_failure *out, pl_err e);
+/* pl_failure_set() for a failure that was kept. One without an error is success. */
+pl_err pl_failure_restore(const struct pl_failure *kept);
+
+/* Whether the diagnosis blames the vault with this id. */
+bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32]);
+
+#endif

@@ -1,0 +1,183 @@
+/* Causes as data: what a vault tells to whom, and that released clients still find their words. */
+#include "api/feature.h"
+#include "api/phrase.h"
+#include "client/hsm/older.h"
+#include "pleiad/approval.h"
+#include "pleiad/key.h"
+#include "vault/internal.h"
+#include "vault_world.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define RULE(when) ",{\"id\":\"r\",\"allow\":[\"export\"],\"to\":[\"owner/*\"],\"when\":" when "}"
+#define OTHER_RULE(when)                                                                           \
+    ",{\"id\":\"s\",\"allow\":[\"export\"],\"to\":[\"owner/*\"],\"when\":" when "}"
+#define DENY(when) ",{\"id\":\"d\",\"deny\":[\"export\"],\"to\":[\"*\"],\"when\":" when "}"
+#define ANY(a, b)  "{\"any\":[" a "," b "]}"
+#define ALL(a, b)  "{\"all\":[" a "," b "]}"
+#define NOW        "{\"time\":{\"hours\":\"07:00-09:00\"}}" /* it is 08:00 */
+#define LATER      "{\"time\":{\"hours\":\"12:00-13:00\"}}"
+#define APPROVALS  "{\"approvals\":{\"of\":[\"managers/*\"],\"at_least\":1,\"fresh_for\":\"40m\"}}"
+
+static struct world w;
+
+static const char *open_with(const char *rules)
+{
+    static char principals[256];
+    char hash[65];
+    world_open(&w);
+    pl_hex(hash, PL_ARR(w.other_spki));
+    (void)snprintf(principals, sizeof(principals),
+                   ",\"managers\":{\"ann\":{\"kind\":\"key\",\"spki_sha256\":\"%s\"}}", hash);
+    w.principals = principals;
+    w.rules = rules;
+    return world_active(&w, 5, 40);
+}
+
+static pl_err post(const struct pl_priv *key, const char *path, const char *tail)
+{
+    const struct pl_peer peer = world_peer(&w, key, NULL);
+    return world_call(&w, &peer, "POST", world_join(path, tail), NULL, NULL);
+}
+
+/* What a client finds in the words alone, as it must with a vault of release 0.3.0. */
+static struct pl_diagnosis by_words(enum pl_code code, const char *detail)
+{
+    struct pl_api_problem p;
+    struct pl_problem_text text;
+    struct pl_diagnosis d = {0};
+    pl_api_problem(&p, &text, code);
+    p.has_detail = *detail != '\0';
+    p.detail = detail;
+    pl_older_diagnose(&d, &p);
+    return d;
+}
+
+static bool both_say(enum pl_api_cause cause)
+{
+    return w.told.cause == cause && by_words(w.told.code, w.told.detail).cause == cause;
+}
+
+TEST(unknown_features_are_ignored)
+{
+    char text[PL_FEATURES_TEXT];
+    const uint32_t causes = 1U << PL_FEATURE_CAUSES, health = 1U << PL_FEATURE_HEALTH;
+    CHECK(pl_features_read((struct pl_span){0}) == 0);
+    CHECK(pl_features_read(PL_LIT("causes")) == causes);
+    CHECK(pl_features_read(PL_LIT(",later,\thealth ,causes-2,,cause")) == health);
+    CHECK(pl_features_read(pl_features_write(text, PL_FEATURES_ALL)) == PL_FEATURES_ALL);
+    CHECK(pl_span_is(pl_features_write(text, causes | health), "causes, health"));
+    CHECK(pl_features_write(text, 0).n == 0);
+}
+
+TEST(approvable_does_not_depend_on_the_order_of_conditions)
+{
+    static const struct {
+        const char *rules;
+        bool approvable;
+    } cases[] = {
+        {RULE(APPROVALS), true},
+        {RULE(ANY(APPROVALS, LATER)), true},
+        {RULE(ANY(LATER, APPROVALS)), true},
+        {RULE(LATER) OTHER_RULE(APPROVALS), true},
+        {RULE(ALL(NOW, APPROVALS)), true},
+        {RULE(ALL(APPROVALS, LATER)), false},
+        {RULE(ALL(LATER, APPROVALS)), false},
+        {RULE(APPROVALS) DENY(NOW), false},
+        {RULE(LATER), false},
+        {"", false},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        CHECK_ERR(post(&w.owner, open_with(cases[i].rules), "/export"), DENIED);
+        CHECK(w.told.approvable == cases[i].approvable && w.told.cause == 0);
+        CHECK(!cases[i].approvable || by_words(PL_E_DENIED, w.told.detail).approvable);
+        world_close(&w);
+    }
+}
+
+TEST(approvals_do_not_help_a_principal_whom_no_rule_names)
+{
+    CHECK_ERR(post(&w.other, open_with(RULE(APPROVALS)), "/export"), DENIED);
+    CHECK(!w.told.approvable && both_say(0));
+    world_close(&w);
+}
+
+TEST(an_unauthorised_caller_hears_the_same_of_every_key)
+{
+    char active[64], prepared[64];
+    (void)snprintf(active, sizeof(active), "%s", open_with(RULE(APPROVALS)));
+    const struct pl_peer owner = world_peer(&w, &w.owner, NULL);
+    CHECK_OK(world_call(&w, &owner, "POST", "/v1/keys", world_create_body(&w, 6, 40, NULL), NULL));
+    (void)snprintf(prepared, sizeof(prepared), "%s", world_path(&w, ""));
+    const char *const paths[] = {active, prepared, "/v1/keys/BBBBBBBBBBBBBBBBBBBBBA"};
+    for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
+        CHECK(post(&w.app, paths[i], "/export") != PL_OK);
+        CHECK(w.told.code == PL_E_DENIED && both_say(PL_API_CAUSE_ABSENT));
+        CHECK(!w.told.approvable && !w.told.culprit);
+    }
+    world_close(&w);
+}
+
+TEST(a_principal_hears_that_a_copy_is_prepared_or_handed_over)
+{
+    char active[64], prepared[64];
+    (void)snprintf(active, sizeof(active), "%s", open_with(RULE(NOW)));
+    const struct pl_peer owner = world_peer(&w, &w.owner, NULL);
+    CHECK_OK(world_call(&w, &owner, "POST", "/v1/keys", world_create_body(&w, 6, 40, NULL), NULL));
+    (void)snprintf(prepared, sizeof(prepared), "%s", world_path(&w, ""));
+    CHECK_ERR(post(&w.owner, prepared, "/export"), STATE);
+    CHECK(both_say(PL_API_CAUSE_PREPARED));
+    CHECK_OK(post(&w.owner, active, "/freeze"));
+    CHECK_ERR(post(&w.owner, active, "/export"), STATE);
+    CHECK(both_say(0));
+    w.vault->order.chunk[0]->at[0]->state = PL_STATE_HANDED_OVER;
+    CHECK_ERR(post(&w.owner, active, "/export"), STATE);
+    CHECK(both_say(PL_API_CAUSE_HANDED_OVER));
+    world_close(&w);
+}
+
+/* The details are as release 0.3.0 sends them, so a change of the table fails here. */
+TEST(the_words_of_released_vaults_are_understood)
+{
+    static const uint8_t blamed[32] = {0x0a, 0x1b, 0x2c, 0x3d, 9}, other[32] = {0x0a, 0x1b, 0x2c};
+    CHECK(by_words(PL_E_DENIED, "").cause == PL_API_CAUSE_ABSENT);
+    CHECK(by_words(PL_E_STATE, "").cause == 0);
+    CHECK(by_words(PL_E_DENIED, "it is prepared").cause == PL_API_CAUSE_PREPARED);
+    CHECK(by_words(PL_E_DENIED, "the key's policy does not name you").cause == PL_API_CAUSE_HIDDEN);
+    CHECK(by_words(PL_E_STATE, "it is frozen because it was handed over to another vault").cause ==
+          PL_API_CAUSE_HANDED_OVER);
+    CHECK(by_words(PL_E_QUOTE_QUEUE_FULL, "GENERATION_AWAITED").cause ==
+          PL_API_CAUSE_GENERATION_AWAITED);
+    CHECK(by_words(PL_E_TRANSFER_TARGET, "GENERATION_STALE").cause ==
+          PL_API_CAUSE_GENERATION_STALE);
+    CHECK(by_words(PL_E_DENIED, "get their approval with pleiad approval request").approvable);
+    CHECK(strcmp(PL_PHRASE_APPROVAL, PL_DETAIL_NEEDS_APPROVAL) == 0);
+    const struct pl_diagnosis d = by_words(PL_E_DKG_SHARE, "the cause is vault 0a1b2c3d");
+    CHECK(pl_diagnosis_blames(&d, blamed) && !pl_diagnosis_blames(&d, other));
+    CHECK(!by_words(PL_E_DKG_SHARE, "the cause is vault 0a1b").culprit_bytes);
+}
+
+TEST(a_diagnosis_belongs_to_one_failure)
+{
+    const pl_err denied = PL_FAIL(DENIED), other = PL_FAIL(DENIED);
+    struct pl_failure kept;
+    CHECK(pl_failure_set(denied, "why", (struct pl_diagnosis){.approvable = true}) == denied);
+    CHECK(pl_failure_diagnosis(denied).approvable && !pl_failure_diagnosis(other).approvable);
+    pl_failure_keep(&kept, denied);
+    pl_failure_clear();
+    CHECK(!pl_failure_diagnosis(denied).approvable && !*pl_hsm_detail());
+    CHECK(pl_failure_restore(&kept) == denied && pl_failure_diagnosis(denied).approvable);
+    CHECK(strcmp(pl_hsm_detail(), "why") == 0);
+}
+
+TEST(a_code_that_vaults_call_retryable_is_not_final)
+{
+    for (int code = 0; code < PL_E_COUNT; code++)
+        CHECK(!pl_code_retry((enum pl_code)code) ||
+              pl_code_outlook((enum pl_code)code) != PL_OUTLOOK_FINAL);
+    CHECK(pl_code_outlook(PL_E_OUTCOME_UNKNOWN) == PL_OUTLOOK_UNKNOWN);
+    CHECK(pl_code_outlook(PL_E_DENIED) == PL_OUTLOOK_FINAL);
+}
+
+TEST_MAIN()
