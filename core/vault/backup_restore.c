@@ -231,7 +231,8 @@ static pl_err commit_cell(const struct cell *cell, struct pl_vault *v, const str
 static pl_err drop_earlier(const struct change *later, struct pl_vault *v, const struct pl_log *log)
 {
     const struct record *r = pl_vault_find(v, later->handle);
-    struct change ch = {.kind = PL_ENTRY_LAPSE, .now = later->now, .lapsed = PL_ARR(later->handle)};
+    struct change ch = pl_lapse_entry(v, later->now, INT64_MIN);
+    ch.lapsed = PL_ARR(later->handle);
     return r && r->accepted == 0 && r->version == 1 ? pl_vault_write(v, log, &ch) : PL_OK;
 }
 

@@ -12,22 +12,38 @@
 
 /* ---- what must hold beside the policy ---- */
 
-/* What was forgotten was below the floor, so whatever ends there counts as spent. */
-static pl_err check_spent(const struct pl_vault *v, const struct change *ch)
+/* What was forgotten was below the floor, so whatever ends there counts as spent. The statement is
+ * current by the vault's clock, so that must have been set back. */
+static pl_err check_floor(const struct pl_vault *v, struct pl_turn *t, int64_t exp_s)
 {
+    char floor[PL_TIME_LEN + 1], text[sizeof(t->why.text)];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
+    if (exp_s > v->floor_s)
+        return PL_OK;
+    pl_time_format(floor, v->floor_s);
+    pl_wr_str(&w, "the vault's clock was ahead earlier, so it refuses whatever expires by ");
+    pl_wr_str(&w, floor);
+    pl_wr_str(&w, "; write a request that is valid for longer, or wait until then");
+    text[w.n] = '\0';
+    return pl_turn_refuse(t, PL_FAIL(STATEMENT_EXPIRED), text);
+}
+
+static pl_err check_spent(const struct pl_vault *v, struct pl_turn *t)
+{
+    const struct change *ch = &t->change;
     for (unsigned i = 0; i < ch->spends; i++) {
-        PL_REQUIRE(ch->spent[i].exp_s > v->floor_s, STATEMENT_EXPIRED);
+        PL_TRY(check_floor(v, t, ch->spent[i].exp_s));
         PL_REQUIRE(!pl_map_get(&v->spent, ch->spent[i].sha256), STATEMENT_SPENT);
     }
     return PL_OK;
 }
 
-static pl_err check_grant(const struct pl_vault *v, const struct pl_turn *t)
+static pl_err check_grant(const struct pl_vault *v, struct pl_turn *t)
 {
     if (!t->grant)
         return PL_OK;
     const struct grant_value *g = pl_map_get(&v->grants, t->change.grant);
-    PL_REQUIRE(t->change.grant_exp_s > v->floor_s, STATEMENT_EXPIRED);
+    PL_TRY(check_floor(v, t, t->change.grant_exp_s));
     PL_REQUIRE((g ? g->used : 0) < t->grant->count, GRANT_USED);
     return PL_OK;
 }
@@ -182,7 +198,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(check_wraps(t));
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
         PL_TRY(pl_check_transfer(v, t));
-    return check_spent(v, &t->change);
+    return check_spent(v, t);
 }
 
 /* What the request would get is told, and nothing of it happens: it is a look at the policy. */
@@ -210,7 +226,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_version(t));
     /* The same statement once more is no news of the passkey that signed it: what was answered is
      * told again, what is spent is refused for that. */
-    if (!birth && !t->answered && t->use.round != 2 && check_spent(v, &t->change) == PL_OK)
+    if (!birth && !t->answered && t->use.round != 2 && check_spent(v, t) == PL_OK)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->decision = pl_turn_decide(t, &t->facts, t->asked, &t->trace);

@@ -14,8 +14,9 @@ uint64_t pl_turn_history(const struct pl_turn *t, uint8_t out_handle[static PL_H
 bool pl_entry_when(struct pl_interval *out, const struct pl_entry *entry)
 {
     struct change ch;
+    /* The earliest time of a lapse is the floor, which does not show that a clock was ahead. */
     if (entry->kind == PL_ENTRY_MATERIAL || entry->kind == PL_ENTRY_BLANK ||
-        pl_change_read(&ch, entry) != PL_OK)
+        entry->kind == PL_ENTRY_LAPSE || pl_change_read(&ch, entry) != PL_OK)
         return false;
     *out = ch.now;
     return ch.now.latest_s < INT64_MAX;

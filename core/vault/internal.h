@@ -17,7 +17,7 @@ enum {
     LAPSE_MAX = 256,       /* keys that one entry ends */
     SWEEP_STEP = 64,       /* keys looked at while the mutex is held */
     SWEEP_PARTS = 2,       /* and parts of tables */
-    FLOOR_STEP_S = 60,     /* the floor of time rises by this at least, or with a lapse */
+    FLOOR_STEP_S = 60,     /* the floor of time rises once it is this old, or with a lapse */
     SNAPSHOT_ITEM_MAX = 512 * 1024,
     TRACE_MAX = 8 * 1024, /* of an explanation in a refusal; a longer one has to be asked for */
 };

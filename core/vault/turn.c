@@ -255,6 +255,24 @@ static void explain(struct pl_turn *t, struct pl_told *told)
         told->cause = cause_of_state(t->record);
 }
 
+/* The signer cannot see whose clock is wrong, and the vault's time is public. */
+static void explain_date(struct pl_turn *t, enum pl_code code)
+{
+    const struct pl_interval now = t->change.now;
+    struct pl_wr why = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
+    char time[PL_TIME_LEN + 1];
+    if ((code != PL_E_STATEMENT_EXPIRED && code != PL_E_STATEMENT_EARLY) || *t->why.text ||
+        now.earliest_s <= 0 || now.latest_s == INT64_MAX)
+        return;
+    pl_time_format(time, now.earliest_s + (now.latest_s - now.earliest_s) / 2);
+    pl_wr_str(&why, "the vault's clock says ");
+    pl_wr_str(&why, time);
+    pl_wr_str(&why, code == PL_E_STATEMENT_EXPIRED
+                        ? "; sign a new one if that is right, and otherwise correct that clock"
+                        : "; correct that clock or the signer's");
+    t->why.text[why.n] = 0;
+}
+
 pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
 {
     struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
@@ -290,6 +308,7 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
     bool shows = hidden && (code == PL_E_TURN_AGAIN || code == PL_E_STATEMENT_TIME);
     struct pl_told told = {
         .code = code, .pointer = t->why.pointer, .detail = t->why.text, .hidden = hidden};
+    explain_date(t, code);
     if (t->principal && t->courier)
         told.pointer = told.detail = "";
     else if (t->principal)

@@ -19,6 +19,16 @@ static void swing_clock(struct pl_vault *v)
             NEED(CHECK_OK(pl_vault_lapse(v, &w.log, (struct pl_interval){later, later}, &more)));
 }
 
+/* Spends a request that the owner signs now. */
+static pl_err create_by_request(uint8_t fill)
+{
+    const struct pl_act act = world_create_act(&w, fill);
+    const struct pl_peer other = world_peer(&w, &w.other, NULL);
+    const char *request = world_statements(world_request(&w, &act, w.other_spki));
+    return world_call(&w, &other, "POST", "/v1/keys", world_create_body(&w, fill, 40, request),
+                      NULL);
+}
+
 TEST(a_spent_statement_stays_spent_when_the_clock_goes_back)
 {
     world_open(&w);
@@ -54,12 +64,69 @@ TEST(a_used_grant_stays_used_when_the_clock_goes_back)
 {
     world_open(&w);
     struct pl_peer app = world_peer(&w, &w.app, &w.app_claims);
+    static char granted[64 * 1024];
     const char *body = world_create_body(&w, 3, 40, world_grant(&w, 3, 1));
+    snprintf(granted, sizeof(granted), "%s", body);
     CHECK_OK(world_call(&w, &app, "POST", "/v1/keys", body, NULL));
     CHECK_ERR(world_call(&w, &app, "POST", "/v1/keys", body, NULL), GRANT_USED);
     swing_clock(w.vault);
+    CHECK(w.vault->grants.n == 1); /* it raises no floor, so it has to be remembered */
+    CHECK_ERR(world_call(&w, &app, "POST", "/v1/keys", body, NULL), GRANT_USED);
+    const int64_t then_s = w.now_s;
+    w.now_s += 50000;
+    CHECK_OK(create_by_request(4));
+    swing_clock(w.vault);
+    w.now_s = then_s;
     CHECK(w.vault->grants.n == 0);
-    CHECK_ERR(world_call(&w, &app, "POST", "/v1/keys", body, NULL), STATEMENT_EXPIRED);
+    CHECK_ERR(world_call(&w, &app, "POST", "/v1/keys", granted, NULL), STATEMENT_EXPIRED);
+    world_close(&w);
+}
+
+TEST(a_corrected_clock_blocks_no_fresh_statement)
+{
+    world_open(&w);
+    CHECK_OK(create_by_request(3));
+    swing_clock(w.vault);
+    CHECK(w.vault->spent.n == 0 && w.vault->keys == 0); /* the prepared key has lapsed too */
+    CHECK_ERR(create_by_request(4), STATEMENT_EXPIRED); /* it expires with the forgotten one */
+    CHECK(strstr(w.told.detail, "clock was ahead") != NULL);
+    w.now_s += 2;
+    CHECK_OK(create_by_request(4));
+    struct pl_vault *again = world_replay(&w);
+    CHECK(again->floor_s == w.vault->floor_s);
+    pl_vault_free(again);
+    world_close(&w);
+}
+
+TEST(a_vault_whose_clock_is_ahead_says_what_it_shows)
+{
+    world_open(&w);
+    const struct pl_act act = world_create_act(&w, 3);
+    const struct pl_peer other = world_peer(&w, &w.other, NULL);
+    const char *request = world_statements(world_request(&w, &act, w.other_spki));
+    const char *body = world_create_body(&w, 3, 40, request);
+    char time[PL_TIME_LEN + 1];
+    w.now_s += 7200;
+    pl_time_format(time, w.now_s);
+    CHECK_ERR(world_call(&w, &other, "POST", "/v1/keys", body, NULL), STATEMENT_EXPIRED);
+    CHECK(strstr(w.told.detail, time) != NULL);
+    world_close(&w);
+}
+
+TEST(keys_that_lapse_neither_raise_nor_lower_the_floor)
+{
+    world_open(&w);
+    const struct pl_peer owner = world_peer(&w, &w.owner, NULL);
+    for (uint8_t spent = 0; spent < 2; spent++) {
+        if (spent)
+            CHECK_OK(create_by_request(3));
+        swing_clock(w.vault);
+        const int64_t floor_s = w.vault->floor_s;
+        CHECK_OK(
+            world_call(&w, &owner, "POST", "/v1/keys", world_create_body(&w, 5, 40, NULL), NULL));
+        swing_clock(w.vault);
+        CHECK(w.vault->keys == 0 && w.vault->floor_s == (spent ? floor_s : 0));
+    }
     world_close(&w);
 }
 
