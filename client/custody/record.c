@@ -285,7 +285,10 @@ pl_err pl_custody_load(struct pl_custody *c)
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
-    c->plan.observes_placement = c->record && c->plan.kind == PL_KIND_REPLICAS &&
+    /* Acting on an unrecorded copy takes the lease, since the files may be outdated. */
+    const bool leases =
+        c->record ? pl_sync_is_writable(c->record) : c->order.dry_run && c->plan.of_team;
+    c->plan.observes_placement = leases && c->plan.kind == PL_KIND_REPLICAS &&
                                  (c->order.goals & PL_GOAL_COPIES) &&
                                  pl_store_is_named(c->path, d->m.name);
     c->plan.doubts_record =

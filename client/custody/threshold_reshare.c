@@ -1,5 +1,6 @@
 /* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
 #include "client/custody/threshold.h"
+#include "client/hsm/older.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
@@ -565,6 +566,9 @@ static pl_err run_ceremony(struct reshare *r)
         if (f.error == PL_OK || (e == PL_OK && has_taken_effect(r)))
             return e;
         r->outcome = before;
+        if (r->ceremony.m.frozen && pl_older_lacks(f.error, PL_NEW_MEMBER))
+            return pl_hsm_explain(PL_FAIL(STATE), "the key is frozen, and a vault's release cannot "
+                                                  "reshare a frozen key; update the vaults");
         if (!again || e != PL_OK)
             return explain_failure(&f);
     }

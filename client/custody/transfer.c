@@ -178,9 +178,15 @@ pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c
 struct declaration {
     struct pl_span holder[DECLARED_MAX], gone[DECLARED_MAX];
     struct reply counted; /* `gone` may borrow from it */
+    struct reply frozen, identity;
 };
 
-static void declaration_free(struct declaration *d) { reply_free(&d->counted); }
+static void declaration_free(struct declaration *d)
+{
+    reply_free(&d->counted);
+    reply_free(&d->frozen);
+    reply_free(&d->identity);
+}
 
 /* A copy that may still serve is declared gone only if the wanted state has given it up. */
 static bool is_given_up(const struct pl_copy *copy)
@@ -205,6 +211,25 @@ static void declare(struct pl_api_transfer *m, struct declaration *d, const stru
     m->has_replaces = m->replaces.n > 0;
 }
 
+/* Only the quorum declares a vault of the roster gone, unless that vault says its copy is frozen.
+ */
+static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
+                          const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_replica *replica = &pl_location_of(c, copy)->replica;
+    const struct pl_replica vault = {.place = replica->place};
+    struct pl_api_identity identity;
+    struct pl_api_key key;
+    PL_TRY(ask(&d->frozen, c, replica, "?frozen", (struct pl_span){0}, false));
+    PL_TRY(pl_parse(&d->frozen.parsed, PL_API_key, &key, reply_text(&d->frozen)));
+    PL_TRY(ask(&d->identity, c, &vault, "/v1/identity", (struct pl_span){0}, false));
+    PL_TRY(pl_parse(&d->identity.parsed, PL_API_identity, &identity, reply_text(&d->identity)));
+    m->has_shown = m->has_shown_by = true;
+    m->shown = key.statement;
+    m->shown_by = identity.key_list;
+    return PL_OK;
+}
+
 /* A source does not hear of transfers between other vaults, nor of a parcel that never arrived. */
 static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
                                const struct pl_custody *c, const struct pl_copy *source)
@@ -216,9 +241,14 @@ static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
     m->replaces.n = 0;
     for (size_t i = 0; i < key.holders.n && m->replaces.n < DECLARED_MAX; i++) {
         bool gone = pl_run_find(c->run, key.holders.v[i].p) == c->run->places;
-        PL_EACH_COPY(copy, &c->plan)
-            if (pl_span_eq(key.holders.v[i], PL_ARR(copy->vault_id)))
-                gone = is_given_up(copy);
+        PL_EACH_COPY(copy, &c->plan) {
+            if (!pl_span_eq(key.holders.v[i], PL_ARR(copy->vault_id)))
+                continue;
+            gone = is_given_up(copy);
+            if (gone && c->plan.of_team && !m->has_statements && !m->has_shown &&
+                pl_copy_exists(copy) && copy->state != PL_COPY_ACTIVE)
+                (void)!show_frozen(m, d, c, copy); /* or else the source names the remedy */
+        }
         if (gone)
             d->gone[m->replaces.n++] = key.holders.v[i];
     }

@@ -39,7 +39,8 @@ ACCOUNT_FOR(rotate, PL_API_BIT(rotate, min_version),
  * and `replaces` change the count of replicas, but not where this one goes. */
 ACCOUNT_FOR(transfer, PL_API_BIT(transfer, owner) | PL_API_BIT(transfer, vault_id),
             PL_API_BIT(transfer, offer) | PL_API_BIT(transfer, owner_name) |
-                PL_API_BIT(transfer, holders) | PL_API_BIT(transfer, replaces));
+                PL_API_BIT(transfer, holders) | PL_API_BIT(transfer, replaces) |
+                PL_API_BIT(transfer, shown) | PL_API_BIT(transfer, shown_by));
 
 static struct pl_wr summary_of(struct pl_params *p)
 {

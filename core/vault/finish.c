@@ -114,6 +114,19 @@ static void state_provenance(struct pl_api_key_statement *m, char name[static PL
                                          : PL_API_PROVENANCE_MEMBER;
 }
 
+/* Whoever runs the vault can still undo its last change. */
+static bool is_pending(const struct record *r, const struct pl_env *env)
+{
+    return r->last == 0 /* in memory only */ || r->last >= env->settled;
+}
+
+/* The confirmation of a restore unfreezes a copy without a request for it. */
+static bool stays_frozen(const struct record *r, const struct pl_env *env)
+{
+    return r->state != PL_STATE_ACTIVE && r->state != PL_STATE_PREPARED &&
+           !r->birth.awaits_confirmation && !is_pending(r, env);
+}
+
 /* What the vault says of a key it made, signed with its attestation key. */
 static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct pl_wr *out,
                        const struct record *r)
@@ -135,6 +148,8 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
         PL_TRY(pl_member_state(&m, members, r));
     if (t->call.provenance)
         state_provenance(&m, approved, &r->birth.provenance);
+    m.has_frozen_at = t->call.frozen && stays_frozen(r, env);
+    m.frozen_at = env->now.earliest_s;
     find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =
@@ -153,12 +168,6 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
 static const char *state_word(const struct pl_turn *t, const struct record *r)
 {
     return pl_state_word(r ? pl_record_state(r, t->since) : PL_STATE_DESTROYED);
-}
-
-/* Whoever runs the vault can still undo its last change. */
-static bool is_pending(const struct record *r, const struct pl_env *env)
-{
-    return r->last == 0 /* in memory only */ || r->last >= env->settled;
 }
 
 static pl_err finish_ceremony(const struct pl_turn *t, const struct pl_env *env,

@@ -506,6 +506,9 @@ bool pl_team_could_create(const struct pl_turn *t);
 /* Sets t->facts.restores if a rotation comes with another listed vault's statement that it already
  * has that version. ROTATE_VERSION if the statement shows anything else. */
 PL_CHECKED pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env);
+/* Whether a transfer comes with this listed vault's recent statement that its copy is frozen. */
+bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
+                        const uint8_t vault_id[static HOLDER_BYTES]);
 bool pl_team_manages(const struct pl_turn *t); /* a creator, administrator or maintainer calls */
 /* Whether the caller is only a creator, and this transfer is no part of creating the key. */
 bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created);
@@ -744,7 +747,7 @@ struct pl_turn {
     bool lacks_key;            /* create, rotate: `sealed` holds no key; see struct pl_generation */
     bool has_seed;             /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
-    struct pl_span shown, shown_by; /* rotate: see pl_check_shown_version() */
+    struct pl_span shown, shown_by; /* rotate, transfer: another vault's key statement */
     uint32_t next_version;          /* rotate: the number that is expected; 0: any */
     uint32_t version;               /* export: which; rotate: the new minimum; 0: not given */
     bool has_source;                /* create: change.spent[0] is an import or a ticket */

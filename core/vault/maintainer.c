@@ -1,5 +1,5 @@
-/* The requests that exist only for a team's maintainer. Its rights are in policy/team.c and
- * pl_facts_exceed_role(). */
+/* The requests that exist only for a team's repairs. A maintainer's rights are in policy/team.c
+ * and pl_facts_exceed_role(). */
 #include "attest/carrier.h"
 #include "vault/member/member.h"
 #include "vault/team.h"
@@ -53,4 +53,15 @@ pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env)
                ROTATE_VERSION);
     t->facts.restores = true;
     return PL_OK;
+}
+
+bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
+                        const uint8_t vault_id[static HOLDER_BYTES])
+{
+    enum { RECENT_S = 900 }; /* the two vaults' clocks may differ */
+    struct pl_api_key_statement shown;
+    return t->shown.n && read_shown(&shown, t, env) == PL_OK && shown.has_frozen_at &&
+           shown.frozen_at >= env->now.earliest_s - RECENT_S &&
+           memcmp(shown.vault_id, vault_id, HOLDER_BYTES) == 0 &&
+           memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0;
 }

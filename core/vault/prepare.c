@@ -119,6 +119,8 @@ static pl_err read_transfer(struct pl_turn *t, struct pl_api_create *m, struct p
     t->transfer.offer = x.offer;
     t->transfer.replaces = x.replaces;
     t->transfer.holders = x.holders;
+    t->shown = x.shown;
+    t->shown_by = x.shown_by;
     if (x.has_owner_name)
         memcpy(t->transfer.owner_name, x.owner_name, strlen(x.owner_name) + 1);
     memcpy(t->act.params.to_vault, x.vault_id, sizeof(x.vault_id));

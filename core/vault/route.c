@@ -118,6 +118,7 @@ static void read_view(struct pl_call *out, struct pl_span *query)
 {
     out->copies = out->op == PL_OP_DESCRIBE && take(query, "?copies");
     out->provenance = out->op == PL_OP_DESCRIBE && take(query, "?provenance");
+    out->frozen = out->op == PL_OP_DESCRIBE && take(query, "?frozen");
     if (out->ceremony && out->op == PL_OP_DESCRIBE)
         (void)take(query, "?epochs"); /* a client tells older vaults by their refusal */
     out->voucher = out->op == PL_OP_READ_POLICY && take(query, "?voucher");

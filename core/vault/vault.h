@@ -249,6 +249,7 @@ struct pl_call {
     bool history;                   /* holdings: a key_log instead; see vault/auditable.h */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
+    bool frozen;                    /* describe: it reads frozen_at */
     bool provenance;                /* describe: it reads those about the provenance */
     bool voucher;                   /* read_policy: it asks for a policy_voucher */
     bool ceremony;                  /* describe: the state of a threshold key instead */

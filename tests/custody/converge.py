@@ -8,7 +8,8 @@ import subprocess
 import sys
 
 INTERRUPTED = os.path.abspath(os.environ['INTERRUPTED'])  # see interrupted.c
-from reference import HOME, Reference, b64, end, ok, play, policy, read, said  # noqa: E402
+from reference import HOME, Failed, Reference, b64, end, ok, play, policy, read, said  # noqa: E402
+from parcel import Courier  # noqa: E402
 from constellation import copies, holders, replace, stop, vaults  # noqa: E402
 
 WITH_TRANSIT_POLICY = '--policy', policy('transit')
@@ -201,6 +202,38 @@ def outsider(key):
     return next(vault for vault in vaults() if vault not in holders(key))
 
 
+def declarations(team):
+    """One administrator has a source forget a vault of the roster only with that vault's word."""
+    def handle_of(key):
+        file = json.loads(read(f'{HOME}/keys/{key}.key'))
+        return file.get('descriptor', file)['vaults'][0]['handle']
+
+    def word_of(vault, key):
+        return {'shown': ann.call(vault, f'keys/{handle_of(key)}?frozen')['statement'],
+                'shown_by': ann.call(vault, 'identity')['key_list']}
+
+    def declare(proof):
+        request = {'offer': ann.call(target, 'import-key'), 'vault_id': target, 'replaces': [gone], **proof}
+        try:
+            return 'parcel' in ann.call(source, f'keys/{handle_of(key)}/replicate', request)
+        except Failed as failure:
+            if 'replica-declaration' not in failure.text:
+                raise
+            return False
+
+    ann = Courier(team, 'ann', {name: vault['endpoint'] for name, vault in vaults().items()})
+    key = create(team, 'p256')
+    (source, gone, third), target = holders(key), outsider(key)
+    other = create(team, 'p256', '--vault', gone)
+    team.does('ann', 'key', 'freeze', '--key', other)
+    ann.call(third, f'keys/{handle_of(key)}/freeze', {})
+    ok('an active copy is not declared gone', not declare({}) and not declare(word_of(gone, key)))
+    ok("nor with another key's frozen copy", not declare(word_of(gone, other)))
+    ok("nor with another vault's", not declare(word_of(third, key)))
+    ann.call(gone, f'keys/{handle_of(key)}/freeze', {})
+    ok('a frozen one is', declare(word_of(gone, key)))
+
+
 def placement(team):
     moved = create(team, 'p256')
     team.does('ben', 'key', 'list')
@@ -214,7 +247,7 @@ def placement(team):
     team.does('ann', 'key', 'hand-over', '--key', key, '--from', holders(key)[0], '--to', outsider(key))
     team.does('ann', 'repair', '--all')
     team.does('agent1', 'key', 'rotate', '--key', key)
-    replace(holders(key)[1])
+    replace(holders(key)[0])  # the only holder that knows of the move
     repairs(team, 'maintainer', "a former copy that an agent's record forgets is no obstacle")
     has_states(team, 'the lost replica is replaced', key, active=3)
     is_well(team, 'nothing is left to do')

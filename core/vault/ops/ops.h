@@ -197,7 +197,7 @@ PL_CHECKED pl_err pl_spend_source(struct pl_turn *t, const struct spent *source)
 
 /* Sets change.gone, change.named and transfer.there for the target change.to_vault. REPLICA_LIMIT,
  * REPLICA_DECLARATION, TRANSFER_REPLICAS. */
-PL_CHECKED pl_err pl_prepare_holders(struct pl_turn *t, const uint8_t self[static HOLDER_BYTES]);
+PL_CHECKED pl_err pl_prepare_holders(struct pl_turn *t, const struct pl_env *env);
 /* For a principal: verifies the target and writes the policy for it. An error is for t->unfit. */
 PL_CHECKED pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env);
 /* Under the mutex, before the entry is written and after it is applied. */

@@ -32,14 +32,16 @@ static void find_gone(struct pl_turn *t, const uint8_t self[static HOLDER_BYTES]
     t->change.gone = pl_wr_span(&gone);
 }
 
-/* A team's quorum has declared a vault lost by taking it out of the roster. */
-static bool may_declare(const struct pl_turn *t)
+/* A team's quorum has declared a vault lost by taking it out of the roster. A frozen copy, such as
+ * the source of a hand-over, serves again only if the quorum unfreezes it. */
+static bool may_declare(const struct pl_turn *t, const struct pl_env *env)
 {
     const struct pl_policy *p = t->policy->policy;
     const struct pl_span gone = t->change.gone;
     bool unlisted = t->roster && pl_policy_team_owner(p, t->roster->team);
     for (size_t at = 0; unlisted && at < gone.n; at += HOLDER_BYTES)
-        unlisted = !pl_roster_vault(t->roster, gone.p + at);
+        unlisted =
+            !pl_roster_vault(t->roster, gone.p + at) || pl_is_shown_frozen(t, env, gone.p + at);
     return !gone.n || unlisted || (t->facts.is & pl_policy_group(p, PL_GROUP_OWNER));
 }
 
@@ -82,8 +84,9 @@ static pl_err refuse(struct pl_turn *t, size_t limit)
     return PL_FAIL(REPLICA_LIMIT);
 }
 
-pl_err pl_prepare_holders(struct pl_turn *t, const uint8_t self[static HOLDER_BYTES])
+pl_err pl_prepare_holders(struct pl_turn *t, const struct pl_env *env)
 {
+    const uint8_t *self = env->self->vault_id;
     const struct pl_span known = pl_record_holders(t->record);
     const size_t limit = pl_record_replicas(t->record);
     const bool replicates = t->call.op == PL_OP_REPLICATE;
@@ -92,7 +95,7 @@ pl_err pl_prepare_holders(struct pl_turn *t, const uint8_t self[static HOLDER_BY
     if (pl_record_grant(t->record)) /* any listed vault may hold it, since grants reach them all */
         return PL_OK;
     find_gone(t, self);
-    PL_REQUIRE(may_declare(t), REPLICA_DECLARATION);
+    PL_REQUIRE(may_declare(t, env), REPLICA_DECLARATION);
     const size_t count =
         (known.n / HOLDER_BYTES) + replicates + !repeated - t->change.gone.n / HOLDER_BYTES;
     /* A transfer to a known holder is free, so naming one must never exceed the limit either. */

@@ -83,7 +83,7 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     t->transfer.by_application = t->call.op == PL_OP_REPLICATE &&
                                  pl_roster_vault(t->roster, t->change.to_vault) &&
                                  pl_application_replicates(t, env->crypto);
-    PL_TRY(pl_prepare_holders(t, env->self->vault_id));
+    PL_TRY(pl_prepare_holders(t, env));
     PL_TRY(choose_owner(&owner, t));
     PL_TRY(pl_transfer_verify_target(t, env));
     PL_TRY(pl_cards_check_hand_over(t));
