@@ -338,6 +338,15 @@ static bool is_excused(const struct pl_plan *p, const struct pl_copy *c)
     return live && pl_kind_is_restored(p->kind, PL_BY_REPLICATION) && !pl_plan_is_current(p, c);
 }
 
+static struct pl_action conflict_with_record(const struct pl_plan *p, struct pl_copy *c)
+{
+    /* Even a change that has reached no holder may have replaced the record of a freeze. */
+    if (c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
+        return left(PL_LEFT_STATE, c);
+    const bool due = p->changing && c->policy_due;
+    return !due && differ(c->policy, p->policy) ? left(PL_LEFT_POLICY, c) : nothing;
+}
+
 /* What the holders that stay disagree about, with each other or with the record. */
 static struct pl_action conflict(const struct pl_plan *p, bool excuses)
 {
@@ -353,13 +362,7 @@ static struct pl_action conflict(const struct pl_plan *p, bool excuses)
         if (disagreement(c, first))
             return left(disagreement(c, first), c);
     }
-    if (!first || p->insists)
-        return nothing;
-    /* Even a change that has reached no holder may have replaced the record of a freeze. */
-    if (first->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
-        return left(PL_LEFT_STATE, first);
-    const bool due = p->changing && first->policy_due;
-    return !due && differ(first->policy, p->policy) ? left(PL_LEFT_POLICY, first) : nothing;
+    return first && !p->insists ? conflict_with_record(p, first) : nothing;
 }
 
 static struct pl_action plan_agreement(const struct pl_plan *p)

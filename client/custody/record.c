@@ -263,6 +263,15 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
         copy->policy_due = p->changing;
 }
 
+/* Acting on an unrecorded copy takes the lease, since the files may be outdated. */
+static bool observes_placement(const struct pl_custody *c)
+{
+    const bool leases =
+        c->record ? pl_sync_is_writable(c->record) : c->order.dry_run && c->plan.of_team;
+    return leases && c->plan.kind == PL_KIND_REPLICAS && (c->order.goals & PL_GOAL_COPIES) &&
+           pl_store_is_named(c->path, c->stored.d.m.name);
+}
+
 pl_err pl_custody_load(struct pl_custody *c)
 {
     const struct pl_descriptor *d = &c->stored.d;
@@ -285,12 +294,7 @@ pl_err pl_custody_load(struct pl_custody *c)
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
-    /* Acting on an unrecorded copy takes the lease, since the files may be outdated. */
-    const bool leases =
-        c->record ? pl_sync_is_writable(c->record) : c->order.dry_run && c->plan.of_team;
-    c->plan.observes_placement = leases && c->plan.kind == PL_KIND_REPLICAS &&
-                                 (c->order.goals & PL_GOAL_COPIES) &&
-                                 pl_store_is_named(c->path, d->m.name);
+    c->plan.observes_placement = observes_placement(c);
     c->plan.doubts_record =
         pl_roster_has_group(pl_anchor_roster(c->run->anchor), PL_LIT(PL_GROUP_MAINTAINERS));
     c->plan.rebuilds = c->order.rebuilds && pl_descriptor_takes_cards(c->run->anchor, d);

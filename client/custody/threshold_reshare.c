@@ -409,7 +409,6 @@ static pl_err add_dealers(struct reshare *r)
         const struct pl_copy *copy = r->view.copy[i - 1];
         const bool able = copy && can_deal(r, i, m->has_absent);
         dealers += able;
-        m->has_frozen = m->frozen |= able && copy->state == PL_COPY_FROZEN;
         if (able)
             party_of(r, copy)->dealer = i;
         else if (m->has_absent)
@@ -425,11 +424,20 @@ static pl_err add_dealers(struct reshare *r)
                               "others go on using the key; start those, or have the owners run "
                               "`pleiad key reshare --force`",
                               regular, (unsigned)m->votes);
-    if (pl_plan_is_stopped(&r->c->plan) && !m->frozen && r->repairs)
-        return pl_hsm_explain(PL_FAIL(STATE), "the key's freeze has reached no member that can "
-                                              "deal; have an administrator run `pleiad repair`");
     m->votes = m->has_absent ? r->view.m.k : m->votes;
     return PL_OK;
+}
+
+static pl_err follow_freeze(struct reshare *r)
+{
+    struct pl_api_terms *m = &r->ceremony.m;
+    PL_EACH_COPY(copy, &r->c->plan)
+        m->frozen |= copy->state == PL_COPY_FROZEN && deals(r, copy);
+    m->has_frozen = m->frozen;
+    if (m->frozen || !r->repairs || !pl_plan_is_stopped(&r->c->plan))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(STATE), "the key's freeze has reached no member that can deal; "
+                                          "have an administrator run `pleiad repair`");
 }
 
 static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
@@ -467,6 +475,7 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(pl_policy_shared_sha256(r->c->crypto, m->policy, policy, m->owner_name));
     PL_TRY(check_none_ahead(r));
     PL_TRY(add_dealers(r));
+    PL_TRY(follow_freeze(r));
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));

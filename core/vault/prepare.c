@@ -446,7 +446,8 @@ static bool completes_creation(const struct pl_turn *t)
         return false;
     const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
     return member && (member->admin_bit || member->maintains) && t->record &&
-           t->record->birth.typed.threshold && pl_record_is_authoritys(t->record);
+           t->record->state == PL_STATE_PREPARED && t->record->birth.typed.threshold &&
+           pl_record_is_authoritys(t->record);
 }
 
 /* Whoever made a prepared key may finish or drop it: the same connection key, or the app or client
@@ -464,7 +465,7 @@ static void recognise_creator(struct pl_turn *t, const struct pl_caller *who)
         maker = pl_grant_names(t->policy->policy, who, !subject || r->birth.subject_is_profile,
                                subject ? r->birth.subject : nobody) &&
                 subject;
-    maker |= prepared && completes_creation(t);
+    maker |= completes_creation(t);
     t->creator = prepared && maker;
     bool recent = r && t->change.now.earliest_s <= pl_ends_after(r->created, PL_PREPARED_S);
     t->consented = maker && recent ? r->birth.consents : 0;
