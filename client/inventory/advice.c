@@ -1,5 +1,4 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
-#include "base/message.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/vendors.h"
@@ -304,6 +303,10 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         return true;
     if (e->key.former)
         say_former(out, e);
+    else if (out->status == PL_HEALTH_OK && e->in_progress)
+        say(out, REPAIR,
+            "a rotation or reshare is in progress; it needs a repair only if its command has "
+            "stopped");
     else if (out->status == PL_HEALTH_OK)
         say_if_fragile(out, e);
     else if (e->damaged)
@@ -385,46 +388,6 @@ static bool folder_has(const struct pl_health *h, const char *file)
     return pl_hsm_join(path, h->hsm->folder, file) == PL_OK && pl_file_there(path);
 }
 
-static bool is_silent(const struct pl_health_vault *v)
-{
-    return pl_code_is_silence(pl_err_code(v->error));
-}
-
-/* The remaining vaults may be no quorum without all the successors, so they come in one change. */
-static void say_silent(struct pl_problem *p, const struct pl_health *h)
-{
-    char command[PL_DETAIL_SIZE] = "";
-    struct pl_wr w = pl_wr_fixed(command, sizeof(command) - 1);
-    size_t silent = 0;
-    for (size_t i = 0; i < h->summary.members; i++)
-        silent += is_silent(h->vault[i]);
-    pl_wr_str(&w, "pleiad constellation add");
-    for (size_t i = 1; i <= silent; i++) {
-        pl_wr_str(&w, " NEW");
-        if (silent > 1)
-            pl_wr_decimal(&w, i);
-    }
-    for (size_t i = 0; i < h->summary.members; i++)
-        if (is_silent(h->vault[i])) {
-            pl_wr_str(&w, " --replace ");
-            pl_wr_str(&w, h->vault[i]->place.endpoint);
-        }
-    if (folder_has(h, "/machine-0"))
-        say(p, "pleiad dev up", "no answer; start the %s",
-            silent > 1 ? "vaults, and in the same command add --replace N for each that is lost"
-                       : "vault, or add --replace N if it is lost");
-    else if (*h->summary.team && silent == h->summary.members)
-        say(p, "",
-            "no vault answers; if they were replaced from another folder, as in a restore, run "
-            "`pleiad team invite` there and `pleiad join` here; otherwise start them, or replace "
-            "all lost ones at once with `%s`",
-            command);
-    else
-        say(p, command, "no answer; start the %s",
-            silent > 1 ? "vaults, or replace all whose hosts are lost in one command"
-                       : "vault, or replace it if its host is lost");
-}
-
 static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
 {
     struct pl_health *h = a->report;
@@ -432,16 +395,19 @@ static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
     for (size_t i = 0; i < PL_ITEM_CLASSES; i++)
         outage |= h->summary.count[i][PL_VERDICT_UNAVAILABLE] > 0;
     struct pl_problem p = {.status = outage ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED};
-    if (pl_generation_problem(&p, v)) {
-        add(a, v->place.endpoint, p);
-        return;
-    }
-    if (is_silent(v))
-        say_silent(&p, h);
-    else
-        say(&p, "", "not serving: %s [%s]; `pleiad constellation status` shows more",
-            pl_error_text(v->error), pl_error_name(v->error));
+    if (!pl_generation_problem(&p, v))
+        pl_outage_problem(&p, h, v, folder_has(h, "/machine-0"));
     add(a, v->place.endpoint, p);
+}
+
+static void advise_on_hosts(struct advisor *a)
+{
+    const struct pl_health *h = a->report;
+    struct pl_problem p;
+    for (enum pl_host_part part = 0; part < PL_HOST_PARTS; part++)
+        for (size_t i = 0; i < h->summary.members; i++)
+            if (h->vault[i]->error == PL_OK && pl_host_problem(&p, h, h->vault[i], part))
+                add(a, h->vault[i]->place.endpoint, p);
 }
 
 static void advise_on_vaults(struct advisor *a)
@@ -454,12 +420,13 @@ static void advise_on_vaults(struct advisor *a)
                "pleiad constellation add ADDRESS...");
     /* The silent vaults come first, since the others may only lack them as witnesses. */
     for (size_t i = 0; i < h->summary.members; i++)
-        if (is_silent(h->vault[i]))
+        if (pl_vault_is_silent(h->vault[i]))
             advise_on_vault(a, h->vault[i]);
     for (size_t i = 0; i < h->summary.members; i++) {
         const struct pl_health_vault *v = h->vault[i];
-        if (!is_silent(v) && (v->error != PL_OK || v->refusal))
+        if (!pl_vault_is_silent(v) && (v->error != PL_OK || v->refusal))
             advise_on_vault(a, v);
+        pending |= v->host.restarting || pl_err_code(v->error) == PL_E_PROFILE_CONFIG_ROOT;
         pending |= v->answered && roster && roster->m.has_config &&
                    memcmp(v->config_root, roster->m.config, sizeof(v->config_root)) != 0;
     }
@@ -545,7 +512,8 @@ static void advise_on_roster(struct advisor *a)
 static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
 {
     struct pl_problem p = {.status =
-                               e->contest || e->forged_pin ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+                               e->contest || e->forged_pin ? PL_HEALTH_DEGRADED : PL_HEALTH_OK,
+                           .kind = PL_ADVICE_NAME};
     const bool has_pins = pl_roster_has_annex(pl_anchor_roster(a->report->hsm->anchor));
     if (e->pins == PL_PINS_DISPUTED)
         say(&p, "", "the name is disputed between the keys of %s", e->contest);
@@ -683,7 +651,9 @@ static pl_err publish(const struct pl_advice **out, struct pl_health *h, const s
     const struct pl_advice advice = {.status = g->problem.status,
                                      .text = pl_health_copy(h, text.p, text.n),
                                      .command = pl_health_text(h, "%s", g->problem.command),
-                                     .as = g->problem.as};
+                                     .as = g->problem.as,
+                                     .kind = g->problem.kind,
+                                     .repairs = strcmp(g->problem.command, REPAIR) == 0};
     *out = pl_health_copy(h, &advice, sizeof(advice));
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     return PL_OK;
@@ -697,6 +667,7 @@ pl_err pl_health_advise(struct pl_health *h)
     PL_REQUIRE(a && advice, NO_MEMORY);
     a->report = h;
     advise_on_vaults(a);
+    advise_on_hosts(a);
     advise_on_authorities(a);
     advise_on_total_loss(a);
     advise_on_records(a);

@@ -82,7 +82,9 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
     if (has_listed(h, m->state_due))
         warn_of_gap(h, e, "a change of its state is unfinished");
     /* A member that lacks only a version is reported when the versions are judged. */
-    if (has_listed(h, m->versions_due) && (!e->key.threshold || m->min_version))
+    if (has_listed(h, m->versions_due) && e->changing && !m->min_version)
+        e->in_progress = true;
+    else if (has_listed(h, m->versions_due) && (!e->key.threshold || m->min_version))
         warn_of_gap(h, e, "a change of its versions is unfinished");
     if (m->has_incoming || m->has_leaving)
         pl_health_note_transfer(h, e);
@@ -378,6 +380,8 @@ static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
 void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_key_health *k = &e->key;
+    if (e->changing)
+        pl_entry_level(e);
     if (k->threshold)
         pl_health_judge_members(h, e);
     for (size_t i = 0; i < k->holders; i++) {

@@ -44,11 +44,26 @@ struct pl_held {
     bool explained;         /* by a descriptor */
 };
 
+/* What a vault has said of its host and its peers. What it has not said is zero. */
+struct pl_host_health {
+    bool reported; /* it has sent `health`, which older vaults lack */
+    enum pl_api_lock_cause cause;
+    bool restarting;
+    bool has_clock, has_space;
+    int64_t ahead_s;                /* of its clock, compared with this computer's */
+    int64_t floor_s, floor_ahead_s; /* the latter compared with its own clock */
+    uint64_t free_mib;
+    struct pl_api_silent_peer silent[PL_VAULTS_MAX];
+    size_t silents;
+};
+
 struct pl_health_vault {
     struct pl_place place;
-    bool member;  /* of the constellation */
-    bool leaving; /* the order names it, so it is asked even if it has left the list */
+    bool member;    /* of the constellation */
+    bool leaving;   /* the order names it, so it is asked even if it has left the list */
+    bool inspected; /* it binds no session yet, so it is asked without one */
     bool answered;
+    struct pl_host_health host;
     pl_err error; /* why it does not serve */
     const char *detail;
     unsigned witnesses, witnesses_needed;
@@ -101,6 +116,7 @@ struct pl_copy_health {
     uint8_t policy[32]; /* pl_policy_common() */
     struct pl_share_health share;
     struct pl_short_id named; /* the vault that the descriptor names */
+    bool following;           /* it has yet to take a change that is in progress */
     bool undescribed;         /* a member has a share, but does not say of which sharing */
     bool version_due;         /* others have confirmed a change of versions, and it has not */
     bool pin_unknown;         /* its name has a pin, but this vault has not shown its records */
@@ -137,6 +153,8 @@ struct pl_health_entry {
     bool by_admin;            /* its maker is an administrator */
     bool damaged;             /* its descriptor is unreadable, and key.warning says why */
     bool fresh;               /* its copies may be newer than the vaults' answers */
+    bool changing;            /* its record was leased or rewritten during the inventory */
+    bool in_progress;         /* and a rotation or ceremony has reached only some copies */
     bool ended;               /* it was deleted on request */
     bool unfinished;          /* its wanted state has something that is still due */
     bool has_former;          /* a former copy of it is not deleted */
@@ -261,6 +279,8 @@ PL_CHECKED pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void 
 PL_CHECKED pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r);
 /* Reads the status of the vaults, and sets witness_margin. */
 PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
+/* After that, in an inventory: finds out what it can about the members that bind no session. */
+PL_CHECKED pl_err pl_health_check_hosts(struct pl_health *h);
 
 /* ---- holdings.c ------------------------------------------------------------------------------ */
 
@@ -336,6 +356,7 @@ struct pl_problem {
     enum pl_health_status status;
     char text[2 * PL_DETAIL_SIZE], command[PL_DETAIL_SIZE];
     const char *as;
+    enum pl_advice_kind kind;
 };
 /* Of an item without parts, or of a part. False if it has no problem beyond a vault that is down.
  */
@@ -345,6 +366,20 @@ PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
 PL_CHECKED pl_err pl_tracked_verify(struct pl_hsm *hsm, struct pl_bytes descriptor);
 PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e);
+
+/* ---- hosts.c --------------------------------------------------------------------------------- */
+
+/* Whether its clock and this computer's differ by more than certificates and statements allow. */
+bool pl_clock_differs(const struct pl_health_vault *v);
+bool pl_vault_is_silent(const struct pl_health_vault *v);
+/* These write the text and the command of *p. Why a member does not serve: */
+void pl_outage_problem(struct pl_problem *p, const struct pl_health *h,
+                       const struct pl_health_vault *v, bool is_dev);
+/* What is wrong with the disk, the clock or the floor of one that does; false if nothing is. This
+ * also sets the status. */
+enum pl_host_part { PL_HOST_DISK, PL_HOST_CLOCK, PL_HOST_FLOOR, PL_HOST_PARTS };
+bool pl_host_problem(struct pl_problem *p, const struct pl_health *h,
+                     const struct pl_health_vault *v, enum pl_host_part part);
 
 /* ---- reshared.c ------------------------------------------------------------------------------ */
 
@@ -394,6 +429,9 @@ struct pl_reach {
     uint32_t held, derivable;
 };
 struct pl_reach pl_entry_reach(const struct pl_health_entry *e);
+/* Before an entry that is `changing` is assessed: counts the copies that are one step behind the
+ * others, or have voted, as if they had taken that step. */
+void pl_entry_level(struct pl_health_entry *e);
 /* Finds the members of a threshold key that lag, and the versions that all of them lack. */
 void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e);
 

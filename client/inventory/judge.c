@@ -25,7 +25,7 @@ static struct pl_tally count(const struct pl_health_entry *e, const struct assum
         t.affected |= left_out && (possible || c->holder.ready);
         if (left_out || (a->and_silent && c->presence == PL_SILENT))
             continue;
-        t.possible += possible;
+        t.possible += possible && !(c->following && a->n);
         t.ready += c->holder.ready;
         t.hidden += c->presence == PL_HIDDEN && c->vault->error == PL_OK;
         t.deleted += c->presence == PL_DELETED;

@@ -9,6 +9,7 @@
 #include <search.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 enum { MENTIONS_BYTES = 1 << 30 };
 
@@ -232,8 +233,12 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
         return damaged(&named->recorded, h, named->name, "record", e);
     PL_TRY(pl_entry_of(&named->recorded, h, &d));
     struct pl_health_entry *entry = named->recorded;
-    if (!s->rereading)
+    if (!s->rereading) {
         memcpy(named->sha256, key->sha256, sizeof(named->sha256));
+        named->writes = b->version;
+    }
+    entry->changing =
+        s->is_live && (pl_lease_runs(&b->lease, time(NULL)) || named->writes != b->version);
     entry->fresh = memcmp(named->sha256, key->sha256, sizeof(named->sha256)) != 0;
     mention_holders(s, named, &d);
     if (pl_bundle_file(b, PL_STORE_NEXT))

@@ -15,6 +15,7 @@ struct pl_named {
     bool removed;                     /* the record says that the name is free */
     bool handing_over;                /* the only live copy may be one that no descriptor names */
     uint8_t sha256[PL_SHA256_BYTES];  /* of the record's descriptor */
+    uint64_t writes;                  /* of the record, before the vaults were asked */
     uint64_t occupied; /* of a doubted name: the vaults that have a pin, valid or not */
     uint64_t forged;   /* and pl_pins.forged */
 
@@ -42,6 +43,7 @@ struct pl_sources {
     /* Most guarded secrets differ only in their names, and so share their parts. */
     struct pl_alike *alike;
     bool only_keys;  /* the guarded records, which are KV secrets, are not read */
+    bool is_live;    /* it is for a status, in which a change in progress is no problem */
     bool listed_all; /* no record can have been missed */
     bool rereading;  /* the vaults have been asked for their copies */
     pl_err failure;  /* within the listing's callback; NULL: none */

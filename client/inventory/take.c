@@ -182,11 +182,13 @@ static pl_err ask_as_operator(struct pl_hsm **out, struct pl_health *h, const ch
 
 static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, bool only_keys)
 {
-    struct pl_sources s PL_CLEANUP(pl_sources_free) = {.report = h, .only_keys = only_keys};
+    struct pl_sources s PL_CLEANUP(pl_sources_free) = {
+        .report = h, .only_keys = only_keys, .is_live = !only_keys && !order->places};
     struct pl_hsm *as_operator PL_CLEANUP(close_hsm) = NULL;
     PL_TRY(add_vaults(h, order));
     PL_TRY(pl_sources_read(&s));
     PL_TRY(pl_health_check_vaults(h));
+    PL_TRY(only_keys ? PL_OK : pl_health_check_hosts(h));
     PL_TRY(only_keys ? PL_OK : pl_health_check_generations(h));
     for (size_t i = 0; i < h->summary.members; i++)
         h->vault[i]->member = true;

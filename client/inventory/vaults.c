@@ -2,6 +2,7 @@
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
 #include "ledger/note.h"
+#include "platform/net/calls.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,12 +91,47 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
         for (size_t i = 0; i < PL_VAULTS_MAX && first + i < h->vaults; i++) {
             replica[i] = (struct pl_replica){.place = a.vault[i]->place};
             each[i].path = a.vault[i]->path;
-            each[i].as = a.vault[i]->leaving ? PL_AS_SURVEYOR : PL_AS_OWNER;
+            each[i].as = a.vault[i]->inspected ? PL_AS_INSPECTOR
+                         : a.vault[i]->leaving ? PL_AS_SURVEYOR
+                                               : PL_AS_OWNER;
             r.vaults |= (uint64_t)(a.vault[i]->error == PL_OK && a.vault[i]->path[0]) << i;
         }
         PL_TRY(pl_round_run(&r, h->hsm));
     }
     return PL_OK;
+}
+
+static void take_clock(struct pl_host_health *host, const struct pl_api_status *m)
+{
+    const struct pl_api_health *health = m->health.n ? m->health.v : NULL;
+    int64_t own_s, its_s = m->now_earliest;
+    if (m->has_now_latest)
+        its_s += (m->now_latest - m->now_earliest) / 2;
+    if (health && health->has_clock)
+        its_s = health->clock;
+    /* Witnessed time stands still while the witnesses are away. */
+    const bool runs =
+        m->has_now_latest || m->state == PL_API_VAULT_SERVING || (health && health->has_clock);
+    host->has_clock = runs && its_s > 0 && pl_clock_wall(&own_s) == PL_OK;
+    host->ahead_s = host->has_clock ? its_s - own_s : 0;
+    host->floor_s = health ? health->floor : 0;
+    host->floor_ahead_s = host->has_clock && host->floor_s ? host->floor_s - its_s : 0;
+}
+
+static void take_host(struct pl_host_health *host, const struct pl_api_status *m)
+{
+    const struct pl_api_health *health = m->health.n ? m->health.v : NULL;
+    take_clock(host, m);
+    if (!health)
+        return;
+    host->reported = true;
+    host->cause = health->cause;
+    host->restarting = health->restarting;
+    host->has_space = health->has_free_mib;
+    host->free_mib = health->free_mib;
+    host->silents = health->silent.n < PL_VAULTS_MAX ? health->silent.n : PL_VAULTS_MAX;
+    for (size_t i = 0; i < host->silents; i++)
+        host->silent[i] = health->silent.v[i];
 }
 
 pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r)
@@ -105,6 +141,7 @@ pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_resul
     PL_TRY(r->error);
     PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_span(r->bytes, r->n)));
     v->answered = true;
+    take_host(&v->host, &m);
     v->host_readable = m.memory == PL_API_MEMORY_HOST_READABLE;
     memcpy(v->config_root, m.config_root, sizeof(v->config_root));
     v->witnesses = (unsigned)m.witnesses;
@@ -113,6 +150,8 @@ pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_resul
         return PL_OK;
     PL_REQUIRE(m.state != PL_API_VAULT_UNBORN, UNBORN);
     PL_REQUIRE(m.state != PL_API_VAULT_ROLLED_BACK, LOG_ROLLED_BACK);
+    PL_REQUIRE(v->host.cause != PL_API_LOCK_DISK_FULL && v->host.cause != PL_API_LOCK_DISK_ERROR,
+               LOG_LOCKED);
     return m.has_witnesses ? PL_FAIL(WITNESSES_AWAY) : PL_FAIL(LOG_LOCKED);
 }
 
@@ -160,6 +199,93 @@ static pl_err ask_status(struct pl_health *h)
             (void)snprintf(h->vault[i]->path, sizeof(h->vault[i]->path), "/v1/status");
     return pl_health_ask(h, take_status, NULL);
 }
+
+/* ---- Vaults that bind no session ------------------------------------------------------------- */
+
+static bool read_host(struct pl_health_vault *v, struct pl_span status)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_status m;
+    if (pl_parse(&parsed, PL_API_status, &m, status) != PL_OK ||
+        memcmp(m.vault_id, v->place.vault_id, PL_ID_BYTES) != 0)
+        return false;
+    take_host(&v->host, &m);
+    return true;
+}
+
+static pl_err take_inspection(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    (void)arg;
+    v->inspected = false;
+    if (r->error == PL_OK)
+        (void)read_host(v, pl_span(r->bytes, r->n));
+    return PL_FAIL(WITNESSES_AWAITED);
+}
+
+/* A vault that waits for its witnesses can still say why, and which of them are silent. */
+static pl_err inspect_starting(struct pl_health *h)
+{
+    for (size_t i = 0; i < h->summary.members; i++) {
+        struct pl_health_vault *v = h->vault[i];
+        if (pl_err_code(v->error) != PL_E_WITNESSES_AWAITED)
+            continue;
+        v->inspected = true;
+        v->error = PL_OK;
+        (void)snprintf(v->path, sizeof(v->path), "/v1/status");
+    }
+    return pl_health_ask(h, take_inspection, NULL);
+}
+
+/* A certificate is made by one side's clock and judged by the other's. A vault that refuses one
+ * just closes the connection. */
+static bool may_be_clock(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_NET_CLOSED ||
+           (pl_err_class(e) == PL_C_PEER && !pl_err_is_about(e, PL_TOPIC_NETWORK)) ||
+           code == PL_E_EVIDENCE_TIME;
+}
+
+static void take_public_status(void *vaults, size_t i, const struct pl_response *r, pl_err why)
+{
+    struct pl_health_vault *v = ((struct pl_health_vault **)vaults)[i];
+    (void)why;
+    if (r && r->status == 200 && read_host(v, r->body) && pl_clock_differs(v) &&
+        pl_vault_is_silent(v)) {
+        v->error = PL_FAIL(TLS_LEAF_TIME);
+        v->detail = "";
+    }
+}
+
+/* Reads the time from the public status, without any certificate. That answer is not authenticated,
+ * and only changes how the failure is explained. */
+static pl_err read_refusers_clocks(struct pl_health *h)
+{
+    struct pl_health_vault *asked[PL_CALLS_MAX];
+    struct pl_calls calls PL_CLEANUP(pl_calls_close) = {
+        .request = {.method = PL_LIT("GET"), .path = PL_LIT("/v1/status")},
+        .answered = take_public_status,
+        .arg = (void *)asked};
+    size_t n = 0;
+    for (size_t i = 0; i < h->summary.members && n < PL_CALLS_MAX; i++)
+        if (!h->vault[i]->answered && may_be_clock(h->vault[i]->error))
+            asked[n++] = h->vault[i];
+    if (n == 0)
+        return PL_OK;
+    PL_TRY(pl_calls_open(&calls, h->crypto));
+    for (size_t i = 0; i < n; i++)
+        pl_calls_start(&calls, i, asked[i]->place.endpoint);
+    pl_client_run(calls.client, NULL, NULL, PL_CALL_CONNECT_MS + PL_CALL_MS);
+    return PL_OK;
+}
+
+pl_err pl_health_check_hosts(struct pl_health *h)
+{
+    PL_TRY(inspect_starting(h));
+    return read_refusers_clocks(h);
+}
+
+/* ---- All vaults ------------------------------------------------------------------------------ */
 
 pl_err pl_health_check_vaults(struct pl_health *h)
 {

@@ -79,7 +79,12 @@ void pl_vendors_describe(char out[static PL_VENDORS_TEXT_SIZE], const struct pl_
         put_members(&w, v, vendor, n);
         unknown -= n;
     }
-    put_members(&w, v, "an unknown vendor", unknown);
+    if (unknown) {
+        pl_wr_str(&w, w.n ? ", and " : "");
+        pl_wr_decimal(&w, unknown);
+        pl_wr_str(&w, unknown == 1 ? " is in a vault that does not answer"
+                                   : " are in vaults that do not answer");
+    }
     for (const char *vendor = ""; (vendor = next_vendor(v, vendor));)
         settled |= put_verdict(&w, v, vendor);
     for (size_t i = 0; v->to_open && i < v->vaults; i++)

@@ -3,6 +3,8 @@
 #include "threshold/terms.h"
 #include "vault/version_limits.h"
 
+#include <string.h>
+
 /* The copy with the newest version that enough copies have to use the key; or NULL. */
 static const struct pl_copy_health *newest_usable(const struct pl_health_entry *e)
 {
@@ -40,6 +42,50 @@ struct pl_reach pl_entry_reach(const struct pl_health_entry *e)
     const uint32_t held = newest->holder.version;
     const uint32_t derived = e->key.threshold ? last_derived(e, newest) : UINT32_MAX;
     return (struct pl_reach){held, derived > held ? derived : held};
+}
+
+static bool is_newer(const struct pl_copy_health *a, const struct pl_copy_health *b)
+{
+    return a->share.generation != b->share.generation ? a->share.generation > b->share.generation
+                                                      : a->holder.version > b->holder.version;
+}
+
+static bool takes_part(const struct pl_health_entry *e, const struct pl_copy_health *c)
+{
+    return c->holder.version && (!e->key.threshold || c->share.member);
+}
+
+static void follow(struct pl_copy_health *c, const struct pl_copy_health *ahead)
+{
+    c->following = true;
+    c->holder.version = ahead->holder.version;
+    c->share.generation = ahead->share.generation;
+    c->share.epoch = ahead->share.epoch;
+    memcpy(c->share.membership, ahead->share.membership, sizeof(c->share.membership));
+}
+
+/* The vaults are not asked at one instant, and the record is read again after them. */
+void pl_entry_level(struct pl_health_entry *e)
+{
+    const struct pl_copy_health *ahead = NULL;
+    PL_EACH_HOLDER(c, e)
+        ahead = takes_part(e, c) && (!ahead || is_newer(c, ahead)) ? c : ahead;
+    if (!ahead)
+        return;
+    PL_EACH_HOLDER(c, e) {
+        if (!takes_part(e, c) || c->share.generation + 1 < ahead->share.generation ||
+            c->holder.version + 1 < ahead->holder.version)
+            continue;
+        if (is_newer(ahead, c))
+            follow(c, ahead);
+        e->in_progress |= c->following || c->share.voted;
+        c->share.voted = false;
+    }
+    if (e->wanted_version == ahead->holder.version + 1) {
+        e->in_progress = true;
+        e->wanted_version--;
+        e->derived = (struct pl_derived){0};
+    }
 }
 
 void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)

@@ -11,6 +11,7 @@ struct pl_lease {
     uint8_t desk[PL_DESK_BYTES]; /* zeros: none */
     int64_t until_s;
 };
+bool pl_lease_runs(const struct pl_lease *lease, int64_t now_s);
 
 /* The files keys/NAME.SUFFIX of one name, sorted by suffix. */
 struct pl_bundle {

@@ -192,10 +192,15 @@ void pl_sync_note(struct pl_sync *r, const char *path)
 
 /* ---- The lease ------------------------------------------------------------------------------- */
 
+bool pl_lease_runs(const struct pl_lease *lease, int64_t now_s)
+{
+    return lease->until_s > now_s && lease->until_s <= now_s + LEASE_S + SKEW_S;
+}
+
 static int64_t lease_left_s(const struct pl_sync *r)
 {
     const int64_t now_s = time(NULL);
-    const bool runs = r->lease.until_s > now_s && r->lease.until_s <= now_s + LEASE_S + SKEW_S;
+    const bool runs = pl_lease_runs(&r->lease, now_s);
     return runs && memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) != 0
                ? r->lease.until_s - now_s
                : 0;

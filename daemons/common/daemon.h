@@ -120,6 +120,11 @@ bool pl_metrics_allow(const char *addresses);
 void pl_metrics_stop(void); /* a later start keeps the listener, and replaces the page */
 /* One sample with its help text. */
 void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v);
+struct pl_disk_space {
+    uint64_t free_bytes, size_bytes;
+};
+/* Of the file system that holds `path`, which may be NULL. False if that is unknown. */
+bool pl_disk_space(struct pl_disk_space *out, const char *path);
 /* The size and free space of the file system that holds `path`; nothing if they are unknown. */
 void pl_metric_disk(struct pl_wr *w, const char *path);
 /* When the first of the collateral in use expires; nothing if there is none. */

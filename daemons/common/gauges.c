@@ -5,15 +5,25 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-void pl_metric_disk(struct pl_wr *w, const char *path)
+bool pl_disk_space(struct pl_disk_space *out, const char *path)
 {
     struct statvfs fs;
     if (!path || statvfs(path, &fs) != 0 || fs.f_blocks == 0)
+        return false;
+    out->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+    out->size_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+    return true;
+}
+
+void pl_metric_disk(struct pl_wr *w, const char *path)
+{
+    struct pl_disk_space disk;
+    if (!pl_disk_space(&disk, path))
         return;
     pl_metric(w, "pleiad_disk_free_bytes", "gauge", "space left for the service's files",
-              (uint64_t)fs.f_bavail * fs.f_frsize);
+              disk.free_bytes);
     pl_metric(w, "pleiad_disk_size_bytes", "gauge", "size of the file system that holds them",
-              (uint64_t)fs.f_blocks * fs.f_frsize);
+              disk.size_bytes);
 }
 
 void pl_metric_collateral(struct pl_wr *w, struct pl_trust_set *_Atomic *set)

@@ -2,16 +2,17 @@
 #include "unlock.h"
 
 #include "api/api.h"
+#include "api/feature.h"
 #include "crypto/lattice.h"
 
 #include <string.h>
 
-static void put_status(struct vaultd *vd, const struct pl_vault_status *s, struct pl_api_status *m)
+static void put_status(struct vaultd *vd, const struct pl_vault_status *s, bool locked,
+                       struct pl_api_status *m)
 {
     const struct pl_tee_self *tee = pl_tee_self(vd->tee);
     bool witnessed = vaultd_witnessed(vd);
     struct pl_interval now = vaultd_now(vd);
-    bool locked = pl_store_state(vd->store) == PL_STORE_LOCKED || witnesses_away(vd) || !vd->open;
     const struct pl_quorum quorum = vd->config ? vd->config->quorum : (struct pl_quorum){0};
     *m = (struct pl_api_status){
         .has_cosigned_size = vd->witnesses.running,
@@ -52,10 +53,18 @@ static pl_err write_status(struct worker *w, struct pl_wr *body, bool post_quant
     struct vaultd *vd = w->vd;
     struct pl_vault_status s;
     struct pl_api_status m;
+    struct health health;
+    const enum pl_api_lock_cause cause = health_lock_cause(vd);
     pthread_mutex_lock(&vd->mutex);
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
-    put_status(vd, &s, &m);
+    put_status(vd, &s, cause != 0, &m);
+    if (w->shows_health) {
+        health_read(&health, vd, &s, cause);
+        m.has_health = true;
+        m.health.v = &health.m;
+        m.health.n = 1;
+    }
     m.has_post_quantum_keys = m.has_post_quantum_required = post_quantum;
     m.post_quantum_keys = post_quantum && pl_has_post_quantum(w->env.crypto);
     m.post_quantum_required = post_quantum && vaultd_requires_post_quantum(vd);
@@ -195,6 +204,9 @@ bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
     const struct public_page *page = public_page_at(r->path);
     if (!page)
         return false;
+    const struct client *cl = pl_conn_user(c);
+    w->shows_health =
+        pl_features_have(r->features, PL_FEATURE_HEALTH) && health_is_shown(w->vd, &cl->peer);
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     pl_err e = !pl_span_is(r->method, "GET")                                ? PL_FAIL(METHOD)
                : page->signs && page->signs(w->vd) && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)

@@ -196,6 +196,8 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
     const struct pl_allowance secrets = pl_guarded_used(vd->vault);
     pthread_mutex_unlock(&vd->mutex);
     pl_server_stats(vd->server, &n);
+    const enum pl_api_lock_cause cause = health_lock_cause(vd);
+    const bool disk_fails = cause == PL_API_LOCK_DISK_FULL || cause == PL_API_LOCK_DISK_ERROR;
     const struct {
         const char *name, *kind, *help;
         uint64_t v;
@@ -216,9 +218,11 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
         {"pleiad_witnesses_failing", "gauge", "witnesses that did not cosign when last asked",
          atomic_load(&vd->witnesses.failing)},
         {"pleiad_witness_quorum_missing", "gauge", "1 while too few witnesses cosign",
-         witnesses_away(vd) || witnesses_cosigned(vd) == 0},
-        {"pleiad_locked", "gauge", "1 when the log cannot be written",
-         pl_store_state(vd->store) == PL_STORE_LOCKED},
+         !disk_fails && (witnesses_away(vd) || witnesses_cosigned(vd) == 0)},
+        {"pleiad_locked", "gauge", "1 when the log cannot be written", disk_fails},
+        {"pleiad_clock_timestamp_seconds", "gauge", "the host's clock", (uint64_t)vaultd_clock_s()},
+        {"pleiad_floor_timestamp_seconds", "gauge", "statements that expire by then are refused",
+         s.floor_s > 0 ? (uint64_t)s.floor_s : 0},
         {"pleiad_log_damaged", "gauge", "1 when the last scrub found a damaged log file",
          atomic_load(&vd->storage.damaged)},
         {"pleiad_log_packed_total", "counter", "log segments packed",

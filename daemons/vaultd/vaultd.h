@@ -7,6 +7,7 @@
  *     serve.c     requests: public reads, turns of the vault, answers that wait for the log
  *     upkeep.c    what is done now and then: lapses, snapshots, metrics
  *     storage.c   packing and scrubbing of the log's files; archive.c has their retention
+ *     health.c    what members are told of its disk, its clock and its peers
  *     heads.c     the log as anybody may see it
  *     witness.c   who cosigns it, and that nothing is served before
  *     cosign.c    the other way round: it is a witness of other vaults
@@ -134,6 +135,14 @@ struct heads {
     size_t note_n;
 };
 
+/* Whether a witness that is a vault answers at all. */
+struct peer_contact {
+    uint8_t vault_id[32]; /* set before `silent` first is */
+    atomic_bool silent;   /* it did not answer the last attempt */
+    atomic_uint_fast64_t
+        silent_s; /* from the first such attempt since its last answer to that one */
+};
+
 /* What the thread of the witnesses is asked, and has found out. */
 struct witnesses {
     pthread_t thread;
@@ -149,12 +158,14 @@ struct witnesses {
     atomic_uint_fast64_t size; /* of the last head that a quorum cosigned; 0: none of this start */
     atomic_int_fast64_t cosigned_ms; /* when that was, by the monotonic clock */
     atomic_int_fast64_t asked_ms;    /* and at the earliest, if the host held their answers back */
-    atomic_bool away;      /* the next one is without a quorum for longer than answers wait */
-    atomic_bool over;      /* the vault has to end: the log says why */
-    atomic_bool lost;      /* it ends because the witnesses know a newer or different log */
-    atomic_uint failing;   /* witnesses that did not cosign when they were last asked */
-    struct pl_looks looks; /* under the vault's mutex */
-    atomic_bool know;      /* as many as a quorum said that this start knows all that they do */
+    atomic_bool away;        /* the next one is without a quorum for longer than answers wait */
+    atomic_bool over;        /* the vault has to end: the log says why */
+    atomic_bool lost;        /* it ends because the witnesses know a newer or different log */
+    atomic_uint failing;     /* witnesses that did not cosign when they were last asked */
+    struct pl_looks looks;   /* under the vault's mutex */
+    atomic_bool know;        /* as many as a quorum said that this start knows all that they do */
+    atomic_bool tree_behind; /* a witness could not be asked, because tree.* lacks a write */
+    struct peer_contact peer[PL_WITNESSES_MAX];
 };
 
 /* Requests for the log of a key, and who reads it. */
@@ -399,6 +410,7 @@ struct worker {
     const struct pl_interval *proved; /* when the request came that is decided again; else NULL */
     struct pl_locked generation;      /* the key for the request that is decided again; else zero */
     int64_t began_ns;                 /* the last turn, by pl_clock_cpu_ns */
+    bool shows_health;                /* to the caller of this request for a public page */
     bool place;                       /* in history's queue, for this request */
     int64_t latest_s;                 /* assumed for the last turn; INT64_MAX: nothing was */
     uint64_t gathered, gathered_ms;   /* see witnesses_gather(); a size, and when it is wanted */
@@ -409,6 +421,17 @@ extern const struct pl_handler vaultd_handler;
 void witnesses_gather(struct worker *w, uint64_t size, bool more_follow);
 void witnesses_want_gathered(struct worker *w, uint64_t now_ms);
 struct pl_span vaultd_openapi(void); /* docs/openapi.json, as it was when this was built */
+
+/* health.c. Any thread. */
+struct health {
+    struct pl_api_health m;
+    struct pl_api_silent_peer silent[PL_WITNESSES_MAX]; /* `m` borrows these */
+};
+/* Whether the caller is a member of the vault's team, or has a key that the configuration lists. */
+bool health_is_shown(struct vaultd *vd, const struct pl_peer *peer);
+enum pl_api_lock_cause health_lock_cause(struct vaultd *vd); /* 0: it is not locked */
+void health_read(struct health *out, struct vaultd *vd, const struct pl_vault_status *s,
+                 enum pl_api_lock_cause cause);
 
 /* answer.c. These use only w->w. `index` may be NULL. */
 struct pl_response response_of(int status, bool problem, struct pl_span body);

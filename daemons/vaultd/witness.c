@@ -39,6 +39,7 @@ struct seat {
     } place[2], *at;
     struct pl_link *link;   /* kept from one round to the next; NULL: none */
     bool open, busy, heard; /* heard: it answered something on this link */
+    int64_t silent_ms;      /* its first unanswered attempt since an answer; 0: none */
     int64_t again_ms;       /* not called before */
     int64_t pause_ms;       /* after its last refusal */
     int64_t awaited_ms;  /* the same, while one of the two does not know the other's generation */
@@ -141,6 +142,18 @@ static void back_off(struct seat *s, const struct pl_response *a)
     s->again_ms = at_ms > s->again_ms ? at_ms : s->again_ms;
 }
 
+/* Only attempts count, so a vault that has stopped asking accuses nobody of a long silence. */
+static void note_contact(struct seat *s, bool answered)
+{
+    struct peer_contact *peer = &s->round->vd->witnesses.peer[number(s)];
+    const int64_t now_ms = pl_clock_mono_ms();
+    if (pl_span_zero(PL_ARR(peer->vault_id))) /* it is no vault */
+        return;
+    s->silent_ms = answered ? 0 : s->silent_ms ? s->silent_ms : now_ms;
+    atomic_store(&peer->silent_s, answered ? 0 : (uint64_t)(now_ms - s->silent_ms) / 1000);
+    atomic_store(&peer->silent, !answered);
+}
+
 static pl_err on_established(struct pl_link *l)
 {
     struct seat *s = pl_link_user(l);
@@ -214,6 +227,7 @@ static void on_response(struct pl_link *l, uint32_t stream, const struct pl_resp
     (void)stream;
     s->busy = false;
     s->heard |= a != NULL;
+    note_contact(s, a != NULL);
     pl_err e = a ? explain(s, a, take(s, a)) : why;
     s->delivering = false;
     if (e != PL_OK)
@@ -227,8 +241,10 @@ static void on_response(struct pl_link *l, uint32_t stream, const struct pl_resp
 static void on_closed(struct pl_link *l, pl_err why)
 {
     struct seat *s = pl_link_user(l);
-    if (!s->heard && why != PL_OK)
+    if (!s->heard && why != PL_OK) {
+        note_contact(s, false);
         give_up(s, why);
+    }
     if (!s->open && *s->place[1].address)
         s->at = s->at == s->place ? s->place + 1 : s->place;
     s->link = NULL;
@@ -372,6 +388,14 @@ static unsigned count_failing(const struct round *r)
     return n;
 }
 
+static bool is_tree_behind(const struct round *r)
+{
+    bool behind = false;
+    for (unsigned i = 0; i < quorum(r)->n; i++)
+        behind |= r->seat[i].told == PL_E_STORE_BEHIND;
+    return behind;
+}
+
 /* ---- the thread ------------------------------------------------------------------------------ */
 
 /* A start will find the same. Another history that is longer than what was on the disk is the newer
@@ -437,6 +461,7 @@ static void *run(void *arg)
         tell(r);
         tell_disputed(r);
         atomic_store(&ws->failing, count_failing(r));
+        atomic_store(&ws->tree_behind, told == PL_E_STORE_BEHIND || is_tree_behind(r));
     }
     const bool is_lost = pl_rounds_lost(&r->of), is_spoiled = pl_rounds_spoiled(&r->of);
     if (is_lost)
@@ -482,6 +507,9 @@ static void seats(struct round *r)
         r->of.seat[number(s)].key = &w->key;
         r->of.seat[number(s)].external = !w->log.kind;
         set_places(s, r->vd->next);
+        uint8_t id[32];
+        if (w->log.kind && vault_of_log(id, &w->log))
+            memcpy(r->vd->witnesses.peer[number(s)].vault_id, id, sizeof(id));
         s++;
     }
 }

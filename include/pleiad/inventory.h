@@ -50,12 +50,19 @@ struct pl_inventory_vault {
 };
 
 /* One problem, which may concern many items, and its remedy. */
+enum pl_advice_kind {
+    PL_ADVICE_OTHER = 0,
+    PL_ADVICE_NAME, /* one administrator could give, or has given, a key's name to another key */
+};
+
 struct pl_advice {
     /* What it means for the whole: PL_HEALTH_OK if it is only a warning. */
     enum pl_health_status status;
     const char *text;
     const char *command; /* words in capitals are for the user to fill in; may be "" */
     const char *as;      /* the member who must run it; "" if the text says, or anybody may */
+    enum pl_advice_kind kind;
+    bool repairs; /* `command` is a plain repair of everything, which a maintainer can run */
 };
 
 struct pl_inventory_summary {

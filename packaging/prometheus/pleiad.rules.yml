@@ -39,7 +39,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no quorum of witnesses and releases nothing. Start the other vaults."
+          summary: "{{ $labels.instance }} has no quorum of witnesses and releases nothing. pleiad status says why."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadwitnessquorummissing
 
       - alert: PleiadVaultLocked
@@ -90,6 +90,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its log. Fix the disk, then restart the vault."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadloglocked
+
+      - alert: PleiadClockWrong
+        expr: abs(pleiad_clock_timestamp_seconds - timestamp(pleiad_clock_timestamp_seconds)) > 120
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from Prometheus's by over two minutes. Check its time source."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadclockwrong
+
+      - alert: PleiadApprovalsBlocked
+        expr: pleiad_floor_timestamp_seconds > pleiad_clock_timestamp_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} was ahead, so it refuses short approvals. pleiad status says until when."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadapprovalsblocked
 
       - alert: PleiadLogDamaged
         expr: pleiad_log_damaged == 1

@@ -12,3 +12,7 @@ foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'],
   test('inventory_' + parts[0], find_program('generations.py'), args: parts, protocol: 'tap', timeout: 300,
     suite: parts[0] == 'restrictions' ? 'e2e' : ['e2e', 'long', 'plain'], env: reference_env, depends: reference_programs)
 endforeach
+test('inventory_hosts_unit', executable('test_hosts', 'test_hosts.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap')
+test('inventory_hosts', find_program('hosts.py'), suite: ['e2e', 'long', 'plain'], protocol: 'tap', timeout: 300,
+  env: reference_env, depends: reference_programs)

@@ -311,3 +311,21 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="PleiadRestoreAwaited", alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_clock_timestamp_seconds{job="pleiad", instance="bad"}', values: 600+60x40}
+      - {series: 'pleiad_clock_timestamp_seconds{job="pleiad", instance="good"}', values: 5+60x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadClockWrong", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_clock_timestamp_seconds{job="pleiad", instance="bad"}', values: 0+60x40}
+      - {series: 'pleiad_floor_timestamp_seconds{job="pleiad", instance="bad"}', values: 3600+0x40}
+      - {series: 'pleiad_clock_timestamp_seconds{job="pleiad", instance="good"}', values: 0+60x40}
+      - {series: 'pleiad_floor_timestamp_seconds{job="pleiad", instance="good"}', values: 60+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadApprovalsBlocked", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

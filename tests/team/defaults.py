@@ -160,7 +160,7 @@ def seven_vaults():
         constellation.stop(vault)
     ok('the AES key wraps without two members', team.at('ann', 'wrap', '--key', 'data', input='text').returncode == 0)
     drilled = team.at('ann', 'drill', '--key', 'data').stdout
-    ok('whose vendors are unknown', 'an unknown vendor has 2' in drilled, drilled)
+    ok('whose vendors are unknown', '2 are in vaults that do not answer' in drilled, drilled)
 
 
 def sole_owner():

@@ -11,7 +11,7 @@ void tool_warn_of_names(const struct tool *t, const struct pl_health *h, const c
     bool any = false;
     for (size_t i = 0; i < s->pieces; i++) {
         const struct pl_advice *a = s->advice[i];
-        if (!strstr(a->text, ": the name is ")) /* see advise_on_name() */
+        if (a->kind != PL_ADVICE_NAME)
             continue;
         tool_note(t, "%s%s%s", a->text, *a->command ? "; run: " : "", a->command);
         any = true;
