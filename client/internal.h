@@ -60,6 +60,7 @@ struct pl_app {
     struct pl_priv *owner;   /* root that the key at each vault is derived from; NULL: none */
     char *owner_file;
     struct pl_signing_key *opened_client, *opened_owner; /* the sources of key[0] and `owner` */
+    bool approvable;     /* a vault has denied a request of this call only for lack of approvals */
     bool owner_connects; /* for now, the owner's key at each vault takes the place of own_key */
     struct pl_tls_ctx *tls_settings; /* what all connections share; made on first use */
     struct pl_client *loop;

@@ -1,5 +1,6 @@
 /* One question to each vault of a descriptor, or to one vault. */
 #include "attest/entry.h"
+#include "client/hsm/older.h"
 #include "client/ask.h"
 #include "client/hsm/round.h"
 #include "ledger/note.h"
@@ -255,7 +256,7 @@ static pl_err ask_status(struct pl_round *r, struct pl_app *app, const struct pl
 {
     struct pl_round plain = *r;
     const pl_err e = ask_one(r, app, NULL, place);
-    if (pl_err_code(e) != PL_E_NO_ROUTE && pl_err_class(e) != PL_C_LOCKED)
+    if (!pl_older_lacks(e, PL_NEW_ROUTE) && pl_err_class(e) != PL_C_LOCKED)
         return e;
     pl_round_free(r);
     plain.path = "/v1/status";

@@ -42,6 +42,8 @@ pl_err pl_failure_restore(const struct pl_failure *kept)
     return kept->error ? pl_failure_set(kept->error, kept->detail, kept->diagnosis) : PL_OK;
 }
 
+void pl_failure_qualify(enum pl_caveat caveat) { last.diagnosis.caveat = caveat; }
+
 bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32])
 {
     return d->culprit_bytes && memcmp(d->culprit, vault_id, d->culprit_bytes) == 0;

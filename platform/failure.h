@@ -10,7 +10,14 @@
 
 enum { PL_DETAIL_SIZE = 1024 };
 
-/* What is known of a failure at one vault. Zero means that nothing is. */
+/* What a change has left undone, although the call may have succeeded. */
+enum pl_caveat {
+    PL_CAVEAT_NONE = 0,
+    PL_CAVEAT_UNSEARCHED, /* a vault or the records could not be asked for further copies */
+    PL_CAVEAT_UNRECORDED, /* a vault has missed it, and no repair will know */
+};
+
+/* What is known of a failure, usually at one vault. Zero means that nothing is. */
 struct pl_diagnosis {
     bool at_vault; /* `vault_id` is set; the vault has refused, or could not be reached */
     uint8_t vault_id[32];
@@ -19,6 +26,7 @@ struct pl_diagnosis {
     bool approvable;         /* approvals alone would allow the request */
     uint8_t culprit[32];     /* the participant of a ceremony whom the vault blames */
     uint8_t culprit_bytes;   /* how many of those it has named; 0: it blames nobody */
+    enum pl_caveat caveat;
 };
 
 struct pl_failure {
@@ -39,6 +47,9 @@ pl_err pl_failure_set(pl_err e, const char *detail, struct pl_diagnosis diagnosi
 void pl_failure_keep(struct pl_failure *out, pl_err e);
 /* pl_failure_set() for a failure that was kept. One without an error is success. */
 pl_err pl_failure_restore(const struct pl_failure *kept);
+
+/* Adds a caveat to the thread's failure. */
+void pl_failure_qualify(enum pl_caveat caveat);
 
 /* Whether the diagnosis blames the vault with this id. */
 bool pl_diagnosis_blames(const struct pl_diagnosis *d, const uint8_t vault_id[static 32]);

@@ -1,6 +1,7 @@
 /* pleiad key: splitting and recovering a secret, and the state of any key. The verbs for typed keys
  * are in use/keys.c. */
 #include "platform/platform.h"
+#include "platform/failure.h"
 #include "pleiad/team.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
@@ -389,7 +390,7 @@ static pl_err change_state(struct tool *t, struct job *j, struct pl_recover_orde
     j->j.report = *pl_admin_report(admin);
     for (size_t i = 0; i < j->j.report.vaults; i++)
         told |= j->j.report.vault[i].why != NULL;
-    if ((!told && *pl_hsm_detail()) || strcmp(pl_hsm_detail(), PL_ADMIN_NOT_RECORDED) == 0)
+    if ((!told && *pl_hsm_detail()) || pl_failure_diagnosis(e).caveat == PL_CAVEAT_UNRECORDED)
         tool_note(t, "%s", pl_hsm_detail());
     return e;
 }

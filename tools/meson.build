@@ -49,7 +49,7 @@ if get_option('agent')
   pleiad_agent = executable('pleiad-agent', tool_input_parts, tool_input_sources, 'args.c', 'help.c', 'output.c',
     'prompt.c', 'cli/noun_main.c', 'agent/command.c', 'agent/kv.c', 'agent/kv_command.c', 'agent/main.c',
     'console/config.c', 'collateral/http.c',
-    'move/answer.c', 'move/command.c', 'move/history.c', 'move/keys.c', 'move/report.c', 'move/run.c', 'move/secrets.c',
+    'move/answer.c', 'move/command.c', 'move/history.c', 'move/keys.c', 'move/refusal.c', 'move/report.c', 'move/run.c', 'move/secrets.c',
     'move/server.c',
     include_directories: root_inc, link_with: core_libs, dependencies: [agent_dep, libcurl_headers], install: true)
 endif

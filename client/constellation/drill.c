@@ -2,6 +2,7 @@
  * be decided, and the vault's status. None of them uses the key. On request, trial.c then
  * uses a threshold key. */
 #include "client/constellation/trial.h"
+#include "client/hsm/older.h"
 #include "client/vault_list/list.h"
 
 #include <stdio.h>
@@ -183,7 +184,7 @@ static pl_err explain(uint64_t *out_older, struct drill *d, uint64_t vaults, boo
                                                    .deadline_ms = d->survey.deadline_ms};
     PL_TRY(pl_round_run(&r, d->hsm));
     for (size_t i = 0; i < d->survey.n; i++) {
-        if (r.answer[i] && witnessed && pl_err_code(r.answer[i]->error) == PL_E_JSON_UNKNOWN)
+        if (r.answer[i] && witnessed && pl_older_lacks(r.answer[i]->error, PL_NEW_MEMBER))
             *out_older |= UINT64_C(1) << i;
         else if (r.answer[i])
             judge_access(d, i, decision(r.answer[i]));

@@ -352,8 +352,8 @@ static pl_err rebuild(struct pl_custody *c, struct pl_action a)
 /* A file that cannot be written ends the loop, since nothing is done without a record. */
 static bool is_local(pl_err e)
 {
-    return strncmp(pl_error_name(e), "FILE_", 5) == 0 || pl_err_code(e) == PL_E_NO_MEMORY ||
-           (pl_err_code(e) == PL_E_DISK_FULL && strncmp(pl_hsm_detail(), "vault ", 6) != 0);
+    return pl_err_is_about(e, PL_TOPIC_FILE) || pl_err_code(e) == PL_E_NO_MEMORY ||
+           (pl_err_code(e) == PL_E_DISK_FULL && !pl_failure_diagnosis(e).at_vault);
 }
 
 static pl_err hold(struct pl_custody *c, struct pl_action a, bool rewrites)
@@ -393,7 +393,7 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
         pl_plan_apply(&c->plan, a);
         return a.kind == PL_DO_SET_POLICY && !c->order.dry_run ? pl_custody_assess(c) : PL_OK;
     }
-    const bool forged = a.kind == PL_DO_ADOPT && strncmp(pl_error_name(e), "ANCHOR_", 7) == 0;
+    const bool forged = a.kind == PL_DO_ADOPT && pl_err_is_about(e, PL_TOPIC_ANCHOR);
     if ((rewrites && !forged) || is_local(e))
         return e;
     fail(c, a.kind, a.at, e);

@@ -139,7 +139,7 @@ static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, st
     pl_hex(id, pl_span(a.at->vault_id, 4));
     pl_hex(holder_id, pl_span((holder ? holder : a.at)->vault_id, 4));
     out->error = silent && seen && seen != PL_OK ? seen : pl_told_err(obstacles[a.obstacle].code);
-    if (a.obstacle == PL_LEFT_SILENT && strncmp(pl_error_name(out->error), "NET_", 4) != 0)
+    if (a.obstacle == PL_LEFT_SILENT && !pl_err_is_about(out->error, PL_TOPIC_NETWORK))
         snprintf(out->text, sizeof(out->text), "vault %s: %s", id, pl_error_text(out->error));
     else
         snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id, holder_id);

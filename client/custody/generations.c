@@ -321,6 +321,7 @@ pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl
 {
     struct reach r = {.c = c, .change = change, .outcome = so_far};
     (void)snprintf(r.detail, sizeof(r.detail), "%s", pl_hsm_detail());
+    enum pl_caveat caveat = pl_failure_last()->diagnosis.caveat;
     const bool outside = is_outside(c);
     r.named = !outside && has_generations(c);
     if (r.named)
@@ -337,8 +338,9 @@ pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind change, pl
         (void)snprintf(r.detail, sizeof(r.detail),
                        "the team's records could not be asked for a further copy; if the key was "
                        "ever reshared, have an administrator repeat the command");
+        caveat = PL_CAVEAT_UNSEARCHED;
     }
-    pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", r.detail);
+    pl_failure_set(PL_FAIL(KEYS_SOME), r.detail, (struct pl_diagnosis){.caveat = caveat});
     return r.outcome;
 }
 

@@ -202,6 +202,7 @@ pl_err pl_custody_require_searched(const struct pl_custody *c, enum pl_action_ki
                                     "be asked for a further copy; %s when it is back",
                                     pl_short_id(&pl_location_of(c, silent)->replica.place).text,
                                     is_due ? "run `pleiad repair`" : "repeat the command");
+    pl_failure_qualify(PL_CAVEAT_UNSEARCHED);
     return fails ? e : PL_OK;
 }
 

@@ -157,7 +157,7 @@ static bool forbids(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
     return code == PL_E_DESCRIPTOR_BUSY || code == PL_E_JOURNAL_FORM || code == PL_E_STATE ||
-           strncmp(pl_error_name(e), "RECORD", 6) == 0;
+           pl_err_is_about(e, PL_TOPIC_RECORD);
 }
 
 /* Returns whether a vault has refused the change. */
@@ -172,7 +172,7 @@ static bool take_report(struct pl_custody *c, const struct pl_state_order *o, bo
             if (pl_span_zero(PL_ARR(location->entry)) ||
                 memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) != 0)
                 continue;
-            if (v->why && strncmp(pl_error_name(v->why), "NET_", 4) == 0)
+            if (v->why && pl_err_is_about(v->why, PL_TOPIC_NETWORK))
                 pl_custody_lose(c, copy, v->why, v->detail);
             copy->failed |= 1U << o->change;
             copy->state_due &= !wanted || v->why;
@@ -307,7 +307,7 @@ static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, 
 
 static bool is_unrecorded(const struct pl_custody *c, pl_err e)
 {
-    return strncmp(pl_error_name(e), "FILE_", 5) == 0 || pl_err_code(e) == PL_E_DISK_FULL ||
+    return pl_err_is_about(e, PL_TOPIC_FILE) || pl_err_code(e) == PL_E_DISK_FULL ||
            (c->plan.owner && *c->path && !c->records);
 }
 
@@ -340,6 +340,9 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
     e = e == PL_OK ? follow_up(&c, o, wanted, &before) : unprepared(&c, o->change, e, cause);
     if (sent != PL_OK && !drop_empty_successors(o->report, &c))
-        return pl_hsm_explain(sent, "%s", is_unrecorded(&c, e) ? PL_ADMIN_NOT_RECORDED : detail);
+        return is_unrecorded(&c, e)
+                   ? pl_failure_set(sent, PL_ADMIN_NOT_RECORDED,
+                                    (struct pl_diagnosis){.caveat = PL_CAVEAT_UNRECORDED})
+                   : pl_hsm_explain(sent, "%s", detail);
     return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
 }

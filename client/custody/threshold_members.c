@@ -1,6 +1,7 @@
 /* The vaults, and not the descriptor, say who a threshold key's members are. A descriptor follows
  * them, since a command may have been interrupted after they changed. */
 #include "client/custody/threshold.h"
+#include "client/hsm/older.h"
 #include "threshold/dkg.h"
 
 #include <stdlib.h>
@@ -132,7 +133,7 @@ static pl_err ask_states(struct states **out, const struct pl_custody *c)
     s->round = request;
     PL_TRY(pl_round_run(&s->round, c->run->hsm));
     for (size_t i = 0; i < s->n; i++)
-        s->outdated |= pl_err_code(s->round.answer[i]->error) == PL_E_PATH_QUERY;
+        s->outdated |= pl_older_lacks(s->round.answer[i]->error, PL_NEW_QUERY);
     if (s->outdated) {
         pl_round_free(&s->round);
         s->round = request;

@@ -1,5 +1,6 @@
 /* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
 #include "client/custody/threshold.h"
+#include "base/message.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
@@ -498,10 +499,10 @@ static pl_err catch_up(struct reshare *r, bool *out_resumed)
 
 static pl_err explain_failure(const struct pl_failure *f)
 {
-    const char *remedy = strstr(f->detail, PL_DETAIL_NEEDS_APPROVAL);
-    if (!remedy)
-        return pl_hsm_explain(f->error, "%s", f->detail);
-    const int n = (int)(remedy - f->detail) + (int)strlen(PL_DETAIL_NEEDS_APPROVAL);
+    const pl_err e = pl_failure_restore(f);
+    if (!f->diagnosis.approvable)
+        return e;
+    const int n = (int)pl_detail_before_request_id(f->detail);
     return pl_hsm_explain(
         f->error, "%.*s; for a reshare, that is `pleiad key reshare --request FILE`", n, f->detail);
 }
@@ -515,8 +516,7 @@ static pl_err run_ceremony(struct reshare *r)
     for (unsigned attempt = 1;; attempt++) {
         PL_TRY(make_terms(r));
         PL_TRY(record_new_members(r));
-        f.error = pl_ceremony_run(&r->ceremony);
-        snprintf(f.detail, sizeof(f.detail), "%s", pl_hsm_detail());
+        pl_failure_keep(&f, pl_ceremony_run(&r->ceremony));
         if (f.error == PL_OK)
             note_outcome(r);
         const bool again = f.error != PL_OK && pass_over(r) && attempt < ATTEMPTS_MAX;

@@ -1,6 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
+#include "client/hsm/older.h"
 #include "client/vault_list/team.h"
 
 #include <poll.h>
@@ -253,7 +254,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     if (!c->plan.moves)
         declare(&m, &d, &c->plan);
     const pl_err e = send_request(out, c, source, &m);
-    if (pl_err_code(e) == PL_E_JSON_UNKNOWN && !c->plan.moves)
+    if (pl_older_lacks(e, PL_NEW_MEMBER) && !c->plan.moves)
         m.has_holders = m.has_replaces = false; /* the source is of a release that keeps no count */
     else if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && c->plan.of_team)
         m.has_replaces = false; /* the roster still lists that vault */
@@ -304,8 +305,8 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     }
     /* A target of an earlier release does not know the query, and such a source cannot read the
      * offer. Either says so over its attested channel. */
-    const enum pl_code code = pl_err_code(e);
-    if (code == PL_E_NO_ROUTE || code == PL_E_JSON_LENGTH || code == PL_E_JSON_UNKNOWN)
+    if (pl_older_lacks(e, PL_NEW_ROUTE) || pl_older_lacks(e, PL_NEW_LENGTH) ||
+        pl_older_lacks(e, PL_NEW_MEMBER))
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
     PL_TRY(e);
     PL_TRY(pl_parse(&sealed.parsed, PL_API_transferred, &parcel, reply_text(&sealed)));

@@ -13,6 +13,7 @@ void pl_older_diagnose(struct pl_diagnosis *out, const struct pl_api_problem *p)
 /* What an older vault may not know. */
 enum pl_novelty {
     PL_NEW_MEMBER = 1, /* of a request's body */
+    PL_NEW_LENGTH,     /* of such a member */
     PL_NEW_QUERY,
     PL_NEW_ROUTE,
 };

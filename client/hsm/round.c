@@ -176,12 +176,14 @@ static bool wait_for_one(struct run *run)
     if (!run->locked)
         return pl_engine_wait(run->hsm->engine, &run->completed, POLL_MS);
     const bool owner_connects = app->owner_connects, no_redial = app->no_redial;
+    const bool approvable = app->approvable;
     app->owner_connects = app->no_redial = false;
     pl_hsm_unlock(run->hsm, PL_OK);
     const bool completed = pl_engine_wait(run->hsm->engine, &run->completed, POLL_MS);
     pl_hsm_lock(run->hsm);
     app->owner_connects = owner_connects;
     app->no_redial = no_redial;
+    app->approvable = approvable;
     return completed;
 }
 
@@ -245,7 +247,7 @@ pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const struct pl_plac
     return e;
 }
 
-pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_anchor *anchor)
+static pl_err run_as(struct pl_round *r, struct pl_app *app, const struct pl_anchor *anchor)
 {
     struct pl_hsm *borrowed, *hsm = app->locked_in;
     if (app->owner_connects && r->as == PL_AS_CALLER)
@@ -257,6 +259,14 @@ pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_a
     PL_TRY(pl_hsm_borrow(&borrowed, app, anchor, NULL, 0));
     const pl_err e = pl_round_run(r, borrowed);
     pl_hsm_close(borrowed);
+    return e;
+}
+
+pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_anchor *anchor)
+{
+    const pl_err e = run_as(r, app, anchor);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+        app->approvable |= r->answer[i] && r->answer[i]->diagnosis.approvable;
     return e;
 }
 

@@ -40,13 +40,12 @@ static pl_err read_either(struct pl_import_key **out, struct pl_span file,
 static pl_err explain(pl_err e, const char *path)
 {
     char cause[CAUSE_BYTES];
-    const char *detail = pl_hsm_detail(), *wanted = strstr(detail, ", not ");
+    const char *detail = pl_hsm_detail();
     switch ((int)pl_err_code(e)) {
     case PL_E_IMPORT_KEY_TYPE:
         snprintf(cause, sizeof(cause),
-                 "%.*s; generate a key with `openssl ecparam -genkey -name "
-                 "prime256v1`",
-                 wanted ? (int)(wanted - detail) : 0, detail);
+                 "%s or p256; generate a key with `openssl ecparam -genkey -name prime256v1`",
+                 detail);
         return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path, cause);
     case PL_E_IMPORT_KEY_FILE:
         snprintf(cause, sizeof(cause), "%s", detail);

@@ -1,6 +1,7 @@
 /* Key attestations: evidence -> vault id -> key list -> statement about the key -> policy. That of
  * a threshold key is one such chain for each member. */
 #include "client/import/offline.h"
+#include "client/hsm/older.h"
 #include "policy/change.h"
 #include "client/inventory/vendors.h"
 #include "threshold/threshold.h"
@@ -36,7 +37,7 @@ static pl_err describe(struct response *r, struct pl_hsm *hsm, const struct pl_r
                        struct pl_api_key *out)
 {
     const pl_err e = get(r, hsm, vault, "?copies", PL_API_key, out);
-    if (pl_err_code(e) != PL_E_PATH_QUERY)
+    if (!pl_older_lacks(e, PL_NEW_QUERY))
         return e;
     free_response(r);
     *r = (struct response){0};

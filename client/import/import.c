@@ -4,6 +4,7 @@
  * somebody else's choosing would be theirs to export. HPKE's associated data then holds the vault
  * to the same terms. */
 #include "client/import/offline.h"
+#include "client/hsm/older.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
 #include "client/vault_list/team.h"
@@ -119,7 +120,7 @@ static pl_err fetch_offer(struct target *t, struct pl_hsm *hsm, const struct pl_
     struct pl_pub signer;
     struct pl_api_import_offer m;
     pl_err e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key?hybrid");
-    if (pl_err_code(e) == PL_E_NO_ROUTE) /* an earlier release */
+    if (pl_older_lacks(e, PL_NEW_ROUTE))
         e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key");
     PL_TRY(e);
     PL_TRY(pl_parse(&parsed, PL_API_import_offer, &m, pl_span(r->bytes, r->n)));

@@ -50,14 +50,6 @@ void pl_peer_refusal_text(char out[static PL_DETAIL_SIZE], const struct pl_peer_
                        : pl_code_text(refusal->code));
 }
 
-enum pl_code pl_code_named(const char *name)
-{
-    for (unsigned code = PL_E_OK + 1; code < PL_E_COUNT; code++)
-        if (strcmp(pl_code_name((enum pl_code)code), name) == 0)
-            return (enum pl_code)code;
-    return PL_E_OK;
-}
-
 /* Vaults that cannot verify each other do not serve, so those are asked too. */
 pl_err pl_health_check_generations(struct pl_health *h)
 {

@@ -14,8 +14,6 @@ struct pl_peer_refusal {
     char by[sizeof(((struct pl_place *)0)->endpoint)];
 };
 
-/* The inverse of pl_code_name(); PL_E_OK for an unknown name. */
-enum pl_code pl_code_named(const char *name);
 /* False for success, for a vault that does not answer, and for what passes by itself. */
 bool pl_code_refuses_peer(enum pl_code code);
 /* What the answers to a round of PL_GENERATION_REPORT say about one vault. */

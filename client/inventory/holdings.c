@@ -1,6 +1,7 @@
 /* What the vaults hold: their holdings or lists, page by page, as one sorted table for each vault.
  */
 #include "vault/holdings.h"
+#include "client/hsm/older.h"
 #include "client/inventory/owners.h"
 
 #include <inttypes.h>
@@ -124,13 +125,14 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
 
 /* Returns the source to try after a refusal, or `source` if there is no other. Older vaults lack
  * holdings or details, only members and operators get holdings, and details need witnesses. */
-static enum pl_source next_source(enum pl_source source, enum pl_code why)
+static enum pl_source next_source(enum pl_source source, pl_err e)
 {
+    const enum pl_code why = pl_err_code(e);
     if (source == PL_FROM_LIST)
-        return why == PL_E_PATH_QUERY ? PL_FROM_OLD_LIST : source;
+        return pl_older_lacks(e, PL_NEW_QUERY) ? PL_FROM_OLD_LIST : source;
     if (source == PL_FROM_OLD_LIST)
         return source;
-    if (why == PL_E_NO_ROUTE || why == PL_E_DENIED || why == PL_E_PATH_QUERY)
+    if (pl_older_lacks(e, PL_NEW_ROUTE) || pl_older_lacks(e, PL_NEW_QUERY) || why == PL_E_DENIED)
         return PL_FROM_LIST;
     const bool unwitnessed =
         why == PL_E_WITNESSES_AWAY || why == PL_E_TIME_UNKNOWN || why == PL_E_OUTCOME_UNKNOWN;
@@ -139,12 +141,12 @@ static enum pl_source next_source(enum pl_source source, enum pl_code why)
 
 static pl_err take_page(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
-    if (pl_err_code(r->error) == PL_E_PATH_QUERY && !v->no_grants) {
+    if (pl_older_lacks(r->error, PL_NEW_QUERY) && !v->no_grants) {
         v->no_grants = true;
         ask_page(v);
         return PL_OK;
     }
-    const enum pl_source next = next_source(v->source, pl_err_code(r->error));
+    const enum pl_source next = next_source(v->source, r->error);
     if (next != v->source) {
         v->source = next;
         v->unwitnessed |= next == PL_FROM_DIGESTS;

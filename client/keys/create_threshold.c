@@ -1,6 +1,7 @@
 /* A new threshold key. Its members keep it prepared until the descriptor is written, so an
  * interrupted ceremony leaves nothing that lasts. */
 #include "client/change.h"
+#include "client/hsm/older.h"
 #include "client/custody/threshold.h"
 #include "client/keys/create.h"
 #include "client/store/kv_names.h"
@@ -145,7 +146,7 @@ static bool learn_from(struct creation *c, pl_err e)
     const struct pl_ceremony *failed = &c->ceremony;
     if (!failed->relay || failed->culprit >= failed->parties || failed->accused)
         return false;
-    if (pl_err_code(e) == PL_E_JSON_UNKNOWN && (failed->m.has_vacancies || failed->m.has_vendors)) {
+    if (pl_older_lacks(e, PL_NEW_MEMBER) && (failed->m.has_vacancies || failed->m.has_vendors)) {
         c->outdated = true;
         return true;
     }
@@ -162,7 +163,7 @@ static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_
     struct pl_failure last = {0};
     pl_err e = generate(c, spec, imported);
     while (e != PL_OK && learn_from(c, e)) {
-        last.error = pl_err_code(e) == PL_E_JSON_UNKNOWN ? NULL : e;
+        last.error = pl_older_lacks(e, PL_NEW_MEMBER) ? NULL : e;
         snprintf(last.detail, sizeof(last.detail), "%s", pl_hsm_detail());
         forget_attempt(c);
         e = generate(c, spec, imported);

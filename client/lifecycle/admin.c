@@ -62,6 +62,7 @@ pl_err pl_admin_enter(struct pl_admin *a)
     }
     pl_app_say(a->app, "", "");
     a->app->owner_connects = a->app->owner != NULL;
+    a->app->approvable = false;
     return PL_OK;
 }
 
@@ -114,6 +115,9 @@ pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
     }
     if (!a->apply)
         unlock_descriptor(a);
+    for (size_t i = 0; i < a->report.vaults; i++)
+        a->view[i].approvable =
+            a->app->approvable && pl_err_code(a->report.vault[i].why) == PL_E_DENIED;
     a->app->owner_connects = false;
     explain_first_vault(a, e);
     if (a->hsm)

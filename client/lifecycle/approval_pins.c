@@ -92,8 +92,8 @@ static bool relies_on_silent(const struct pl_approval *a, const struct pl_health
 static pl_err refuse(const struct pl_health_entry *e, const char *remedy)
 {
     return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
-                          "after this change, one administrator might give the name %s to another "
-                          "key; first %s",
+                          "after this change, the name `%s` would not be pinned, so one "
+                          "administrator could give it to another key; first %s",
                           e->key.name, remedy);
 }
 

@@ -1,5 +1,6 @@
 /* One round about a guarded record: asking the vaults, and judging their answers as they arrive. */
 #include "client/hsm/round.h"
+#include "client/hsm/older.h"
 #include "client/records/guarded_internal.h"
 
 #include <stdlib.h>
@@ -258,7 +259,7 @@ static pl_err too_few(struct pl_poll *v)
 {
     uint64_t outdated = 0;
     for (size_t i = 0; i < v->n; i++) {
-        outdated |= (uint64_t)(pl_err_code(v->error[i]) == PL_E_JSON_UNKNOWN) << i;
+        outdated |= (uint64_t)pl_older_lacks(v->error[i], PL_NEW_MEMBER) << i;
         if (v->unproven >> i & 1)
             v->error[i] = PL_FAIL(RECORD_ALTERED);
     }

@@ -1,5 +1,6 @@
 /* Reading and swapping the value of one name. */
 #include "base/message.h"
+#include "client/hsm/older.h"
 #include "client/records/application.h"
 #include "client/records/pins.h"
 #include "client/vault_list/team.h"
@@ -206,8 +207,8 @@ static pl_err no_majority(const struct votes *v, const struct pl_register *reg)
 {
     size_t older = 0; /* newer vaults refuse an application with other errors */
     for (size_t i = 0; i < reg->n; i++)
-        older += pl_err_code(v->error[i]) == PL_E_DENIED ||
-                 pl_err_code(v->error[i]) == PL_E_JSON_UNKNOWN;
+        older +=
+            pl_err_code(v->error[i]) == PL_E_DENIED || pl_older_lacks(v->error[i], PL_NEW_MEMBER);
     if (reg->as && 2 * older >= reg->n) {
         reg->as->outdated = true;
         return pl_hsm_explain(PL_FAIL(DENIED),

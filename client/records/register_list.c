@@ -1,5 +1,6 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
+#include "client/hsm/older.h"
 #include "client/records/bundle.h"
 #include "client/records/given_up.h"
 #include "client/records/guarded_internal.h"
@@ -292,7 +293,7 @@ static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, si
         l->guarding |= bit;
         return true;
     }
-    if (!l->guarded || pl_err_code(e) != PL_E_JSON_UNKNOWN)
+    if (!l->guarded || !pl_older_lacks(e, PL_NEW_MEMBER))
         lose(l, reg, vault, e);
     return false;
 }

@@ -1,5 +1,6 @@
 /* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
 #include "client/hsm/round.h"
+#include "client/hsm/older.h"
 #include "client/records/application.h"
 #include "client/records/refuted.h"
 #include "client/records/pins.h"
@@ -38,7 +39,7 @@ static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round plain, struct
     plain.meanwhile = (struct pl_meanwhile){0};
     plain.vaults = 0;
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        if (first.answer[i] && pl_err_code(first.answer[i]->error) == PL_E_NO_ROUTE)
+        if (first.answer[i] && pl_older_lacks(first.answer[i]->error, PL_NEW_ROUTE))
             plain.vaults |= UINT64_C(1) << i;
     if (e == PL_OK && plain.vaults)
         e = pl_round_run(&plain, hsm);
@@ -184,7 +185,7 @@ bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err wh
         pl_hsm_refresh_now(hsm);
     else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST ||
              (code == PL_E_RESTORE_AWAITED && !reg->by.awaiting) ||
-             strncmp(pl_code_name(code), "PROFILE_", 8) == 0) /* a roster changes those too */
+             pl_code_topic(code) == PL_TOPIC_PROFILE) /* a roster changes those too */
         pl_hsm_refresh_urgently(hsm);
     if (reg->anchor == hsm->anchor || pl_register_open(reg, hsm, reg->deadline_ms) != PL_OK) {
         pl_hsm_explain(why, "%s", detail);

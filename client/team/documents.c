@@ -1,4 +1,5 @@
 #include "client/team/documents.h"
+#include "client/hsm/older.h"
 #include "client/hsm/round.h"
 #include "client/lifecycle/roster_request.h"
 #include "platform/input/input.h"
@@ -63,11 +64,11 @@ pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_ro
     PL_TRY(ask_vaults(&s, team->app, m, annex_route(route, digest)));
     for (size_t i = 0; i < m->vaults.n; i++) {
         const pl_err e = s->round.answer[i]->error;
-        if (e == PL_OK || (!must_answer && pl_err_code(e) != PL_E_NO_ROUTE))
+        if (e == PL_OK || (!must_answer && !pl_older_lacks(e, PL_NEW_ROUTE)))
             continue;
         return pl_hsm_explain(
             PL_FAIL(TEAM_CHANGE), "the vault at %s %s", m->vaults.v[i].endpoint,
-            pl_err_code(e) == PL_E_NO_ROUTE
+            pl_older_lacks(e, PL_NEW_ROUTE)
                 ? "runs a release that cannot serve an upgraded team; update it first"
                 : "does not serve, so its release is unknown; first start or replace it");
     }

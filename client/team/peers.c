@@ -2,6 +2,7 @@
  * verified about its peers (core/vault/lines.h). Vaults that then cannot verify each other have no
  * witnesses and deal no parts of their roots, so such a roster is not published. */
 #include "client/inventory/generations.h"
+#include "client/hsm/older.h"
 #include "client/team/team.h"
 #include "pleiad/unlock.h"
 #include "policy/generation.h"
@@ -150,7 +151,7 @@ static pl_err check_pairs(struct peers *p)
                 "again",
                 p->vault[i].place.endpoint,
                 p->vault[__builtin_ctzll(p->unverified[i])].place.endpoint,
-                pl_err_code(e) == PL_E_NO_ROUTE ? "it runs an earlier release" : pl_error_text(e));
+                pl_older_lacks(e, PL_NEW_ROUTE) ? "it runs an earlier release" : pl_error_text(e));
     }
     return PL_OK;
 }

@@ -8,6 +8,7 @@
  *
  * A vault of release 0.2.0 can only do the first step, so its backups have no index. */
 #include "client/hsm/round.h"
+#include "client/hsm/older.h"
 #include "client/inventory/saved.h"
 #include "client/unlock/backup.h"
 
@@ -155,7 +156,7 @@ static pl_err take_answer(bool *out_more, struct fetching *f, size_t i,
                           const struct pl_hsm_result *a)
 {
     struct source *s = &f->source[i];
-    if (pl_err_code(a->error) == PL_E_JSON_UNKNOWN && !s->older && !f->d->file[i].header.n) {
+    if (pl_older_lacks(a->error, PL_NEW_MEMBER) && !s->older && !f->d->file[i].header.n) {
         *out_more = s->older = true;
         stop_judging(f);
         return set_request(f, i);

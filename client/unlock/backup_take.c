@@ -1,6 +1,7 @@
 /* Taking a backup. It is written under a temporary name, verified, rehearsed, renamed and uploaded.
  * Only then are the vaults given receipts, and older good backups removed. */
 #include "client/hsm/round.h"
+#include "client/hsm/older.h"
 #include "client/store/stored.h"
 #include "client/team/documents.h"
 #include "client/unlock/backup.h"
@@ -174,7 +175,7 @@ static void on_rehearsed(void *arg, const struct pl_backup_event *event)
     struct taking *t = arg;
     const struct pl_roster *roster = t->d.roster;
     const size_t i = (size_t)(pl_roster_vault(roster, event->vault_id) - roster->m.vaults.v);
-    if (!event->error || (pl_err_code(event->error) == PL_E_NO_ROUTE && !t->d.index.vaults))
+    if (!event->error || (pl_older_lacks(event->error, PL_NEW_ROUTE) && !t->d.index.vaults))
         return;
     snprintf(t->unrehearsed, sizeof(t->unrehearsed), "the vault at %.80s: %.120s [%s]",
              t->d.vault[i].place.endpoint,
@@ -250,7 +251,7 @@ static void send_receipts(struct pl_backup_draft *d)
         e = pl_round_run(&r, d->hsm);
     for (size_t i = 0; i < n; i++) {
         const pl_err outcome = e == PL_OK ? r.answer[i]->error : e;
-        if (outcome != PL_OK && pl_err_code(outcome) != PL_E_NO_ROUTE)
+        if (outcome != PL_OK && !pl_older_lacks(outcome, PL_NEW_ROUTE))
             d->file[i].event.receipt_error = outcome;
         pl_wr_free(&body[i]);
     }

@@ -106,7 +106,7 @@ void pl_unlock_view_cleanup(struct pl_unlock_view **view)
 static pl_err problem_of(const struct pl_api_unlock_status *m)
 {
     const enum pl_code code = m->has_problem ? pl_code_named(m->problem) : PL_E_OK;
-    return code == PL_E_OK ? NULL : pl_told_err(code);
+    return code > PL_E_OK ? pl_told_err(code) : NULL;
 }
 
 pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,

@@ -1,4 +1,5 @@
 #include "client/vault_list/ask.h"
+#include "client/hsm/older.h"
 #include "client/hsm/round.h"
 
 #include <stdlib.h>
@@ -41,7 +42,8 @@ static bool answered(struct pl_round *r, size_t i)
     if (b->owner && answer->error == PL_OK)
         pl_round_reject(r, i, take_list(b, pl_span(answer->bytes, answer->n)));
     /* A vault that has no list, or whose build stores none, knows no newer one. */
-    if (b->owner && !b->owner->team && (code == PL_E_VAULT_LIST_NONE || code == PL_E_NO_ROUTE))
+    if (b->owner && !b->owner->team &&
+        (code == PL_E_VAULT_LIST_NONE || pl_older_lacks(answer->error, PL_NEW_ROUTE)))
         pl_round_accept(r, i);
     r->stop = b->newer || (b->enough && pl_answered(&b->report) >= b->enough);
     return false;

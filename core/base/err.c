@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 const struct pl_site pl_site_ok = {PL_E_OK, 0, ""};
 
@@ -35,6 +36,14 @@ bool pl_code_retry(enum pl_code c) { return row(c)->retry; }
 enum pl_class pl_code_class(enum pl_code c) { return row(c)->class_; }
 enum pl_outlook pl_code_outlook(enum pl_code c) { return row(c)->outlook; }
 enum pl_topic pl_code_topic(enum pl_code c) { return row(c)->topic; }
+
+enum pl_code pl_code_named(const char *name)
+{
+    for (unsigned c = 0; c < PL_E_COUNT; c++)
+        if (strcmp(codes[c].name, name) == 0)
+            return (enum pl_code)c;
+    return PL_E_BUG;
+}
 
 const char *pl_class_name(enum pl_class c)
 {

@@ -116,6 +116,7 @@ const char *pl_class_name(enum pl_class c);
 int pl_code_http(enum pl_code c);   /* HTTP status */
 bool pl_code_retry(enum pl_code c); /* the same request may succeed later */
 enum pl_class pl_code_class(enum pl_code c);
+enum pl_code pl_code_named(const char *name); /* of pl_code_name(); PL_E_BUG for any other */
 enum pl_outlook pl_code_outlook(enum pl_code c);
 enum pl_topic pl_code_topic(enum pl_code c);
 

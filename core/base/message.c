@@ -161,6 +161,34 @@ void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
     out[w.n] = '\0';
 }
 
+/* ---- Parts of a detail ----------------------------------------------------------------------- */
+
+bool pl_detail_names_vault(const char *detail) { return starts(pl_span_str(detail), "vault "); }
+bool pl_detail_has_remedy(const char *detail) { return has(pl_span_str(detail), "; "); }
+bool pl_detail_is_about_policy(const char *detail) { return starts(pl_span_str(detail), "policy"); }
+
+size_t pl_detail_before_request_id(const char *detail)
+{
+    return find(pl_span_str(detail), "; request id ");
+}
+
+struct pl_span pl_detail_pointer(const char *detail)
+{
+    struct pl_span s = pl_span_str(detail);
+    const size_t at = find(s, "at /");
+    if (!starts(s, "/"))
+        s = from(s, at < s.n ? at + strlen("at ") : s.n);
+    const size_t colon = find(s, ":"), space = find(s, " ");
+    return pl_span(s.p, colon < space ? colon : space);
+}
+
+const char *pl_detail_key_placeholder(const char *detail)
+{
+    const struct pl_span s = pl_span_str(detail);
+    const size_t at = find(s, "--key KEY");
+    return at < s.n ? detail + at + strlen("--key ") : NULL;
+}
+
 /* ---- Outages --------------------------------------------------------------------------------- */
 
 bool pl_code_is_silence(enum pl_code code)

@@ -13,6 +13,16 @@ enum { PL_MESSAGE_SIZE = 1536, PL_OUTAGE_SIZE = 320 };
 /* Writes at most size - 1 bytes and a NUL. `detail` may be empty, and must not overlap `out`. */
 void pl_message(char *out, size_t size, enum pl_code code, const char *detail);
 
+/* The parts of a detail, for laying out a message. Nothing else may be decided by them. */
+bool pl_detail_names_vault(const char *detail); /* it begins with the vault that gave it */
+bool pl_detail_has_remedy(const char *detail);
+bool pl_detail_is_about_policy(const char *detail);     /* it begins with a place in a policy */
+size_t pl_detail_before_request_id(const char *detail); /* its length without that end */
+/* The JSON pointer in "/a/b", "/a/b: text" or "... at /a/b: text"; empty if there is none. */
+struct pl_span pl_detail_pointer(const char *detail);
+/* The word KEY in a remedy's "--key KEY", for which a name can be put; NULL if there is none. */
+const char *pl_detail_key_placeholder(const char *detail);
+
 /* Why a call failed at all of its vaults. Start with zeros, and add each vault's result. */
 struct pl_outage {
     size_t vaults;

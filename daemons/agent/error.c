@@ -52,8 +52,7 @@ enum pl_agent_status agent_status(pl_err e)
             return by_code[i].status;
     /* A vault that the agent does not trust, or not yet, says nothing about the client's rights. */
     if (kind == PL_C_DENIED)
-        return strncmp(pl_error_name(e), "PROFILE_", 8) == 0 ? PL_AGENT_UNAVAILABLE
-                                                             : PL_AGENT_DENIED;
+        return pl_err_is_about(e, PL_TOPIC_PROFILE) ? PL_AGENT_UNAVAILABLE : PL_AGENT_DENIED;
     if (kind == PL_C_PEER || kind == PL_C_LOCKED || pl_code_retry(pl_err_code(e)))
         return PL_AGENT_UNAVAILABLE;
     return kind == PL_C_INVALID || kind == PL_C_LIMIT ? PL_AGENT_INVALID : PL_AGENT_FAILED;

@@ -75,6 +75,7 @@ struct pl_admin_vault {
     struct pl_bytes staged; /* JSON array of `pending_profile`, see docs/openapi.json */
     struct pl_bytes answer; /* JSON, from pl_admin_explain() */
     enum pl_admin_outcome outcome;
+    bool approvable; /* it has denied the last call, which approvals alone would allow */
 };
 /* Vault i, valid until the next call that contacts vaults; NULL when i is out of range. */
 PL_API const struct pl_admin_vault *pl_admin_vault_at(const struct pl_admin *admin, size_t i);

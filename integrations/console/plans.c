@@ -183,11 +183,10 @@ void outcome_free(struct outcome *o) { json_decref(o->lagging); }
 
 static bool is_temporary(pl_err e)
 {
-    return strncmp(pl_error_name(e), "NET_", 4) == 0 || strcmp(pl_error_class(e), "AGAIN") == 0 ||
-           strcmp(pl_error_class(e), "STORAGE") == 0;
+    return pl_err_is_about(e, PL_TOPIC_NETWORK) || pl_err_class(e) == PL_C_AGAIN ||
+           pl_err_class(e) == PL_C_STORAGE;
 }
 
-/* A vault's denial names the first unmet condition, with its remedy. */
 static void add_lagging(struct outcome *o, const struct pl_admin *admin, size_t i, pl_err why)
 {
     char id[2 * PL_ID_BYTES + 1];
@@ -196,7 +195,7 @@ static void add_lagging(struct outcome *o, const struct pl_admin *admin, size_t 
     json_auto_t *detail = json_string(seen->detail[0] ? seen->detail : pl_error_text(why));
     pl_hex(id, PL_ARR(place->vault_id));
     o->refused |= !is_temporary(why);
-    o->lacks_approvals |= strstr(seen->detail, PL_DETAIL_NEEDS_APPROVAL) != NULL;
+    o->lacks_approvals |= pl_admin_vault_at(admin, i)->approvable;
     json_object_set_new(o->lagging, id,
                         json_pack("{ss,ss,sO*,sb}", "endpoint",
                                   seen->endpoint[0] ? seen->endpoint : place->endpoint, "error",

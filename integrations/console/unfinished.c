@@ -67,7 +67,7 @@ json_t *lagging_note(const struct console *c, size_t vaults, json_t *lagging)
         json_auto_t *name = vault_name(c, text_of(vault, "endpoint"));
         const char *error = text_of(vault, "error"), *detail = text_of(vault, "detail");
         const char *who = name ? json_string_value(name) : id;
-        if (strncmp(error, "NET_", 4) == 0)
+        if (pl_code_topic(pl_code_named(error)) == PL_TOPIC_NETWORK)
             append(&note, json_sprintf("%s does not answer.", who));
         else if (strcmp(detail, said) == 0)
             append(&note, json_sprintf("%s lacks it too.", who));

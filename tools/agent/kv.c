@@ -1,5 +1,6 @@
 /* `pleiad kv`. It calls the agent's KV engine in this process, as the folder's member. */
 #include "daemons/agent/kv.h"
+#include "base/message.h"
 #include "tools/agent/command.h"
 #include "tools/input/input.h"
 
@@ -37,7 +38,7 @@ static int fail(const struct tool *t, const char *path, pl_err e, const char *de
         PL_E_CALL_ARGUMENT, PL_E_KEYS_SOME,     PL_E_NAME_UNKNOWN, PL_E_POLICY_UNUSABLE,
         PL_E_RECORD_DENIED, PL_E_RECORD_WRITER, PL_E_STATE,        PL_E_TEAM_CONSENT};
     for (size_t i = 0; i < sizeof(general) / sizeof(*general); i++) {
-        if (general[i] != pl_err_code(e) || !*detail || strncmp(detail, "vault ", 6) == 0)
+        if (general[i] != pl_err_code(e) || !*detail || pl_detail_names_vault(detail))
             continue;
         tool_fail_as(t, path, e, "%s", detail);
         return tool_exit_of(general[i]);

@@ -1,5 +1,6 @@
 /* pleiad-agent: turns the command line into the agent's configuration. */
 #include "daemons/agent/agent.h"
+#include "base/message.h"
 #include "pleiad/team.h"
 #include "tools/agent/command.h"
 #include "tools/cli/noun_main.h"
@@ -231,7 +232,7 @@ int tool_agent_run(struct tool *t)
         return code;
     tool_keys_begin();
     const pl_err e = agent_run(&config, detail);
-    if (e != PL_OK && strstr(detail, "; ")) /* it has a remedy of its own */
+    if (e != PL_OK && pl_detail_has_remedy(detail))
         return tool_fail_with(t, NULL, e, "%s", detail);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, *detail ? detail : "agent", e);
 }

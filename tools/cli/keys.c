@@ -1,4 +1,5 @@
 #include "tools/cli/keys.h"
+#include "platform/failure.h"
 #include "platform/input/input.h"
 
 #include <dirent.h>
@@ -80,8 +81,7 @@ void tool_key_items_free(struct tool_key_items *items)
 
 pl_err tool_note_unsearched(const struct tool *t, pl_err e)
 {
-    /* See pl_custody_require_searched(). */
-    if (e == PL_OK && strstr(pl_hsm_detail(), "could not be asked for a further copy"))
+    if (e == PL_OK && pl_failure_last()->diagnosis.caveat == PL_CAVEAT_UNSEARCHED)
         tool_note(t, "%s", pl_hsm_detail());
     return e;
 }

@@ -153,7 +153,7 @@ static bool is_permanent(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
     return code == PL_E_VAULT_OTHER || is_final_refusal(e) ||
-           strncmp(pl_code_name(code), "CONFIG_", 7) == 0;
+           pl_code_topic(code) == PL_TOPIC_CONFIG;
 }
 
 /* One pass over the vaults that are not done. Returns how many still are not. Those that join come

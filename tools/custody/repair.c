@@ -1,5 +1,6 @@
 /* pleiad repair. */
 #include "pleiad/repair.h"
+#include "base/message.h"
 #include "pleiad/kv.h"
 #include "pleiad/luks.h"
 #include "pleiad/restore.h"
@@ -65,13 +66,12 @@ static pl_err print_json(const struct tool *t, const struct pl_repair_event *eve
 /* With one key, its name takes the place of KEY in a remedy. */
 static void put_text(const struct group *g)
 {
-    static const char option[] = "--key KEY";
-    const char *key = g->keys == 1 ? strstr(g->text, option) : NULL;
-    char *before = key ? strndup(g->text, (size_t)(key - g->text) + strlen("--key ")) : NULL;
+    const char *key = g->keys == 1 ? pl_detail_key_placeholder(g->text) : NULL;
+    char *before = key ? strndup(g->text, (size_t)(key - g->text)) : NULL;
     tool_put(stdout, before ? before : g->text);
     if (before) {
         tool_put(stdout, g->name[0]);
-        tool_put(stdout, key + strlen(option));
+        tool_put(stdout, key + strlen("KEY"));
     }
     free(before);
 }
@@ -108,11 +108,11 @@ static void print_groups(struct tally *tally)
 static void collect(struct tally *tally, const struct pl_repair_event *event)
 {
     /* A refusal ends with its request id, which differs for each key. */
-    const char *id = strstr(event->text, "; request id ");
-    const size_t n = id && event->keys > 1 ? (size_t)(id - event->text) : strlen(event->text);
+    const size_t n =
+        event->keys > 1 ? pl_detail_before_request_id(event->text) : strlen(event->text);
     struct group *g = tally->group;
-    while (g < tally->group + tally->groups && (g->news != event->news || strlen(g->text) != n ||
-                                                strncmp(g->text, event->text, n) != 0))
+    while (g < tally->group + tally->groups &&
+           (g->news != event->news || !pl_span_is(pl_span(event->text, n), g->text)))
         g++;
     if (g == tally->group + GROUPS_MAX) {
         tool_progress_end(tally->t);

@@ -1,5 +1,6 @@
 /* pleiad key import, and pleiad import prepare, show, seal and load. */
 #include "tools/import/import.h"
+#include "base/message.h"
 #include "tools/openpgp/origin.h"
 #include "tools/policy_set.h"
 
@@ -14,7 +15,7 @@ static int print_key(struct tool *t, struct tool_use *u, const char *subject, pl
 
 static const char *subject_of(const struct tool *t)
 {
-    const bool about_policy = strncmp(pl_hsm_detail(), "policy", strlen("policy")) == 0;
+    const bool about_policy = pl_detail_is_about_policy(pl_hsm_detail());
     return tool_text(t, about_policy ? "policy" : "name");
 }
 

@@ -1,5 +1,6 @@
 /* Which file an error is about, and where in it. */
 #include "tools/input/input.h"
+#include "base/message.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -67,12 +68,10 @@ static const char *file_at_fault(const struct tool *t, pl_err e, const char *wha
     return what;
 }
 
-/* Details give a JSON pointer as "/a/b", "/a/b: text" or "... at /a/b: text". */
 static bool pointer_in(char out[static PL_JSON_POINTER_MAX], const char *detail)
 {
-    const char *at = strstr(detail, "at /");
-    const char *pointer = detail[0] == '/' ? detail : at ? at + strlen("at ") : "";
-    snprintf(out, PL_JSON_POINTER_MAX, "%.*s", (int)strcspn(pointer, ": "), pointer);
+    const struct pl_span pointer = pl_detail_pointer(detail);
+    snprintf(out, PL_JSON_POINTER_MAX, "%.*s", (int)pointer.n, (const char *)pointer.p);
     return *out;
 }
 

@@ -74,8 +74,7 @@ static bool take_inventory(struct maintainer *m)
     if (e == PL_OK)
         e = maintain_report_inventory(m, h);
     for (size_t i = 0; e == PL_OK && i < pl_inventory_summary(h)->pieces; i++)
-        m->repair.wanted |=
-            strcmp(pl_inventory_summary(h)->advice[i]->command, "pleiad repair --all") == 0;
+        m->repair.wanted |= pl_inventory_summary(h)->advice[i]->repairs;
     return maintain_outcome(m, STEP_INVENTORY, e, pl_hsm_detail());
 }
 

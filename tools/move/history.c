@@ -147,7 +147,7 @@ static pl_err restore(const struct secret *s, uint32_t version, struct pl_span v
     PL_TRY(pl_wr_end(&body));
     const pl_err e = move_call(&a, &s->m->agent, route(s, "restore/"), pl_wr_span(&body));
     /* An earlier attempt has arrived. The values are compared at the end. */
-    return a.status == 400 && strstr(agent_detail(), KV_HAS_VALUE) ? PL_OK : e;
+    return move_agent_refuses(&a, MOVE_HAS_VALUE) ? PL_OK : e;
 }
 
 static pl_err change_in_vault(const struct secret *s, const char *action, uint32_t version)

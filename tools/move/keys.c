@@ -168,7 +168,7 @@ static pl_err examine(json_t *missing, struct key *k)
     PL_TRY(check_prefix(k));
     report_certificates(k);
     const pl_err e = move_get(&k->new_answer, &k->m->agent, k->at);
-    PL_TRY(k->new_answer.status == 400 && strstr(agent_detail(), "is unfinished") ? PL_OK : e);
+    PL_TRY(move_agent_refuses(&k->new_answer, MOVE_RESTORE_UNFINISHED) ? PL_OK : e);
     if (!k->new_answer.data) {
         PL_TRY(check_backup_right(k));
         PL_REQUIRE(
@@ -275,7 +275,7 @@ static pl_err copy(struct key *k, bool changes_settings)
         move_post(&restored, &m->agent, route(k, "restore/"),
                   json_pack("{sO*}", "backup", json_object_get(backup.data, "backup")));
     /* The agent may just have finished the request of an interrupted run. */
-    PL_TRY(restored.status == 400 && strstr(agent_detail(), "already exists") ? PL_OK : e);
+    PL_TRY(move_agent_refuses(&restored, MOVE_KEY_EXISTS) ? PL_OK : e);
     report_warnings(k, &restored);
     PL_TRY(read_old(k));
     PL_TRY(move_get(&k->new_answer, &m->agent, k->at));

@@ -1,5 +1,6 @@
 /* pleiad drill. */
 #include "tools/status/status.h"
+#include "base/message.h"
 
 #include <string.h>
 
@@ -40,7 +41,7 @@ static pl_err examine(struct tool *t, struct drill *d)
 
 static const char *reason_of(const struct pl_holder_health *v)
 {
-    return *v->detail && strncmp(v->detail, "vault ", 6) != 0 ? v->detail : pl_error_text(v->error);
+    return *v->detail && !pl_detail_names_vault(v->detail) ? v->detail : pl_error_text(v->error);
 }
 
 /* The first holder that is not ready. */

@@ -97,7 +97,7 @@ int tool_key_track(struct tool *t)
     if (tool_flag(t, "remove") || tool_text(t, "out"))
         return save_or_remove(t, u.hsm, label);
     const pl_err e = track(t, u.hsm, label);
-    if (strncmp(pl_error_name(e), "JSON_", 5) == 0) {
+    if (pl_err_is_about(e, PL_TOPIC_JSON)) {
         tool_fail_as(t, t->args[0], e,
                      "this is neither a LUKS2 container nor an intact descriptor; give the disk, "
                      "or the file that --descriptor named");

@@ -139,7 +139,7 @@ static int prepare_message(struct tool *t, struct tool_use *u, const char *signa
     const struct pl_bytes signature = {text.p, text.n};
     e = pl_hsm_message_new(&u->message, u->key, format, name_space,
                            signature_path ? &signature : NULL, &u->options);
-    const bool about_signature = strncmp(pl_error_name(e), "SIGNATURE", strlen("SIGNATURE")) == 0;
+    const bool about_signature = pl_err_is_about(e, PL_TOPIC_SIGNATURE);
     if (e != PL_OK)
         return tool_use_fail(t, about_signature ? signature_path : u->subject, e);
     const int code = read_input(t, u);

@@ -1,5 +1,6 @@
 /* pleiad key create, public, rotate and export. */
 #include "pleiad/replicas.h"
+#include "base/message.h"
 #include "pleiad/team.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
@@ -124,7 +125,7 @@ int tool_key_create(struct tool *t)
         return tool_owned_key_create(t, &u, &spec);
     const pl_err e = u.key ? pl_hsm_key_keep(&key, u.key, &u.call, &spec)
                            : pl_hsm_key_create(&key, u.hsm, &spec);
-    const bool about_policy = strncmp(pl_hsm_detail(), "policy", strlen("policy")) == 0;
+    const bool about_policy = pl_detail_is_about_policy(pl_hsm_detail());
     if (e != PL_OK)
         return tool_use_fail(t, about_policy ? tool_text(t, "policy") : spec.name, e);
     code = tool_use_print_created(t, key, &spec);
