@@ -47,7 +47,7 @@ static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const s
     PL_TRY(pl_wr_end(&r->body));
     PL_TRY(pl_round_run(&r->round, c->run->hsm));
     const struct pl_hsm_result *answer = r->round.answer[0];
-    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_result_check(answer));
     return pl_parse(&r->memory, kind, out, pl_span(answer->bytes, answer->n));
 }
 
@@ -79,13 +79,16 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
-/* A maintainer cannot rotate a key, so it proves that another holder has the version already. */
-static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c)
+/* A maintainer cannot rotate a key, and nobody can rotate a frozen one. The caller then proves that
+ * another holder has the version already. */
+static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struct pl_custody *c,
+                           const struct pl_copy *lagging)
 {
     struct pl_api_identity identity;
     const struct pl_copy *holder = NULL;
     if (!m->has_version || !c->plan.of_team ||
-        !pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app)))
+        (lagging->state != PL_COPY_FROZEN &&
+         !pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app))))
         return PL_OK;
     PL_EACH_COPY(copy, &c->plan)
         if (pl_copy_stays(copy) && !copy->unusable &&
@@ -119,7 +122,7 @@ pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, str
                               .statements = {s.carrier, s.n},
                               .has_version = adds && a.at->version,
                               .version = a.at->version + 1};
-    PL_TRY(show_version(&m, &identity, c));
+    PL_TRY(show_version(&m, &identity, c, a.at));
     PL_TRY(pl_api_write_rotate(&r.body, &m));
     PL_TRY(exchange(&rotated, PL_API_rotated, &r, c, a.at, &s));
     *out_version = (uint32_t)rotated.version;
@@ -281,10 +284,8 @@ static void fail(struct pl_custody *c, enum pl_action_kind kind, struct pl_copy 
 {
     struct pl_failure *f = &c->failure[kind];
     copy->failed |= 1U << kind;
-    if (!f->error || (pl_is_refusal(e) && !pl_is_refusal(f->error))) {
-        f->error = e;
-        snprintf(f->detail, sizeof(f->detail), "%s", pl_hsm_detail());
-    }
+    if (!f->error || (pl_is_refusal(e) && !pl_is_refusal(f->error)))
+        pl_failure_keep(f, e);
     if (!pl_is_refusal(e))
         pl_custody_lose(c, copy, e, pl_hsm_detail());
 }
@@ -351,11 +352,32 @@ static pl_err rebuild(struct pl_custody *c, struct pl_action a)
     return pl_custody_survey(c);
 }
 
+/* A maintainer could not freeze the member afterwards. If the member stays prepared, it lapses, and
+ * a reshare then gives that vault a share. */
+static pl_err activate(struct pl_custody *c, struct pl_action a)
+{
+    const bool stays_open = pl_plan_is_stopped(&c->plan) &&
+                            pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app));
+    pl_err e = stays_open ? PL_FAIL(DENIED) : change_state(c, a);
+    if (pl_err_code(e) == PL_E_DENIED)
+        e = pl_hsm_explain(PL_FAIL(STATE),
+                           "the share in vault %s was never activated; it lapses within an hour, "
+                           "and `pleiad repair` then replaces it",
+                           pl_short_id(&pl_location_of(c, a.at)->replica.place).text);
+    if (e != PL_OK) {
+        fail(c, a.kind, a.at, e);
+        return PL_OK;
+    }
+    tell(c, a);
+    a.at->failed = 1U << a.kind; /* what failed while it was hidden may succeed now */
+    return pl_custody_survey(c);
+}
+
 /* A file that cannot be written ends the loop, since nothing is done without a record. */
 static bool is_local(pl_err e)
 {
-    return strncmp(pl_error_name(e), "FILE_", 5) == 0 || pl_err_code(e) == PL_E_NO_MEMORY ||
-           (pl_err_code(e) == PL_E_DISK_FULL && strncmp(pl_hsm_detail(), "vault ", 6) != 0);
+    return pl_err_is_about(e, PL_TOPIC_FILE) || pl_err_code(e) == PL_E_NO_MEMORY ||
+           (pl_err_code(e) == PL_E_DISK_FULL && !pl_failure_diagnosis(e).at_vault);
 }
 
 static pl_err hold(struct pl_custody *c, struct pl_action a, bool rewrites)
@@ -381,8 +403,11 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
         [PL_DO_ADOPT] = change_holders,   [PL_DO_UPDATE_PROFILES] = update_profiles,
         [PL_DO_RELEASE] = change_holders};
     /* These learn their effect from the vaults. */
-    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
-        [PL_DO_TRANSFER] = transfer, [PL_DO_RESHARE] = reshare, [PL_DO_REBUILD] = rebuild};
+    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *,
+                                                  struct pl_action) = {[PL_DO_TRANSFER] = transfer,
+                                                                       [PL_DO_RESHARE] = reshare,
+                                                                       [PL_DO_REBUILD] = rebuild,
+                                                                       [PL_DO_ACTIVATE] = activate};
     const bool rewrites = actions[a.kind] == change_holders;
     PL_TRY(hold(c, a, rewrites));
     pl_hsm_enter();
@@ -395,7 +420,7 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
         pl_plan_apply(&c->plan, a);
         return a.kind == PL_DO_SET_POLICY && !c->order.dry_run ? pl_custody_assess(c) : PL_OK;
     }
-    const bool forged = a.kind == PL_DO_ADOPT && strncmp(pl_error_name(e), "ANCHOR_", 7) == 0;
+    const bool forged = a.kind == PL_DO_ADOPT && pl_err_is_about(e, PL_TOPIC_ANCHOR);
     if ((rewrites && !forged) || is_local(e))
         return e;
     fail(c, a.kind, a.at, e);
@@ -409,7 +434,7 @@ static pl_err read_rotated(struct pl_wr *out, const struct pl_hsm_result *answer
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_rotated m;
-    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_result_check(answer));
     PL_TRY(pl_parse(&memory, PL_API_rotated, &m, pl_span(answer->bytes, answer->n)));
     pl_wr_be64(out, m.version);
     pl_wr_bytes(out, pl_span(m.seed, m.has_seed ? sizeof(m.seed) : 0));

@@ -1,5 +1,7 @@
 /* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
 #include "client/custody/threshold.h"
+#include "base/message.h"
+#include "client/hsm/older.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
@@ -85,15 +87,33 @@ static const struct pl_copy *first_member(const struct reshare *r)
     return pl_members_first(r->c, &r->view);
 }
 
+static bool deals(const struct reshare *r, const struct pl_copy *copy)
+{
+    for (size_t i = 0; i < r->ceremony.parties; i++)
+        if (memcmp(r->ceremony.party[i].place.vault_id, copy->vault_id, PL_ID_BYTES) == 0)
+            return r->ceremony.party[i].dealer != 0;
+    return false;
+}
+
+/* Frozen dealers give no share to another active copy. A repair prefers a frozen member to none. */
+static bool state_fits(const struct reshare *r, const struct pl_copy *copy)
+{
+    const bool frozen = r->ceremony.m.frozen;
+    if (copy->state == PL_COPY_ACTIVE)
+        return !frozen || deals(r, copy);
+    return pl_plan_can_reshare(&r->c->plan, copy) && (frozen || r->repairs);
+}
+
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
 {
     const struct pl_copy *first = first_member(r);
-    const bool reusable = first && copy->state == PL_COPY_ACTIVE &&
+    const bool reusable = first && state_fits(r, copy) &&
                           memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0;
     return copy->accepted && (copy->state == PL_COPY_ABSENT || reusable);
 }
 
-static pl_err explain_unable(const uint8_t *vault_id, const struct pl_copy *copy)
+static pl_err explain_unable(const struct reshare *r, const uint8_t *vault_id,
+                             const struct pl_copy *copy)
 {
     const struct pl_short_id id = short_id(vault_id);
     if (!copy || !pl_copy_is_known(copy))
@@ -102,7 +122,12 @@ static pl_err explain_unable(const uint8_t *vault_id, const struct pl_copy *copy
             "every new member must take part, and vault %s does not answer; start "
             "it, or name it with `pleiad key reshare --replace`",
             id.text);
-    if (copy->state != PL_COPY_ACTIVE && copy->state != PL_COPY_ABSENT)
+    if (copy->state == PL_COPY_ACTIVE && !state_fits(r, copy))
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is frozen, but its copy in vault %s is not; have an "
+                              "administrator run `pleiad key freeze`",
+                              id.text);
+    if (copy->state != PL_COPY_ABSENT && !state_fits(r, copy))
         return pl_hsm_explain(
             PL_FAIL(STATE),
             "the key is frozen or deleted in vault %s; unfreeze it, or destroy it "
@@ -128,7 +153,7 @@ static pl_err keeper_of(struct pl_copy **out, const struct reshare *r, unsigned 
         (r->repairs && successor && successor != held))
         return PL_OK;
     if (!copy || !can_be_member(r, copy))
-        return explain_unable(id, copy);
+        return explain_unable(r, id, copy);
     *out = copy;
     return PL_OK;
 }
@@ -168,7 +193,7 @@ static pl_err select_added(struct pl_selection *s, const struct reshare *r)
         if (is_selected(s, (size_t)(place - run->place)))
             continue;
         PL_TRY(copy && can_be_member(r, copy) ? select_member(s, r, copy)
-                                              : explain_unable(place->vault_id, copy));
+                                              : explain_unable(r, place->vault_id, copy));
     }
     return PL_OK;
 }
@@ -235,6 +260,9 @@ static pl_err choose_members(struct reshare *r)
     const size_t n = r->o.members ? r->o.members : r->view.m.n;
     PL_REQUIRE(!r->view.m.encrypts || (k == r->view.m.k && n == r->view.m.n), SUBKEY_RESHARE);
     PL_TRY(pl_hsm_explain(pl_threshold_check(r->c->stored.d.type, k, n), "%zu of %zu", k, n));
+    if (r->ceremony.m.frozen && (k != r->view.m.k || n != r->view.m.n))
+        return pl_hsm_explain(PL_FAIL(STATE), "a frozen key keeps its threshold and its number of "
+                                              "members; unfreeze it first");
     r->n = (unsigned)n;
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {
@@ -318,7 +346,7 @@ static bool can_deal(const struct reshare *r, unsigned number, bool forced)
 {
     const struct pl_copy *copy = r->view.copy[number - 1];
     const uint64_t own = pl_members_latest_at(r->c, copy), latest = r->ceremony.m.latest;
-    return copy && copy->state == PL_COPY_ACTIVE && (forced || !copy->unusable) &&
+    return copy && pl_plan_can_reshare(&r->c->plan, copy) && (forced || !copy->unusable) &&
            (forced && r->o.force ? own >= latest : own == latest) &&
            !(r->distrusted & pl_member(number)) && (copy->accepted || !copy->eligible) &&
            place_of(r, copy) < r->c->run->places;
@@ -330,7 +358,7 @@ static pl_err check_accepted(const struct reshare *r)
     for (unsigned i = 0; i < r->view.m.n; i++) {
         const struct pl_copy *copy = r->view.copy[i];
         if (copy && copy->eligible && !copy->accepted)
-            return explain_unable(copy->vault_id, copy);
+            return explain_unable(r, copy->vault_id, copy);
     }
     return PL_OK;
 }
@@ -380,9 +408,9 @@ static pl_err add_dealers(struct reshare *r)
     m->absent = (struct pl_spans){r->absent, 0};
     for (unsigned i = 1; i <= r->view.m.n; i++) {
         const struct pl_copy *copy = r->view.copy[i - 1];
-        const bool deals = copy && can_deal(r, i, m->has_absent);
-        dealers += deals;
-        if (deals)
+        const bool able = copy && can_deal(r, i, m->has_absent);
+        dealers += able;
+        if (able)
             party_of(r, copy)->dealer = i;
         else if (m->has_absent)
             r->absent[m->absent.n++] = pl_span(pl_membership_id(&r->view.m, i), PL_ID_BYTES);
@@ -399,6 +427,18 @@ static pl_err add_dealers(struct reshare *r)
                               regular, (unsigned)m->votes);
     m->votes = m->has_absent ? r->view.m.k : m->votes;
     return PL_OK;
+}
+
+static pl_err follow_freeze(struct reshare *r)
+{
+    struct pl_api_terms *m = &r->ceremony.m;
+    PL_EACH_COPY(copy, &r->c->plan)
+        m->frozen |= copy->state == PL_COPY_FROZEN && deals(r, copy);
+    m->has_frozen = m->frozen;
+    if (m->frozen || !r->repairs || !pl_plan_is_stopped(&r->c->plan))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(STATE), "the key's freeze has reached no member that can deal; "
+                                          "have an administrator run `pleiad repair`");
 }
 
 static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
@@ -436,6 +476,7 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(pl_policy_shared_sha256(r->c->crypto, m->policy, policy, m->owner_name));
     PL_TRY(check_none_ahead(r));
     PL_TRY(add_dealers(r));
+    PL_TRY(follow_freeze(r));
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));
@@ -498,14 +539,21 @@ static pl_err catch_up(struct reshare *r, bool *out_resumed)
 
 static pl_err explain_failure(const struct pl_failure *f)
 {
-    const char *remedy = strstr(f->detail, PL_DETAIL_NEEDS_APPROVAL);
-    if (!remedy)
-        return pl_hsm_explain(f->error, "%s", f->detail);
-    const int n = (int)(remedy - f->detail) + (int)strlen(PL_DETAIL_NEEDS_APPROVAL);
+    const pl_err e = pl_failure_restore(f);
+    if (!f->diagnosis.approvable)
+        return e;
+    const int n = (int)pl_detail_before_request_id(f->detail);
     return pl_hsm_explain(
         f->error, "%.*s; for a reshare, that is `pleiad key reshare --request FILE`", n, f->detail);
 }
 
+/* Whether the vaults have the outcome of a ceremony whose answers were lost. */
+static bool has_taken_effect(const struct reshare *r)
+{
+    return pl_ceremony_has_outcome(&r->ceremony, r->view.digest) && pl_members_are_settled(r->c);
+}
+
+/* Each attempt is made from a new survey, since the last one may have created new members. */
 static pl_err run_ceremony(struct reshare *r)
 {
     struct pl_failure f = {0};
@@ -515,15 +563,23 @@ static pl_err run_ceremony(struct reshare *r)
     for (unsigned attempt = 1;; attempt++) {
         PL_TRY(make_terms(r));
         PL_TRY(record_new_members(r));
-        f.error = pl_ceremony_run(&r->ceremony);
-        snprintf(f.detail, sizeof(f.detail), "%s", pl_hsm_detail());
-        if (f.error == PL_OK)
-            note_outcome(r);
-        const bool again = f.error != PL_OK && pass_over(r) && attempt < ATTEMPTS_MAX;
+        pl_failure_keep(&f, pl_ceremony_attempt(&r->ceremony));
+        const bool again =
+            f.error != PL_OK &&
+            (pass_over(r) ? attempt < ATTEMPTS_MAX
+                          : pl_ceremony_awaits_restart(&r->ceremony, f.error, attempt));
+        const struct pl_threshold_outcome before = r->outcome;
+        note_outcome(r); /* from the membership that is replaced */
         PL_TRY(pl_members_survey(r->c));
         const pl_err e = catch_up(r, &finished);
+        if (f.error == PL_OK || (e == PL_OK && has_taken_effect(r)))
+            return e;
+        r->outcome = before;
+        if (r->ceremony.m.frozen && pl_older_lacks(f.error, PL_NEW_MEMBER))
+            return pl_hsm_explain(PL_FAIL(STATE), "the key is frozen, and a vault's release cannot "
+                                                  "reshare a frozen key; update the vaults");
         if (!again || e != PL_OK)
-            return f.error == PL_OK ? e : explain_failure(&f);
+            return explain_failure(&f);
     }
 }
 
@@ -533,7 +589,7 @@ pl_err pl_members_repair(struct pl_custody *c)
     PL_TRY(reshare_new(&r, c));
     r->repairs = true;
     PL_TRY(catch_up(r, &r->outcome.resumed));
-    bool lost = c->plan.resharing;
+    bool lost = c->plan.resharing || pl_plan_lacks_member(&c->plan);
     PL_EACH_COPY(copy, &c->plan)
         lost |= copy->role == PL_ROLE_HOLDER &&
                 (!pl_copy_stays(copy) ||

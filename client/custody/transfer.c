@@ -1,6 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
+#include "client/hsm/older.h"
 #include "client/vault_list/team.h"
 
 #include <poll.h>
@@ -178,9 +179,15 @@ pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c
 struct declaration {
     struct pl_span holder[DECLARED_MAX], gone[DECLARED_MAX];
     struct reply counted; /* `gone` may borrow from it */
+    struct reply frozen, identity;
 };
 
-static void declaration_free(struct declaration *d) { reply_free(&d->counted); }
+static void declaration_free(struct declaration *d)
+{
+    reply_free(&d->counted);
+    reply_free(&d->frozen);
+    reply_free(&d->identity);
+}
 
 /* A copy that may still serve is declared gone only if the wanted state has given it up. */
 static bool is_given_up(const struct pl_copy *copy)
@@ -205,6 +212,25 @@ static void declare(struct pl_api_transfer *m, struct declaration *d, const stru
     m->has_replaces = m->replaces.n > 0;
 }
 
+/* Only the quorum declares a vault of the roster gone, unless that vault says its copy is frozen.
+ */
+static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
+                          const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_replica *replica = &pl_location_of(c, copy)->replica;
+    const struct pl_replica vault = {.place = replica->place};
+    struct pl_api_identity identity;
+    struct pl_api_key key;
+    PL_TRY(ask(&d->frozen, c, replica, "?frozen", (struct pl_span){0}, false));
+    PL_TRY(pl_parse(&d->frozen.parsed, PL_API_key, &key, reply_text(&d->frozen)));
+    PL_TRY(ask(&d->identity, c, &vault, "/v1/identity", (struct pl_span){0}, false));
+    PL_TRY(pl_parse(&d->identity.parsed, PL_API_identity, &identity, reply_text(&d->identity)));
+    m->has_shown = m->has_shown_by = true;
+    m->shown = key.statement;
+    m->shown_by = identity.key_list;
+    return PL_OK;
+}
+
 /* A source does not hear of transfers between other vaults, nor of a parcel that never arrived. */
 static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
                                const struct pl_custody *c, const struct pl_copy *source)
@@ -216,9 +242,14 @@ static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
     m->replaces.n = 0;
     for (size_t i = 0; i < key.holders.n && m->replaces.n < DECLARED_MAX; i++) {
         bool gone = pl_run_find(c->run, key.holders.v[i].p) == c->run->places;
-        PL_EACH_COPY(copy, &c->plan)
-            if (pl_span_eq(key.holders.v[i], PL_ARR(copy->vault_id)))
-                gone = is_given_up(copy);
+        PL_EACH_COPY(copy, &c->plan) {
+            if (!pl_span_eq(key.holders.v[i], PL_ARR(copy->vault_id)))
+                continue;
+            gone = is_given_up(copy);
+            if (gone && c->plan.of_team && !m->has_statements && !m->has_shown &&
+                pl_copy_exists(copy) && copy->state != PL_COPY_ACTIVE)
+                (void)!show_frozen(m, d, c, copy); /* or else the source names the remedy */
+        }
         if (gone)
             d->gone[m->replaces.n++] = key.holders.v[i];
     }
@@ -253,7 +284,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     if (!c->plan.moves)
         declare(&m, &d, &c->plan);
     const pl_err e = send_request(out, c, source, &m);
-    if (pl_err_code(e) == PL_E_JSON_UNKNOWN && !c->plan.moves)
+    if (pl_older_lacks(e, PL_NEW_MEMBER) && !c->plan.moves)
         m.has_holders = m.has_replaces = false; /* the source is of a release that keeps no count */
     else if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && c->plan.of_team)
         m.has_replaces = false; /* the roster still lists that vault */
@@ -304,8 +335,8 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     }
     /* A target of an earlier release does not know the query, and such a source cannot read the
      * offer. Either says so over its attested channel. */
-    const enum pl_code code = pl_err_code(e);
-    if (code == PL_E_NO_ROUTE || code == PL_E_JSON_LENGTH || code == PL_E_JSON_UNKNOWN)
+    if (pl_older_lacks(e, PL_NEW_ROUTE) || pl_older_lacks(e, PL_NEW_LENGTH) ||
+        pl_older_lacks(e, PL_NEW_MEMBER))
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
     PL_TRY(e);
     PL_TRY(pl_parse(&sealed.parsed, PL_API_transferred, &parcel, reply_text(&sealed)));

@@ -1,6 +1,7 @@
 /* A new threshold key. Its members keep it prepared until the descriptor is written, so an
  * interrupted ceremony leaves nothing that lasts. */
 #include "client/change.h"
+#include "client/hsm/older.h"
 #include "client/custody/threshold.h"
 #include "client/keys/create.h"
 #include "client/store/kv_names.h"
@@ -145,7 +146,7 @@ static bool learn_from(struct creation *c, pl_err e)
     const struct pl_ceremony *failed = &c->ceremony;
     if (!failed->relay || failed->culprit >= failed->parties || failed->accused)
         return false;
-    if (pl_err_code(e) == PL_E_JSON_UNKNOWN && (failed->m.has_vacancies || failed->m.has_vendors)) {
+    if (pl_older_lacks(e, PL_NEW_MEMBER) && (failed->m.has_vacancies || failed->m.has_vendors)) {
         c->outdated = true;
         return true;
     }
@@ -162,7 +163,7 @@ static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_
     struct pl_failure last = {0};
     pl_err e = generate(c, spec, imported);
     while (e != PL_OK && learn_from(c, e)) {
-        last.error = pl_err_code(e) == PL_E_JSON_UNKNOWN ? NULL : e;
+        last.error = pl_older_lacks(e, PL_NEW_MEMBER) ? NULL : e;
         snprintf(last.detail, sizeof(last.detail), "%s", pl_hsm_detail());
         forget_attempt(c);
         e = generate(c, spec, imported);
@@ -217,6 +218,11 @@ static pl_err read_receipt(const struct pl_hsm_result *answer)
 
 pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
 {
+    /* As with vacancies, the others suffice to use the key and to give the missing ones a share. */
+    const size_t members = key->replicas + key->vacancies;
+    const size_t needed =
+        all ? key->replicas
+            : members - pl_threshold_vacancies_max((unsigned)key->threshold, (unsigned)members);
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "POST",
@@ -224,7 +230,7 @@ pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
                                                        .body = PL_LIT("{}"),
                                                        .repeatable = true,
                                                        .idempotent = true,
-                                                       .need = all ? key->replicas : 0};
+                                                       .need = needed};
     size_t active = 0, failed = key->replicas;
     PL_TRY(pl_round_run(&round, key->hsm));
     for (size_t i = 0; i < key->replicas; i++) {
@@ -235,7 +241,7 @@ pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
             failed = i;
     }
     pl_hsm_enter();
-    if (active == key->replicas || (!all && active >= key->threshold))
+    if (active >= needed)
         return PL_OK;
     return read_receipt(round.answer[failed]);
 }

@@ -22,7 +22,7 @@ bool pl_sync_is_uncached(const struct pl_hsm *hsm, pl_err e)
 {
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
         return pl_register_exists(hsm) && !pl_sync_has_cache(hsm);
-    return pl_register_exists(hsm) && strncmp(pl_error_name(e), "FILE_", 5) == 0;
+    return pl_register_exists(hsm) && pl_err_is_about(e, PL_TOPIC_FILE);
 }
 
 pl_err pl_hsm_key_find(char out[PL_HSM_PATH_SIZE], bool *out_named, struct pl_hsm *hsm,
@@ -178,6 +178,10 @@ void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_hsm_key *key = any->opened;
+    void (*const before)(struct pl_hsm_key *, struct pl_hsm *) =
+        atomic_exchange(&key->before_refetch, NULL);
+    if (before)
+        before(key, through);
     if (!key->fetched && pl_sync_open(&r, through, key->path, patience_ms) == PL_OK)
         (void)!pl_sync_pull(r);
     /* An application may keep its descriptor in a database, or in a read-only file. */

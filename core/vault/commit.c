@@ -12,22 +12,38 @@
 
 /* ---- what must hold beside the policy ---- */
 
-/* What was forgotten was below the floor, so whatever ends there counts as spent. */
-static pl_err check_spent(const struct pl_vault *v, const struct change *ch)
+/* What was forgotten was below the floor, so whatever ends there counts as spent. The statement is
+ * current by the vault's clock, so that must have been set back. */
+static pl_err check_floor(const struct pl_vault *v, struct pl_turn *t, int64_t exp_s)
 {
+    char floor[PL_TIME_LEN + 1], text[sizeof(t->why.text)];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
+    if (exp_s > v->floor_s)
+        return PL_OK;
+    pl_time_format(floor, v->floor_s);
+    pl_wr_str(&w, "the vault's clock was ahead earlier, so it refuses whatever expires by ");
+    pl_wr_str(&w, floor);
+    pl_wr_str(&w, "; write a request that is valid for longer, or wait until then");
+    text[w.n] = '\0';
+    return pl_turn_refuse(t, PL_FAIL(STATEMENT_EXPIRED), text);
+}
+
+static pl_err check_spent(const struct pl_vault *v, struct pl_turn *t)
+{
+    const struct change *ch = &t->change;
     for (unsigned i = 0; i < ch->spends; i++) {
-        PL_REQUIRE(ch->spent[i].exp_s > v->floor_s, STATEMENT_EXPIRED);
+        PL_TRY(check_floor(v, t, ch->spent[i].exp_s));
         PL_REQUIRE(!pl_map_get(&v->spent, ch->spent[i].sha256), STATEMENT_SPENT);
     }
     return PL_OK;
 }
 
-static pl_err check_grant(const struct pl_vault *v, const struct pl_turn *t)
+static pl_err check_grant(const struct pl_vault *v, struct pl_turn *t)
 {
     if (!t->grant)
         return PL_OK;
     const struct grant_value *g = pl_map_get(&v->grants, t->change.grant);
-    PL_REQUIRE(t->change.grant_exp_s > v->floor_s, STATEMENT_EXPIRED);
+    PL_TRY(check_floor(v, t, t->change.grant_exp_s));
     PL_REQUIRE((g ? g->used : 0) < t->grant->count, GRANT_USED);
     return PL_OK;
 }
@@ -136,10 +152,19 @@ static pl_err check_accepts(const struct pl_turn *t)
     return allowed || (accepts == PL_TRUE && alone) ? PL_OK : PL_FAIL(DENIED);
 }
 
+/* A frozen member adds only a version that another member already has. */
+static pl_err check_state(const struct pl_turn *t)
+{
+    enum pl_state next;
+    const struct record *r = t->record;
+    if (t->asked == PL_OP_ROTATE && r->state == PL_STATE_FROZEN)
+        PL_REQUIRE(t->facts.restores && !pl_record_stale(r, t->since), STATE);
+    return pl_record_next(&next, r, t->since, t->asked);
+}
+
 /* State, expiry and type are looked at only after the policy said yes. */
 static pl_err check_key(const struct pl_turn *t)
 {
-    enum pl_state next;
     const struct record *r = t->record;
     bool drops = t->creator && t->asked == PL_OP_DELETE;
     const bool relays = t->asked == PL_OP_CEREMONY && (t->ceremony || t->rebuild) && t->principal;
@@ -148,8 +173,7 @@ static pl_err check_key(const struct pl_turn *t)
         PL_TRY(check_accepts(t));
     PL_TRY(t->rebuild ? PL_OK : pl_record_fits(r, t->asked));
     PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
-    if (!t->answered)
-        PL_TRY(pl_record_next(&next, r, t->since, t->asked));
+    PL_TRY(t->answered ? PL_OK : check_state(t));
     const struct pl_op_row *row = pl_op_row(t->asked);
     bool harmless = row->event == PL_EVENT_LOOK || row->narrows || t->asked == PL_OP_DESTROY;
     PL_REQUIRE(harmless || pl_policy_expired(r->policy->policy, t->change.now) == PL_FALSE,
@@ -182,7 +206,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(check_wraps(t));
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
         PL_TRY(pl_check_transfer(v, t));
-    return check_spent(v, &t->change);
+    return check_spent(v, t);
 }
 
 /* What the request would get is told, and nothing of it happens: it is a look at the policy. */
@@ -210,7 +234,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_version(t));
     /* The same statement once more is no news of the passkey that signed it: what was answered is
      * told again, what is spent is refused for that. */
-    if (!birth && !t->answered && t->use.round != 2 && check_spent(v, &t->change) == PL_OK)
+    if (!birth && !t->answered && t->use.round != 2 && check_spent(v, t) == PL_OK)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->decision = pl_turn_decide(t, &t->facts, t->asked, &t->trace);
@@ -470,10 +494,13 @@ static void share_policy(const struct pl_vault *v, struct policy_ref **mine, str
 }
 
 /* Does what was prepared still hold? It does for a frozen key that was only frozen again: else
- * whoever may freeze could make everybody start over for ever. */
+ * whoever may freeze could make everybody start over for ever. A member's next state is computed
+ * from the record, so that must be the present one. */
 static bool catch_up(struct pl_turn *t, struct record *is)
 {
     struct record *was = t->record;
+    if (t->ceremony || t->call.op == PL_OP_ROTATE)
+        return was == is;
     if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&
         was->policy_version == is->policy_version && was->accepted == is->accepted &&
         was->staged_n == is->staged_n && pl_span_eq(pl_record_cards(was), pl_record_cards(is)) &&

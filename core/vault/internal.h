@@ -17,7 +17,7 @@ enum {
     LAPSE_MAX = 256,       /* keys that one entry ends */
     SWEEP_STEP = 64,       /* keys looked at while the mutex is held */
     SWEEP_PARTS = 2,       /* and parts of tables */
-    FLOOR_STEP_S = 60,     /* the floor of time rises by this at least, or with a lapse */
+    FLOOR_STEP_S = 60,     /* the floor of time rises once it is this old, or with a lapse */
     SNAPSHOT_ITEM_MAX = 512 * 1024,
     TRACE_MAX = 8 * 1024, /* of an explanation in a refusal; a longer one has to be asked for */
 };
@@ -287,6 +287,8 @@ void pl_policy_put(struct policy_ref *p);
 /* A clock that goes back by more than a day was wrong before: what it said then was never a time.
  */
 bool pl_never_came(int64_t s, struct pl_interval now);
+/* Whether only the vault's team owns the key, or a data owner who relies on that team. */
+bool pl_record_is_authoritys(const struct record *r);
 /* Does it hang on a part of whom the vault believes that is newer than what its owners accepted?
  * since: of the vault. Then it is as good as frozen while it is active: */
 bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELIEFS]);
@@ -504,6 +506,9 @@ bool pl_team_could_create(const struct pl_turn *t);
 /* Sets t->facts.restores if a rotation comes with another listed vault's statement that it already
  * has that version. ROTATE_VERSION if the statement shows anything else. */
 PL_CHECKED pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env);
+/* Whether a transfer comes with this listed vault's recent statement that its copy is frozen. */
+bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
+                        const uint8_t vault_id[static HOLDER_BYTES]);
 bool pl_team_manages(const struct pl_turn *t); /* a creator, administrator or maintainer calls */
 /* Whether the caller is only a creator, and this transfer is no part of creating the key. */
 bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created);
@@ -565,6 +570,9 @@ PL_CHECKED pl_err pl_policy_ref_load(struct policy_ref **out, struct pl_crypto *
 int64_t pl_ends_after(struct pl_interval now, int64_t s);
 /* It is certain that time has ended it. Such a key is as good as gone, swept or not. */
 bool pl_record_lapsed(const struct record *r, struct pl_interval now);
+/* A LAPSE entry without keys. Its earliest time becomes the floor, so that is the present floor, or
+ * `floor_s` if it is higher, and never the clock's reading. */
+struct change pl_lapse_entry(const struct pl_vault *v, struct pl_interval now, int64_t floor_s);
 
 /* ---- turn.c
  * -------------------------------------------------------------------------------------- */
@@ -739,7 +747,7 @@ struct pl_turn {
     bool lacks_key;            /* create, rotate: `sealed` holds no key; see struct pl_generation */
     bool has_seed;             /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
-    struct pl_span shown, shown_by; /* rotate: see pl_check_shown_version() */
+    struct pl_span shown, shown_by; /* rotate, transfer: another vault's key statement */
     uint32_t next_version;          /* rotate: the number that is expected; 0: any */
     uint32_t version;               /* export: which; rotate: the new minimum; 0: not given */
     bool has_source;                /* create: change.spent[0] is an import or a ticket */
@@ -763,6 +771,8 @@ struct pl_turn {
     uint64_t next_page;
     struct holdings holdings;
     struct pl_refusal why;
+    bool has_culprit; /* `why` blames this participant of a ceremony */
+    uint8_t culprit[32];
     char rule[64], principals[PRINCIPALS_TEXT], approvers[PRINCIPALS_TEXT], back[PRINCIPALS_TEXT],
         by[STAGED_BY];
 };
