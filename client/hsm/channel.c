@@ -26,13 +26,6 @@ enum {
     LIST_WATCH_MS = 8000,      /* the same if it is watched; no call then has to wait for it */
 };
 
-static struct pl_queue take_all(struct pl_queue *q)
-{
-    const struct pl_queue all = *q;
-    *q = (struct pl_queue){0};
-    return all;
-}
-
 /* ---- Completing and routing ------------------------------------------------------------------ */
 
 static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_report_vault seen)
@@ -391,7 +384,7 @@ static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *
     if (usable_connections(ch) > 0)
         return;
     ch->down = true;
-    struct pl_queue waiting = take_all(&ch->waiting);
+    struct pl_queue waiting = pl_queue_take(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
         fail_over(ch->all, x, seen);
     pl_hsm_refresh_start(ch->all->hsm, false); /* it may have been replaced */
@@ -589,7 +582,7 @@ static void connect_if_needed(struct pl_channel *ch, int64_t now_ms)
 
 static void review_waiting(struct pl_channel *ch, int64_t now_ms)
 {
-    struct pl_queue waiting = take_all(&ch->waiting);
+    struct pl_queue waiting = pl_queue_take(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
         if (now_ms >= x->deadline_ms || x->cancelled || is_hopeless(ch, x) || is_dispensed(ch, x))
             fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
@@ -667,7 +660,7 @@ static void review_streams(struct connection *c, int64_t now_ms)
 
 static void tick(struct pl_channels *all, int64_t now_ms)
 {
-    struct pl_queue delayed = take_all(&all->delayed);
+    struct pl_queue delayed = pl_queue_take(&all->delayed);
     all->next_tick_ms = now_ms + TICK_MS;
     for (struct pl_exchange *x; (x = pl_queue_pop(&delayed));)
         if (now_ms < x->due_ms && !x->cancelled)

@@ -11,6 +11,12 @@ struct pl_queue {
 };
 void pl_queue_push(struct pl_queue *q, struct pl_exchange *x);
 struct pl_exchange *pl_queue_pop(struct pl_queue *q); /* NULL when it is empty */
+static inline struct pl_queue pl_queue_take(struct pl_queue *q) /* all of it */
+{
+    const struct pl_queue all = *q;
+    *q = (struct pl_queue){0};
+    return all;
+}
 
 struct connection {
     struct connection *next;

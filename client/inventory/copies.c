@@ -63,6 +63,15 @@ static bool has_listed(const struct pl_health *h, struct pl_spans vaults)
     return false;
 }
 
+/* A member that lacks only a version is reported when the versions are judged. */
+static void note_versions_due(struct pl_health *h, struct pl_health_entry *e, bool retires)
+{
+    if (e->changing && !retires)
+        e->in_progress = true;
+    else if (!e->key.threshold || retires)
+        warn_of_gap(h, e, "a change of its versions is unfinished");
+}
+
 void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed)
 {
@@ -81,11 +90,8 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
         warn_of_gap(h, e, "a change of its policy is unfinished");
     if (has_listed(h, m->state_due))
         warn_of_gap(h, e, "a change of its state is unfinished");
-    /* A member that lacks only a version is reported when the versions are judged. */
-    if (has_listed(h, m->versions_due) && e->changing && !m->min_version)
-        e->in_progress = true;
-    else if (has_listed(h, m->versions_due) && (!e->key.threshold || m->min_version))
-        warn_of_gap(h, e, "a change of its versions is unfinished");
+    if (has_listed(h, m->versions_due))
+        note_versions_due(h, e, m->min_version != 0);
     if (m->has_incoming || m->has_leaving)
         pl_health_note_transfer(h, e);
     PL_EACH_HOLDER(c, e)
