@@ -1,5 +1,5 @@
 /* Many vaults in one loop, and a quote for each. */
-#include "api/feature.h"
+#include "api/api.h"
 #include "client/internal.h"
 
 #include <poll.h>

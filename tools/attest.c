@@ -43,7 +43,7 @@ static void job_end(struct job **j)
 /* ---- Input ---- */
 
 /* A file that cannot be read ends the command. Any other error is a verdict on the evidence. */
-static bool is_file_error(pl_err e) { return pl_err_is_about(e, PL_TOPIC_FILE); }
+static bool is_file_error(pl_err e) { return pl_err_is_about(e, PL_TOPIC_FILES); }
 
 static pl_err read_file(struct job *j, struct pl_wr *out, const char *path, size_t max)
 {

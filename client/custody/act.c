@@ -376,7 +376,7 @@ static pl_err activate(struct pl_custody *c, struct pl_action a)
 /* A file that cannot be written ends the loop, since nothing is done without a record. */
 static bool is_local(pl_err e)
 {
-    return pl_err_is_about(e, PL_TOPIC_FILE) || pl_err_code(e) == PL_E_NO_MEMORY ||
+    return pl_err_is_about(e, PL_TOPIC_FILES) || pl_err_code(e) == PL_E_NO_MEMORY ||
            (pl_err_code(e) == PL_E_DISK_FULL && !pl_failure_diagnosis(e).at_vault);
 }
 

@@ -24,11 +24,16 @@ static bool is_further(const struct pl_custody *c, const struct pl_copy *copy)
     return !is_holder(copy) && !pl_plan_is_superseded(&c->plan, copy);
 }
 
-/* A copy that was handed over can repeat that. A vault gives no reason for an unknown handle. */
+static bool is_refused_with_cause(const struct pl_observed *o)
+{
+    return o->error != PL_OK && o->cause != PL_API_CAUSE_ABSENT;
+}
+
+/* A copy that was handed over can repeat that. */
 static bool is_open(const struct pl_custody *c, const struct pl_copy *copy)
 {
     return copy->state == PL_COPY_ACTIVE || copy->state == PL_COPY_HANDED_OVER ||
-           (copy->state == PL_COPY_HIDDEN && pl_location_of(c, copy)->seen.explained);
+           (copy->state == PL_COPY_HIDDEN && is_refused_with_cause(&pl_location_of(c, copy)->seen));
 }
 
 /* Whether the key is frozen or deleted, or no holder has the copy's policy or its old versions. */

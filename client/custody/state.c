@@ -307,7 +307,7 @@ static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, 
 
 static bool is_unrecorded(const struct pl_custody *c, pl_err e)
 {
-    return pl_err_is_about(e, PL_TOPIC_FILE) || pl_err_code(e) == PL_E_DISK_FULL ||
+    return pl_err_is_about(e, PL_TOPIC_FILES) || pl_err_code(e) == PL_E_DISK_FULL ||
            (c->plan.owner && *c->path && !c->records);
 }
 

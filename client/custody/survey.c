@@ -48,7 +48,8 @@ static enum pl_copy_state state_of(const struct pl_observed *o, const struct pl_
                                         [PL_COPY_FROZEN] = "frozen",
                                         [PL_COPY_ACTIVE] = "active"};
     const enum pl_code code = pl_err_code(o->error);
-    const bool absent = (code == PL_E_DENIED && !o->explained) || (o->prepared && p->is_value);
+    const bool absent = (code == PL_E_DENIED && o->cause == PL_API_CAUSE_ABSENT) ||
+                        (o->cause == PL_API_CAUSE_PREPARED && p->is_value);
     if (code == PL_E_DENIED || code == PL_E_STATE)
         return p->owner && absent ? PL_COPY_ABSENT : PL_COPY_HIDDEN;
     for (unsigned i = 0; o->error == PL_OK && i < sizeof(words) / sizeof(*words); i++)
@@ -75,7 +76,7 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     copy->state = state_of(o, &c->plan);
     copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
     copy->unproven = described && c->plan.of_team && !is_of_this_name(c, o);
-    copy->prepared = copy->state == PL_COPY_HIDDEN && o->prepared;
+    copy->prepared = copy->state == PL_COPY_HIDDEN && o->cause == PL_API_CAUSE_PREPARED;
     copy->pending = described && o->key.pending;
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
     copy->version = pl_observed_version(o);

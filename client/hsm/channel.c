@@ -1,7 +1,7 @@
 /* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
-#include "api/feature.h"
+#include "api/api.h"
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"

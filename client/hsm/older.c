@@ -1,5 +1,5 @@
 #include "client/hsm/older.h"
-#include "api/phrase.h"
+#include "api/api.h"
 
 #include <string.h>
 

@@ -25,8 +25,6 @@ static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
     o->answered = o->error == PL_OK || pl_err_code(o->error) == PL_E_DENIED;
     o->cause = o->answer->diagnosis.cause;
     o->features = o->answer->features;
-    o->explained = o->error != PL_OK && o->cause != PL_API_CAUSE_ABSENT;
-    o->prepared = o->cause == PL_API_CAUSE_PREPARED;
     o->signer = r->self[i].use[PL_USE_ATTESTATION];
     if (o->error == PL_OK)
         o->error =

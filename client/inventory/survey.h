@@ -10,8 +10,6 @@ struct pl_observed {
     bool answered;           /* also with a refusal */
     enum pl_api_cause cause; /* of a refusal; 0: none */
     uint32_t features;       /* of the vault; see api/feature.h */
-    bool explained;          /* it failed, and the cause is not that the copy is absent */
-    bool prepared;           /* the cause is that the copy is not activated */
     struct pl_pub signer;    /* the vault's attestation key */
     struct pl_hsm_result *answer;
     struct pl_api_key key;

@@ -22,7 +22,7 @@ bool pl_sync_is_uncached(const struct pl_hsm *hsm, pl_err e)
 {
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
         return pl_register_exists(hsm) && !pl_sync_has_cache(hsm);
-    return pl_register_exists(hsm) && pl_err_is_about(e, PL_TOPIC_FILE);
+    return pl_register_exists(hsm) && pl_err_is_about(e, PL_TOPIC_FILES);
 }
 
 pl_err pl_hsm_key_find(char out[PL_HSM_PATH_SIZE], bool *out_named, struct pl_hsm *hsm,

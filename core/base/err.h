@@ -38,7 +38,7 @@ enum pl_outlook {
 enum pl_topic {
     PL_TOPIC_OTHER = 0,
     PL_TOPIC_NETWORK,   /* a connection, or a limit of the HTTP layer */
-    PL_TOPIC_FILE,      /* a file of the caller's */
+    PL_TOPIC_FILES,     /* a file of the caller's */
     PL_TOPIC_JSON,      /* the form of a document */
     PL_TOPIC_SIGNATURE, /* a signature that the caller gave */
     PL_TOPIC_PROFILE,   /* valid evidence that a profile does not accept */

@@ -1,6 +1,5 @@
 /* How a decision came about, in the words of the policy. Nothing is decided here: each value is one
  * that the evaluator left in its trace. */
-#include "api/phrase.h"
 #include "api/api.h"
 #include "policy/internal.h"
 #include "policy/rights.h"

@@ -1,5 +1,5 @@
 #include "vault/data_owner.h"
-#include "api/phrase.h"
+#include "api/api.h"
 #include "policy/rights.h"
 #include "vault/application.h"
 #include "vault/ops/ops.h"

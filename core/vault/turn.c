@@ -1,5 +1,5 @@
 #include "vault/data_owner.h"
-#include "api/phrase.h"
+#include "api/api.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 

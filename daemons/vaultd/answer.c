@@ -2,8 +2,6 @@
 #include "vaultd.h"
 
 #include "api/api.h"
-#include "api/feature.h"
-#include "api/phrase.h"
 #include "daemons/common/service.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "generation.h"
 
-#include "api/feature.h"
+#include "api/api.h"
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,6 @@
 #include "unlock.h"
 
 #include "api/api.h"
-#include "api/feature.h"
 #include "crypto/lattice.h"
 
 #include <string.h>

@@ -1,7 +1,6 @@
 /* Messages out: requests, responses, and the answers that the engine gives by itself. */
 #include "platform/net/stream.h"
 #include "api/api.h"
-#include "api/feature.h"
 
 #include <stdio.h>
 #include <string.h>

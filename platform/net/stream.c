@@ -1,5 +1,5 @@
 #include "platform/net/stream.h"
-#include "api/feature.h"
+#include "api/api.h"
 
 #include <string.h>
 

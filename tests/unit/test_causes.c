@@ -1,6 +1,5 @@
 /* Causes as data: what a vault tells to whom, and that released clients still find their words. */
-#include "api/feature.h"
-#include "api/phrase.h"
+#include "api/api.h"
 #include "client/hsm/older.h"
 #include "pleiad/approval.h"
 #include "pleiad/key.h"

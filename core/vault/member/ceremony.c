@@ -1,6 +1,6 @@
 /* A step of a ceremony in the request pipeline, and the signatures on its messages. */
 #include "vault/member/ceremony.h"
-#include "api/phrase.h"
+#include "api/api.h"
 #include "policy/params.h"
 
 #include <string.h>
