@@ -39,7 +39,7 @@ void pl_failure_keep(struct pl_failure *out, pl_err e)
 
 pl_err pl_failure_restore(const struct pl_failure *kept)
 {
-    return kept->error == NULL ? PL_OK : pl_failure_set(kept->error, kept->detail, kept->diagnosis);
+    return pl_failure_set(kept->error, kept->detail, kept->diagnosis);
 }
 
 void pl_failure_qualify(enum pl_caveat caveat) { last.diagnosis.caveat = caveat; }

@@ -45,7 +45,7 @@ void pl_failure_clear(void);
 pl_err pl_failure_set(pl_err e, const char *detail, struct pl_diagnosis diagnosis);
 /* Copies the thread's detail and diagnosis into *out, as those of `e`. */
 void pl_failure_keep(struct pl_failure *out, pl_err e);
-/* pl_failure_set() for a failure that was kept. One without an error is success. */
+/* pl_failure_set() for a failure that was kept. */
 pl_err pl_failure_restore(const struct pl_failure *kept);
 
 /* Adds a caveat to the thread's failure. */

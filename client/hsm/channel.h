@@ -10,7 +10,7 @@ struct pl_queue {
     size_t n;
 };
 void pl_queue_push(struct pl_queue *q, struct pl_exchange *x);
-struct pl_exchange *pl_queue_pop(struct pl_queue *q); /* NULL when it is empty */
+struct pl_exchange *pl_queue_pop(struct pl_queue *q);           /* NULL when it is empty */
 static inline struct pl_queue pl_queue_take(struct pl_queue *q) /* all of it */
 {
     const struct pl_queue all = *q;

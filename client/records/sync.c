@@ -591,17 +591,14 @@ pl_err pl_sync_remove(struct pl_sync *r)
     return e;
 }
 
-/* What the command has to say about its own failure stays the thread's detail. */
+/* What the command has to say about its own failure stays the thread's failure. */
 static void release(struct pl_sync *r)
 {
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
-    char detail[PL_DETAIL_SIZE];
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    const struct pl_failure before = *pl_failure_last();
     if (read_files(&local, r) == PL_OK)
         (void)!push(r, &local, false);
-    pl_hsm_enter();
-    if (*detail)
-        pl_hsm_explain(PL_FAIL(BUG), "%s", detail);
+    pl_failure_restore(&before);
 }
 
 void pl_sync_close(struct pl_sync **record)

@@ -176,7 +176,7 @@ static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
         pl_failure_keep(&first, e);
         find_culprit(c, i, e);
     }
-    return pl_failure_restore(&first);
+    return first.error ? pl_failure_restore(&first) : PL_OK;
 }
 
 static pl_err run_step(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_step step,
