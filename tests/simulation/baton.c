@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
+#define TERMINAL_POLL (10 * MS)
 enum { FIRST_COPY_FD = 700 };
 
 THREAD_LOCAL struct thread *me;
@@ -107,13 +108,17 @@ int wait_on_descriptors(const struct pollfd *fds, size_t n, int64_t until)
     if (!lent)
         give_up("there is no memory", "poll");
     me->wait_number = ++world->wait_number;
-    for (size_t i = 0; i < n; i++)
-        lent[i] = lend(&fds[i]);
+    for (size_t i = 0; i < n; i++) {
+        const bool is_polled = is_terminal(fds[i].fd);
+        lent[i] = is_polled ? -1 : lend(&fds[i]);
+        if (is_polled && until > world->now + TERMINAL_POLL)
+            until = world->now + TERMINAL_POLL;
+    }
     const uint64_t mask = take_turn(until, "waits for a descriptor", &effect);
     for (size_t i = 0; i < n; i++) {
         if (lent[i] >= 0)
             RAW(epoll_ctl, READY_FD, EPOLL_CTL_DEL, lent[i]);
-        if (lent[i] != fds[i].fd)
+        if (lent[i] >= 0 && lent[i] != fds[i].fd)
             RAW(close, lent[i]);
     }
     if (lent != few)

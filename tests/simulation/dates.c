@@ -42,6 +42,8 @@ EXPORT int fstatat(int folder, const char *path, struct stat *st, int flags)
         st->st_mtim =
             *path ? set_date(folder, path, flags & AT_SYMLINK_NOFOLLOW) : set_date(folder, NULL, 0);
     st->st_atim = st->st_ctim = st->st_mtim;
+    if (st->st_dev == world->device) /* GnuPG's locks depend on this number */
+        st->st_nlink -= saved_links(st->st_ino);
     return 0;
 }
 ALIAS(fstatat64, fstatat);
@@ -64,6 +66,7 @@ EXPORT int statx(int folder, const char *path, int flags, unsigned mask, struct 
     if (fstatat(folder, path, &st, flags & (AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH)) != 0 ||
         status(RAW(statx, folder, path, flags, mask, out)) != 0)
         return -1;
+    out->stx_nlink = (uint32_t)st.st_nlink;
     out->stx_mtime =
         (struct statx_timestamp){.tv_sec = st.st_mtime, .tv_nsec = (uint32_t)st.st_mtim.tv_nsec};
     out->stx_atime = out->stx_btime = out->stx_ctime = out->stx_mtime;

@@ -33,8 +33,9 @@ static void sync_file(int fd, bool with_names)
 {
     char path[PATH_BYTES];
     struct stat st = {0};
+    RAW(fstat, fd, &st);
     if (find_path(path, fd, NULL))
-        point("sync:%s", path);
+        point("sync:%s%s", path, S_ISDIR(st.st_mode) ? "/" : "");
     int64_t until = world->now;
     if (is_hit_by(SLOW_WRITE))
         until = world->nodes[me->node].until[SLOW_WRITE];
@@ -42,7 +43,6 @@ static void sync_file(int fd, bool with_names)
     do
         wait_until(until, "syncs");
     while (world->now < until);
-    RAW(fstat, fd, &st);
     commit_data(st.st_ino);
     if (with_names)
         commit_names();
@@ -104,10 +104,44 @@ EXPORT int ftruncate(int fd, off_t size)
 }
 ALIAS(ftruncate64, ftruncate);
 
+static bool waits_for_other_end(int folder, const char *name, int flags)
+{
+    struct stat st;
+    attach();
+    return !(flags & (O_NONBLOCK | O_RDWR | O_PATH | O_DIRECTORY | O_EXCL)) &&
+           RAW(newfstatat, folder, name, &st, 0) == 0 && S_ISFIFO(st.st_mode) &&
+           st.st_dev == world->device;
+}
+
+/* Reading an empty pipe fails if it has a writer, and otherwise returns 0. */
+static bool has_had_writer(long fd)
+{
+    return RAW(poll, (&(struct pollfd){(int)fd, POLLIN, 0}), 1, 0) || RAW(read, fd, &(char){0}, 1);
+}
+
+/* The kernel would block until the other end of a named pipe is opened. */
+static long open_pipe(int folder, const char *name, int flags)
+{
+    long fd = 0;
+    while ((fd = RAW(openat, folder, name, flags | O_NONBLOCK)) == -ENXIO)
+        if (wait_until(world->now + 5 * MS, "waits for a pipe's reader") & INTERRUPTS)
+            return -EINTR;
+    while (fd >= 0 && !(flags & O_WRONLY) && !has_had_writer(fd))
+        if (wait_until(world->now + 5 * MS, "waits for a pipe's writer") & INTERRUPTS) {
+            RAW(close, fd);
+            return -EINTR;
+        }
+    if (fd >= 0)
+        RAW(fcntl, fd, F_SETFL, flags);
+    return fd;
+}
+
 static int open_file(int folder, const char *name, int flags, unsigned mode)
 {
     char path[PATH_BYTES];
     struct unsynced *entry = NULL;
+    if (waits_for_other_end(folder, name, flags))
+        return status(open_pipe(folder, name, flags));
     if (flags & (O_CREAT | O_TRUNC) && find_path(path, folder, name)) {
         point("file:create:%s", path);
         const bool is_new = RAW(access, path, F_OK) != 0;

@@ -158,7 +158,7 @@ static void append_point(const char *name)
 
 static void count_point(struct fault *f, const char *name)
 {
-    if (f->left && fnmatch(f->at, name, 0) == 0 && --f->left == 0)
+    if (f->left && fnmatch(f->at, name, FNM_EXTMATCH) == 0 && --f->left == 0)
         fire(f, name);
 }
 

@@ -11,7 +11,7 @@ if can_simulate
     c_args: simulator_args)
   simulator_parts = [simulator, shared_library('simulation',
     'baton.c', 'clock.c', 'dates.c', 'descriptors.c', 'disk.c', 'entropy.c', 'faults.c', 'held.c', 'labels.c',
-    'messages.c', 'network.c', 'power.c', 'processes.c', 'schedule.c', 'start.c', 'threads.c',
+    'messages.c', 'network.c', 'power.c', 'processes.c', 'schedule.c', 'start.c', 'terminals.c', 'threads.c',
     c_args: simulator_args, link_args: '-Wl,-Bsymbolic', dependencies: nghttp2.partial_dependency(compile_args: true))]
   simulated = ['--optional', '--bind', 'build=' + meson.project_build_root(), '--bind', 'main=' + meson.project_source_root()]
   test('simulator', find_program('test_simulator.py'), args: simulator, depends: simulator_parts, suite: 'plain',

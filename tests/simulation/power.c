@@ -85,13 +85,25 @@ struct unsynced *remember_write(const char *path, int64_t offset, int64_t length
 
 struct unsynced *remember_name(enum change what, const char *path, const char *old_path)
 {
+    struct stat st = {0};
     struct unsynced *entry = new_entry(what, path);
     if (!entry)
         return NULL;
     snprintf(entry->old_path, sizeof(entry->old_path), "%s", old_path);
-    if (what != CREATED && RAW(link, path, saved_path(world->next_saved + 1)) == 0)
+    if (what != CREATED && RAW(link, path, saved_path(world->next_saved + 1)) == 0) {
         entry->saved = ++world->next_saved;
+        RAW(lstat, path, &st);
+        entry->inode = st.st_ino;
+    }
     return entry;
+}
+
+unsigned saved_links(uint64_t inode)
+{
+    unsigned links = 0;
+    for (const struct unsynced *e = world->unsynced; e < world->unsynced + world->unsynced_n; e++)
+        links += e->what != WROTE && e->saved && e->inode == inode;
+    return links;
 }
 
 long settle(struct unsynced *entry, long raw)

@@ -84,6 +84,10 @@ void fill_random(void *out, size_t n);
 /* Waits until a call with these flags of send(2) would not block. Returns 0 or -errno. */
 long await_ready(int fd, short events, int flags);
 
+/* ---- terminals.c ---- */
+
+bool is_terminal(int fd);
+
 /* ---- network.c and messages.c ---- */
 
 bool is_tcp(int fd);
@@ -114,6 +118,8 @@ long write_file(int fd, const void *bytes, size_t n, int64_t offset);
 struct unsynced *remember_write(const char *path, int64_t offset, int64_t length);
 struct unsynced *remember_name(enum change what, const char *path, const char *old_path);
 long settle(struct unsynced *entry, long raw);
+/* Returns how many of the file's links exist only so that a power cut can bring back a name. */
+unsigned saved_links(uint64_t inode);
 /* Makes the data of one file durable, or all of the node's changes of names. */
 void commit_data(uint64_t inode);
 void commit_names(void);

@@ -164,6 +164,36 @@ def kill_at_point():
     return [child.wait(), files('abc'), open('points').read().replace(os.getcwd(), '').split()]
 
 
+def kill_at_either_point():
+    """The pattern leaves out the syncs of folders."""
+    child = python('test', 'import os\n'
+                   'for name in "abc": os.fsync(os.open(".", 0)), os.fsync(os.open(name, os.O_CREAT))',
+                   env={'SIMULATION_FAULT': 'kill nth=4 at=@(file:*|sync:*[!/])'})
+    return [child.wait(), files('abc')]
+
+
+def terminal():
+    pid, fd = os.forkpty()
+    if pid == 0:
+        os.execv('/bin/sh', ['sh', '-c', 'sleep 2; printf "name: "; read name; exit ${#name}'])
+    prompt = os.read(fd, 100).decode()
+    os.write(fd, b'ann\n')
+    return [prompt, os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])]
+
+
+def named_pipe():
+    """Whichever end is opened first waits for the other."""
+    os.mkfifo('pipe')
+    seen = []
+    for mode, other in ('r', '"w").write("text")'), ('w', '"r").read()'):
+        start = time.monotonic()
+        child = python('test', f'import time; time.sleep(3); open("pipe", {other}')
+        with open('pipe', mode) as pipe:
+            seen += [round(time.monotonic() - start), pipe.read() if mode == 'r' else pipe.write('text')]
+        seen.append(child.wait())
+    return seen
+
+
 def files(names):
     return {name: open(name).read() for name in names if os.path.exists(name)}
 
@@ -189,6 +219,16 @@ os.rename('new', 'replaced')
 os.unlink('removed')
 write('last', b'data', sync=True)''').wait()
     return [status, files(['old', 'empty', 'durable', 'new', 'replaced', 'removed', 'last'])]
+
+
+def links():
+    """A removed name does not count, although a power cut could still bring it back."""
+    return output('host', '''
+import os
+fd = os.open('file', os.O_CREAT)
+for change in (lambda: os.link('file', 'lock'), lambda: os.unlink('lock')) * 2 + (lambda: os.unlink('file'),):
+    change()
+    print(os.fstat(fd).st_nlink, end='')''')
 
 
 def torn_write():

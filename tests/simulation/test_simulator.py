@@ -27,8 +27,12 @@ EXPECTED = {
     'clock_skew': [-7200, 0],
     'kill': [-9, 0, 60],
     'kill_at_point': [-9, {'a': 'a', 'b': ''}, ['file:create:/a', 'file:write:/a', 'file:create:/b', 'file:write:/b']],
+    'kill_at_either_point': [-9, {'a': '', 'b': ''}],
+    'terminal': ['name: ', 3],
+    'named_pipe': [3, 'text', 0, 3, 4, 0],
     'power_cut': [-9, {'old': 'before', 'empty': '', 'durable': 'data', 'new': 'data', 'replaced': 'before',
                        'removed': 'before'}],
+    'links': '21210',
     'torn_write': True,
     'crash': [-6, 1],
     'bad_faults': 9,
@@ -64,8 +68,8 @@ def test_ordinary_user():
     status, output, _ = launch.measured(
         ['sh', '-c', f'cd -P {built} && exec ./simulate sh -c "id -u; date +%Y; echo \\$\\$"'], launch.ENVIRONMENT,
         pass_fds=[folder], **more)
-    ok('an ordinary user can run it', status == 0 and output.split()[:3] == [str(more.get('user', os.geteuid())), '2027', '2'],
-       output)
+    wanted = [str(more.get('user', os.geteuid())), '2027', '2']
+    ok('an ordinary user can run it', status == 0 and output.split()[:3] == wanted, output)
 
 
 def test_endings():

@@ -121,6 +121,7 @@ struct world {
     int holder, spawning, leaving_pid, leaving_tid;
     uint32_t wait_number;
     bool has_begun, is_over;
+    bool has_terminals;
 
     int threads_n, nodes_n, faults_n, held_n, held_sockets, unsynced_n;
     unsigned next_port, next_saved;
