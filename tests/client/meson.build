@@ -25,7 +25,8 @@ client_env = {
   'SOURCE': meson.project_source_root(), 'PYTHONDONTWRITEBYTECODE': '1',
 }
 foreach name : ['recover', 'relay', 'restarted', 'split', 'stays', 'strangers']
-  test('client_' + name, python, args: files(name + '.py'), env: client_env,
+  test('client_' + name, name == 'relay' ? simulated : unsimulated, args: ['python3', files(name + '.py')],
+    env: client_env,
     suite: name in ['recover', 'restarted', 'stays'] ? ['client', 'long'] : 'client',
     depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad], protocol: 'tap', timeout: 240)
 endforeach

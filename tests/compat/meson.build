@@ -6,39 +6,41 @@ compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.ful
 compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
 foreach name, commits : {'stored': ['49fe2ed', '5eb86461'], 'typed': ['c95443a', '5eb86461']}
   foreach commit : commits
-    test('compat_' + name + '_' + commit, find_program(name + '.py'), args: commit, env: compat_env,
+    test('compat_' + name + '_' + commit, simulated,
+      args: [files(name + '.py'), commit], env: compat_env,
       depends: compat_depends, suite: 'e2e', protocol: 'tap', timeout: 240)
   endforeach
 endforeach
 foreach kind : ['owner', 'team']
-  test('compat_' + kind + '_bbe2c74c', find_program('deployments.py'), args: ['bbe2c74c', kind], env: compat_env,
+  test('compat_' + kind + '_bbe2c74c', simulated,
+    args: [files('deployments.py'), 'bbe2c74c', kind], env: compat_env,
     depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
 test('compat_reference_b91f6dae', find_program('deployments.py'), args: ['b91f6dae', 'reference'], env: compat_env,
   depends: compat_depends + [pleiad_agent, pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
-test('compat_agent_files', find_program('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+test('compat_agent_files', simulated, args: files('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: 'e2e', protocol: 'tap', timeout: 240)
-test('compat_copies', find_program('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_copies', simulated, args: files('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_co_owners', find_program('co_owners.py'), env: compat_env, depends: compat_depends,
+test('compat_co_owners', simulated, args: files('co_owners.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_survivors', find_program('survivors.py'), env: compat_env, depends: compat_depends,
+test('compat_survivors', simulated, args: files('survivors.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_custodians', find_program('custodians.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
+test('compat_custodians', simulated, args: files('custodians.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_annex', find_program('annex.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
+test('compat_annex', simulated, args: files('annex.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_logins', find_program('logins.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+test('compat_logins', simulated, args: files('logins.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_records', find_program('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_records', simulated, args: files('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_kv', find_program('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+test('compat_kv', simulated, args: files('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_kv_new', find_program('secrets_by_path.py'), args: '--new', env: compat_env,
+test('compat_kv_new', simulated, args: [files('secrets_by_path.py'), '--new'], env: compat_env,
   depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_from_vault', find_program('from_vault.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+test('compat_from_vault', simulated, args: files('from_vault.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_backup', find_program('backup.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
+test('compat_backup', simulated, args: files('backup.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup_index', find_program('backup_index.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
@@ -48,36 +50,36 @@ foreach commit : ['bbe2c74c', 'b02bb76a']
   test('compat_shares_' + commit, find_program('shares.py'), args: commit, env: compat_env,
     depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 endforeach
-test('compat_receipts', find_program('receipts.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_receipts', simulated, args: files('receipts.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_collateral', find_program('collateral.py'), env: compat_env, depends: compat_depends,
+test('compat_collateral', simulated, args: files('collateral.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_history', find_program('history.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
-test('compat_rsa', find_program('rsa_keys.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
+test('compat_rsa', simulated, args: files('rsa_keys.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
-test('compat_threshold', find_program('threshold_keys.py'), env: compat_env, depends: compat_depends,
+test('compat_threshold', simulated, args: files('threshold_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_threshold_epochs', find_program('threshold_epochs.py'), env: compat_env, depends: compat_depends,
+test('compat_threshold_epochs', simulated, args: files('threshold_epochs.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_threshold_backup', find_program('threshold_backup.py'), env: compat_env,
   depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
-test('compat_threshold_team', find_program('threshold_team.py'), env: compat_env, depends: compat_depends,
+test('compat_threshold_team', simulated, args: files('threshold_team.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_other_files', find_program('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],
+test('compat_other_files', simulated, args: files('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],
   env: compat_env + {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_post_quantum', find_program('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
+test('compat_post_quantum', simulated, args: files('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_post_quantum_both', find_program('post_quantum_keys.py'), args: '--both', env: compat_env,
   depends: compat_depends, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
-test('compat_unfinished', find_program('unfinished.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
+test('compat_unfinished', simulated, args: files('unfinished.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
 test('compat_small_files', find_program('small_files.py'), env: compat_env + {'AGE_PLUGIN': age_plugin.full_path()},
   depends: compat_depends + [pleiad_agent, age_plugin], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_threshold_attestations', find_program('threshold_attestations.py'), env: compat_env,
   depends: [pleiad, compat_preload], suite: 'e2e', protocol: 'tap', timeout: 60)
-test('compat_vault_list', find_program('vault_list.py'), env: compat_env, depends: compat_depends,
+test('compat_vault_list', simulated, args: files('vault_list.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_loss_report', find_program('loss_report.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 60)
@@ -104,20 +106,20 @@ endforeach
 test('compat_signed_text', signed_text, suite: 'policy', protocol: 'tap',
   args: ['e34a5ce06665a4f5fa7051025e5bcbf5bf48a29057846ca525f181ae73a38f09', signed_policies])
 if get_option('console')
-  test('compat_console', find_program('console.py'), env: compat_env, depends: compat_depends + [pleiad_console],
+  test('compat_console', simulated, args: files('console.py'), env: compat_env, depends: compat_depends + [pleiad_console],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endif
 test('compat_unlock', find_program('unlock.py'), env: compat_env, depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_generations', find_program('generations.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_generations', simulated, args: files('generations.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_data_owners', find_program('data_owners.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_data_owners', simulated, args: files('data_owners.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 foreach name, commit : {'compat_applications': '9f9f70f5', 'compat_retirement': '15b55c0f'}
-  test(name, find_program('applications.py'), args: commit, env: compat_env, depends: compat_depends,
+  test(name, simulated, args: [files('applications.py'), commit], env: compat_env, depends: compat_depends,
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
-test('compat_pins', find_program('pins.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_pins', simulated, args: files('pins.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_enrolment', executable('compat_enrolment', 'enrolment.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_vendor_tests, lib_test] + core_libs, dependencies: [fixture_dep] + crypto_deps), suite: 'kat',

@@ -15,6 +15,7 @@ foreach name, run : {
   'custody_histories_team': ['histories.py', [full_size ? '100' : '30', '1', 'team'], ['plain', 'long']],
   'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'long']],
 }
-  test(name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
+  test(name, name == 'repair' ? simulated : unsimulated, args: [files(run[0]), run[1]],
+    env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 900)
 endforeach

@@ -8,12 +8,12 @@ test('collateral_cli', find_program('collateral.py'), args: meson.project_source
   env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 test('attest_cli', find_program('attest.py'), args: meson.project_source_root() / '..' / 'shared',
   env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap', timeout: 120)
-test('messages', bash, args: files('messages.sh'), env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd],
+test('messages', simulated, args: ['bash', files('messages.sh')], env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd],
   suite: 'e2e', protocol: 'tap', timeout: 120, priority: 1)
 foreach name, script : {'approval_files': 'approval.sh', 'dev': 'dev.sh', 'examples': 'examples.sh', 'key_cli': 'key.sh',
                         'owner': 'owner.sh'}
-  test(name, bash, args: files(script), env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd],
-    suite: 'e2e', protocol: 'tap', timeout: 120)
+  test(name, name == 'owner' ? simulated : unsimulated, args: ['bash', files(script)], env: e2e_env,
+    depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 endforeach
 # Priority has what waits most, for vaults that are silent, begin first and the others run beside it.
 # Containers; the shim dies at a chosen change of a file. A sanitizer's own functions come before it.

@@ -10,6 +10,7 @@ foreach name, programs : {
   'foreign_logs': [witnessd],
   'public_witnesses': [simd, vaultd_sim, client_kit, witnessd],
 }
-  test(name, find_program(name + '.py'), env: interop_env, depends: [pleiad] + programs, suite: 'e2e',
+  test(name, name == 'late_vaults' ? simulated : unsimulated, args: files(name + '.py'),
+    env: interop_env, depends: [pleiad] + programs, suite: 'e2e',
     protocol: 'tap', timeout: 180)
 endforeach

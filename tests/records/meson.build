@@ -32,7 +32,7 @@ foreach name : ['histories', 'survival']
 endforeach
 sdk_application = executable('sdk_application', 'sdk_application.c', kwargs: records_args)
 foreach name, run : {'records_applications': [[], []], 'records_applications_long': [['--long'], ['long']]}
-  test(name, find_program('applications.py'), args: run[0],
+  test(name, name == 'records_applications' ? simulated : unsimulated, args: [files('applications.py'), run[0]],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'SDK_APPLICATION': sdk_application.full_path()},
     suite: ['e2e', 'plain'] + run[1], depends: reference_programs + [overwrite_record, sdk_application],
     protocol: 'tap', timeout: 600)

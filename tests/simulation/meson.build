@@ -1,10 +1,9 @@
 # The simulator; see README.md. Its system calls are written for x86-64.
-# A scenario runs under it as test(NAME, simulator, args: simulated + [PROGRAM...], depends: simulator_parts + [...]).
-can_simulate = host_machine.cpu_family() == 'x86_64' and get_option('b_sanitize') == 'none' and not get_option('fuzz')
-simulator = find_program('env')
-simulated = []
+# A test runs under it as test(NAME, simulated, args: files(SCRIPT), ...), and directly in a build that lacks it.
+unsimulated = find_program('env')
+simulated = unsimulated
 simulator_parts = []
-if can_simulate
+if host_machine.cpu_family() == 'x86_64' and get_option('b_sanitize') == 'none' and not get_option('fuzz')
   # The library defines both names of each function, and none of them may be replaced by a header.
   simulator_args = ['-O2', '-U_FORTIFY_SOURCE', '-U_FILE_OFFSET_BITS']
   simulator = executable('simulate', 'simulate.c', 'namespaces.c', 'supervisor.c', 'schedule.c', 'held.c',
@@ -13,7 +12,8 @@ if can_simulate
     'baton.c', 'clock.c', 'dates.c', 'descriptors.c', 'disk.c', 'entropy.c', 'faults.c', 'held.c', 'labels.c',
     'messages.c', 'network.c', 'power.c', 'processes.c', 'schedule.c', 'start.c', 'terminals.c', 'threads.c',
     c_args: simulator_args, link_args: '-Wl,-Bsymbolic', dependencies: nghttp2.partial_dependency(compile_args: true))]
-  simulated = ['--optional', '--bind', 'build=' + meson.project_build_root(), '--bind', 'main=' + meson.project_source_root()]
+  simulated = executable('scenario', 'scenario.c', link_depends: simulator_parts,
+    c_args: ['-DBUILD_ROOT="' + meson.project_build_root() + '"', '-DSOURCE_ROOT="' + meson.project_source_root() + '"'])
   test('simulator', find_program('test_simulator.py'), args: simulator, depends: simulator_parts, suite: 'plain',
     env: {'PYTHONDONTWRITEBYTECODE': '1'}, protocol: 'tap', timeout: 120)
 endif

@@ -1,7 +1,8 @@
 # A team's rosters and keys, with the real programs.
 foreach name, suites : {'access': ['plain'], 'rosters': ['long'], 'keys': ['plain', 'long'], 'leaver': ['plain', 'long'],
     'threshold': ['plain', 'long']}
-  test('team_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e'] + suites,
+  test('team_' + name, name == 'access' ? simulated : unsimulated, args: files(name + '.py'),
+    env: custody_env, suite: ['e2e'] + suites,
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 600)
 endforeach
 test('team_parcels', find_program('parcels.py'), env: custody_env + {'VAULTD': vaultd_clock.full_path(),
@@ -21,7 +22,7 @@ foreach name : ['certificates', 'offline_import']
   test('team_' + name, find_program(name + '.py'), env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach
-test('team_founding', find_program('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
+test('team_founding', simulated, args: files('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 300)
 foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner']
   test('defaults_' + name, find_program('defaults.py'), args: name, env: reference_env, depends: reference_programs,

@@ -22,10 +22,12 @@ test('constellation_threshold', find_program('threshold.py'), depends: typed_pro
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed',
                 'unsaved']
-  test('lost_quorum_' + name, find_program('lost.py'), args: name, depends: typed_programs,
+  test('lost_quorum_' + name, name == 'dev' ? simulated : unsimulated, args: [files('lost.py'), name],
+    depends: typed_programs,
     suite: ['e2e', 'plain'] + (name == 'dev' ? [] : ['long']), env: members_env, protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['guards', 'late', 'owner', 'owner_witnessed']
-  test('removal_' + name, find_program('removal.py'), args: name, depends: reference_programs, env: reference_env,
+  test('removal_' + name, name == 'owner' ? simulated : unsimulated, args: [files('removal.py'), name],
+    depends: reference_programs, env: reference_env,
     suite: ['e2e', 'plain'] + (name == 'owner' ? [] : ['long']), protocol: 'tap', timeout: 300)
 endforeach
