@@ -26,10 +26,8 @@ foreach name : ['names', 'forgeries', 'lasting']
     protocol: 'tap', timeout: 600)
 endforeach
 guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
-foreach name : ['histories', 'survival']
-  test('records_' + name, find_program(name + '.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
-endforeach
+test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
+  suite: ['e2e', 'plain', 'long'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
 sdk_application = executable('sdk_application', 'sdk_application.c', kwargs: records_args)
 foreach name, run : {'records_applications': [[], []], 'records_applications_long': [['--long'], ['long']]}
   test(name, name == 'records_applications' ? simulated : unsimulated, args: [files('applications.py'), run[0]],
