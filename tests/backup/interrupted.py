@@ -6,14 +6,15 @@ import os
 
 from disaster import (BEN, ann, backup, binary, create, deploy, desks, end, files, fresh_desk, lose, ok, play, pleiad,
                       read, recover, recovers, said, signature, split, statuses, stop, until, vaults, verify)
+from killing import CHANGES, MESSAGES, can_kill, kill
 
 LARGE = 'x' * 60000
 
 
-def killed(command, variable, step=1):
+def killed(command, points, step=1):
     """Runs the command until it is no longer killed. Yields after each run that was."""
     for moment in itertools.count(1, step):
-        done = command({variable: str(moment), 'LD_PRELOAD': os.environ['KILL_LIBS']})
+        done = command(kill(points, moment))
         if done.returncode != -9:
             ok(f'after {moment // step} interruptions the command succeeds', done.returncode == 0 and moment > 1,
                said(done))
@@ -32,9 +33,9 @@ def taking():
         return ann('constellation', 'backup', 'backups', '--keep', '1', env=env)
 
     backup()
-    for variable, step in ('KILL_AT', 2), ('KILL_AT_MESSAGE', 5):
+    for points, step in (CHANGES, 2), (MESSAGES, 5):
         ok('a killed backup always leaves a whole one', all([verify('backups').returncode == 0
-                                                             for _ in killed(take, variable, step)]))
+                                                             for _ in killed(take, points, step)]))
     ok('and the next one removes what it left', len(os.listdir('backups')) == 1, os.listdir('backups'))
     path = backup()
     ok('batches of several pages occur', '"continues":true' in read(files(path)[0]))
@@ -46,7 +47,7 @@ def restoring(dee, eli):
     done = recover(eli)
     ok('a restart forgets the parts', done.stdout.count('1 of 2 parts') == 4, said(done))
     restarted = False
-    for _ in killed(lambda env: recover(dee, env=env), 'KILL_AT_MESSAGE', 4):
+    for _ in killed(lambda env: recover(dee, env=env), MESSAGES, 4):
         if not restarted and any(status['pages'] > 1 and not status['complete'] for status in statuses()):
             restart()
             restarted = recover(eli).returncode == 0
@@ -56,6 +57,8 @@ def restoring(dee, eli):
 
 
 def test():
+    if not can_kill('interrupted backups', ok):
+        return
     dee, eli, _ = deploy()
     create('signing', 'ed25519', '--replicas', '3')
     create('data', 'aes256_gcm')
@@ -71,7 +74,7 @@ def test():
 
     lose(list(vaults()), dee, eli)
     restoring(dee, eli)
-    for _ in killed(lambda env: ann('constellation', 'confirm', *BEN, env=env), 'KILL_AT_MESSAGE', 41):
+    for _ in killed(lambda env: ann('constellation', 'confirm', *BEN, env=env), MESSAGES, 41):
         pass
     restart()
     ok('every vault has unfrozen its keys, and remembers that', until(lambda: all(s['confirmed'] for s in statuses())))

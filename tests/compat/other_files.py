@@ -2,7 +2,8 @@
 """The remaining kinds of file that release 5eb86461 stored still work. TAP.
 
     other_files.py            opens 5eb86461/other.tar.gz
-    other_files.py --write    wrote it, with the programs of that release and KILL_LIBS; never write it again
+    other_files.py --write    wrote it, with the programs of that release and the KILL_LIBS of commit 56b98f55;
+                              never write it again
 
 It has a key attestation, an import offer, a sealed import, interrupted splits and reshares, a witness's store, and a
 locksmith's bundle with its holders' test keys.

@@ -4,7 +4,7 @@
     unfinished.py                   opens both archives
     unfinished.py --write-wanted    wrote 35b00c69/wanted.tar.gz, with the programs of that commit
     unfinished.py --write-journals  wrote 5eb86461/journals.tar.gz, with the programs of that release, and with
-                                    KILL_LIBS as in tests/e2e/upgrade/meson.build
+                                    KILL_LIBS as in tests/e2e/upgrade/meson.build of commit 56b98f55
 
 A committed fixture is never written again.
 """

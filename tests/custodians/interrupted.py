@@ -1,18 +1,18 @@
 #!/usr/bin/python3
 """Each of the custodians' commands is killed at many points, and repeated."""
 import itertools
-import os
 import signal
 
 from people import (PLEIAD, Custodian, desks, end, key_of, keyring, ok, play, pleiad, roster, run, said, sign,
                     until)
 from surprises import drills, is_in_force, received, recover, set_up, status, surprise, survived, vault
+from killing import CHANGES, MESSAGES, can_kill, kill
 
 
-def until_it_ends(name, command, variable='KILL_AT_MESSAGE', step=7):
+def until_it_ends(name, command, points=MESSAGES, step=7):
     """Kills each run of the command later than the one before. No run may fail by itself."""
     for kills in itertools.count():
-        done = command({'LD_PRELOAD': os.environ['KILL_LIBS'], variable: str(1 + kills * step)})
+        done = command(kill(points, 1 + kills * step))
         if done.returncode != -signal.SIGKILL:
             return ok(f'{name} succeeds after {kills} kills', kills and done.returncode == 0, said(done))
 
@@ -31,7 +31,7 @@ def replacing(dee, eli, fay):
             failures.append(said(again))
         return killed
 
-    until_it_ends('a replacement that is killed at its files', replace, 'KILL_AT', 1)
+    until_it_ends('a replacement that is killed at its files', replace, CHANGES, 1)
     until_it_ends('one that is killed at its messages', replace, step=23)
     ok('each repetition finished it', not failures, *failures[:2])
     desks.change('custodians', 'custodians.asc')
@@ -54,6 +54,8 @@ def recovering(dee, eli):
 
 
 def test():
+    if not can_kill('interrupted commands', ok):
+        return
     dee, eli, fay = set_up()
     until_it_ends('a drill', lambda env: fay.at('constellation', 'drill', env=env))
     ok('it is recorded', drills()['Fay']['drill_vaults'] == 4)

@@ -7,6 +7,7 @@ import shutil
 from subprocess import PIPE
 
 from constellation import PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, start, stop, vaults, write
+from killing import can_kill, kill
 
 
 def path(name, suffix=''):
@@ -33,18 +34,13 @@ def set_policy(name, policy):
 def interrupted_reshare(name):
     """Leaves complete new shares beside the present ones."""
     pleiad('key', 'split', '--name', name, '-k', '2', '-n', '3', input='secret')
-    for at in range(1, 100):
-        run(PLEIAD, 'key', 'reshare', '--key', name, env={'LD_PRELOAD': os.environ['KILL_LIBS'], 'KILL_AT': str(at)})
-        if os.path.exists(path(name, '.next')):
-            return shutil.copy(path(name, '.next'), name + '.next')
+    run(PLEIAD, 'key', 'reshare', '--key', name, env=kill('file:remove:*.key.next.journal'))
+    return shutil.copy(path(name, '.next'), name + '.next')
 
 
 def interrupted_split():
     splitting = ('key', 'split', '--name', 'half', '-k', '2', '-n', '3')
-    for at in range(1, 100):
-        run(PLEIAD, *splitting, input='secret', env={'LD_PRELOAD': os.environ['KILL_LIBS'], 'KILL_AT': str(at)})
-        if os.path.exists(path('half', '.journal')):
-            break
+    run(PLEIAD, *splitting, input='secret', env=kill('file:write:*.key.journal'))
     for done in repair('half'), run(PLEIAD, 'repair', '--all'):
         ok('a repair reports a split that was killed', done.returncode == 3 and 'half' in said(done)
            and 'repeat `pleiad key split`' in said(done), said(done))
@@ -196,10 +192,12 @@ def another_caller():
 
 def test():
     pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
-    interrupted_split()
+    if can_kill('an interrupted split and reshare', ok):
+        interrupted_split()
+        reshares()
     refused_vault()
     moved_key()
-    for case in reshares, changes_without_a_witness, former_copies, another_caller, lagging_policy, outdated_descriptor:
+    for case in changes_without_a_witness, former_copies, another_caller, lagging_policy, outdated_descriptor:
         case()
     profile_names()
 

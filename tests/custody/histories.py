@@ -1,49 +1,30 @@
 #!/usr/bin/python3
 """A random history of a typed key and a split secret, with the real programs. Commands are killed at random
-moments, while vaults stop, return and are replaced. Usage: histories.py STEPS [SEED [team]]
+moments, while vaults stop, return and are replaced. Usage: histories.py STEPS [SEED]
 
-With `team` the keys are a team's, its vaults witness each other, and a second desk runs commands at the same time."""
+The keys belong to a sole owner. The lifetime test has the histories of a team."""
 import json
-import os
 import random
-import subprocess
 import sys
 from base64 import urlsafe_b64decode
 
-from constellation import (PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, start, stop,
-                           stray_files, vaults, write)
+from constellation import (PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, stop, stray_files,
+                           vaults, write)
+from killing import CHANGES, MESSAGES, can_kill, kill
 
 STEPS = int(sys.argv[1])
 SEED = int(sys.argv[2]) if len(sys.argv) > 2 else 1
-TEAM = sys.argv[3:] == ['team']
-SECOND = {'PLEIAD_HOME': 'second'}
 dice = random.Random(SEED)
 history = []
 
 
-def second_desk(name):
-    """It has no intent of its own. It is not killed, since the first desk would then wait for its lease."""
-    return start(PLEIAD, 'repair', *dice.choice([['--key', name], ['--all']]), env={**os.environ, **SECOND}, text=True,
-                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-
-
 def command(*args):
     """Runs it, and sometimes kills it before a change of a file or after a message."""
-    kill = {dice.choice(['KILL_AT', 'KILL_AT_MESSAGE']): str(dice.choice([1, 2, 3, 4, 6, 9, 14, 20, 28])),
-            'LD_PRELOAD': os.environ['KILL_LIBS']} if dice.random() < 0.5 else {}
-    rival = second_desk(args[args.index('--key') + 1]) if TEAM and dice.random() < 0.5 else None
-    done = run(PLEIAD, *args, env=kill)
-    if rival:
-        history.append(f'second desk: {rival.communicate()[0][-200:]!r}')
-    history.append(f'{" ".join(args)} {list(kill.items())[:1]}: {done.returncode} {said(done)[-200:]!r}')
+    moments = [1, 2, 3, 4, 6, 9, 14, 20, 28]
+    fault = kill(dice.choice([CHANGES, MESSAGES]), dice.choice(moments)) if dice.random() < 0.5 else {}
+    done = run(PLEIAD, *args, env=fault)
+    history.append(f'{" ".join(args)} {fault}: {done.returncode} {said(done)[-200:]!r}')
     return done.returncode
-
-
-def places(name):
-    """The vaults of a key's copies. A rebuilt share is at the successor of the vault that its descriptor names."""
-    if not (TEAM and name == 'secret'):
-        return holders(name)
-    return [copy['vault_id'] if copy.get('state') else named for copy, named in zip(copies(name), holders(name))]
 
 
 class Key:
@@ -76,16 +57,16 @@ class Key:
 
     def hand_over(self):
         listed = sorted(vaults(), key=lambda v: vaults()[v]['number'])
-        source = dice.choice(places(self.name))
+        source = dice.choice(holders(self.name))
         command('key', 'hand-over', '--key', self.name, '--from', source,
-                '--to', dice.choice([v for v in listed if v not in places(self.name)]))
+                '--to', dice.choice([v for v in listed if v not in holders(self.name)]))
 
     def check_repaired(self):
         """What a repair that leaves nothing promises."""
         held = copies(self.name)
         states = {v['state'] for v in held}
         rules = {len(p['operations']) - len(self.policy['operations']) for p in self.policies()}
-        return (len(held) == 3 and set(places(self.name)) <= set(vaults()) and len(states) == 1
+        return (len(held) == 3 and set(holders(self.name)) <= set(vaults()) and len(states) == 1
                 and (states == {'frozen'} or not self.frozen) and len(rules) == 1 and min(rules) >= self.rules)
 
 
@@ -124,8 +105,8 @@ class Secret(Key):
 
 def disturb(keys):
     """Only a vault that no key needs is lost for good."""
-    victim = dice.choice(places(dice.choice(keys).name))
-    is_whole = all(set(places(key.name)) <= set(vaults()) for key in keys)
+    victim = dice.choice(holders(dice.choice(keys).name))
+    is_whole = all(set(holders(key.name)) <= set(vaults()) for key in keys)
     event = dice.choice(['stop', 'stop', 'return', 'return', 'replace' if is_whole else 'return'])
     history.append(f'{event} {victim[:8]}')
     if event == 'stop' and victim in vaults():
@@ -157,12 +138,9 @@ def settle(key):
 
 
 def test():
-    if TEAM:
-        pleiad('team', 'init', '--no-passphrase', 'ann')
-    pleiad('dev', 'up', '-n', '5', *['--witnesses'] * TEAM)
-    if TEAM:
-        pleiad('join', write('invitation.json', pleiad('team', 'invite')), '--identity', '.pleiad/identity.pem',
-               env=SECOND)
+    if not can_kill('a random history', ok):
+        return
+    pleiad('dev', 'up', '-n', '5')
     data, secret = keys = Typed(), Secret()
     for _ in range(STEPS):
         key = dice.choice([data, data, secret])
@@ -173,16 +151,13 @@ def test():
     pleiad('dev', 'up')
     for key in keys:
         settle(key)
-    if TEAM:
-        pleiad('key', 'list', env=SECOND)
-        ok('both desks have the same descriptors', all(holders(k.name) == holders(k.name, 'second') for k in keys))
     for vault in holders('data')[1:]:
         stop(vault)
     opened = {text: run(PLEIAD, 'unwrap', '--key', 'data', write('blob', urlsafe_b64decode(blob['blob'] + '=='))).stdout
               for text, blob in data.blobs.items()}
     ok('one replica opens all that was ever wrapped', opened and all(a == b for a, b in opened.items()), opened)
     pleiad('dev', 'up')
-    stray = [name for name in stray_files() if not TEAM or (name != '.records' and '.kept-' not in name)]
+    stray = stray_files()
     ok('no stray file is left', not stray, stray)
     for key in keys:
         pleiad('key', 'delete', '--key', key.name)

@@ -4,18 +4,16 @@ test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.
   '../../client/kinds/kinds.c',
   c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs), suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
-custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
-  'KILL_LIBS': kill_at.full_path() + ':' + kill_at_message.full_path()}
+custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 foreach name, run : {
   'repair': ['repair.py', [], []],
   'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
   'custody_guards': ['guards.py', [], ['plain', 'long']],
   'custody_owners': ['owners.py', [], ['plain']],
   'custody_histories': ['histories.py', ['20'], ['plain', 'long']],
-  'custody_histories_team': ['histories.py', [full_size ? '100' : '30', '1', 'team'], ['plain', 'long']],
   'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'long']],
 }
-  test(name, name == 'repair' ? simulated : unsimulated, args: [files(run[0]), run[1]],
+  test(name, name in ['repair_long', 'custody_owners'] ? unsimulated : simulated, args: [files(run[0]), run[1]],
     env: custody_env, suite: ['e2e'] + run[2],
-    depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 900)
+    depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 900)
 endforeach

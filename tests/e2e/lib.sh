@@ -25,6 +25,13 @@ run() {
 says() { grep -qE -e "$1" "$work/err" || { echo "# stderr does not say: $1"; sed 's/^/#   /' "$work/err"; return 1; }; }
 prints() { grep -qE -e "$1" "$work/out" || { echo "# stdout does not say: $1"; sed "s/^/#   /" "$work/out"; return 1; }; }
 
+# can_kill NAME: only the simulator kills a command at a fault point. Without it, NAME counts as skipped.
+can_kill() {
+    case ${LD_PRELOAD-} in *libsimulation.so*) return 0 ;; esac
+    ok "$1 # SKIP a kill needs the simulator" true
+    return 1
+}
+
 finish() {
     echo "1..$checks"
     [ "$checks" -gt 0 ] && [ "$failures" -eq 0 ]

@@ -4,5 +4,5 @@ set -e
 cd "$(dirname "$0")/../.."
 ci/meson.py build gcc
 b=$PWD/build/gcc
-PLEIAD=$b/tools/pleiad KILL_AT_LIB=$b/tests/e2e/libkill_at.so LIBPLEIAD=$(echo "$b"/client/libpleiad.so.?.?.?) \
-    tests/e2e/luks.py all
+PLEIAD=$b/tools/pleiad LIBPLEIAD=$(echo "$b"/client/libpleiad.so.?.?.?) \
+    "$b/tests/simulation/scenario" "$PWD/tests/e2e/luks.py" all

@@ -15,8 +15,9 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "client"))
 from world import Tap  # noqa: E402
+from killing import CHANGES, can_kill, kill  # noqa: E402
 
-PLEIAD, KILL_AT = os.environ["PLEIAD"], os.environ["KILL_AT_LIB"]
+PLEIAD = os.environ["PLEIAD"]
 EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples")
 CONTAINER, LEAST, UNFINISHED = "disk.img", "17", "pleiad: unfinished"
 tap = Tap()
@@ -28,9 +29,8 @@ def run(*args, env=None):
 
 
 def app(*args, name="billing", env=None):
-    """The attested app, with the shim in its measurement where there is one."""
-    return run(PLEIAD, "sim", "run", "--as", name, "--measured", "anchor.json", "--", PLEIAD, "luks", *args,
-               env=dict(env or {}, LD_PRELOAD=KILL_AT))
+    """The attested app."""
+    return run(PLEIAD, "sim", "run", "--as", name, "--measured", "anchor.json", "--", PLEIAD, "luks", *args, env=env)
 
 
 def fmt(file=CONTAINER, *more, env=None):
@@ -100,8 +100,7 @@ def setup():
     ok(r.returncode == 0, "a constellation", r.stderr)
     run(PLEIAD, "identity", "anchor", "--out", "anchor.json")
     with open("billing.profile", "w") as f:
-        f.write(run(PLEIAD, "sim", "measure", "--as", "billing", "--measured", "anchor.json", "--", PLEIAD,
-                    env={"LD_PRELOAD": KILL_AT}).stdout)
+        f.write(run(PLEIAD, "sim", "measure", "--as", "billing", "--measured", "anchor.json", "--", PLEIAD).stdout)
     r = run(PLEIAD, "grant", "issue", "--policy", f"{EXAMPLES}/disk.json", "--set", "profiles.billing-v1=@billing.profile",
             "--count", "500", "--out", "grant.json")
     ok(r.returncode == 0, "a grant", r.stderr)
@@ -110,7 +109,7 @@ def setup():
 def plain():
     r = opens()
     ok(said(r, "LUKS_HEADER"), "nothing there yet", r)
-    r = fmt(CONTAINER, "--json", env={"KILL_TRACE": "trace"})
+    r = fmt(CONTAINER, "--json", env={"SIMULATION_POINTS": "trace"})
     ok(r.returncode == 0 and json.loads(r.stdout) == {"container": CONTAINER, "format": "new"}, "format", r)
     ok(os.path.getsize(CONTAINER) == 17 << 20 and os.stat(CONTAINER).st_mode & 0o777 == 0o600, "its size and mode")
     ok(not beside(), "nothing stays beside it", beside())
@@ -293,7 +292,7 @@ def existing():
     r = fmt("kept.img", "--descriptor", "kept.key")
     ok(r.returncode == 0 and opens("kept.img").returncode == 0 and sorted(beside("kept.key")) == [], "a descriptor that is kept", r)
     r = run(PLEIAD, "sim", "run", "--as", "billing", "--measured", "anchor.json", "--", PLEIAD, "key", "status", "--anchor", "anchor.json",
-            "--descriptor", "kept.key", env={"LD_PRELOAD": KILL_AT})
+            "--descriptor", "kept.key")
     ok(r.returncode == 0 and r.stdout.count("active") == 3, "is good for key status", r)
     r = fmt("kept2.img", "--descriptor", "kept.key")
     ok(said(r, "FILE_EXISTS") and not os.path.exists("kept2.img"), "and is not overwritten", r)
@@ -313,7 +312,7 @@ def replaced():
     thief = os.fork()
     if thief == 0:
         while not os.path.exists("taken.img"):
-            pass
+            os.sched_yield()
         os.rename("link", "taken.img")
         os._exit(0)
     r = fmt("taken.img")
@@ -322,14 +321,19 @@ def replaced():
     ok(digest("precious") == was, "a file that took the container's place is not formatted", r)
 
 
+def traced_changes():
+    """The kind and the file's name of each point in the trace that CHANGES matches."""
+    points = [line.rstrip("\n").rpartition(":") for line in open("trace") if not line.startswith("send:") and not line.endswith("/\n")]
+    return [(what, os.path.basename(path)) for what, _, path in points]
+
+
 def points(everything):
     """(n, what) of the changes before which to die: wherever one kind follows another, or all."""
     out, seen, before = [], set(), ""
-    for line in open("trace"):
-        n, what, path = line.split(" ", 2)
-        kind = f"{what} {os.path.basename(path.strip())}"
+    for n, (what, name) in enumerate(traced_changes(), 1):
+        kind = f"{what} {name}"
         if everything or (before, kind) not in seen:
-            out.append((int(n), kind))
+            out.append((n, kind))
         seen.add((before, kind))
         before = kind
     return out
@@ -340,7 +344,7 @@ def interrupted(everything):
     ok(len(all_points) > 12, "there are moments to die at", all_points)
     for n, what in all_points:
         file = f"k{n}.img"
-        r = fmt(file, env={"KILL_AT": str(n)})
+        r = fmt(file, env=kill(CHANGES, n))
         killed = r.returncode == -9
         r = fmt(file, "--json")
         done = r.returncode == 0 and not beside(file)
@@ -357,8 +361,8 @@ def interrupted(everything):
 
 def left_over():
     """What an interrupted format left does not cover what somebody put there since."""
-    create = next(n for n, what in points(False) if what.startswith("make disk.img.pleiad.journal"))
-    r = fmt("swapped.img", env={"KILL_AT": str(create)})
+    create = kill("file:create:*.img.pleiad.journal")
+    r = fmt("swapped.img", env=create)
     ok(r.returncode == -9 and not beside("swapped.img"), "killed with a header, and nothing beside it", beside("swapped.img"))
     shutil.copyfile(CONTAINER, "new.img")
     os.rename("new.img", "swapped.img")
@@ -366,7 +370,7 @@ def left_over():
     r = fmt("swapped.img")
     ok(said(r, "LUKS_DATA") and digest("swapped.img") == was, "another file in its place is not overwritten", r)
     def foreign(path, change):
-        r = fmt(path, env={"KILL_AT": str(create)})
+        r = fmt(path, env=create)
         with open(path, "r+b") as f:
             change(f)
         was = digest(path)
@@ -405,8 +409,7 @@ def left_over():
     other.json["tokens"] = {}
     good, r, again = foreign("luks.img", somebodys)
     ok(good, "nor somebody's container without a token", (r, again))
-    last = next(n for n, what in points(True) if what == "unlink disk.img.pleiad")
-    r = fmt("late.img", env={"KILL_AT": str(last)})
+    r = fmt("late.img", env=kill("file:remove:*.img.pleiad"))
     os.unlink("late.img.pleiad")  # as one in /dev is after a reboot
     was, again = digest("late.img"), fmt("late.img")
     ok(r.returncode == -9 and said(again, "LUKS_DATA") and digest("late.img") == was and opens("late.img").returncode == 0,
@@ -422,7 +425,7 @@ def left_over():
         f.write(os.urandom(3 << 20))
     was = digest("archive.img")
     ok(said(fmt("archive.img"), "LUKS_DATA") and digest("archive.img") == was, "nor are random bytes where a format would leave some")
-    r = fmt("again.img", env={"KILL_AT": str(create)})
+    r = fmt("again.img", env=create)
     with open("again.img", "r+b") as f:
         f.write(open(CONTAINER, "rb").read())
     was = digest("again.img")
@@ -432,8 +435,8 @@ def left_over():
 
 def kept():
     """A copy of the descriptor that was asked for stays, whatever comes."""
-    last = len(open("trace").readlines()) - 8  # the label is on its way
-    r = fmt("d.img", "--descriptor", "d.key", env={"KILL_AT": str(last)})
+    last = max(n for n, change in enumerate(traced_changes(), 1) if change == ("file:write", CONTAINER))  # the label is on its way
+    r = fmt("d.img", "--descriptor", "d.key", env=kill(CHANGES, last))
     again = fmt("d.img", "--descriptor", "d.key", "--json")
     ok(r.returncode == -9 and again.returncode == 0 and os.path.exists("d.key") and opens("d.img").returncode == 0,
        "a format with a kept descriptor is ended too", (r, again))
@@ -451,7 +454,7 @@ def at_once():
     """Whoever says that it is formatted is right."""
     def start(file):
         return subprocess.Popen([PLEIAD, "sim", "run", "--as", "billing", "--measured", "anchor.json", "--", PLEIAD, "luks", "format", "--grant", "grant.json",
-                                 "--anchor", "anchor.json", "-n", "3", "--size", LEAST, file], env=dict(os.environ, LD_PRELOAD=KILL_AT),
+                                 "--anchor", "anchor.json", "-n", "3", "--size", LEAST, file],
                                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     for i in range(8):
         both = [start(f"race{i}.img") for _ in range(2)]
@@ -464,10 +467,8 @@ def at_once():
 
 def stuck():
     """Whole but for its activation, and then a vault is gone, or all forgot."""
-    written = next(n for n, what in points(True) if what.startswith("sync disk.img.pleiad.new."))
-
     def die(file):
-        r = fmt(file, env={"KILL_AT": str(written)})
+        r = fmt(file, env=kill("sync:*.img.pleiad.new.*"))
         torn = [f for f in beside(file) if f.startswith(file + ".pleiad.new.")]
         os.rename(torn[0], file + ".pleiad.new")  # as it is before the first vault hears of it
         return r.returncode == -9
@@ -516,7 +517,7 @@ def main():
     try:
         for test in setup, plain, mapped, linked, anchors, tokens, bound, prepared, existing, replaced:
             test()
-        if KILL_AT:
+        if can_kill("interrupted formats", lambda name, good: ok(good, name)):
             interrupted(everything)
             left_over()
             kept()

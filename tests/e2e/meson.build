@@ -16,16 +16,13 @@ foreach name, script : {'approval_files': 'approval.sh', 'dev': 'dev.sh', 'examp
     depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 endforeach
 # Priority has what waits most, for vaults that are silent, begin first and the others run beside it.
-# Containers; the shim dies at a chosen change of a file. A sanitizer's own functions come before it.
-kill_at = shared_library('kill_at', 'kill_at.c')
-kill_at_env = {'KILL_AT_LIB': get_option('b_sanitize') == 'none' ? kill_at.full_path() : ''}
-test('luks', find_program('luks.py'), env: e2e_env + kill_at_env + {'LIBPLEIAD': libpleiad.full_path()},
-  depends: [pleiad, simd, vaultd_sim, registryd, kill_at, libpleiad], suite: ['e2e', 'long'], protocol: 'tap', timeout: 240,
+test('luks', simulated, args: files('luks.py'), env: e2e_env + {'LIBPLEIAD': libpleiad.full_path()},
+  depends: [pleiad, simd, vaultd_sim, registryd, libpleiad], suite: ['e2e', 'long'], protocol: 'tap', timeout: 240,
   priority: 1)
 story_suites = {'own': ['story'], 'policy_set': ['story', 'long', 'plain'], 'profile': ['story', 'long']}
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
-  test(name, bash, args: files(script), env: e2e_env + kill_at_env,
-    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: story_suites[name],
+  test(name, name == 'profile' ? unsimulated : simulated, args: ['bash', files(script)], env: e2e_env,
+    depends: [pleiad, simd, vaultd_sim, registryd], suite: story_suites[name],
     protocol: 'tap', timeout: 180, priority: 1)
 endforeach
 # A real vault under load from a caller that is not ours.

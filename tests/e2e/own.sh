@@ -1,7 +1,6 @@
 #!/bin/bash
 # The owner at his desk: a split without a grant, with his own key at each vault; what he may see there.
 . "$(dirname "$0")/lib.sh"
-: "${KILL_AT_LIB?the shim that dies at a change of a file, or empty}"
 examples=$(cd "$(dirname "$0")/../../examples" && pwd)
 export PLEIAD_HOME=$work/home
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
@@ -110,10 +109,10 @@ ok "which is said" says ANCHOR_STATEMENT
 ok "nor is another described" run 1 "$PLEIAD" key describe --anchor anchor.json --descriptor swapped.key
 
 # Killed before each change that it makes to a file; the same command again brings it to its end.
-if [ -n "$KILL_AT_LIB" ]; then
+if can_kill "interrupted splits"; then
     all=good at=0
     while at=$((at + 1)); do
-        LD_PRELOAD=$KILL_AT_LIB KILL_AT=$at split "killed$at" --descriptor killed.key > /dev/null 2>&1
+        SIMULATION_FAULT="kill nth=$at at=@(file:*|sync:*[!/])" split "killed$at" --descriptor killed.key > /dev/null 2>&1
         [ $? = 137 ] || break
         run 0 split "killed$at" --descriptor killed.key || all=bad
         recover killed.key || all=bad
@@ -135,8 +134,7 @@ if [ -n "$KILL_AT_LIB" ]; then
     done
     ok "two splits at once: one succeeds, and its key is there" test "$all" = good
     # Whole but for its name. The owner's is dropped, whatever comes next: he may not even read it back.
-    stop=$((at - 2)) # the last change but one: PATH.new is there
-    die() { rm -f half.key*; LD_PRELOAD=$KILL_AT_LIB KILL_AT=$stop "$@" --descriptor half.key < secret > /dev/null 2>&1; [ -e half.key.new ]; }
+    die() { rm -f half.key*; SIMULATION_FAULT='kill at=file:rename:*/half.key' "$@" --descriptor half.key < secret > /dev/null 2>&1; [ -e half.key.new ]; }
     comes_back() { "$PLEIAD" key recover --as owner --anchor anchor.json --descriptor half.key > again && cmp other again; }
     printf 'another secret' > other
     ok "a split that died before its last step" die split half
@@ -149,9 +147,9 @@ if [ -n "$KILL_AT_LIB" ]; then
     ok "under another name too" run 0 "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name quarter --descriptor half.key < other
     ok "and comes back" comes_back
     # An app's is brought to its end, for it may not delete what is active.
-    LD_PRELOAD=$KILL_AT_LIB "$PLEIAD" sim measure --as keeper --measured anchor.json -- "$PLEIAD" > shim.profile
-    "$PLEIAD" grant issue --policy own.json --set profiles.billing-v1=@shim.profile --out shim.json > /dev/null
-    keeper() { LD_PRELOAD=$KILL_AT_LIB "$PLEIAD" sim run --as keeper --measured anchor.json -- "$PLEIAD" key split -n 3 --anchor anchor.json --grant shim.json --name "$@"; }
+    "$PLEIAD" sim measure --as keeper --measured anchor.json -- "$PLEIAD" > keeper.profile
+    "$PLEIAD" grant issue --policy own.json --set profiles.billing-v1=@keeper.profile --out keeper.json > /dev/null
+    keeper() { "$PLEIAD" sim run --as keeper --measured anchor.json -- "$PLEIAD" key split -n 3 --anchor anchor.json --grant keeper.json --name "$@"; }
     ok "an app's that died before its last step" die keeper half
     ok "its end with another secret is no success" run 1 keeper half --descriptor half.key < other
     ok "and says that this one is stored nowhere" says 'was not stored.*SPLIT_EARLIER'

@@ -1,7 +1,6 @@
 #!/bin/bash
 # pleiad policy diff, show and set: another policy at all vaults of a key, wherever the command died.
 . "$(dirname "$0")/lib.sh"
-: "${KILL_AT_LIB?the shim that dies at a change of a file, or empty}"
 examples=$(cd "$(dirname "$0")/../../examples" && pwd)
 export PLEIAD_HOME=$work/home
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
@@ -97,11 +96,11 @@ done
 ok "killed and given again, every vault has the same policy, changed once" test "$all" = good
 
 # Killed before each change that it makes to a file; --resume where there is a journal, else the same again.
-if [ -n "$KILL_AT_LIB" ]; then
+if can_kill "interrupted changes"; then
     all=good at=0
     while at=$((at + 1)); do
         doc=own$((at % 2 + 1)).json
-        LD_PRELOAD=$KILL_AT_LIB KILL_AT=$at set_to $doc --yes > /dev/null 2>&1
+        SIMULATION_FAULT="kill nth=$at at=@(file:*|sync:*[!/])" set_to $doc --yes > /dev/null 2>&1
         [ $? = 137 ] || break
         if [ -e paper.key.wanted ]; then run 0 resume; else run 0 set_to $doc --yes; fi || all=bad
         show
@@ -114,7 +113,7 @@ if [ -n "$KILL_AT_LIB" ]; then
     # Dead after all had it, with its journal: the next change misses one vault, whose policy is nobody else's doing.
     at=0
     while at=$((at + 1)) && [ $at -lt 20 ]; do
-        LD_PRELOAD=$KILL_AT_LIB KILL_AT=$at set_to own3.json --yes > /dev/null 2>&1
+        SIMULATION_FAULT="kill nth=$at at=@(file:*|sync:*[!/])" set_to own3.json --yes > /dev/null 2>&1
         show
         [ -e paper.key.wanted ] && json '{v["policy"]["operations"][-1]["allow"][-1] for v in d} == {"audit"}' && break
         run 0 set_to own1.json --yes

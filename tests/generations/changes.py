@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from changing import main, restart
 from reference import Failed, b64, ok, run, said, until, write
+from killing import CEREMONY, can_kill, kill
 from vault_host import start_machine
 
 HOLD = os.path.join(os.environ['SOURCE_ROOT'], 'packaging', 'pleiad-hold')
@@ -115,8 +116,8 @@ def members(team, name):
 
 def interrupt_after_vote(team, kind):
     """Returns a threshold key for whose reshare a member has voted, one of its results, and the member that leaves."""
-    low, high = 0, 320
-    for _ in range(20):
+    low, high = 0, 64
+    for _ in range(6):
         name, at = team.new_name(kind), (low + high) // 2
         team.does('ben', 'key', 'create', '--type', kind, '--name', name, '--threshold', '2', '-n', '3')
         result = team.does('ben', 'sign' if kind == 'ed25519' else 'wrap', '--key', name, input='text')
@@ -124,19 +125,20 @@ def interrupt_after_vote(team, kind):
         reshare = 'key', 'reshare', '--key', name, '--replace', leaver
         team.does('ben', *reshare, '--request', name + '.json')
         team.does('cy', 'approval', 'sign', name + '.json', '--yes', '--out', name + '.signed')
-        done = team.at('ben', *reshare, '--approval', name + '.signed', env={'KILL_AT_MESSAGE': str(at)})
+        done = team.at('ben', *reshare, '--approval', name + '.signed', env=kill(CEREMONY, at))
         if done.returncode > 0:
             raise Failed(done.returncode, said(done))
         errors = members(team, name)
         if 'RESHARE_UNFINISHED' in errors.values():
             return name, result, leaver
-        # The number of messages varies a little, so the interval never closes.
         too_late = any(errors.values()) or leaver not in errors
-        low, high = (min(low, at - 4), at) if too_late else (at, max(high, at + 4))
+        low, high = (low, at) if too_late else (at, high)
     raise RuntimeError('no kill fell between the vote and the commit')
 
 
 def ceremony(team):
+    if not can_kill('a change during a ceremony', ok):
+        return
     for kind in 'ed25519', 'aes256_gcm':
         name, result, leaver = interrupt_after_vote(team, kind)
         team.change()

@@ -1,6 +1,6 @@
 # Changes of administrators, with the real programs.
 generation_preloads = [shared_module('generation_fault', 'fault.c', override_options: ['b_sanitize=none']),
-                       kill_at_message, compat_preload]
+                       compat_preload]
 preload_paths = []
 foreach library : generation_preloads
   preload_paths += library.full_path()
@@ -12,7 +12,8 @@ foreach script, scenarios : {
   'old_roots.py': ['old_disks', 'wrong_disk', 'unaccepted_root'],
 }
   foreach name : scenarios
-    test('generations_' + name, find_program(script), args: name, env: generations_env, protocol: 'tap', timeout: 900,
+    test('generations_' + name, name == 'ceremony' ? simulated : unsimulated, args: [files(script), name],
+      env: generations_env, protocol: 'tap', timeout: 900,
       depends: reference_programs + generation_preloads, suite: ['e2e', 'plain', 'long'])
   endforeach
 endforeach

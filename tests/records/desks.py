@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from team import (Agent, Application, alter, end, found, join, memory, ok, play, pleiad, read, replace, run, said, stop,
                   until, vaults, write)
+from killing import CHANGES, can_kill, kill
 
 NAME, SECRET = 'release-signing-7f3a', 'database-password-91c2'
 
@@ -226,8 +227,10 @@ def no_majority(ann, laptop):
 
 def leases(ann, laptop):
     """The command is killed at ever later moments, until it has taken the lease."""
+    if not can_kill('the lease of a desk that has crashed', ok):
+        return
     for moment in range(1, 60):
-        ann.run('key', 'rotate', '--key', 'data', env={'KILL_AT': str(moment), 'LD_PRELOAD': os.environ['KILL_LIBS']})
+        ann.run('key', 'rotate', '--key', 'data', env=kill(CHANGES, moment))
         done = laptop.run('key', 'replicate', '--key', 'data')
         if done.returncode:
             break

@@ -13,9 +13,10 @@ test('records_guarded',
   suite: 'unit', protocol: 'tap', timeout: 120)
 by_name = executable('by_name', 'by_name.c', kwargs: records_args)
 foreach name, run : {'records': [], 'records_long': ['--long']}
-  test(name, find_program('desks.py'), args: run, env: custody_env + {'BY_NAME': by_name.full_path()},
+  test(name, name == 'records_long' ? simulated : unsimulated, args: [files('desks.py'), run],
+    env: custody_env + {'BY_NAME': by_name.full_path()},
     suite: ['e2e', 'plain', 'long'],
-    depends: typed_programs + [by_name, pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 900)
+    depends: typed_programs + [by_name, pleiad_agent], protocol: 'tap', timeout: 900)
 endforeach
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)

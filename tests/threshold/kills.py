@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Kills each ceremony at every STEP-th message and file change, and sometimes all vaults with it.
+"""Kills each ceremony of a sole owner at every STEP-th message and file change, and sometimes all vaults with it.
 
     kills.py STEP TYPE...
 """
@@ -9,20 +9,21 @@ import signal
 import sys
 
 from members import PLEIAD, Key, end, ok, play, pleiad, run, said, stop, stray_files, vaults
+from killing import CHANGES, MESSAGES, can_kill, kill
 
 STEP = int(sys.argv[1])
 
 
 def kills(command):
     """Yields after each kill of command(), until it is not killed any more."""
-    for variable in 'KILL_AT_MESSAGE', 'KILL_AT':
+    for points in MESSAGES, CHANGES:
         for n, at in enumerate(itertools.count((STEP + 1) // 2, STEP)):
-            done = run(PLEIAD, *command(), env={'LD_PRELOAD': os.environ['KILL_LIBS'], variable: str(at)})
+            done = run(PLEIAD, *command(), env=kill(points, at))
             if n % 5 == 2:
                 for vault in vaults():
                     stop(vault)
                 pleiad('dev', 'up')
-            yield n, f'{variable}={at}'
+            yield n, f'{points} {at}'
             if done.returncode != -signal.SIGKILL:
                 if done.returncode:
                     raise RuntimeError(said(done))
@@ -73,6 +74,8 @@ def rotation(key):
 
 
 def test():
+    if not can_kill('interrupted ceremonies', ok):
+        return
     pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,snp')
     for kind in sys.argv[2:]:
         judge(f'the generation of an {kind} key', generation(kind))

@@ -4,22 +4,22 @@ import json
 import os
 
 from members import PLEIAD, Key, end, ok, play, pleiad, refused, replace, run, said, stop, vaults, write
+from killing import CEREMONY, can_kill, kill
 
 
 def interrupted_after_one_vote(name):
     """Three of four members are to make way for two. Returns the key, the voter and the newcomers."""
-    low, high = 0, 160
-    for attempt in range(60):
+    low, high = 0, 64
+    for attempt in range(6):
         key, at = Key(f'{name}-{attempt}', 'ed25519', '-n', '4'), (low + high) // 2
         old = key.members()
         run(PLEIAD, 'key', 'reshare', '--key', key.name, '-n', '3', *(f'--replace={v}' for v in old[1:]),
-            env={'LD_PRELOAD': os.environ['KILL_LIBS'], 'KILL_AT_MESSAGE': str(at)})
+            env=kill(CEREMONY, at))
         report = json.loads(key.call('drill', '--json').stdout)['vaults']
         unready = [v for v in report if v['error']]
         if [v['error'] for v in unready] == ['RESHARE_UNFINISHED']:
             return key, unready[0]['vault_id'], [v for v in vaults() if v not in old]
-        # The number of messages varies a little, so the interval never closes.
-        low, high = (min(low, at - 2), at) if unready or key.members() != old else (at, max(high, at + 2))
+        low, high = (low, at) if unready or key.members() != old else (at, high)
     raise RuntimeError('no kill left exactly one vote')
 
 
@@ -65,8 +65,9 @@ def survivors_differ():
 def test():
     pleiad('dev', 'up', '-n', '6')
     survivors_differ()
-    voter_is_down()
-    newcomers_are_lost()
+    if can_kill('a reshare that ends after one vote', ok):
+        voter_is_down()
+        newcomers_are_lost()
 
 
 play(test, end)

@@ -22,12 +22,11 @@ foreach name, run : {
   'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'long']],
   'policies': ['policies.py', [], ['long']],
   'losses': ['losses.py', [], ['plain', 'long']],
-  'kills': ['kills.py', ['29', 'ed25519'], ['plain', 'long']],
-  'kills_signing': ['kills.py', [full_size ? '1' : '7', 'ed25519'], ['plain', 'long']],
-  'kills_encryption': ['kills.py', [full_size ? '1' : '7', 'aes256_gcm'], ['plain', 'long']],
+  'kills': ['kills.py', full_size ? ['1', 'ed25519', 'aes256_gcm'] : ['29', 'ed25519'], ['plain', 'long']],
 }
-  test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
-    depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)
+  test('threshold_' + name, name in ['losses', 'kills'] ? simulated : unsimulated, args: [files(run[0]), run[1]],
+    env: custody_env, suite: ['e2e'] + run[2],
+    depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
 endforeach
 foreach name, args : {'threshold_epochs': [], 'threshold_epochs_long': ['--long'], 'threshold_last_version': ['--last']}
   test(name, find_program('epochs.py'), args: args, env: reference_env, depends: reference_programs,

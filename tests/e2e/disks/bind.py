@@ -18,7 +18,8 @@ import tempfile
 import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from luks import EXAMPLES, KILL_AT, PLEIAD, Header, app, beside, digest, ok, opens, run, said, tap  # noqa: E402
+from killing import CHANGES, can_kill, kill  # noqa: E402
+from luks import EXAMPLES, PLEIAD, Header, app, beside, digest, ok, opens, run, said, tap, traced_changes  # noqa: E402
 
 CRYPTSETUP = shutil.which("cryptsetup", path=os.environ["PATH"] + ":/usr/sbin:/sbin")
 CHEAP = ("--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1001")
@@ -121,7 +122,7 @@ def setup():
     run(PLEIAD, "identity", "anchor", "--out", "anchor.json")
     policy = json.loads(read(f"{EXAMPLES}/disk.json"))
     measurements = []
-    for program, preload in (PLEIAD, KILL_AT), (CRYPTSETUP, PRELOAD):
+    for program, preload in (PLEIAD, ""), (CRYPTSETUP, PRELOAD):
         r = run(
             PLEIAD,
             "sim",
@@ -574,7 +575,6 @@ def as_descriptor():
         "anchor.json",
         "--descriptor",
         "disk.img",
-        env={"LD_PRELOAD": KILL_AT},
     )
     ok(
         r.returncode == 0 and r.stdout.count("active") == 3,
@@ -600,7 +600,7 @@ def typed(*args, lines):
         os.execve(
             PLEIAD,
             [PLEIAD, "sim", "run", "--as", "billing", "--measured", "anchor.json", "--", PLEIAD, "luks", *args],
-            dict(os.environ, LD_PRELOAD=KILL_AT),
+            os.environ,
         )
     shown, lines = b"", list(lines)
     with open(terminal, "r+b", buffering=0) as f, contextlib.suppress(OSError):
@@ -666,24 +666,19 @@ def libraries():
     )
 
 
-def kill_points(everything):
-    """The changes of the traced command: all, or the first write after each sync, which begins a step."""
-    changes = [line.split(" ", 2) for line in read("trace").decode().splitlines()]
+def kill_points():
+    """The numbers of the traced command's changes."""
+    changes = traced_changes()
     os.unlink("trace")
-    starts = [
-        int(n)
-        for (n, what, _), (_, before, _) in zip(changes, [("", "sync", "")] + changes)
-        if before == "sync" and what != "sync"
-    ]
-    return [int(n) for n, _, _ in changes] if everything else starts
+    return range(1, len(changes) + 1)
 
 
-def killed_binds(everything):
+def killed_binds():
     create("cheap.img", *LIKE_A_SPLIT_KEY)
-    bind(copy("cheap.img", "k.img"), env={"KILL_TRACE": "trace"})
-    points, ways, bad = kill_points(everything), set(), []
+    bind(copy("cheap.img", "k.img"), env={"SIMULATION_POINTS": "trace"})
+    points, ways, bad = kill_points(), set(), []
     for n in points:
-        killed = bind(copy("cheap.img", "k.img"), env={"KILL_AT": str(n)})
+        killed = bind(copy("cheap.img", "k.img"), env=kill(CHANGES, n))
         intact = passphrase_opens(copy("k.img", "probe.img"))
         r = bind("k.img", "--json")
         if not (
@@ -705,11 +700,11 @@ def killed_binds(everything):
     )
 
 
-def killed_unbinds(everything):
-    luks("unbind", copy("disk.img", "k.img"), env={"LD_PRELOAD": KILL_AT, "KILL_TRACE": "trace"})
-    points, bad = kill_points(everything), []
+def killed_unbinds():
+    luks("unbind", copy("disk.img", "k.img"), env={"SIMULATION_POINTS": "trace"})
+    points, bad = kill_points(), []
     for n in points:
-        killed = luks("unbind", copy("disk.img", "k.img"), env={"LD_PRELOAD": KILL_AT, "KILL_AT": str(n)})
+        killed = luks("unbind", copy("disk.img", "k.img"), env=kill(CHANGES, n))
         states = [t[3] for t in listed("k.img")[0]]
         honest = states != ["bound"] or opens("k.img").returncode == 0
         r = luks("unbind", "k.img")
@@ -731,13 +726,13 @@ def killed_unbinds(everything):
 def main():
     os.environ.update(PLEIAD_HOME=os.path.abspath("home"), LC_ALL="C")
     os.environ.pop("PLEIAD_SIM_SOCKET", None)
-    everything = sys.argv[1:] == ["kills"]
+    kills = sys.argv[1:] == ["kills"]
     try:
         setup()
         binding()
         for test in (
             ()
-            if everything
+            if kills
             else (
                 refusals,
                 detached,
@@ -755,8 +750,9 @@ def main():
             )
         ):
             test()
-        killed_binds(everything)
-        killed_unbinds(everything)
+        if kills and can_kill("interrupted changes", lambda name, good: ok(good, name)):
+            killed_binds()
+            killed_unbinds()
     finally:
         run(PLEIAD, "dev", "down")
     return tap.end()

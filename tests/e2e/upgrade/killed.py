@@ -12,10 +12,10 @@ import subprocess
 import sys
 
 from custody import Constellation, ok, play
+from killing import CHANGES, MESSAGES, can_kill, kill
 
 c = Constellation()
-c.env["LD_PRELOAD"] = os.environ["KILL_LIBS"]
-POINTS = {"KILL_AT_MESSAGE": "messages", "KILL_AT": "file changes"}
+POINTS = {MESSAGES: "messages", CHANGES: "file changes"}
 STEP = int(sys.argv[1])
 serial = itertools.count()
 sweeps = itertools.count()  # each one starts at another point
@@ -23,13 +23,13 @@ sweeps = itertools.count()  # each one starts at another point
 
 def sweep(name, case):
     """`case` yields a command, then what is wrong after it was killed, then what is wrong after it was repeated."""
-    for variable, what in POINTS.items():
+    for points, what in POINTS.items():
         wrong, killed, survived = [], 0, 0
         for point in itertools.chain([1], itertools.count(2 + next(sweeps) % STEP, STEP)):
             steps = case()
             command = next(steps)
             first = subprocess.run([c.pleiad, *command], cwd=c.directory, capture_output=True, timeout=120,
-                                   env={**c.env, variable: str(point)})
+                                   env={**c.env, **kill(points, point)})
             died = first.returncode == -signal.SIGKILL
             between = next(steps)
             again = c.run(*command) if died else first
@@ -126,12 +126,9 @@ def typed_keys():
 def frozen_meanwhile():
     """New shares that an interrupted reshare left must not undo a freeze."""
     c.split("cold", 3)
-    for point in itertools.count(1):
-        c.env["KILL_AT"] = str(point)
-        c.run("key", "reshare", "--key", "cold")
-        del c.env["KILL_AT"]
-        if os.path.exists(c.path("home/keys/cold.key.next")):
-            break
+    subprocess.run([c.pleiad, "key", "reshare", "--key", "cold"], cwd=c.directory, capture_output=True, timeout=120,
+                   env={**c.env, **kill("file:remove:*.key.next.journal")})
+    ok("a killed reshare leaves its new shares", os.path.exists(c.path("home/keys/cold.key.next")))
     c.must("key", "freeze", "--key", "cold")
     done = c.run("key", "reshare", "--key", "cold")
     ok("a resumed reshare does not undo a freeze", done.returncode != 0 and not c.recovers("cold"), done.stderr)
@@ -140,4 +137,4 @@ def frozen_meanwhile():
     ok("its shares are deleted later", done["old_left"] == 0 and not c.leftovers("home/keys/cold.key"), done)
 
 
-play(c, split_keys, frozen_meanwhile, disks, typed_keys)
+play(c, *[split_keys, frozen_meanwhile, disks, typed_keys] if can_kill("interrupted commands", ok) else [])

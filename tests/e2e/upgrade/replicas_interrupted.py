@@ -3,24 +3,24 @@
 have lost their witnesses."""
 import itertools
 import json
-import os
 import signal
 import subprocess
 
 from custody import Constellation, ok, play
+from killing import CHANGES, MESSAGES, can_kill, kill
 
 c = Constellation()
 serial = itertools.count()
 
 
-def sweep(title, case, variables=("KILL_AT_MESSAGE", "KILL_AT")):
+def sweep(title, case, patterns=(MESSAGES, CHANGES)):
     """`case` takes a key name. It yields a command, and then whether the repeated command has finished the job."""
-    for variable in variables:
+    for points in patterns if can_kill(title, ok) else ():
         wrong, point = [], 0
         for point in itertools.count(1):
             steps = case(f"k{next(serial)}")
             command = next(steps)
-            env = {**c.env, "LD_PRELOAD": os.environ["KILL_LIBS"], variable: str(point)}
+            env = {**c.env, **kill(points, point)}
             first = subprocess.run([c.pleiad, *command], cwd=c.directory, capture_output=True, timeout=120, env=env)
             died = first.returncode == -signal.SIGKILL
             again = c.run(*command) if died else first
@@ -28,7 +28,7 @@ def sweep(title, case, variables=("KILL_AT_MESSAGE", "KILL_AT")):
                 wrong.append((point, again.stderr))
             if not died or len(wrong) == 3:
                 break
-        ok(f"{title} survives {variable} at {point - 1} points", point > 3 and not wrong, wrong)
+        ok(f"{title} survives a kill at {point - 1} points {points}", point > 3 and not wrong, wrong)
 
 
 def create(name):
@@ -66,7 +66,7 @@ def kills():
     c.up("--vaults", "4", "--witnesses")
     sweep("key create --replicas", creation)
     sweep("key replicate --replace", replacement)
-    sweep("key rotate", rotation, ["KILL_AT_MESSAGE"])
+    sweep("key rotate", rotation, [MESSAGES])
 
 
 def witnesses():
