@@ -55,6 +55,8 @@ def follow(life, pieces):
     for piece in pieces:
         command = piece['command']
         restart_named_vaults(life, piece['text'])
+        if command.startswith('pleiad key track'):  # Only whoever finishes a disk's creation has its header.
+            resume(life, lambda step, thing: thing and thing not in life.model.things)
         if 'repeat its command' in piece['text']:
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
         if life.team.exchange and any(host.endpoint in piece['text'] for host in life.team.exchange[0]):

@@ -62,7 +62,7 @@ class Life:
         kind = violation.thing.kind if violation.thing else self.step.thing
         self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
                                 'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})
-        control.note('broken', f'the invariant "{violation.invariant}" is broken: {violation}')
+        control.note('broken', f'the invariant "{violation.invariant}" is broken: {str(violation).splitlines()[0]}')
 
     def spoil(self, violation):
         self.record(violation)
