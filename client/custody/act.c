@@ -87,8 +87,7 @@ static pl_err show_version(struct pl_api_rotate *m, struct reply *r, const struc
     struct pl_api_identity identity;
     const struct pl_copy *holder = NULL;
     if (!m->has_version || !c->plan.of_team ||
-        (lagging->state != PL_COPY_FROZEN &&
-         !pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app))))
+        (lagging->state != PL_COPY_FROZEN && !c->plan.maintains))
         return PL_OK;
     PL_EACH_COPY(copy, &c->plan)
         if (pl_copy_stays(copy) && !copy->unusable &&
@@ -352,13 +351,10 @@ static pl_err rebuild(struct pl_custody *c, struct pl_action a)
     return pl_custody_survey(c);
 }
 
-/* A maintainer could not freeze the member afterwards. If the member stays prepared, it lapses, and
- * a reshare then gives that vault a share. */
+/* A member that stays prepared lapses, and a reshare then gives that vault a share. */
 static pl_err activate(struct pl_custody *c, struct pl_action a)
 {
-    const bool stays_open = pl_plan_is_stopped(&c->plan) &&
-                            pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app));
-    pl_err e = stays_open ? PL_FAIL(DENIED) : change_state(c, a);
+    pl_err e = pl_plan_may_activate(&c->plan, a.at) ? change_state(c, a) : PL_FAIL(DENIED);
     if (pl_err_code(e) == PL_E_DENIED)
         e = pl_hsm_explain(PL_FAIL(STATE),
                            "the share in vault %s was never activated; it lapses within an hour, "

@@ -133,6 +133,7 @@ struct pl_plan {
     /* The command. */
     unsigned goals;
     bool owner;
+    bool maintains;        /* the caller is a maintainer, which can neither freeze nor retire */
     bool insists;          /* a person has asked for exactly this, so one vault's word is enough */
     bool changes_state;    /* this command is the one that changes the state */
     bool sets_min_version; /* likewise */
@@ -230,6 +231,8 @@ struct pl_action pl_plan_update_profiles(const struct pl_plan *p);
 uint32_t pl_plan_usable_version(const struct pl_plan *p);
 /* Whether a listed member of a threshold key is still prepared, or in a team has no copy. */
 bool pl_plan_lacks_member(const struct pl_plan *p);
+/* Whether this run can give a prepared member every change that it has missed. */
+bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */

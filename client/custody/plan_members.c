@@ -19,6 +19,23 @@ bool pl_plan_lacks_member(const struct pl_plan *p)
     return false;
 }
 
+/* A prepared member starts as the key was created. Only a recorded change is made up afterwards,
+ * and a change of policy may need approvals that no repair has. */
+bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
+{
+    const bool stopped = pl_plan_is_stopped(p);
+    const bool updates = !p->maintains && (p->goals & PL_GOAL_VERSIONS);
+    if (c->policy_due || (c->versions_due && !updates) || (stopped && p->maintains))
+        return false;
+    PL_EACH_COPY(h, p) {
+        if (!is_holder(h) || !pl_copy_exists(h))
+            continue;
+        if ((h->state != PL_COPY_ACTIVE && !stopped) || (h->min_version > 1 && !c->versions_due))
+            return false;
+    }
+    return true;
+}
+
 /* The ceremony finds out whether enough members and vaults can take part, and says why not. */
 struct pl_action pl_plan_replace_members(const struct pl_plan *p)
 {

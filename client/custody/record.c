@@ -294,6 +294,7 @@ pl_err pl_custody_load(struct pl_custody *c)
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
     c->plan.of_team = c->run->anchor->team;
+    c->plan.maintains = pl_member_maintains(pl_anchor_member(c->run->anchor, c->run->hsm->app));
     c->plan.observes_placement = observes_placement(c);
     c->plan.doubts_record =
         pl_roster_has_group(pl_anchor_roster(c->run->anchor), PL_LIT(PL_GROUP_MAINTAINERS));

@@ -529,4 +529,26 @@ TEST(frozen_replicas_are_copied_frozen_although_the_record_has_no_freeze)
     CHECK(next_is(&p, PL_DO_ADOPT, &copy[4]) && copy[4].state == PL_COPY_FROZEN);
 }
 
+TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_missed)
+{
+    enum { NONE, FREEZE, ROTATION, POLICY, UNRECORDED_FREEZE, UNRECORDED_RETIREMENT, CHANGES };
+    for (unsigned missed = NONE; missed < CHANGES; missed++) {
+        struct pl_copy copy[5];
+        struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING,
+                                    missed == FREEZE ? PL_COPY_FROZEN : PL_COPY_ACTIVE);
+        copy[3] = (struct pl_copy){.role = PL_ROLE_HOLDER,
+                                   .state = PL_COPY_HIDDEN,
+                                   .prepared = true,
+                                   .state_due = missed == FREEZE,
+                                   .policy_due = missed == POLICY,
+                                   .versions_due = missed == ROTATION};
+        p.state = missed == FREEZE ? PL_HSM_FREEZE : 0;
+        copy[1].state = missed == UNRECORDED_FREEZE ? PL_COPY_FROZEN : copy[1].state;
+        copy[1].min_version += missed == UNRECORDED_RETIREMENT;
+        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed <= ROTATION));
+        p.maintains = true;
+        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed == NONE));
+    }
+}
+
 TEST_MAIN()
