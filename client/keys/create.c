@@ -68,11 +68,9 @@ static bool is_active(struct pl_hsm_key *key)
 
 static pl_err activate_again(struct pl_hsm_key *key)
 {
-    if (!key->threshold)
-        return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
-    const bool active = is_active(key);
-    const pl_err e = pl_threshold_activate(key, false);
-    return active && pl_is_refusal(e) ? PL_OK : e; /* a repair replaces those that have lapsed */
+    if (key->threshold)
+        return pl_threshold_resume(key);
+    return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
 }
 
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is

@@ -95,5 +95,8 @@ PL_CHECKED pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hs
 /* Activates the members of a new key. Unless `all`, as many may fail as a new key may have
  * vacancies. */
 PL_CHECKED pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all);
+/* The same for a creation that was interrupted, perhaps another client's; see activation.h. A
+ * refusal means that the key has lapsed. */
+PL_CHECKED pl_err pl_threshold_resume(struct pl_hsm_key *key);
 
 #endif

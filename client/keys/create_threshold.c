@@ -3,8 +3,10 @@
 #include "client/change.h"
 #include "client/hsm/older.h"
 #include "client/custody/threshold.h"
+#include "client/keys/activation.h"
 #include "client/keys/create.h"
 #include "client/store/kv_names.h"
+#include "client/vault_list/team.h"
 #include "policy/transfer.h"
 
 #include <stdio.h>
@@ -216,32 +218,86 @@ static pl_err read_receipt(const struct pl_hsm_result *answer)
     return PL_OK;
 }
 
+/* As with vacancies, these suffice to use the key and to give the missing members a share. */
+static size_t members_needed(const struct pl_hsm_key *key)
+{
+    const size_t members = key->replicas + key->vacancies;
+    return members - pl_threshold_vacancies_max((unsigned)key->threshold, (unsigned)members);
+}
+
+static pl_err send_activation(struct pl_round *out, struct pl_hsm_key *key, size_t needed)
+{
+    *out = (struct pl_round){.replica = key->replica,
+                             .vaults = pl_first_vaults(key->replicas),
+                             .method = "POST",
+                             .path = "/activate",
+                             .body = PL_LIT("{}"),
+                             .repeatable = true,
+                             .idempotent = true,
+                             .need = needed};
+    return pl_round_run(out, key->hsm);
+}
+
+/* Only refusals show that the key has lapsed, so any other failure is kept in preference. */
+static void count_member(struct pl_activation *a, struct pl_failure *failure, pl_err e)
+{
+    const bool uncertain = e != PL_OK && !pl_is_refusal(e);
+    a->active += e == PL_OK;
+    a->uncertain |= uncertain;
+    if (uncertain || (e != PL_OK && !failure->error))
+        pl_failure_keep(failure, e);
+    pl_hsm_enter();
+}
+
 pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
 {
-    /* As with vacancies, the others suffice to use the key and to give the missing ones a share. */
-    const size_t members = key->replicas + key->vacancies;
-    const size_t needed =
-        all ? key->replicas
-            : members - pl_threshold_vacancies_max((unsigned)key->threshold, (unsigned)members);
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
-                                                       .vaults = pl_first_vaults(key->replicas),
-                                                       .method = "POST",
-                                                       .path = "/activate",
-                                                       .body = PL_LIT("{}"),
-                                                       .repeatable = true,
-                                                       .idempotent = true,
-                                                       .need = needed};
-    size_t active = 0, failed = key->replicas;
-    PL_TRY(pl_round_run(&round, key->hsm));
-    for (size_t i = 0; i < key->replicas; i++) {
-        const pl_err e = read_receipt(round.answer[i]);
-        active += e == PL_OK;
-        /* Only refusals show that the key has lapsed. */
-        if (e != PL_OK && (failed == key->replicas || !pl_is_refusal(e)))
-            failed = i;
-    }
-    pl_hsm_enter();
-    if (active >= needed)
-        return PL_OK;
-    return read_receipt(round.answer[failed]);
+    struct pl_round round PL_CLEANUP(pl_round_free) = {0};
+    struct pl_activation a = {.needed = all ? key->replicas : members_needed(key)};
+    struct pl_failure failure = {0};
+    PL_TRY(send_activation(&round, key, a.needed));
+    for (size_t i = 0; i < key->replicas; i++)
+        count_member(&a, &failure, read_receipt(round.answer[i]));
+    return a.active >= a.needed ? PL_OK : pl_failure_restore(&failure);
+}
+
+/* An active member refuses an activation from anybody but its creator, yet describes the key. */
+static pl_err read_activated(const struct pl_hsm_result *receipt,
+                             const struct pl_hsm_result *described)
+{
+    if (!described || (described->error != PL_OK && pl_is_refusal(described->error)))
+        return read_receipt(receipt);
+    PL_TRY(pl_result_check(described));
+    const struct pl_span state = pl_json_member(pl_span(described->bytes, described->n), "state");
+    const bool activated = pl_span_is(state, "\"active\"") || pl_span_is(state, "\"frozen\"");
+    return activated ? PL_OK : read_receipt(receipt);
+}
+
+static bool may_activate_any(const struct pl_hsm_key *key)
+{
+    const struct pl_roster_member *member = pl_anchor_member(key->anchor, key->hsm->app);
+    return !key->anchor->team || (member && (member->admin_bit || pl_member_maintains(member)));
+}
+
+pl_err pl_threshold_resume(struct pl_hsm_key *key)
+{
+    struct pl_round sent PL_CLEANUP(pl_round_free) = {0};
+    struct pl_round seen PL_CLEANUP(pl_round_free) = {
+        .replica = key->replica, .method = "GET", .path = ""};
+    struct pl_activation a = {
+        .k = key->threshold, .needed = members_needed(key), .entitled = may_activate_any(key)};
+    struct pl_failure failure = {0};
+    PL_TRY(send_activation(&sent, key, a.needed));
+    for (size_t i = 0; key->anchor->team && i < key->replicas; i++)
+        if (sent.answer[i]->error != PL_OK && pl_is_refusal(sent.answer[i]->error))
+            seen.vaults |= UINT64_C(1) << i;
+    PL_TRY(seen.vaults ? pl_round_run(&seen, key->hsm) : PL_OK);
+    for (size_t i = 0; i < key->replicas; i++)
+        count_member(&a, &failure, read_activated(sent.answer[i], seen.answer[i]));
+    const enum pl_activation_outcome outcome = pl_activation_outcome(a);
+    if (outcome == PL_ACTIVATION_AWAITS_REPAIR)
+        return pl_hsm_explain(PL_FAIL(TURN_AGAIN),
+                              "an interrupted creation has activated only %zu members; the "
+                              "maintainer or `pleiad repair --all` finishes it",
+                              a.active);
+    return outcome == PL_ACTIVATION_COMPLETE ? PL_OK : pl_failure_restore(&failure);
 }

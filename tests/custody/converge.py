@@ -173,6 +173,13 @@ def creations(team):
         repairs(team, who, f"{who}'s repair finishes a creation that has activated {reached} of 4 members")
         has_states(team, 'all are active', name, active=4)
 
+    command = 'key', 'create', '--type', 'ed25519', '--name', 'halved', *WITH_TRANSIT_POLICY
+    interrupt(team, 'agent1', '/activate', 'cut 2', *command)
+    done = team.at('agent2', *command)
+    ok('another agent does not name a key that has two prepared members', 'only 2 members' in said(done), said(done))
+    repairs(team, 'maintainer', 'the maintainer finishes that creation')
+    has_states(team, 'all are active', 'halved', active=4)
+
     victim = next(iter(vaults()))
     status, output = meanwhile(team, 'agent1', '/activate', (
         'key', 'create', '--type', 'aes256_gcm', '--name', 'data', *WITH_TRANSIT_POLICY), lambda: stop(victim))

@@ -1,6 +1,7 @@
 /* Random histories of one key: commands, interruptions, lost answers, vaults that stop, return,
  * fill up or are replaced, and one that lies. The invariants of the plan are checked against what
  * the vaults really hold. SEED=N prints one history; HISTORIES=N runs more of them. */
+#include "client/keys/activation.h"
 #include "tests/custody/world.h"
 #include "tests/test.h"
 
@@ -549,6 +550,24 @@ TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_miss
         p.maintains = true;
         CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed == NONE));
     }
+}
+
+TEST(a_resumed_creation_is_complete_only_if_fewer_than_k_members_can_be_prepared)
+{
+    struct pl_activation a = {.k = 2, .needed = 3, .active = 3, .uncertain = true};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_COMPLETE);
+    a = (struct pl_activation){.k = 2, .needed = 3, .active = 2};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_AWAITS_REPAIR);
+}
+
+TEST(k_active_members_become_the_key_once_the_others_have_lapsed)
+{
+    struct pl_activation a = {.k = 2, .needed = 3, .active = 2, .entitled = true};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_COMPLETE);
+    a.uncertain = true;
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
+    a = (struct pl_activation){.k = 2, .needed = 3, .active = 1, .entitled = true};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
 }
 
 TEST_MAIN()
