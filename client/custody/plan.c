@@ -315,54 +315,81 @@ static struct pl_action plan_versions(const struct pl_plan *p)
 
 /* ---- Agreement ------------------------------------------------------------------------------- */
 
-static enum pl_obstacle disagreement(const struct pl_copy *a, const struct pl_copy *b)
+enum respect { IN_STATE, IN_POLICY, IN_MIN_VERSION, RESPECTS };
+
+/* Whether the record explains how the holder differs in this respect, and new copies can be made
+ * regardless. Members can deal in different states, but not under different policies. */
+static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum respect respect)
 {
-    if (a->differs)
-        return PL_LEFT_MATERIAL;
-    if (a->state != b->state)
-        return PL_LEFT_STATE;
-    if (differ(a->policy, b->policy))
-        return PL_LEFT_POLICY;
+    const bool missed_state = c->state_due && state_in_force(p);
+    if (!pl_copy_is_live(c) || c->differs)
+        return false;
+    if (!pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
+        return pl_plan_has_members(p) && respect == IN_STATE && missed_state;
+    if (respect == IN_STATE)
+        return missed_state || (pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
+    return respect == IN_POLICY ? c->policy_due && policy_in_force(p)
+                                : c->versions_due && min_version_in_force(p);
+}
+
+static enum pl_obstacle difference(const struct pl_copy *a, const struct pl_copy *b,
+                                   enum respect respect)
+{
+    if (respect == IN_STATE)
+        return a->state != b->state ? PL_LEFT_STATE : PL_LEFT_NOTHING;
+    if (respect == IN_POLICY)
+        return differ(a->policy, b->policy) ? PL_LEFT_POLICY : PL_LEFT_NOTHING;
     return a->min_version != b->min_version && !a->unusable && !b->unusable ? PL_LEFT_MIN_VERSION
                                                                             : PL_LEFT_NOTHING;
 }
 
-/* Whether the record explains how the holder differs, and new copies can be made regardless.
- * Members can deal in different states, but not under different policies. */
-static bool is_excused(const struct pl_plan *p, const struct pl_copy *c)
+/* In each respect, compares the copy with the first one that had no excuse, or makes it that. */
+static enum pl_obstacle disagreement(struct pl_copy *first[static RESPECTS],
+                                     const struct pl_plan *p, struct pl_copy *c, bool excuses)
 {
-    const bool live = pl_copy_is_live(c) && !c->differs;
-    if (pl_plan_has_members(p))
-        return (live && c->state_due && state_in_force(p)) ||
-               (p->of_team && c->state == PL_COPY_ABSENT);
-    return live && pl_kind_is_restored(p->kind, PL_BY_REPLICATION) && !pl_plan_is_current(p, c);
+    if (c->differs)
+        return PL_LEFT_MATERIAL;
+    for (enum respect r = IN_STATE; r < RESPECTS; r++) {
+        if (excuses && is_excused(p, c, r))
+            continue;
+        first[r] = first[r] ? first[r] : c;
+        if (difference(c, first[r], r))
+            return difference(c, first[r], r);
+    }
+    return PL_LEFT_NOTHING;
 }
 
-static struct pl_action conflict_with_record(const struct pl_plan *p, struct pl_copy *c)
+static struct pl_action conflict_with_record(const struct pl_plan *p,
+                                             struct pl_copy *const first[static RESPECTS])
 {
+    struct pl_copy *c = first[IN_STATE];
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
-    if (c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
+    if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
         return left(PL_LEFT_STATE, c);
-    const bool due = p->changing && c->policy_due;
-    return !due && differ(c->policy, p->policy) ? left(PL_LEFT_POLICY, c) : nothing;
+    c = first[IN_POLICY];
+    if (!c || (p->changing && c->policy_due))
+        return nothing;
+    return differ(c->policy, p->policy) ? left(PL_LEFT_POLICY, c) : nothing;
 }
 
 /* What the holders that stay disagree about, with each other or with the record. */
 static struct pl_action conflict(const struct pl_plan *p, bool excuses)
 {
-    struct pl_copy *first = NULL;
+    const bool fills_places = excuses && p->of_team && pl_plan_has_members(p);
+    struct pl_copy *first[RESPECTS] = {0};
     PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c) || !is_compared(p, c) || (excuses && is_excused(p, c)))
+        if (!pl_copy_stays(c) || !is_compared(p, c))
             continue;
-        if (c->state == PL_COPY_ABSENT)
+        if (c->state == PL_COPY_ABSENT && !fills_places)
             return left(PL_LEFT_MISSING, c);
-        if (c->empty) /* it has left, and the descriptor does not say so yet */
+        /* An empty one has left, and the descriptor does not say so yet. */
+        if (c->state == PL_COPY_ABSENT || c->empty)
             continue;
-        first = first ? first : c;
-        if (disagreement(c, first))
-            return left(disagreement(c, first), c);
+        const enum pl_obstacle obstacle = disagreement(first, p, c, excuses);
+        if (obstacle)
+            return left(obstacle, c);
     }
-    return first && !p->insists ? conflict_with_record(p, first) : nothing;
+    return p->insists ? nothing : conflict_with_record(p, first);
 }
 
 static struct pl_action plan_agreement(const struct pl_plan *p)
@@ -661,12 +688,18 @@ static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *targe
     return adopt(p, target, source, source);
 }
 
+static bool has_excuse(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return is_excused(p, c, IN_STATE) || is_excused(p, c, IN_POLICY) ||
+           is_excused(p, c, IN_MIN_VERSION);
+}
+
 /* Any holder that answers, when all of them agree. It is NULL if those have all missed a change. */
 static struct pl_copy *reference(const struct pl_plan *p)
 {
     struct pl_copy *found = NULL;
     PL_EACH_COPY(c, p)
-        if (is_holder(c) && pl_copy_exists(c) && !is_excused(p, c) &&
+        if (is_holder(c) && pl_copy_exists(c) && !has_excuse(p, c) &&
             (!found || (!c->leaving && (found->leaving || c->version < found->version))))
             found = c;
     return found;

@@ -570,4 +570,35 @@ TEST(k_active_members_become_the_key_once_the_others_have_lapsed)
     CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
 }
 
+TEST(a_missed_rotation_excuses_no_other_difference)
+{
+    for (unsigned flaw = 0; flaw < 4; flaw++) {
+        struct pl_copy copy[5];
+        struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+        p.version = 2;
+        copy[2].state = PL_COPY_ABSENT;
+        copy[1].version = 1;
+        copy[1].versions_due = true;
+        copy[1].failed = 1U << PL_DO_ROTATE;
+        copy[1].state = flaw == 1 ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
+        copy[1].policy[0] = flaw == 2 ? 2 : 1;
+        copy[0].min_version += flaw == 3;
+        CHECK(pl_plan_next(&p).kind == (flaw ? PL_DO_NOTHING : PL_DO_CHOOSE));
+    }
+}
+
+TEST(a_missed_freeze_excuses_no_other_policy)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_FROZEN);
+    p.state = PL_HSM_FREEZE;
+    copy[2].state = PL_COPY_ABSENT;
+    copy[1].state = PL_COPY_ACTIVE;
+    copy[1].state_due = true;
+    copy[1].failed = 1U << PL_DO_FREEZE;
+    CHECK(pl_plan_next(&p).kind == PL_DO_CHOOSE);
+    copy[1].policy[0]++;
+    CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING);
+}
+
 TEST_MAIN()
