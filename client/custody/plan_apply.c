@@ -229,7 +229,6 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a)
         c->role = PL_ROLE_INCOMING;
     if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)
         make_former(c);
-    c->abandoned |= a.kind == PL_DO_ABANDON;
     if (a.kind == PL_DO_ADOPT)
         apply_adoption(p, c, a.other);
     if (a.kind == PL_DO_ABANDON && p->moves && pl_plan_departing(p))

@@ -22,13 +22,15 @@ bool pl_plan_is_redundant(const struct pl_plan *p, const struct pl_copy *former)
            (p->assured || survivors(p, former) >= p->needed + margin);
 }
 
-/* An adoption makes such a copy catch up with the source's versions, and with its freeze. */
+/* An adoption makes such a copy catch up with the source's versions, and with its freeze. A former
+ * copy is never adopted, since the record does not say whether somebody has given it up. */
 bool pl_plan_can_adopt(const struct pl_plan *p, const struct pl_copy *c,
                        const struct pl_copy *source)
 {
     const bool active = c->state == PL_COPY_ACTIVE;
     const bool catches_up = active && c->derives && source->state == PL_COPY_ACTIVE;
-    if (!p->observes_placement || in_use(c) || !c->counted || c->abandoned || c->unproven)
+    if (!p->observes_placement || c->role != PL_ROLE_UNRECORDED || !c->counted || !c->accepted ||
+        c->unproven)
         return false;
     return (active || c->state == source->state) && !c->differs &&
            equal(c->policy, source->policy) && c->min_version == source->min_version &&

@@ -71,7 +71,7 @@ bool pl_plan_is_being_removed(const struct pl_plan *p);
 struct pl_action pl_plan_remove_copy(struct pl_copy *c, bool destroy);
 /* Whether this command may delete a former copy, since enough holders have its contents. */
 bool pl_plan_is_redundant(const struct pl_plan *p, const struct pl_copy *former);
-/* Whether a copy that is not in use can take the place of a missing replica. */
+/* Whether a copy that nothing records can take the place of a missing replica. */
 bool pl_plan_can_adopt(const struct pl_plan *p, const struct pl_copy *c,
                        const struct pl_copy *source);
 struct pl_action pl_plan_formers(const struct pl_plan *p);

@@ -490,7 +490,7 @@ TEST(an_unrecorded_copy_that_a_holder_counts_catches_up_and_is_adopted)
 {
     struct pl_copy copy[5];
     struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
-    copy[2].counted = true;
+    copy[2].counted = copy[2].eligible = copy[2].accepted = true;
     copy[2].version = 1;
     CHECK(next_is(&p, PL_DO_CHOOSE, &copy[2]) && next_is(&p, PL_DO_ROTATE, &copy[2]) &&
           next_is(&p, PL_DO_ADOPT, &copy[2]) && next_is(&p, PL_DO_NOTHING, NULL));
@@ -498,10 +498,11 @@ TEST(an_unrecorded_copy_that_a_holder_counts_catches_up_and_is_adopted)
 
 TEST(any_other_unrecorded_copy_is_frozen_and_kept)
 {
-    for (unsigned flaw = 0; flaw < 4; flaw++) {
+    for (unsigned flaw = 0; flaw < 5; flaw++) {
         struct pl_copy copy[5];
         struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
         copy[2].counted = flaw != 0;
+        copy[2].accepted = flaw != 4;
         copy[2].policy[0] = flaw == 1 ? 2 : 1;
         copy[2].min_version += flaw == 2;
         copy[2].state = flaw == 3 ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
@@ -517,7 +518,7 @@ TEST(an_unrecorded_copy_blocks_a_key_that_may_have_another_descriptor)
     struct pl_copy copy[5];
     struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
     p.observes_placement = false;
-    copy[2].counted = true;
+    copy[2].counted = copy[2].eligible = copy[2].accepted = true;
     CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING &&
           pl_plan_part(&p, PL_PART_COPIES).obstacle == PL_LEFT_STRAY);
 }
@@ -599,6 +600,15 @@ TEST(a_missed_freeze_excuses_no_other_policy)
     CHECK(pl_plan_next(&p).kind == PL_DO_CHOOSE);
     copy[1].policy[0]++;
     CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING);
+}
+
+TEST(a_holder_that_was_replaced_is_not_adopted_again)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+    copy[2].role = PL_ROLE_FORMER;
+    copy[2].counted = copy[2].eligible = copy[2].accepted = true;
+    CHECK(next_is(&p, PL_DO_CHOOSE, &copy[4]));
 }
 
 TEST_MAIN()
