@@ -55,13 +55,20 @@ pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env)
     return PL_OK;
 }
 
+/* Both times are lower bounds, since a vault with witnessed time has no upper one. */
+static bool is_recent(int64_t stated_s, int64_t now_s)
+{
+    enum { RECENT_S = 900 }; /* the two vaults' clocks may differ */
+    return stated_s > 0 && now_s > 0 && stated_s - now_s <= RECENT_S &&
+           now_s - stated_s <= RECENT_S;
+}
+
 bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
                         const uint8_t vault_id[static HOLDER_BYTES])
 {
-    enum { RECENT_S = 900 }; /* the two vaults' clocks may differ */
     struct pl_api_key_statement shown;
     return t->shown.n && read_shown(&shown, t, env) == PL_OK && shown.has_frozen_at &&
-           shown.frozen_at >= env->now.earliest_s - RECENT_S &&
+           is_recent(shown.frozen_at, env->now.earliest_s) &&
            memcmp(shown.vault_id, vault_id, HOLDER_BYTES) == 0 &&
            memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0;
 }

@@ -256,6 +256,36 @@ TEST(frozen_votes_do_not_lower_the_threshold_of_active_members)
     stop();
 }
 
+/* Whether vault 2, with this lower bound of the time, takes the word of vault 1. */
+static bool takes_word(struct pl_span statement, int64_t now_s)
+{
+    struct world *w = &vault[2];
+    struct pl_wr list PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    struct pl_roster *roster PL_CLEANUP(pl_roster_cleanup) = pl_vault_roster(w->vault);
+    struct pl_arena scratch = w->secrets;
+    CHECK_OK(pl_key_list_make(w->c, &list, &vault[1].self, &vault[1].keys.identity));
+    const struct pl_turn t = {.shown = statement,
+                              .shown_by = pl_wr_span(&list),
+                              .roster = roster,
+                              .record = pl_vault_find(w->vault, handle)};
+    const struct pl_env env = {.crypto = w->c, .secrets = &scratch, .now = {now_s, INT64_MAX}};
+    return pl_is_shown_frozen(&t, &env, vault[1].self.vault_id);
+}
+
+TEST(a_statement_that_a_copy_is_frozen_counts_only_around_its_date)
+{
+    struct pl_api_key key;
+    start_frozen(2, "0123", "1");
+    CHECK_OK(call(1, "GET", key_path("?frozen"), NULL));
+    answer_of(1, PL_API_key, &key);
+    const struct pl_span statement = kept(key.statement);
+    const int64_t now_s = vault[1].now_s;
+    CHECK(takes_word(statement, now_s));
+    CHECK(!takes_word(statement, now_s + 3600) && !takes_word(statement, now_s - 3600));
+    CHECK(!takes_word(statement, INT64_MIN) && !takes_word(statement, INT64_MAX));
+    stop();
+}
+
 TEST(a_sole_owners_frozen_key_is_not_reshared)
 {
     struct relay r;
