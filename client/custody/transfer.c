@@ -268,6 +268,17 @@ static pl_err send_request(struct reply *out, const struct pl_custody *c,
                c->plan.moves ? "/hand_over" : "/replicate", pl_wr_span(&body), m->has_statements);
 }
 
+/* An older source takes no other vault's word, and judges the declaration by the caller alone. */
+static pl_err send_declaration(struct reply *out, const struct pl_custody *c,
+                               const struct pl_copy *source, struct pl_api_transfer *m)
+{
+    const pl_err e = send_request(out, c, source, m);
+    if (!m->has_shown || !pl_older_lacks(e, PL_NEW_MEMBER))
+        return e;
+    m->has_shown = m->has_shown_by = false;
+    return send_request(out, c, source, m);
+}
+
 static pl_err seal(struct reply *out, const struct pl_custody *c, const struct pl_copy *source,
                    const struct pl_copy *target, struct pl_span offer)
 {
@@ -292,7 +303,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
         PL_TRY(declare_outdated(&m, &d, c, source));
     else
         return e;
-    return send_request(out, c, source, &m);
+    return send_declaration(out, c, source, &m);
 }
 
 static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
