@@ -2,6 +2,7 @@
 #include "vaultd.h"
 
 #include "api/api.h"
+#include "floor.h"
 
 #include <string.h>
 
@@ -62,13 +63,14 @@ void health_read(struct health *out, struct vaultd *vd, const struct pl_vault_st
     struct pl_disk_space disk = {0};
     const bool has_disk = pl_disk_space(&disk, vd->opt.dir);
     const int64_t clock_s = vaultd_clock_s();
+    const int64_t floor_s = reported_floor_s(s->floor_s, clock_s);
     out->m = (struct pl_api_health){
         .has_cause = cause != 0,
         .cause = cause,
         .has_clock = clock_s > 0,
         .clock = clock_s,
-        .has_floor = s->floor_s > 0,
-        .floor = s->floor_s,
+        .has_floor = floor_s > 0,
+        .floor = floor_s,
         .has_free_mib = has_disk,
         .free_mib = rounded_mib(disk.free_bytes),
         .restarting = vd->next != NULL || atomic_load(&vd->delivered),

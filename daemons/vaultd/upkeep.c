@@ -1,4 +1,5 @@
 /* What is done now and then, by the main thread: lapses, the time for a snapshot, metrics. */
+#include "floor.h"
 #include "unlock.h"
 #include "vault/guarded.h"
 
@@ -222,7 +223,7 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
         {"pleiad_locked", "gauge", "1 when the log cannot be written", disk_fails},
         {"pleiad_clock_timestamp_seconds", "gauge", "the host's clock", (uint64_t)vaultd_clock_s()},
         {"pleiad_floor_timestamp_seconds", "gauge", "statements that expire by then are refused",
-         s.floor_s > 0 ? (uint64_t)s.floor_s : 0},
+         (uint64_t)reported_floor_s(s.floor_s, vaultd_clock_s())},
         {"pleiad_log_damaged", "gauge", "1 when the last scrub found a damaged log file",
          atomic_load(&vd->storage.damaged)},
         {"pleiad_log_packed_total", "counter", "log segments packed",

@@ -1,5 +1,6 @@
 /* What a vault remembers: spent statements, answers, policies, the order of its keys. */
 #include "vault_world.h"
+#include "daemons/vaultd/floor.h"
 #include "vault/internal.h"
 #include "vault/wait.h"
 
@@ -606,6 +607,13 @@ TEST(an_activation_told_again_waits_for_what_made_the_key_active)
     CHECK_OK(world_call(&w, &owner, "POST", world_join(path, "/activate"), NULL, NULL));
     CHECK(thawed > 0 && w.waited == thawed);
     world_close(&w);
+}
+
+TEST(a_floor_is_reported_only_while_it_is_ahead_of_the_clock)
+{
+    CHECK(reported_floor_s(1001, 1000) == 1001);
+    CHECK(reported_floor_s(1000, 1000) == 0 && reported_floor_s(999, 1000) == 0);
+    CHECK(reported_floor_s(INT64_MIN, 1000) == 0 && reported_floor_s(1000, 0) == 0);
 }
 
 TEST_MAIN()
