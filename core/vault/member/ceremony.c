@@ -69,7 +69,7 @@ pl_err pl_contribution_verify(struct pl_turn *t, const struct pl_env *env, enum 
                               size_t i, struct pl_span contribution)
 {
     pl_err e = verify(t->ceremony, env, step, i, contribution);
-    if (e != PL_OK && step == PL_API_STEP_VOTE && pl_ceremony_keeps_freeze(t))
+    if (e != PL_OK && step == PL_API_STEP_VOTE && pl_ceremony_counts_frozen_votes(t))
         e = verify(t->ceremony, env, FROZEN_VOTE, i, contribution);
     return pl_ceremony_blame(t, i, e);
 }

@@ -64,6 +64,8 @@ PL_CHECKED pl_err pl_signers_key(struct pl_pub *out, const struct ceremony *c, s
 PL_CHECKED pl_err pl_ceremony_check_freeze(const struct pl_turn *t);
 /* Whether this vault's part in the outcome leaves a frozen key as unusable as it was. */
 bool pl_ceremony_keeps_freeze(const struct pl_turn *t);
+/* Whether the votes of dealers that were frozen after they dealt count here. */
+bool pl_ceremony_counts_frozen_votes(const struct pl_turn *t);
 /* Whether this dealer is frozen, and the terms of the reshare do not say so. */
 bool pl_ceremony_votes_frozen(const struct pl_turn *t);
 

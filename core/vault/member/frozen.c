@@ -4,7 +4,7 @@
  * A frozen dealer opens and deals only under terms that say `frozen`, and a new member is then
  * created frozen. A freeze may also arrive after the dealings, when another dealer has already
  * given up its share. The frozen dealer still votes then, but signs a different text. Only a
- * participant that keeps the freeze counts that vote, and earlier releases cannot verify it. */
+ * new member that keeps the freeze counts that vote, and earlier releases cannot verify it. */
 #include "vault/member/ceremony.h"
 
 static bool is_frozen(const struct pl_turn *t)
@@ -17,6 +17,16 @@ bool pl_ceremony_keeps_freeze(const struct pl_turn *t)
     const struct ceremony *c = t->ceremony;
     /* A dealer that has missed the freeze only exchanges one share for another. */
     return is_frozen(t) || !c->self->member || (c->self->dealer && c->terms.k >= c->member.of.k);
+}
+
+/* A commit erases a dealer's old share and the certificates that it needs to vote again, while new
+ * members of an earlier release still wait for ordinary votes. So a dealer that leaves waits too.
+ * The voters then either include one that keeps the certificates, or are k new members. */
+bool pl_ceremony_counts_frozen_votes(const struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    return pl_ceremony_keeps_freeze(t) &&
+           (!c->self->dealer || (c->self->member && c->terms.k <= c->terms.m.votes));
 }
 
 bool pl_ceremony_votes_frozen(const struct pl_turn *t)

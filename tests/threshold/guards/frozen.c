@@ -238,9 +238,40 @@ TEST(a_reshare_that_a_freeze_interrupts_is_finished_only_at_frozen_members)
     CHECK_ERR(step(&r, COMMIT, 4), RESHARE_QUORUM);
     CHECK_ERR(step(&r, COMMIT, 5), RESHARE_QUORUM);
     change_all("45", "/freeze");
-    CHECK_OK(run(&r, COMMIT, COMMIT));
+    CHECK_OK(steps(&r, COMMIT, "0145"));
     change_all("45", "/unfreeze");
     CHECK_OK(sign_with("45"));
+    stop();
+}
+
+TEST(a_dealer_that_leaves_keeps_its_share_until_the_votes_are_ordinary)
+{
+    struct relay r;
+    start_frozen(2, "0123", "");
+    plan_reshare(&r, 2, "012-", "456");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    change_all("012", "/freeze");
+    CHECK_OK(run(&r, VOTE, VOTE));
+    EACH_VAULT(v, "012")
+    {
+        CHECK_ERR(step(&r, COMMIT, v), RESHARE_QUORUM);
+        CHECK(stored_secret(v).n > 0);
+    }
+    change_all("012", "/unfreeze");
+    CHECK_OK(run(&r, VOTE, COMMIT));
+    CHECK_OK(sign_with("45"));
+    stop();
+}
+
+TEST(frozen_votes_do_not_commit_dealers_that_are_too_few_for_the_new_threshold)
+{
+    struct relay r;
+    start_frozen(2, "0123", "");
+    plan_reshare(&r, 4, "012-", "012456");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    change_all("012", "/freeze");
+    CHECK_OK(run(&r, VOTE, VOTE));
+    CHECK_ERR(step(&r, COMMIT, 1), RESHARE_QUORUM);
     stop();
 }
 
