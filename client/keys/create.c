@@ -474,6 +474,7 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
 static pl_err check_custody(struct pl_hsm_key **key, const struct pl_hsm_key_spec *asked,
                             const struct pl_hsm_key_spec *chosen, bool had_file)
 {
+    PL_ASSERT(*key);
     const bool is_weaker = asked->threshold > 1 && (*key)->threshold < asked->threshold;
     if (!is_weaker && ((*key)->replicas > 1 || (!chosen->threshold && chosen->replicas <= 1)))
         return PL_OK;
