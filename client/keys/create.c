@@ -68,11 +68,9 @@ static bool is_active(struct pl_hsm_key *key)
 
 static pl_err activate_again(struct pl_hsm_key *key)
 {
-    if (!key->threshold)
-        return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
-    const bool active = is_active(key);
-    const pl_err e = pl_threshold_activate(key, false);
-    return active && pl_is_refusal(e) ? PL_OK : e; /* a repair replaces those that have lapsed */
+    if (key->threshold)
+        return pl_threshold_resume(key);
+    return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
 }
 
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
@@ -476,6 +474,7 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
 static pl_err check_custody(struct pl_hsm_key **key, const struct pl_hsm_key_spec *asked,
                             const struct pl_hsm_key_spec *chosen, bool had_file)
 {
+    PL_ASSERT(*key);
     const bool is_weaker = asked->threshold > 1 && (*key)->threshold < asked->threshold;
     if (!is_weaker && ((*key)->replicas > 1 || (!chosen->threshold && chosen->replicas <= 1)))
         return PL_OK;

@@ -1,6 +1,7 @@
 /* Random histories of one key: commands, interruptions, lost answers, vaults that stop, return,
  * fill up or are replaced, and one that lies. The invariants of the plan are checked against what
  * the vaults really hold. SEED=N prints one history; HISTORIES=N runs more of them. */
+#include "client/keys/activation.h"
 #include "tests/custody/world.h"
 #include "tests/test.h"
 
@@ -489,7 +490,7 @@ TEST(an_unrecorded_copy_that_a_holder_counts_catches_up_and_is_adopted)
 {
     struct pl_copy copy[5];
     struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
-    copy[2].counted = true;
+    copy[2].counted = copy[2].eligible = copy[2].accepted = true;
     copy[2].version = 1;
     CHECK(next_is(&p, PL_DO_CHOOSE, &copy[2]) && next_is(&p, PL_DO_ROTATE, &copy[2]) &&
           next_is(&p, PL_DO_ADOPT, &copy[2]) && next_is(&p, PL_DO_NOTHING, NULL));
@@ -497,10 +498,11 @@ TEST(an_unrecorded_copy_that_a_holder_counts_catches_up_and_is_adopted)
 
 TEST(any_other_unrecorded_copy_is_frozen_and_kept)
 {
-    for (unsigned flaw = 0; flaw < 4; flaw++) {
+    for (unsigned flaw = 0; flaw < 5; flaw++) {
         struct pl_copy copy[5];
         struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
         copy[2].counted = flaw != 0;
+        copy[2].accepted = flaw != 4;
         copy[2].policy[0] = flaw == 1 ? 2 : 1;
         copy[2].min_version += flaw == 2;
         copy[2].state = flaw == 3 ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
@@ -516,7 +518,7 @@ TEST(an_unrecorded_copy_blocks_a_key_that_may_have_another_descriptor)
     struct pl_copy copy[5];
     struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
     p.observes_placement = false;
-    copy[2].counted = true;
+    copy[2].counted = copy[2].eligible = copy[2].accepted = true;
     CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING &&
           pl_plan_part(&p, PL_PART_COPIES).obstacle == PL_LEFT_STRAY);
 }
@@ -527,6 +529,86 @@ TEST(frozen_replicas_are_copied_frozen_although_the_record_has_no_freeze)
     struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_FROZEN);
     CHECK(next_is(&p, PL_DO_CHOOSE, &copy[4]) && next_is(&p, PL_DO_TRANSFER, &copy[4]));
     CHECK(next_is(&p, PL_DO_ADOPT, &copy[4]) && copy[4].state == PL_COPY_FROZEN);
+}
+
+TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_missed)
+{
+    enum { NONE, FREEZE, ROTATION, POLICY, UNRECORDED_FREEZE, UNRECORDED_RETIREMENT, CHANGES };
+    for (unsigned missed = NONE; missed < CHANGES; missed++) {
+        struct pl_copy copy[5];
+        struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING,
+                                    missed == FREEZE ? PL_COPY_FROZEN : PL_COPY_ACTIVE);
+        copy[3] = (struct pl_copy){.role = PL_ROLE_HOLDER,
+                                   .state = PL_COPY_HIDDEN,
+                                   .prepared = true,
+                                   .state_due = missed == FREEZE,
+                                   .policy_due = missed == POLICY,
+                                   .versions_due = missed == ROTATION};
+        p.state = missed == FREEZE ? PL_HSM_FREEZE : 0;
+        copy[1].state = missed == UNRECORDED_FREEZE ? PL_COPY_FROZEN : copy[1].state;
+        copy[1].min_version += missed == UNRECORDED_RETIREMENT;
+        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed <= ROTATION));
+        p.maintains = true;
+        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed == NONE));
+    }
+}
+
+TEST(a_resumed_creation_is_complete_only_if_fewer_than_k_members_can_be_prepared)
+{
+    struct pl_activation a = {.k = 2, .needed = 3, .active = 3, .uncertain = true};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_COMPLETE);
+    a = (struct pl_activation){.k = 2, .needed = 3, .active = 2};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_AWAITS_REPAIR);
+}
+
+TEST(k_active_members_become_the_key_once_the_others_have_lapsed)
+{
+    struct pl_activation a = {.k = 2, .needed = 3, .active = 2, .entitled = true};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_COMPLETE);
+    a.uncertain = true;
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
+    a = (struct pl_activation){.k = 2, .needed = 3, .active = 1, .entitled = true};
+    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
+}
+
+TEST(a_missed_rotation_excuses_no_other_difference)
+{
+    for (unsigned flaw = 0; flaw < 4; flaw++) {
+        struct pl_copy copy[5];
+        struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+        p.version = 2;
+        copy[2].state = PL_COPY_ABSENT;
+        copy[1].version = 1;
+        copy[1].versions_due = true;
+        copy[1].failed = 1U << PL_DO_ROTATE;
+        copy[1].state = flaw == 1 ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
+        copy[1].policy[0] = flaw == 2 ? 2 : 1;
+        copy[0].min_version += flaw == 3;
+        CHECK(pl_plan_next(&p).kind == (flaw ? PL_DO_NOTHING : PL_DO_CHOOSE));
+    }
+}
+
+TEST(a_missed_freeze_excuses_no_other_policy)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_FROZEN);
+    p.state = PL_HSM_FREEZE;
+    copy[2].state = PL_COPY_ABSENT;
+    copy[1].state = PL_COPY_ACTIVE;
+    copy[1].state_due = true;
+    copy[1].failed = 1U << PL_DO_FREEZE;
+    CHECK(pl_plan_next(&p).kind == PL_DO_CHOOSE);
+    copy[1].policy[0]++;
+    CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING);
+}
+
+TEST(a_holder_that_was_replaced_is_not_adopted_again)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+    copy[2].role = PL_ROLE_FORMER;
+    copy[2].counted = copy[2].eligible = copy[2].accepted = true;
+    CHECK(next_is(&p, PL_DO_CHOOSE, &copy[4]));
 }
 
 TEST_MAIN()
