@@ -372,9 +372,11 @@ static bool keep_first(void *arg, const struct pl_reason *r)
     return false;
 }
 
+/* Passes over unmet conditions other than approvals, but not over a warning such as tell_copied's.
+ */
 static bool keep_first_approval(void *arg, const struct pl_reason *r)
 {
-    return r->next != next_steps[PL_COND_APPROVALS] || keep_first(arg, r);
+    return (r->value != PL_TRUE && r->next != next_steps[PL_COND_APPROVALS]) || keep_first(arg, r);
 }
 
 void pl_policy_advice(char out[static PL_ADVICE_TEXT], const struct pl_policy *p,

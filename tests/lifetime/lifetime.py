@@ -62,7 +62,7 @@ os.environ['PLEIAD'] = options.build + '/tools/pleiad'  # The tables of things a
 sys.dont_write_bytecode = True
 sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
 CALLED_FROM = os.getcwd()
-from reference import ok, play, read, skip  # noqa: E402
+from reference import ok, play, skip  # noqa: E402
 
 sys.path.insert(0, HERE)  # before the folders that the fixtures have added
 import launch  # noqa: E402
@@ -90,7 +90,8 @@ def program():
 
 def scenario(path):
     try:
-        history = History.parse(read(path), short(path))
+        with open(path, encoding='utf-8', errors='replace') as file:
+            history = History.parse(file.read(), short(path))
     except (OSError, ValueError) as error:
         raise SystemExit(str(error)) from None
     for step in history.steps:
