@@ -28,7 +28,7 @@ CHANGES = {
     'absent': {'create': (1, 'active')},
 }
 CHANGES_ROSTER = 'create', 'promote'  # for a data owner's key, so only the operator's lane could have them
-OPERATIONS = {'replace': 4, 'lose': 1.5, 'update': 1, 'join': 2, 'repair': 4, 'backup': 1, 'status': 2}
+OPERATIONS = {'replace': 4, 'lose': 1.5, 'update': 2, 'join': 2, 'repair': 4, 'backup': 1, 'status': 2}
 PLANNED_CHANGES = 'replace', 'update', 'join'
 EVERYDAY_KEYS = 'threshold-signer', 'threshold-cipher', 'replicated-key'
 REQUESTS = {'put': 4, 'get': 4, 'encrypt': 2, 'rotate-shared': 1.5}
@@ -97,7 +97,8 @@ class Drawing:
 
     def draw_others(self):
         for _ in range(self.dice.choice([1, 1, 2])):
-            event = self.pick(OPERATIONS)
+            # An update changes one vault after another, so a fault at any vault is beyond the tolerance.
+            event = self.pick({**OPERATIONS, 'update': 0} if self.is_tolerable else OPERATIONS)
             vault = self.weak_vault if self.is_tolerable else self.dice.choice(VAULTS)
             can_omit = EVENTS[event].can_omit
             self.add('ann', event, vault * can_omit, 'ann', can_omit and self.dice.random() < 0.5)
