@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Whatever is frozen, missed or interrupted, a repair on the reference deployment finishes it."""
-import base64
 import json
 import os
 import signal
@@ -189,12 +188,8 @@ def creations(team):
     has_states(team, 'the key has four members', 'data', active=4)
 
     def stop_target():
-        """The source has sealed a parcel for the next two vaults after the one that the handle selects."""
-        pending = json.loads(read(f'{HOME}/agent1/keys/whole.key.pending'))
-        source = pending.get('descriptor', pending)['vaults'][0]
-        listed = [vault['vault_id'] for vault in team.status()['vaults']]
-        first = base64.urlsafe_b64decode(source['handle'] + '==')[0] % len(listed)
-        stop(next(vault for vault in listed[first:] + listed[:first] if vault != source['vault_id']))
+        with open('next-vault', 'rb') as file:
+            stop(file.read().hex())
 
     status, output = meanwhile(team, 'agent1', '"parcel"', (
         'key', 'create', '--type', 'p256', '--name', 'whole', *WITH_TRANSIT_POLICY), stop_target)

@@ -1,11 +1,13 @@
 /* The `pleiad` command, with a fault at the rounds of requests whose path or body contains $AT.
  * $FAULT says which:
  *
- *   stop     The process stops before the first such round, until it gets SIGCONT.
+ *   stop     The process stops before the first such round, until it gets SIGCONT. The file
+ *            `next-vault` then has the id of the round's first vault.
  *   die      It ends there at once, and keeps its lease.
  *   cut N    The first such round reaches only N vaults. It then fails, as do all later ones.
  *   CODE     In the first such round, one vault acts, but its answer is this error. */
 #include "client/hsm/round.h"
+#include "platform/platform.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -50,6 +52,14 @@ static pl_err replace_answer(struct pl_round *r, struct pl_hsm *hsm, const char 
     return PL_OK;
 }
 
+static pl_err stop_before(const struct pl_round *r)
+{
+    const struct pl_span id = PL_ARR(r->replica[__builtin_ctzll(r->vaults)].place.vault_id);
+    PL_TRY(pl_file_write("next-vault", id, 0600, PL_FILE_REPLACE));
+    (void)raise(SIGSTOP);
+    return PL_OK;
+}
+
 pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
 {
     static atomic_bool happened;
@@ -64,6 +74,6 @@ pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
     if (first && strcmp(fault, "stop") != 0)
         return replace_answer(r, hsm, fault);
     if (first)
-        (void)raise(SIGSTOP);
+        PL_TRY(stop_before(r));
     return __real_pl_round_run(r, hsm);
 }
