@@ -76,6 +76,7 @@ struct pl_copy {
     bool eligible;    /* its vault serves, and may be chosen for a new replica */
     bool accepted;    /* the key's vault profiles accept its vault */
     bool counted;     /* a live holder counts its vault among the key's replicas */
+    bool amended;     /* its policy has changed since the key's creation */
     bool acceptable;  /* they will after PL_DO_UPDATE_PROFILES */
     bool state_due, policy_due, versions_due; /* it has not confirmed that recorded change */
     unsigned failed;                          /* bit k: action k has failed here in this run */

@@ -30,7 +30,8 @@ bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
     PL_EACH_COPY(h, p) {
         if (!is_holder(h) || !pl_copy_exists(h))
             continue;
-        if ((h->state != PL_COPY_ACTIVE && !stopped) || (h->min_version > 1 && !c->versions_due))
+        if ((h->state != PL_COPY_ACTIVE && !stopped) || h->amended ||
+            (h->min_version > 1 && !c->versions_due))
             return false;
     }
     return true;

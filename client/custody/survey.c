@@ -81,6 +81,7 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
     copy->version = pl_observed_version(o);
     copy->min_version = described ? (uint32_t)o->key.min_version : 0;
+    copy->amended = described && o->key.policy_version > 1;
     memset(copy->policy, 0, sizeof(copy->policy));
     if (described && o->policy)
         memcpy(copy->policy, o->common, sizeof(copy->policy));

@@ -260,22 +260,53 @@ pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
     return a.active >= a.needed ? PL_OK : pl_failure_restore(&failure);
 }
 
+static pl_err read_if_sent(const struct pl_hsm_result *receipt)
+{
+    return receipt ? read_receipt(receipt) : PL_FAIL(STATE);
+}
+
 /* An active member refuses an activation from anybody but its creator, yet describes the key. */
 static pl_err read_activated(const struct pl_hsm_result *receipt,
                              const struct pl_hsm_result *described)
 {
     if (!described || (described->error != PL_OK && pl_is_refusal(described->error)))
-        return read_receipt(receipt);
+        return read_if_sent(receipt);
     PL_TRY(pl_result_check(described));
     const struct pl_span state = pl_json_member(pl_span(described->bytes, described->n), "state");
     const bool activated = pl_span_is(state, "\"active\"") || pl_span_is(state, "\"frozen\"");
-    return activated ? PL_OK : read_receipt(receipt);
+    return activated ? PL_OK : read_if_sent(receipt);
 }
 
 static bool may_activate_any(const struct pl_hsm_key *key)
 {
     const struct pl_roster_member *member = pl_anchor_member(key->anchor, key->hsm->app);
     return !key->anchor->team || (member && (member->admin_bit || pl_member_maintains(member)));
+}
+
+/* Whether the member has had a freeze, deletion, change of policy or retirement of versions. */
+static bool has_changed(const struct pl_hsm_result *described)
+{
+    if (described->error != PL_OK)
+        return false;
+    const struct pl_span key = pl_span(described->bytes, described->n);
+    const struct pl_span state = pl_json_member(key, "state");
+    const struct pl_span oldest = pl_json_member(key, "min_version");
+    return pl_span_is(state, "\"frozen\"") || pl_span_is(state, "\"deleted\"") ||
+           !pl_span_is(pl_json_member(key, "policy_version"), "1") ||
+           (oldest.n && !pl_span_is(oldest, "1"));
+}
+
+/* Prepared members miss every change. After one they are left to lapse, so `sent` stays empty. */
+static pl_err activate_if_unchanged(struct pl_round *sent, struct pl_hsm_key *key, size_t needed)
+{
+    struct pl_round seen PL_CLEANUP(pl_round_free) = {
+        .replica = key->replica, .method = "GET", .path = ""};
+    seen.vaults = key->anchor->team ? pl_first_vaults(key->replicas) : 0;
+    PL_TRY(seen.vaults ? pl_round_run(&seen, key->hsm) : PL_OK);
+    for (size_t i = 0; seen.vaults && i < key->replicas; i++)
+        if (has_changed(seen.answer[i]))
+            return PL_OK;
+    return send_activation(sent, key, needed);
 }
 
 pl_err pl_threshold_resume(struct pl_hsm_key *key)
@@ -286,9 +317,10 @@ pl_err pl_threshold_resume(struct pl_hsm_key *key)
     struct pl_activation a = {
         .k = key->threshold, .needed = members_needed(key), .entitled = may_activate_any(key)};
     struct pl_failure failure = {0};
-    PL_TRY(send_activation(&sent, key, a.needed));
+    PL_TRY(activate_if_unchanged(&sent, key, a.needed));
     for (size_t i = 0; key->anchor->team && i < key->replicas; i++)
-        if (sent.answer[i]->error != PL_OK && pl_is_refusal(sent.answer[i]->error))
+        if (!sent.answer[i] ||
+            (sent.answer[i]->error != PL_OK && pl_is_refusal(sent.answer[i]->error)))
             seen.vaults |= UINT64_C(1) << i;
     PL_TRY(seen.vaults ? pl_round_run(&seen, key->hsm) : PL_OK);
     for (size_t i = 0; i < key->replicas; i++)

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 INTERRUPTED = os.path.abspath(os.environ['INTERRUPTED'])  # see interrupted.c
-from reference import HOME, Failed, Reference, b64, end, ok, play, policy, read, said  # noqa: E402
+from reference import HOME, Failed, Reference, b64, end, ok, play, policy, read, said, write  # noqa: E402
 from parcel import Courier  # noqa: E402
 from constellation import copies, holders, replace, stop, vaults  # noqa: E402
 
@@ -179,6 +179,18 @@ def creations(team):
     repairs(team, 'maintainer', 'the maintainer finishes that creation')
     has_states(team, 'all are active', 'halved', active=4)
 
+    interrupt(team, 'cy', '/activate', 'cut 2', 'key', 'create', '--type', 'ed25519', '--name', 'stopped')
+    pending = json.loads(read(f'{HOME}/cy/keys/stopped.key.pending'))
+    unnamed = '--descriptor', write('unnamed.key', json.dumps(pending.get('descriptor', pending)))
+    frozen = team.at('ann', 'key', 'freeze', *unnamed)
+    repaired = team.at('maintainer', 'repair', '--all')
+    shown = team.at('ann', 'key', 'status', '--json', *unnamed)
+    found = [copy['state'] for copy in json.loads(shown.stdout or '[]')]
+    ok('no repair activates members that have missed the freeze of a key without a name',
+       found.count('frozen') >= 2 and 'active' not in found, *map(said, (frozen, repaired, shown)))
+
+
+def passing_over(team):
     victim = next(iter(vaults()))
     status, output = meanwhile(team, 'agent1', '/activate', (
         'key', 'create', '--type', 'aes256_gcm', '--name', 'data', *WITH_TRANSIT_POLICY), lambda: stop(victim))

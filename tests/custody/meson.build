@@ -20,7 +20,7 @@ endforeach
 pleiad_interrupted = executable('pleiad-interrupted', 'interrupted.c', c_args: test_args, include_directories: test_inc,
   objects: pleiad.extract_all_objects(recursive: false), link_with: core_libs + [lib_platform], dependencies: tool_deps,
   link_args: '-Wl,--wrap=pl_round_run')
-foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'placement', 'declarations']
+foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing_over', 'placement', 'declarations']
   test('converge_' + name, find_program('converge.py'), args: name,
     env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path()},
     depends: reference_programs + [pleiad_interrupted], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)

@@ -533,7 +533,16 @@ TEST(frozen_replicas_are_copied_frozen_although_the_record_has_no_freeze)
 
 TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_missed)
 {
-    enum { NONE, FREEZE, ROTATION, POLICY, UNRECORDED_FREEZE, UNRECORDED_RETIREMENT, CHANGES };
+    enum {
+        NONE,
+        FREEZE,
+        ROTATION,
+        POLICY,
+        UNRECORDED_FREEZE,
+        UNRECORDED_RETIREMENT,
+        UNRECORDED_POLICY,
+        CHANGES
+    };
     for (unsigned missed = NONE; missed < CHANGES; missed++) {
         struct pl_copy copy[5];
         struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING,
@@ -547,6 +556,7 @@ TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_miss
         p.state = missed == FREEZE ? PL_HSM_FREEZE : 0;
         copy[1].state = missed == UNRECORDED_FREEZE ? PL_COPY_FROZEN : copy[1].state;
         copy[1].min_version += missed == UNRECORDED_RETIREMENT;
+        copy[1].amended = missed == UNRECORDED_POLICY;
         CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed <= ROTATION));
         p.maintains = true;
         CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed == NONE));
