@@ -25,13 +25,15 @@ def who_is_told(team):
     health, = public_status(host, team.folder('agent1'), *named)['health']
     ok('a member that names the feature gets rounded free space',
        health['free_mib'].bit_count() == 1 and 'cause' not in health, health)
-    ok('one that does not gets the members of release 0.3.0', 'health' not in public_status(host, team.folder('agent1')))
+    ok('one that does not gets the members of release 0.3.0',
+       'health' not in public_status(host, team.folder('agent1')))
     team.join('outsider')
     ok('and so does anybody else', 'health' not in public_status(host, 'outsider', *named))
 
 
 def wrong_clocks(team):
-    faketime = {'LD_PRELOAD': glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0], 'FAKETIME_DONT_FAKE_MONOTONIC': '1'}
+    faketime = {'LD_PRELOAD': glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')[0],
+                'FAKETIME_DONT_FAKE_MONOTONIC': '1'}
     for offset, words in ('+20m', '20 minutes ahead of'), ('-2h', '2 hours behind'):
         text = advice(json.loads(team.at('ann', 'status', '--json', env={**faketime, 'FAKETIME': offset}).stdout))
         ok(f'a computer that is {words} the vaults is told so',
