@@ -26,7 +26,7 @@ LIBRARIES = ["client/libpleiad.so.0", "client/libpleiad-sim.so.0", "integrations
 # Callers get these one at a time through a pointer, so they may grow. So may a struct that begins with its size.
 LIBRARY_OWNED = ("pl_admin_plan", "pl_admin_vault", "pl_approval_info", "pl_approval_signature", "pl_approval_target",
                  "pl_audit_entry", "pl_audit_position", "pl_backup_event", "pl_health_expiries", "pl_holder_health",
-                 "pl_key_health", "pl_recovery_info", "pl_repair_event", "pl_team_info")
+                 "pl_key_health", "pl_recovery_info", "pl_repair_event", "pl_team_info", "pl_advice")
 LOWER_BOUNDS = ("minimum", "minLength")
 UPPER_BOUNDS = ("maximum", "maxLength", "maxItems", "x-max-bytes")
 CC = shlex.split(os.environ.get("CC", "cc"))
