@@ -94,9 +94,9 @@ def make_desk():
     for name in 'ld.so.cache', 'passwd':
         shutil.copy('/etc/' + name, 'etc')
     write('etc/nsswitch.conf', 'hosts: files\n')
-    write('etc/hosts', ''.join(f'192.0.2.{i} {host}\n' for i, host in enumerate(HOSTS, 1)))
+    write('etc/hosts', ''.join(f'203.0.113.{i} {host}\n' for i, host in enumerate(HOSTS, 1)))
     must(f"mount --bind {path('etc')} /etc; ip link set lo up; ip link add lan type bridge;"
-         'ip address add 192.0.2.100/24 dev lan; ip link set lan up')
+         'ip address add 203.0.113.100/24 dev lan; ip link set lan up')
 
 
 def make_host(number, host):
@@ -106,7 +106,7 @@ def make_host(number, host):
                                'exec sleep infinity'])
     until(lambda: shell(f'test -s {host}/pid').returncode == 0)
     must(f'ip link add {host} type veth peer name eth0 netns {holder.pid}; ip link set {host} master lan up')
-    on([host], f'ip link set lo up && ip address add 192.0.2.{number}/24 dev eth0')
+    on([host], f'ip link set lo up && ip address add 203.0.113.{number}/24 dev eth0')
     install(host)
 
 
