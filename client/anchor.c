@@ -150,6 +150,10 @@ static pl_err make_with_list(struct pl_anchor **out, struct pl_app *app, struct 
         pl_anchor_free(a);
         return e;
     }
+    if (a->follows && !list.n) {
+        a->text = text;
+        text = (struct pl_wr){0};
+    }
     *out = a;
     return PL_OK;
 }
@@ -186,6 +190,14 @@ pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app, struct pl
     return make_anchor(out, app, json, FOLDERS);
 }
 
+pl_err pl_anchor_renew(struct pl_anchor **out, struct pl_app *app, const struct pl_anchor *a)
+{
+    return make_anchor(out, app, pl_wr_span(&a->text),
+                       a->is_folders   ? FOLDERS
+                       : a->any_config ? ANY_CONFIG
+                                       : STRICT);
+}
+
 pl_err pl_anchor_measured(struct pl_anchor **out, struct pl_app *app, const char *file_name)
 {
     *out = NULL;
@@ -199,8 +211,10 @@ void pl_anchor_free(struct pl_anchor *a)
 {
     for (size_t i = 0; a && i < PL_ANCHOR_PROFILES; i++)
         free(a->profile_text[i]);
-    if (a)
+    if (a) {
         pl_vault_list_free(&a->list);
+        pl_wr_free(&a->text);
+    }
     free(a);
 }
 

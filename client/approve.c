@@ -62,7 +62,7 @@ pl_err pl_approval_request(char **out_json, struct pl_app *app,
     struct pl_update *u = calloc(1, sizeof(*u));
     *out_json = NULL;
     PL_REQUIRE(u, NO_MEMORY);
-    pl_err e = pl_update_read(u, app, order->key, report);
+    pl_err e = pl_update_read(u, app, order->key, true, report);
     if (e == PL_OK)
         e = make(out_json, app, u, order);
     pl_update_free(u);

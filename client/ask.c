@@ -5,6 +5,7 @@
 #include "client/ask.h"
 #include "client/store/app_names.h"
 #include "client/approval.h"
+#include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
 #include "client/update.h"
 #include "client/vault_list/list.h"
@@ -196,6 +197,7 @@ struct asking {
     struct {
         struct pl_wr body;
         char version[24];
+        char idempotency_key[33];
         pl_err unfit; /* why it gets no request, unless it cannot even be reached */
     } at[PL_VAULTS_MAX];
 };
@@ -304,6 +306,50 @@ static bool answered(struct pl_round *r, size_t i)
     return false;
 }
 
+static pl_err fix_idempotency_key(struct asking *a, size_t i)
+{
+    uint8_t random[16];
+    PL_TRY(pl_entropy(random, sizeof(random)));
+    pl_hex(a->at[i].idempotency_key, PL_ARR(random));
+    a->request[i].idempotency_key = a->at[i].idempotency_key;
+    return PL_OK;
+}
+
+/* The vaults that may do better if they are asked again. */
+static uint64_t worth_asking(const struct asking *a, const struct pl_round *r, int64_t start_ms)
+{
+    uint64_t vaults = 0;
+    for (size_t i = 0; i < r->report->vaults; i++) {
+        const pl_err why = r->answer[i] ? r->answer[i]->error : PL_OK;
+        const enum pl_outlook outlook = pl_err_outlook(why);
+        const bool is_safe = outlook == PL_OUTLOOK_TEMPORARY || outlook == PL_OUTLOOK_DOUBTFUL ||
+                             (outlook == PL_OUTLOOK_UNKNOWN && !r->once);
+        if (is_safe && a->at[i].unfit == PL_OK &&
+            !pl_gives_up(a->app, &r->replica[i].place, (unsigned)(pl_now_ms() - start_ms)))
+            vaults |= UINT64_C(1) << i;
+    }
+    return vaults;
+}
+
+static pl_err ask_patiently(struct asking *a, struct pl_round *r, const struct pl_anchor *anchor)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    const size_t needed = a->ask->needs_all ? r->report->vaults : r->need;
+    pl_err e;
+    pl_attempts_begin(&attempts, r->deadline_ms);
+    do {
+        PL_TRY(pl_round_run_as(r, a->app, anchor));
+        r->vaults = worth_asking(a, r, attempts.start_ms);
+        const size_t done = pl_answered(r->report), open = (size_t)__builtin_popcountll(r->vaults);
+        /* Once too few have answered, the vaults are restarting, and the others will follow. */
+        const bool is_enough = done >= needed && !attempts.failed;
+        e = is_enough || !open || done + open < r->need
+                ? PL_OK
+                : r->answer[__builtin_ctzll(r->vaults)]->error;
+    } while (pl_app_try_again(&attempts, a->app, &anchor, &e));
+    return PL_OK;
+}
+
 pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
                    const struct pl_ask *ask, struct pl_answer *answer, struct pl_report *report)
 {
@@ -319,8 +365,9 @@ pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
     PL_TRY(pl_key_vaults_read(&a->key, app, order));
     const size_t k = a->key.d.m.k;
     PL_TRY(pl_key_vaults_check(&a->key, app, order, true, ask->threshold ? k : 1, report));
-    /* Approvals are spent by the first request, so one with approvals is not repeated. */
-    const bool idempotent = strcmp(ask->method, "GET") == 0 || (ask->meant && !a->key.files);
+    const bool reads = strcmp(ask->method, "GET") == 0;
+    /* Approvals are spent by the first request, so only a fixed idempotency key can repeat it. */
+    const bool idempotent = reads || ask->needs_all || (ask->meant && !a->key.files);
     struct pl_round r PL_CLEANUP(pl_round_free) = {
         .replica = a->key.replica,
         .method = ask->method,
@@ -339,8 +386,9 @@ pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
         a->at[i].unfit = passed_over ? PL_OK : prepare(a, i);
         a->request[i].only_connect = passed_over || a->at[i].unfit != PL_OK;
         r.vaults |= (uint64_t)!report->vault[i].why << i;
+        PL_TRY(idempotent && !reads ? fix_idempotency_key(a, i) : PL_OK);
     }
-    PL_TRY(pl_round_run_as(&r, app, order->anchor));
+    PL_TRY(ask_patiently(a, &r, order->anchor));
     return pl_answered(report) == report->vaults ? PL_OK : PL_FAIL(KEYS_SOME);
 }
 

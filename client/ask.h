@@ -56,6 +56,9 @@ struct pl_ask {
     const uint8_t *id;
     const bool *passed_over; /* by vault: it is only connected to. NULL: each is asked */
     bool threshold;          /* k entries of the descriptor must verify, and not only one */
+    /* It waits for every vault, and not only for k. A change is then sent with one idempotency key
+     * for each vault, so that repeating it spends no approval. */
+    bool needs_all;
     pl_err (*take)(struct pl_reply *reply); /* its error is the vault's; may be NULL */
     void *user;
 };

@@ -33,7 +33,7 @@ const char *pl_library_version(void) { return PL_VERSION; }
 
 /* One record a code: the site is the other end of the wire. */
 static const struct pl_site told[PL_E_COUNT] = {
-#define PL_ERR(name, class_, http, retry, outlook, topic, text) {PL_E_##name, 0, "vault"},
+#define PL_ERR(name, class_, http, retry, outlook, topic, text) {PL_E_##name, 0, "vault", false},
 #include "base/err.def"
 #undef PL_ERR
 };
@@ -42,6 +42,16 @@ pl_err pl_told_err(enum pl_code code)
 {
     bool known = code > PL_E_OK && code < PL_E_COUNT;
     return known ? &told[code] : PL_FAIL(VAULT_ANSWER);
+}
+
+pl_err pl_for_now(pl_err e)
+{
+    static const struct pl_site passing[PL_E_COUNT] = {
+#define PL_ERR(name, class_, http, retry, outlook, topic, text) {PL_E_##name, 0, "vault", true},
+#include "base/err.def"
+#undef PL_ERR
+    };
+    return e == PL_OK || pl_err_may_pass(e) ? e : &passing[pl_err_code(e)];
 }
 
 const char *pl_step_text(enum pl_step s)

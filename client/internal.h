@@ -28,6 +28,7 @@ enum {
     PL_RECOVER_MS = 5000,
     PL_SPLIT_MS = 15000,
     PL_HEDGE_MS = 1500, /* so long a silent candidate is waited for, where enough others answered */
+    PL_RESTART_MS = 4000, /* for which a call waits in an outage, unless it has its own deadline */
     PL_REDIAL_MS = 200, /* between attempts to connect to a server that refuses */
     PL_ANCHOR_PROFILES = 8,
     PL_LIST_SOURCES = 16,
@@ -78,6 +79,7 @@ struct pl_app {
      */
     const struct pl_anchor *refreshing;
     _Atomic bool closing;
+    _Atomic int64_t setback_ms; /* when a vault last failed for a reason that may pass */
     bool busy;
     bool no_redial; /* the caller visits vaults in turn, and must not wait for one that is down */
     char detail[512];
@@ -96,6 +98,11 @@ void pl_app_renew(struct pl_app *app);
 /* Trusts the TPM enrolment authorities in a verified roster's statement for vaults' evidence. */
 void pl_app_learn_authorities(struct pl_app *app, struct pl_span statement);
 struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval now);
+
+/* Notes that a vault has failed with `why`, which is NULL or PL_OK if it has not. */
+void pl_app_note_setback(struct pl_app *app, pl_err why);
+/* The same error, for a cause that may pass. */
+pl_err pl_for_now(pl_err e);
 
 struct pl_interval pl_app_now(void);
 struct pl_interval pl_app_tls_now(void *unused); /* the same, as channels ask for it */
@@ -154,6 +161,7 @@ struct pl_anchor {
     char certificate[80]; /* what stands for the owner's certificate in the team's descriptors */
     uint8_t id[32];       /* instance id or key id */
     unsigned k;           /* of a key, at least */
+    struct pl_wr text;          /* from which it can be read again; empty: it never changes */
     struct pl_vault_list *list; /* NULL: none */
     bool follows;               /* the profiles are the list's, and only its vaults are used */
     unsigned profiles;
@@ -164,6 +172,9 @@ struct pl_anchor {
 /* The anchor of a member's own folder. */
 PL_CHECKED pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app,
                                       struct pl_span json);
+/* Reads `a` again, with the newest list that the vaults confirm. */
+PL_CHECKED pl_err pl_anchor_renew(struct pl_anchor **out, struct pl_app *app,
+                                  const struct pl_anchor *a);
 /* Is this the key that the anchor means? ANCHOR_KEY. */
 PL_CHECKED pl_err pl_anchor_key(struct pl_crypto *c, const struct pl_anchor *a, const char *name,
                                 const uint8_t key_id[static 32]);

@@ -53,8 +53,11 @@ static pl_err act(struct pl_app *app, const struct pl_recover_order *order, cons
                   const char *state, struct pl_report *report)
 {
     struct pl_report mine;
-    const struct pl_ask ask = {
-        .method = *rest ? "POST" : "DELETE", .rest = rest, .take = take_receipt, .user = &state};
+    const struct pl_ask ask = {.method = *rest ? "POST" : "DELETE",
+                               .rest = rest,
+                               .needs_all = strcmp(rest, "/freeze") != 0,
+                               .take = take_receipt,
+                               .user = &state};
     return pl_ask_each(app, order, &ask, NULL, report ? report : &mine);
 }
 

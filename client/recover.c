@@ -4,6 +4,7 @@
  * (vault.c), that its listed key signed the statement, that the share is the one of the statement,
  * and its tag. After combining: the check inside the secret, and the descriptor's MAC. */
 #include "client/ask.h"
+#include "client/hsm/attempts.h"
 #include "client/place.h"
 
 #include <stdio.h>
@@ -297,14 +298,48 @@ pl_err pl_recover_finish(struct pl_work *w, struct pl_secret *out, struct pl_rep
     return e;
 }
 
-pl_err pl_recover(struct pl_app *app, const struct pl_recover_order *order, struct pl_secret *out,
-                  struct pl_report *report)
+static pl_err recover_once(struct pl_app *app, const struct pl_recover_order *order,
+                           struct pl_secret *out, struct pl_report *report)
 {
     struct pl_work *w;
-    *out = (struct pl_secret){0};
-    if (report)
-        memset(report, 0, sizeof(*report));
+    memset(report, 0, sizeof(*report));
     PL_TRY(pl_recover_start(&w, app, order));
     pl_work_run(w);
     return pl_recover_finish(w, out, report);
+}
+
+/* Each share that is exported again counts towards a quota, so after one may have left, only a
+ * change of the vaults is a reason to try again. Returns success if there is none. */
+static pl_err reason_to_repeat(pl_err e, const struct pl_recover_order *o,
+                               const struct pl_report *report)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (e == PL_OK || o->approvals ||
+        pl_descriptor_read(&d, NULL, pl_span(o->descriptor, o->descriptor_bytes)) != PL_OK)
+        return PL_OK;
+    const pl_err cause = pl_report_cause(e, report, d.m.k);
+    const bool is_change = pl_code_outlook(pl_err_code(cause)) == PL_OUTLOOK_DOUBTFUL ||
+                           pl_err_code(cause) == PL_E_WITNESSES_AWAITED;
+    const bool is_unspent = !pl_answered(report) && pl_err_outlook(cause) == PL_OUTLOOK_TEMPORARY;
+    return is_change || is_unspent ? cause : PL_OK;
+}
+
+static void free_report(struct pl_report **r) { free(*r); }
+
+pl_err pl_recover(struct pl_app *app, const struct pl_recover_order *order, struct pl_secret *out,
+                  struct pl_report *report)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct pl_report *own PL_CLEANUP(free_report) = report ? NULL : malloc(sizeof(*own));
+    struct pl_recover_order o = *order;
+    pl_err e, cause;
+    pl_attempts_begin(&attempts, o.deadline_ms ? o.deadline_ms : PL_RECOVER_MS);
+    *out = (struct pl_secret){0};
+    report = report ? report : own;
+    PL_REQUIRE(report, NO_MEMORY);
+    do {
+        e = recover_once(app, &o, out, report);
+        cause = reason_to_repeat(e, &o, report);
+    } while (pl_app_try_again(&attempts, app, &o.anchor, &cause));
+    return e;
 }

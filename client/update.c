@@ -60,14 +60,15 @@ pl_err pl_update_begin(struct pl_update *u, struct pl_app *app, const struct pl_
 }
 
 pl_err pl_update_read(struct pl_update *u, struct pl_app *app, const struct pl_recover_order *key,
-                      struct pl_report *report)
+                      bool needs_all, struct pl_report *report)
 {
     struct pl_recover_order order = *key;
     struct pl_report own;
     report = report ? report : &own;
     order.approvals = 0; /* they are of the change, not of looking */
     PL_TRY(pl_update_begin(u, app, key));
-    const struct pl_ask ask = {.method = "GET", .rest = "/policy", .take = take_policy, .user = u};
+    const struct pl_ask ask = {
+        .method = "GET", .rest = "/policy", .needs_all = needs_all, .take = take_policy, .user = u};
     return pl_one_answered(pl_ask_each(app, &order, &ask, NULL, report), report);
 }
 
@@ -234,6 +235,7 @@ pl_err pl_update_run(struct pl_update *u, struct pl_app *app, const struct pl_re
                                .member = {{.name = "policy"}},
                                .meant = u,
                                .passed_over = has_it,
+                               .needs_all = key->approvals > 0,
                                .take = take_changed,
                                .user = u};
     for (size_t i = 0; i < u->vaults; i++)

@@ -27,10 +27,27 @@ static void decided(struct pl_vc *vc)
     vc->seen->ms = (unsigned)(pl_now_ms() - vc->fan->start_ms);
 }
 
+void pl_app_note_setback(struct pl_app *app, pl_err why)
+{
+    if (why && pl_err_may_pass(why))
+        app->setback_ms = pl_now_ms();
+}
+
+/* A team's vaults follow its roster, so one with another configuration is about to restart, and
+ * another vault at a listed address is about to be listed. */
+static pl_err in_transition(const struct pl_anchor *anchor, pl_err why)
+{
+    const enum pl_code code = pl_err_code(why);
+    return anchor && anchor->team && (code == PL_E_PROFILE_CONFIG_ROOT || code == PL_E_VAULT_OTHER)
+               ? pl_for_now(why)
+               : why;
+}
+
 void pl_vc_fail(struct pl_vc *vc, pl_err why)
 {
     if (vc->state == PL_VC_FAILED)
         return;
+    why = in_transition(vc->fan->anchor, why);
     vc->state = PL_VC_FAILED;
     vc->seen->why = why;
     pl_wr_free(&vc->body); /* it may hold a share */

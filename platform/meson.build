@@ -2,6 +2,7 @@
 subdir('input')
 lib_platform = static_library('pl_platform', input_sources,
   'clock.c', 'cpu.c', 'entropy.c', 'failure.c', 'file.c', 'library.c', 'name.c', 'memory.c', 'process.c',
+  'retry.c',
   include_directories: root_inc, link_with: lib_base)
 platform_dep = declare_dependency(link_with: lib_platform)
 subdir('tee')

@@ -76,6 +76,16 @@ static int renew(struct tool *t, const struct pl_approval_order *o)
     return e == PL_OK ? tool_deliver_request(t, json) : tool_fail(t, path, e);
 }
 
+static void warn_of_omissions(const struct tool *t, const struct pl_report *report)
+{
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
+        if (v->why && tool_exit_for(v->why) > TOOL_REFUSED)
+            tool_note(t,
+                      "warning: the vault at %s did not answer, so the request cannot change its "
+                      "copy; when it is back, the key needs a new request and signatures",
+                      v->endpoint);
+}
+
 static int ask(struct tool *t, struct pl_approval_order *o)
 {
     struct tool_job j PL_CLEANUP(free_job) = {0};
@@ -98,6 +108,8 @@ static int ask(struct tool *t, struct pl_approval_order *o)
     o->key = &key;
     e = pl_approval_request(&json, j.app, o, &j.report);
     code = tool_job_done(t, &j, path, e);
+    if (e == PL_OK)
+        warn_of_omissions(t, &j.report);
     return e == PL_OK ? tool_deliver_request(t, json) : code;
 }
 

@@ -113,7 +113,8 @@ static bool is_refusal(const struct pl_report_vault *v)
 {
     const enum pl_code code = pl_err_code(v->why);
     const bool conflict = pl_code_class(code) == PL_C_CONFLICT && code != PL_E_NET_CANCELLED;
-    return (v->request_id[0] || conflict) && !pl_code_retry(code) && pl_code_http(code) < 500;
+    return (v->request_id[0] || conflict) && !pl_code_retry(code) && !pl_err_may_pass(v->why) &&
+           pl_code_http(code) < 500;
 }
 
 static struct tally count_failures(const struct pl_report *r)

@@ -51,34 +51,23 @@ static void put_format(FILE *f, const char *format, va_list ap)
     tool_put(f, text);
 }
 
-static const struct {
-    enum pl_class class_;
-    int exit;
-} exits[] = {
-    {PL_C_OK, TOOL_DONE},
-    {PL_C_LOCKED, TOOL_LOCKED},
-};
-
 int tool_exit_of(enum pl_code c)
 {
-    static const enum pl_code unreachable[] = {PL_E_NET_CONNECT,
-                                               PL_E_NET_CONNECT_TIME,
-                                               PL_E_NET_DEADLINE,
-                                               PL_E_SPLIT_FEW,
-                                               PL_E_SPLIT_STUCK,
-                                               PL_E_RECOVER_FEW,
-                                               PL_E_KEYS_SOME,
-                                               PL_E_REPLICA_FEW,
-                                               PL_E_VAULT_LIST_UNCONFIRMED,
-                                               PL_E_CONSTELLATION_PENDING,
-                                               PL_E_REPLICA_LAGS};
-    for (size_t i = 0; i < sizeof(unreachable) / sizeof(*unreachable); i++)
-        if (unreachable[i] == c)
-            return TOOL_UNREACHABLE;
-    for (size_t i = 0; i < sizeof(exits) / sizeof(*exits); i++)
-        if (exits[i].class_ == pl_code_class(c))
-            return exits[i].exit;
-    return TOOL_REFUSED;
+    const enum pl_outlook outlook = pl_code_outlook(c);
+    if (c == PL_E_OK)
+        return TOOL_DONE;
+    if (pl_code_class(c) == PL_C_LOCKED)
+        return TOOL_LOCKED;
+    return outlook == PL_OUTLOOK_TEMPORARY || outlook == PL_OUTLOOK_UNKNOWN ||
+                   c == PL_E_CONSTELLATION_PENDING
+               ? TOOL_UNREACHABLE
+               : TOOL_REFUSED;
+}
+
+int tool_exit_for(pl_err e)
+{
+    const int code = tool_exit_of(pl_err_code(e));
+    return code == TOOL_REFUSED && pl_err_may_pass(e) ? TOOL_UNREACHABLE : code;
 }
 
 static void clear_progress(const struct tool *t)
@@ -127,7 +116,7 @@ static int fail(const struct tool *t, const char *what, pl_err e, const char *mo
     pl_message(message, sizeof(message), c, fault.cause);
     tool_put(stderr, message);
     put_code(t, e);
-    return tool_exit_of(c);
+    return tool_exit_for(e);
 }
 
 int tool_fail(const struct tool *t, const char *what, pl_err e)

@@ -114,6 +114,7 @@ int tool_usage(const struct tool *t, const char *what, ...) __attribute__((forma
 /* A remark that changes no exit code. */
 void tool_note(const struct tool *t, const char *text, ...) __attribute__((format(printf, 2, 3)));
 int tool_exit_of(enum pl_code c); /* TOOL_DONE for OK */
+int tool_exit_for(pl_err e);      /* the same, also for a cause that may pass only this time */
 
 /* Output on stdout. Colour is given only on a terminal, without NO_COLOR and TERM=dumb, and never
  * with --json: otherwise the answer is "". */

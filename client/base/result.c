@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const struct pl_site no_memory_site = {PL_E_NO_MEMORY, __LINE__, __FILE_NAME__};
+static const struct pl_site no_memory_site = {PL_E_NO_MEMORY, __LINE__, __FILE_NAME__, false};
 static struct pl_hsm_result no_memory = {.error = &no_memory_site};
 
 const char *pl_hsm_detail(void) { return pl_failure_last()->detail; }

@@ -12,6 +12,7 @@
 #include "pleiad/repair.h"
 #include "pleiad/team.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,7 @@ struct repair {
     size_t left;                         /* keys with something left */
     struct pl_health *inventory;         /* its items are sorted by_source; NULL for one key */
     struct pl_kv_slots abandoned;        /* the interrupted writes of secrets */
+    _Atomic int64_t troubled_ms;         /* when a vault first failed an action; 0: none has */
     bool is_member, is_admin, maintains; /* the caller; an administrator also maintains */
 };
 
@@ -32,6 +34,7 @@ struct job {
     struct repair *repair;
     struct pl_repair_event event;
     struct pl_custody custody;          /* of its key */
+    struct pl_run renewed;              /* the vaults as a further attempt sees them */
     const struct pl_health_entry *item; /* that the key is, or is a value of; may be NULL */
 };
 
@@ -298,6 +301,63 @@ static void report_single_copy(struct job *j, const struct pl_custody *c)
     report(j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(REPLICA_LAGS));
 }
 
+static pl_err settle_key(struct job *j, struct pl_run *run, const struct pl_custody_order *order)
+{
+    struct pl_custody *c = &j->custody;
+    const pl_err e = pl_custody_open(c, run, order);
+    if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
+        return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
+    PL_TRY(e);
+    PL_TRY(spread_record(j, c));
+    PL_TRY(pl_custody_survey_current(c));
+    PL_EACH_COPY(copy, &c->plan)
+        copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
+                            pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
+    return pl_custody_settle(c);
+}
+
+/* The failure of an action, or of a vault that was asked, unless that is final. */
+static pl_err find_setback(struct pl_custody *c)
+{
+    struct pl_left left;
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++)
+        if (pl_custody_left(&left, c, part) && pl_err_outlook(left.error) != PL_OUTLOOK_FINAL &&
+            (left.failed || left.obstacle == PL_LEFT_PENDING || left.error->for_now))
+            return left.error;
+    return PL_OK;
+}
+
+static void close_key(void *job) { pl_custody_close(&((struct job *)job)->custody); }
+
+/* All keys together wait for the vaults only once, but each waits for its own lease. */
+static int64_t start_of_waiting(struct repair *r, pl_err e, int64_t own_ms)
+{
+    int64_t first_ms = 0;
+    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
+        return own_ms;
+    return atomic_compare_exchange_strong(&r->troubled_ms, &first_ms, own_ms) ? own_ms : first_ms;
+}
+
+/* Leaves the key open, with whatever the last attempt has left. */
+static pl_err settle_patiently(struct job *j, const struct pl_custody_order *order)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct pl_hsm *hsm = j->repair->run.hsm;
+    pl_attempts_begin(&attempts, 0);
+    attempts.let_go = (struct pl_meanwhile){close_key, j};
+    const int64_t own_ms = attempts.start_ms;
+    for (struct pl_run *run = &j->repair->run;; run = &j->renewed) {
+        const pl_err settled = settle_key(j, run, order);
+        pl_err e = settled == PL_OK ? find_setback(&j->custody) : settled;
+        attempts.start_ms = start_of_waiting(j->repair, e, own_ms);
+        if (order->dry_run || !pl_try_again(&attempts, hsm, &e))
+            return settled == PL_OK ? PL_OK : e;
+        close_key(j);
+        pl_run_end(&j->renewed);
+        pl_run_begin(&j->renewed, hsm);
+    }
+}
+
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
@@ -321,16 +381,7 @@ static pl_err repair_key(struct job *j, const char *key)
     PL_TRY(finish_creation(&exists, j, key));
     if (!exists)
         return PL_OK;
-    const pl_err e = pl_custody_open(c, &j->repair->run, &order);
-    if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
-        return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
-    PL_TRY(e);
-    PL_TRY(spread_record(j, c));
-    PL_TRY(pl_custody_survey_current(c));
-    PL_EACH_COPY(copy, &c->plan)
-        copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
-                            pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
-    PL_TRY(pl_custody_settle(c));
+    PL_TRY(settle_patiently(j, &order));
     if (!pl_is_removal(c->plan.state))
         exchange_cards(j, &c->stored.d);
     /* Any other descriptor may be outdated, and the further copy the only one in use. */
@@ -444,6 +495,7 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
         j.event.key = j.item->key.name;
     struct pl_left failure = {.error = is_value ? repair_value(&j, key) : repair_key(&j, key)};
     pl_custody_close(&j.custody);
+    pl_run_end(&j.renewed);
     if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
         return failure.error;
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());

@@ -12,6 +12,7 @@
 
 #include "client/base/workers.h"
 #include "client/custody/plan.h"
+#include "client/hsm/attempts.h"
 #include "client/inventory/survey.h"
 #include "client/records/sync.h"
 #include "client/records/wanted.h"

@@ -113,6 +113,7 @@ static pl_err seal(struct pl_first_replicas *f, uint64_t targets, struct pl_mean
     }
     f->parcels.vaults = targets;
     f->parcels.path = "/replicate";
+    f->parcels.deadline_ms = pl_round_ms(f->run.hsm, 0);
     f->parcels.meanwhile = meanwhile;
     return post(&f->parcels, q, f->run.hsm);
 }
@@ -134,6 +135,18 @@ pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *ke
     PL_TRY(pl_policy_common(crypto, f->policy, policy));
     choose_targets(f, copies - 1);
     return seal(f, seals_prepared(f) ? f->targets : 0, meanwhile);
+}
+
+pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f)
+{
+    pl_err e = PL_OK;
+    for (size_t i = 0; i < f->run.places; i++) {
+        const struct pl_hsm_result *r = f->parcels.answer[i];
+        if (r && !pl_err_may_pass(r->error) && pl_err_class(r->error) != PL_C_LOCKED)
+            return PL_OK;
+        e = r ? pl_result_check(r) : e;
+    }
+    return e;
 }
 
 /* ---- Copies ---------------------------------------------------------------------------------- */

@@ -20,6 +20,7 @@ struct pl_first_replicas {
     struct pl_vault_self *self;
     struct pl_hsm_key *key; /* borrowed; it has only the source */
     uint64_t targets;
+    bool source_failed; /* so the creation was withdrawn */
     uint8_t policy[32]; /* pl_policy_common() */
 };
 void pl_first_replicas_free(struct pl_first_replicas *f);
@@ -34,6 +35,8 @@ PL_CHECKED pl_err pl_first_replicas_ask(struct pl_first_replicas *f, struct pl_h
 PL_CHECKED pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *key,
                                          struct pl_span policy, size_t copies,
                                          struct pl_meanwhile meanwhile);
+/* Returns the source's error if it has sealed no parcel because it has stopped serving. */
+PL_CHECKED pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f);
 /* Call it once the record has the key. It activates the key too, and returns only that outcome. */
 PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
 /* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may

@@ -5,7 +5,6 @@
 #include "client/store/kv_names.h"
 #include "client/vault_list/list.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -346,14 +345,12 @@ static pl_err find_file(struct pl_custody *c)
 
 static pl_err lock_file(struct pl_custody *c)
 {
-    const int64_t until_ms =
-        pl_now_ms() + (c->order.mode == PL_CUSTODY_PATIENT ? PL_CUSTODY_PATIENCE_MS : 0);
-    for (;;) {
+    const unsigned patience_ms = c->order.mode == PL_CUSTODY_PATIENT ? PL_CUSTODY_PATIENCE_MS : 0;
+    for (struct pl_retry retry = pl_retry_within(patience_ms, RETRY_MS);;) {
         const pl_err e = pl_stored_open(&c->stored, c->file, c->order.slot);
-        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || pl_now_ms() >= until_ms)
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || !pl_retry_pause(&retry))
             return e;
         pl_stored_close(&c->stored);
-        poll(NULL, 0, RETRY_MS);
     }
 }
 

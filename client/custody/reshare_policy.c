@@ -50,7 +50,7 @@ pl_err pl_agreed_policy_read(struct pl_agreed_policy *out, const struct pl_resha
 {
     struct pl_update u PL_CLEANUP(pl_update_free) = {0};
     const struct pl_recover_order key = pl_reshare_key(r, descriptor);
-    PL_TRY(pl_update_read(&u, r->app, &key, report));
+    PL_TRY(pl_update_read(&u, r->app, &key, false, report));
     const struct pl_policy *p = choose(r, &u);
     PL_REQUIRE(p, RECOVER_FEW);
     PL_TRY(pl_policy_common(r->app->crypto, out->common_sha256, pl_policy_text(p)));

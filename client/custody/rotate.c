@@ -15,6 +15,19 @@ bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version)
             (min_version || pl_store_has(key->path, PL_STORE_WANTED)));
 }
 
+/* What the attempts of one call share. */
+struct call {
+    struct pl_hsm_key *key;
+    const struct pl_hsm_options *options;
+    struct pl_rotated rotated;
+    /* Its lease keeps others from taking the number of a version that the call has begun to add. */
+    struct pl_sync *record;
+    bool lazy;    /* one write is to take the lease and to record the intent */
+    bool is_last; /* a further attempt could not tell what this one has done */
+};
+
+static void call_end(struct call *call) { pl_sync_close(&call->record); }
+
 /* For a caller who may rotate the key but not describe it. The first vault tells the number. */
 static pl_err rotate_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t min_version)
 {
@@ -50,6 +63,19 @@ static bool lags(const struct pl_plan *p, const struct pl_copy *copy)
            (copy->versions_due || (copy->version && copy->version < pl_plan_newest(p)));
 }
 
+/* Whether a routine rotation has succeeded without the replicas that lag. The team's record names
+ * them, so readers avoid them, and agents and repairs give them the version. */
+static bool most_have_version(const struct pl_custody *c)
+{
+    unsigned current = 0, behind = 0;
+    PL_EACH_COPY(copy, &c->plan) {
+        behind += lags(&c->plan, copy);
+        current += pl_copy_stays(copy) && copy->version && !lags(&c->plan, copy);
+    }
+    return c->record && c->records && !c->order.approvals && !c->plan.sets_min_version &&
+           !c->wanted.m.min_version && current > behind;
+}
+
 /* The failure of a request, or else why a replica was not asked. */
 static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_custody *c,
                           const struct pl_copy *copy)
@@ -66,13 +92,14 @@ static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_cu
     return PL_FAIL(STATE);
 }
 
-/* *out_none: no replica has the change. */
-static pl_err outcome(bool *out_none, const struct pl_custody *c)
+/* *out_none: no replica has the change. *out_away: those that lack it have refused nothing. */
+static pl_err outcome(bool *out_none, bool *out_away, const struct pl_custody *c)
 {
     char behind[PL_VAULTS_MAX * sizeof(", 01234567")] = "", detail[PL_DETAIL_SIZE];
     const struct pl_copy *first = NULL;
     size_t n = 0;
     *out_none = true;
+    *out_away = false;
     PL_EACH_COPY(copy, &c->plan) {
         *out_none &= !pl_copy_stays(copy) || lags(&c->plan, copy);
         if (!lags(&c->plan, copy))
@@ -84,6 +111,7 @@ static pl_err outcome(bool *out_none, const struct pl_custody *c)
     if (!first && !*out_none)
         return PL_OK;
     const pl_err e = first_cause(detail, c, first ? first : c->plan.copy);
+    *out_away = !pl_is_refusal(e) || pl_err_may_pass(e);
     if (*out_none)
         return pl_hsm_explain(e, "%s", detail);
     return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s; %s [%s]",
@@ -145,17 +173,27 @@ static void report_rotation(bool adds, bool none_has_it)
         pl_change_report()->rotated |= adds && !none_has_it;
 }
 
-static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t min_version)
+/* A recorded rotation that has reached enough replicas may have been acknowledged, so another
+ * follows it. Approvals, however, may be the ones that it has spent. */
+static bool is_unfinished(const struct pl_custody *c)
+{
+    bool lagging = false;
+    PL_EACH_COPY(copy, &c->plan)
+        lagging |= lags(&c->plan, copy);
+    return (lagging && !most_have_version(c)) ||
+           (c->order.approvals && c->wanted.m.versions_due.n && !c->wanted.m.min_version);
+}
+
+/* A server tells its client of a replica that lags, so it gets the error beside its report. */
+static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
 {
     struct pl_plan *p = &c->plan;
+    const uint32_t min_version = call->options->min_version, begun = call->rotated.begun;
+    char lagging[PL_DETAIL_SIZE] = "";
     const uint32_t newest = pl_plan_newest(p);
-    /* A recorded rotation that has reached every replica may have been acknowledged, so another
-     * follows it. Approvals, however, may be the ones that it has spent. */
-    bool unfinished = c->order.approvals && c->wanted.m.versions_due.n && !c->wanted.m.min_version;
-    bool none;
-    PL_EACH_COPY(copy, p)
-        unfinished |= lags(p, copy);
+    const bool unfinished = begun ? newest >= begun : is_unfinished(c);
     const bool adds = !unfinished && !min_version;
+    bool none, away;
     PL_TRY(require_same_material(c));
     PL_TRY(adds ? require_record(c) : PL_OK);
     PL_REQUIRE(!adds || newest < PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
@@ -166,29 +204,38 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
     PL_TRY(pl_custody_record(c));
     PL_TRY(pl_custody_hold(c, false));
     c->order.lazy = false;
+    call->rotated.begun = adds ? newest + 1 : begun;
+    call->is_last = min_version || c->order.approvals;
     PL_TRY(adds ? advance_replicas(c) : PL_OK);
     PL_TRY(pl_custody_settle(c));
-    const pl_err e = outcome(&none, c);
+    const pl_err e = outcome(&none, &away, c);
     if (none && !unfinished)
         PL_TRY(withdraw(c, newest));
-    report_rotation(adds, none);
-    PL_TRY(e);
+    report_rotation(adds || begun, none);
+    PL_TRY(away && most_have_version(c) && !pl_change_report() ? PL_OK : e);
+    PL_EACH_COPY(copy, p)
+        if (lags(p, copy))
+            snprintf(lagging, sizeof(lagging), "the replica in vault %s lacks the new version",
+                     pl_short_id(&pl_location_of(c, copy)->replica.place).text);
     PL_TRY(c->advanced_alike ? PL_OK : pl_custody_survey(c));
     PL_TRY(require_same_material(c));
     PL_TRY(min_version ? pl_custody_search(c, PL_DO_SET_MIN_VERSION) : PL_OK);
     PL_TRY(min_version ? pl_custody_require_searched(c, PL_DO_SET_MIN_VERSION) : PL_OK);
-    const char *note = adds || min_version ? "" : PL_HSM_CAUGHT_UP;
-    return pl_result_deliver(out, pl_result_new(pl_span_str(note), p->version));
+    const char *note = adds || begun || min_version ? "" : PL_HSM_CAUGHT_UP;
+    PL_TRY(pl_result_deliver(out, pl_result_new(pl_span_str(note), p->version)));
+    if (*lagging)
+        pl_hsm_explain(e, "%s", lagging);
+    return PL_OK;
 }
 
-static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_hsm_key *key,
-                             struct pl_custody *c, bool fresh)
+static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
 {
-    struct pl_rotated rotated = {0};
-    const pl_err e = pl_members_rotate(&rotated, c, fresh);
+    const pl_err e = pl_members_rotate(&call->rotated, c, call->options->fresh);
+    const struct pl_rotated rotated = call->rotated;
+    call->is_last = c->order.approvals && !c->order.lazy;
     report_rotation(true, !rotated.derived);
     PL_TRY(e);
-    pl_hsm_key_saw_version(key, rotated.version);
+    pl_hsm_key_saw_version(call->key, rotated.version);
     if (!rotated.resumed || rotated.version > c->plan.version)
         c->plan.version = rotated.version; /* a repair then notices if a restore has lost it */
     (void)!pl_custody_record(c);
@@ -215,20 +262,28 @@ static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_option
                    : PL_OK;
 }
 
-static pl_err rotate_each(struct pl_hsm_result **out, struct pl_hsm_key *key, struct pl_custody *c,
-                          const struct pl_hsm_options *options)
+static pl_err rotate_each(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
 {
+    const struct pl_hsm_options *options = call->options;
+    const struct pl_copy *silent = NULL;
+    char detail[PL_DETAIL_SIZE];
     uint32_t version = 0;
-    bool seen = false;
+    bool seen = false, answered = false;
     PL_TRY(options->fresh ? check_fresh(c, options) : PL_OK);
-    PL_EACH_COPY(copy, &c->plan)
+    PL_EACH_COPY(copy, &c->plan) {
         seen |= copy->role == PL_ROLE_HOLDER && copy->version;
-    const pl_err e = seen ? rotate(out, c, options->min_version)
-                          : rotate_unseen(&version, c, options->min_version);
+        answered |= pl_copy_stays(copy) && copy->state != PL_COPY_UNKNOWN;
+        silent = pl_copy_stays(copy) && !silent ? copy : silent;
+    }
+    if (!seen && !answered && silent)
+        return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
+    call->is_last = !seen;
+    const pl_err e =
+        seen ? rotate(out, c, call) : rotate_unseen(&version, c, options->min_version);
     PL_EACH_COPY(copy, &c->plan)
         if (seen && pl_copy_stays(copy) && copy->version == c->plan.version)
             version = copy->version;
-    pl_hsm_key_saw_version(key, version);
+    pl_hsm_key_saw_version(call->key, version);
     return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
 }
 
@@ -302,20 +357,18 @@ static void leave_to_report(struct pl_sync **record, const struct pl_custody *c,
     }
 }
 
-/* With *lazy, one write takes the lease and records the intent. It stays set only if that write has
- * not succeeded. */
-static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm_key *key,
-                           const struct pl_hsm_options *options)
+static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
 {
+    struct pl_hsm_key *key = call->key;
+    const struct pl_hsm_options *options = call->options;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
-    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     struct describing describing = {key, &c};
     const struct pl_custody_order order = {
         .key = key->path,
         .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
         .mode = PL_CUSTODY_PATIENT,
-        .lazy = *lazy,
+        .lazy = call->lazy,
         .goals = PL_GOAL_VERSIONS,
         .insists = true,
         .approval = options->approval,
@@ -324,27 +377,39 @@ static pl_err try_rotation(struct pl_hsm_result **out, bool *lazy, struct pl_hsm
         .deadline_ms = options->deadline_ms};
     PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
     pl_run_begin(&run, key->hsm);
-    *lazy = false;
-    PL_TRY(order.lazy ? pl_sync_open(&record, key->hsm, key->path, PL_CUSTODY_PATIENCE_MS) : PL_OK);
-    pl_sync_hurry(record, options->deadline_ms);
-    PL_TRY(open_and_survey(&c, &run, order, record));
+    call->lazy = false;
+    if (call->record)
+        pl_sync_restart(call->record);
+    else
+        PL_TRY(pl_sync_open(&call->record, key->hsm, key->path, PL_CUSTODY_PATIENCE_MS));
+    pl_sync_hurry(call->record, options->deadline_ms);
+    PL_TRY(open_and_survey(&c, &run, order, call->record));
     c.while_advancing = (struct pl_meanwhile){describe_meanwhile, &describing};
     const pl_err e = pl_plan_has_members(&c.plan) && !options->min_version
-                         ? rotate_jointly(out, key, &c, options->fresh)
-                         : rotate_each(out, key, &c, options);
-    *lazy = c.order.lazy;
-    leave_to_report(&record, &c, e);
+                         ? rotate_jointly(out, &c, call)
+                         : rotate_each(out, &c, call);
+    leave_to_report(&call->record, &c, e);
     return e;
+}
+
+/* A server reports a rotation that enough copies have, whatever the others do. */
+static bool may_repeat(const struct call *call)
+{
+    return !call->is_last && !(pl_change_report() && pl_change_report()->rotated);
 }
 
 pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                          struct pl_hsm_result **out)
 {
-    bool lazy = !options->min_version;
-    const pl_err e = try_rotation(out, &lazy, key, options);
-    if (!lazy || pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
-        return e;
-    lazy = false;
-    pl_hsm_enter();
-    return try_rotation(out, &lazy, key, options);
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct call call PL_CLEANUP(call_end) = {
+        .key = key, .options = options, .lazy = !options->min_version};
+    pl_err e;
+    pl_attempts_begin(&attempts, options->deadline_ms);
+    do {
+        e = try_rotation(out, &call);
+        if (!call.rotated.begun)
+            call_end(&call);
+    } while (may_repeat(&call) && pl_try_again(&attempts, key->hsm, &e));
+    return e;
 }

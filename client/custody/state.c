@@ -40,6 +40,25 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
     return pl_custody_open(c, run, &order);
 }
 
+/* Only a freeze does without the lease. */
+static pl_err open_to_change(struct pl_custody *c, struct pl_run *run, struct pl_hsm *hsm,
+                             const struct pl_state_order *o)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_attempts_begin(&attempts, o->key->deadline_ms);
+    for (;; pl_run_end(run)) {
+        pl_run_begin(run, hsm);
+        pl_err e = open_key(c, run, o, PL_CUSTODY_PATIENT);
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+            return e;
+        if (o->change == PL_HSM_FREEZE)
+            return open_key(c, run, o, PL_CUSTODY_READING);
+        pl_custody_close(c);
+        if (!pl_try_again(&attempts, hsm, &e))
+            return e;
+    }
+}
+
 static bool has_live_holder(const struct pl_plan *p)
 {
     PL_EACH_COPY(copy, p)
@@ -157,7 +176,7 @@ static bool forbids(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
     return code == PL_E_DESCRIPTOR_BUSY || code == PL_E_JOURNAL_FORM || code == PL_E_STATE ||
-           pl_err_is_about(e, PL_TOPIC_RECORD);
+           pl_err_is_about(e, PL_TOPIC_RECORD) || e->for_now;
 }
 
 /* Returns whether a vault has refused the change. */
@@ -321,10 +340,7 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     bool wanted = false;
     pl_err sent = freezes ? o->send(o->arg) : PL_OK; /* it waits for no lock and no disk */
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    pl_run_begin(&run, hsm);
-    pl_err e = open_key(&c, &run, o, PL_CUSTODY_PATIENT);
-    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && freezes)
-        e = open_key(&c, &run, o, PL_CUSTODY_READING);
+    pl_err e = open_to_change(&c, &run, hsm, o);
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
     if (e == PL_OK)

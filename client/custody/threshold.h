@@ -21,13 +21,14 @@ void pl_members_observe(struct pl_custody *c);
 /* Finishes an interrupted ceremony, and replaces the members that do not stay. */
 PL_CHECKED pl_err pl_members_repair(struct pl_custody *c);
 struct pl_rotated {
+    uint32_t begun; /* the version that this call has begun to add, and keeps to; 0: none yet */
     uint32_t version;
     bool resumed; /* an earlier rotation has added that version, and was only finished */
     bool derived; /* k members have derived it; this is also set after a failure */
     bool fresh;   /* the version begins an epoch */
 };
 /* Adds a version, which is derived unless `fresh` is set or the key's history rules that out. It
- * clears c->order.lazy once it has the lease. */
+ * clears c->order.lazy once it has the lease. Zero *out before the first attempt. */
 PL_CHECKED pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh);
 /* Before a reshare, whose dealers must have the same versions: gives them one that an interrupted
  * rotation left at too few, if the caller may rotate. It surveys again if versions have changed. */

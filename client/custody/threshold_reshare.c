@@ -557,7 +557,9 @@ static bool has_taken_effect(const struct reshare *r)
 static pl_err run_ceremony(struct reshare *r)
 {
     struct pl_failure f = {0};
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     bool finished = false, changed;
+    pl_attempts_begin(&attempts, r->c->order.deadline_ms);
     PL_TRY(pl_members_level(&changed, r->c));
     PL_TRY(changed ? pl_members_read(&r->view, r->c) : PL_OK);
     for (unsigned attempt = 1;; attempt++) {
@@ -567,7 +569,7 @@ static pl_err run_ceremony(struct reshare *r)
         const bool again =
             f.error != PL_OK &&
             (pass_over(r) ? attempt < ATTEMPTS_MAX
-                          : pl_ceremony_awaits_restart(&r->ceremony, f.error, attempt));
+                          : pl_ceremony_try_again(&r->ceremony, &attempts, &f.error));
         const struct pl_threshold_outcome before = r->outcome;
         note_outcome(r); /* from the membership that is replaced */
         PL_TRY(pl_members_survey(r->c));

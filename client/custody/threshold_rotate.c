@@ -76,6 +76,7 @@ static pl_err derive(struct pl_rotated *out, struct rotation *r)
                               "a new version needs %u members, and %u can take part; start the "
                               "others, or run `pleiad repair`",
                               quorum_of(r), count_with(r, 1));
+    out->begun = out->version;
     PL_TRY(pl_custody_advance(r->c, r->view.copy, r->view.m.n, out->version));
     pl_sync_defer(r->c->record, true);
     const pl_err e = advance(r, out->version, quorum_of(r));
@@ -114,7 +115,7 @@ static pl_err require_all(const struct rotation *r, const char *why)
     return PL_OK;
 }
 
-static pl_err begin_epoch(uint32_t *out_version, struct rotation *r)
+static pl_err begin_epoch(struct pl_rotated *out, struct rotation *r)
 {
     struct pl_custody *c = r->c;
     struct pl_api_terms *m = &r->ceremony.m;
@@ -131,7 +132,7 @@ static pl_err begin_epoch(uint32_t *out_version, struct rotation *r)
             (struct pl_party){.place = pl_location_of(c, r->view.copy[i - 1])->replica.place,
                               .member = i,
                               .dealer = i};
-    *out_version = (uint32_t)m->first;
+    out->begun = out->version = (uint32_t)m->first;
     return pl_ceremony_run(&r->ceremony);
 }
 
@@ -202,27 +203,40 @@ static bool has_active_member(const struct rotation *r)
     return false;
 }
 
+/* An earlier attempt of this call has added the version, which is therefore its result. */
+static pl_err finish_begun(struct pl_rotated *out, struct rotation *r)
+{
+    out->version = out->begun;
+    out->resumed = false;
+    out->fresh = newest_epoch(r) == out->begun;
+    return advance(r, out->begun, quorum_of(r));
+}
+
 pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh)
 {
     struct rotation *r PL_CLEANUP(rotation_free) = calloc(1, sizeof(*r));
     const uint32_t before = oldest_epoch(c);
     PL_REQUIRE(r, NO_MEMORY);
     r->c = c;
-    *out = (struct pl_rotated){0};
+    *out = (struct pl_rotated){.begun = out->begun, .derived = out->derived};
     PL_TRY(begin(&out->resumed, r));
     if (!has_active_member(r))
         return pl_hsm_explain(PL_FAIL(STATE),
                               "the key is frozen or deleted; unfreeze or restore it");
     PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);
+    if (out->begun && pl_plan_usable_version(&c->plan) >= out->begun)
+        return finish_begun(out, r);
     out->fresh = out->resumed &= newest_epoch(r) > before;
     PL_TRY(out->resumed ? PL_OK : catch_up(&out->resumed, r, fresh));
     out->version = pl_plan_usable_version(&c->plan);
+    if (out->begun && out->version >= out->begun)
+        return finish_begun(out, r);
     if (out->resumed)
         return PL_OK;
     const char *why = why_fresh(r, fresh);
     out->fresh = why != NULL;
     PL_TRY(why ? require_all(r, why) : PL_OK);
-    return why ? begin_epoch(&out->version, r) : derive(out, r);
+    return why ? begin_epoch(out, r) : derive(out, r);
 }
 
 pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key)

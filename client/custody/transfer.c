@@ -4,7 +4,6 @@
 #include "client/hsm/older.h"
 #include "client/vault_list/team.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -338,12 +337,10 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     struct pl_api_transferred parcel;
     pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
     /* The administrators have changed since the target made its offer. */
-    for (unsigned i = 0; pl_err_code(e) == PL_E_GENERATION_STALE && *out_blamed == source &&
-                         i < PL_GENERATION_TRIES;
-         i++) {
-        (void)poll(NULL, 0, PL_GENERATION_MS);
+    struct pl_retry retry = pl_retry_within(PL_GENERATION_TRIES * PL_GENERATION_MS, PL_GENERATION_MS);
+    while (pl_err_code(e) == PL_E_GENERATION_STALE && *out_blamed == source &&
+           pl_retry_pause(&retry))
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
-    }
     /* A target of an earlier release does not know the query, and such a source cannot read the
      * offer. Either says so over its attested channel. */
     if (pl_older_lacks(e, PL_NEW_ROUTE) || pl_older_lacks(e, PL_NEW_LENGTH) ||

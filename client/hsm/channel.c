@@ -46,6 +46,7 @@ static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_
     seen.step = seen.step ? seen.step : x->step ? x->step : PL_STEP_CONNECT;
     if (x->seen)
         *x->seen = seen;
+    pl_app_note_setback(all->hsm->app, seen.why);
     all->pending--;
     x->done(x, seen.why, NULL, detail);
 }

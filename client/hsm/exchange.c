@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-enum { RESTART_MS = 4000 };
-
 void pl_waiter_wake(void *arg, struct pl_hsm_result *result)
 {
     struct pl_waiter *w = arg;
@@ -37,7 +35,7 @@ void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsign
 {
     const int64_t now_ms = pl_now_ms();
     x->deadline_ms = now_ms + (chosen_ms ? chosen_ms : hsm->deadline_ms);
-    x->redial_until_ms = !chosen_ms && hsm->default_deadline ? now_ms + RESTART_MS : 0;
+    x->redial_until_ms = !chosen_ms && hsm->default_deadline ? now_ms + PL_RESTART_MS : 0;
 }
 
 pl_err pl_replica_accepts(const struct pl_replica *replica, const struct connection *c)

@@ -53,6 +53,7 @@ struct pl_hsm {
     struct pl_place given_place[PL_VAULTS_MAX];
     size_t given_places;
     _Atomic int64_t attempted_ms, refreshed_ms; /* when the last refresh, and good one, began */
+    _Atomic int64_t changed_ms;                 /* when a refresh last brought another view */
     _Atomic int64_t restarts_until_ms;          /* see pl_hsm_expects_restart() */
     pthread_t refresher;
     bool has_refresher;
@@ -145,8 +146,10 @@ bool pl_hsm_has_anchor(const struct pl_hsm *hsm, const struct pl_anchor *anchor)
 bool pl_hsm_can_refresh(const struct pl_hsm *hsm); /* false if the anchor pins its vaults */
 /* Reads them again unless that was done recently. Blocks, and clears the thread's detail. */
 void pl_hsm_refresh(struct pl_hsm *hsm);
-void pl_hsm_refresh_now(struct pl_hsm *hsm);      /* even if it was */
-void pl_hsm_refresh_urgently(struct pl_hsm *hsm); /* for a call that would fail otherwise */
+/* These two are for a call that would fail otherwise, and also work for a borrowed pl_hsm. The
+ * first reads them however recently that was done. */
+void pl_hsm_refresh_now(struct pl_hsm *hsm);
+void pl_hsm_refresh_urgently(struct pl_hsm *hsm);
 /* The same for the I/O thread, without blocking. `urgent`: a call is waiting for it. */
 void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
 /* Whether a roster has recently changed the configuration, for which all vaults restart together.

@@ -4,9 +4,7 @@
 /* Whether a newer vault list could explain the failure. */
 static bool is_unexpected(const struct pl_exchange *x, const struct pl_report_vault *seen)
 {
-    const enum pl_code code = pl_err_code(seen->why);
-    return pl_code_topic(code) == PL_TOPIC_PROFILE || code == PL_E_VAULT_OTHER ||
-           code == PL_E_VAULT_UNLISTED || code == PL_E_UNTRUSTED_ROOT ||
+    return pl_code_outlook(pl_err_code(seen->why)) == PL_OUTLOOK_DOUBTFUL ||
            x->diagnosis.cause == PL_API_CAUSE_HANDED_OVER;
 }
 
@@ -14,7 +12,7 @@ static bool is_restarting(const struct pl_report_vault *seen)
 {
     const enum pl_code code = pl_err_code(seen->why);
     return code == PL_E_NET_CONNECT || code == PL_E_NET_CLOSED || code == PL_E_WITNESSES_AWAITED ||
-           code == PL_E_VAULT_LOCKED;
+           code == PL_E_VAULT_LOCKED || seen->why->for_now;
 }
 
 static uint64_t with_bit(uint64_t mask, uint64_t bit, bool set)

@@ -79,8 +79,9 @@ static pl_err submit(struct run *run, size_t i)
                                 .post_quantum = r->post_quantum ? &r->post_quantum[i] : NULL,
                                 .done = on_done};
     PL_REQUIRE(!r->stop && !caller_gives_up(run, i, 0), NET_DEADLINE);
-    if (r->idempotency_key)
-        snprintf(c->x.idempotency_key, sizeof(c->x.idempotency_key), "%s", r->idempotency_key);
+    const char *key = own.idempotency_key ? own.idempotency_key : r->idempotency_key;
+    if (key)
+        snprintf(c->x.idempotency_key, sizeof(c->x.idempotency_key), "%s", key);
     else if (needs_idempotency_key(r))
         PL_TRY(pl_hsm_idempotency_key(&c->x));
     return pl_engine_submit(run->hsm->engine, &c->x);

@@ -6,7 +6,7 @@
 
 /* What differs at one vault. A member that is zero takes the round's value. */
 struct pl_round_request {
-    const char *path, *if_match;
+    const char *path, *if_match, *idempotency_key;
     struct pl_span body;
     enum pl_connect_as as;
     bool only_connect;

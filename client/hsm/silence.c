@@ -39,12 +39,24 @@ void pl_silence_free(struct pl_hsm *hsm)
     }
 }
 
+static const struct pl_silence *find(const struct pl_hsm *hsm, const struct pl_place *place)
+{
+    const struct pl_silence *s = hsm->silence;
+    while (s && strcmp(s->endpoint, place->endpoint) != 0)
+        s = s->next;
+    return s;
+}
+
 bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place)
 {
-    for (const struct pl_silence *s = hsm->silence; s; s = s->next)
-        if (strcmp(s->endpoint, place->endpoint) == 0)
-            return s->down != NULL;
-    return false;
+    const struct pl_silence *s = find(hsm, place);
+    return s && s->down;
+}
+
+bool pl_silence_has_failed(const struct pl_hsm *hsm, const struct pl_place *place)
+{
+    const struct pl_silence *s = find(hsm, place);
+    return s && s->failed;
 }
 
 void pl_silence_begin(struct pl_silence *s)
@@ -103,6 +115,7 @@ void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
     const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
     const bool refused = code == PL_E_NET_CONNECT && pl_now_ms() - begun_ms < UNREACHABLE_MS;
     const bool timed_out = code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME;
+    s->failed = timed_out || code == PL_E_NET_CONNECT;
     if (!why)
         adjust_patience(s, begun_ms);
     if (refused || (!timed_out && code != PL_E_NET_CONNECT)) {

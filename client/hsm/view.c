@@ -46,6 +46,15 @@ static pl_err read_places(struct pl_view *v, const struct pl_hsm *hsm)
 
 static uint64_t serial_of(const struct pl_anchor *a) { return a->list ? a->list->m.serial : 0; }
 
+static pl_err read_anchor(struct pl_anchor **out, const struct pl_hsm *hsm)
+{
+    const struct pl_span text = pl_wr_span(&hsm->anchor_text);
+    if (hsm->borrowed)
+        return pl_anchor_renew(out, hsm->app, hsm->anchor);
+    return hsm->has_anchor_file ? pl_anchor_read(out, hsm->app, text.p, text.n)
+                                : pl_hsm_folder_anchor(out, hsm->app, hsm->folder);
+}
+
 static bool same_view(const struct pl_view *a, const struct pl_view *b)
 {
     return serial_of(a->anchor) == serial_of(b->anchor) && a->places == b->places &&
@@ -54,10 +63,18 @@ static bool same_view(const struct pl_view *a, const struct pl_view *b)
            memcmp(a->place, b->place, sizeof(a->place)) == 0;
 }
 
+/* A borrowed pl_hsm begins without a view of its own. */
+static bool is_news(const struct pl_hsm *hsm, const struct pl_view *v)
+{
+    if (hsm->borrowed)
+        return serial_of(v->anchor) > serial_of(hsm->anchor);
+    return !hsm->view || !same_view(v, hsm->view);
+}
+
 static void note_configuration(struct pl_hsm *hsm, const struct pl_roster *next)
 {
     enum { DELIVERY_MS = 3600 * 1000 }; /* an administrator delivers it with a further command */
-    const struct pl_roster *now = hsm->view ? pl_anchor_roster(hsm->view->anchor) : NULL;
+    const struct pl_roster *now = hsm->anchor ? pl_anchor_roster(hsm->anchor) : NULL;
     if (now && next && memcmp(now->m.config, next->m.config, sizeof(now->m.config)) != 0)
         hsm->restarts_until_ms = pl_now_ms() + DELIVERY_MS;
 }
@@ -70,13 +87,11 @@ bool pl_hsm_expects_restart(const struct pl_hsm *hsm)
 pl_err pl_hsm_read_view(struct pl_hsm *hsm)
 {
     struct pl_view *v PL_CLEANUP(view_free) = calloc(1, sizeof(*v));
-    const struct pl_span text = pl_wr_span(&hsm->anchor_text);
     const int64_t began_ms = pl_now_ms();
     unsigned replicas, threshold;
     hsm->attempted_ms = began_ms;
     PL_REQUIRE(v, NO_MEMORY);
-    const pl_err e = hsm->has_anchor_file ? pl_anchor_read(&v->anchor, hsm->app, text.p, text.n)
-                                          : pl_hsm_folder_anchor(&v->anchor, hsm->app, hsm->folder);
+    const pl_err e = read_anchor(&v->anchor, hsm);
     PL_TRY(pl_hsm_explain(e, "%s", hsm->app->detail));
     PL_TRY(read_places(v, hsm));
     PL_TRY(pl_hsm_folder_number(&replicas, hsm->folder, "/replicas"));
@@ -86,8 +101,9 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
         replicas = (unsigned)(roster->m.replicas < v->places ? roster->m.replicas : v->places);
     hsm->default_replicas = replicas;
     hsm->default_threshold = roster ? (unsigned)roster->m.threshold : threshold;
-    if (!hsm->view || !same_view(v, hsm->view)) {
+    if (is_news(hsm, v)) {
         note_configuration(hsm, roster);
+        hsm->changed_ms = hsm->anchor ? pl_now_ms() : 0;
         v->older = hsm->view;
         hsm->view = v;
         hsm->place = v->place;
@@ -112,25 +128,42 @@ bool pl_hsm_can_refresh(const struct pl_hsm *hsm)
     return !hsm->borrowed && (!hsm->has_anchor_file || hsm->anchor->follows);
 }
 
-static bool is_due(const struct pl_hsm *hsm, bool urgent)
+/* A borrowed pl_hsm may belong to a refresh, or to a split that is under way. */
+static bool can_follow(const struct pl_hsm *hsm)
 {
-    return pl_hsm_can_refresh(hsm) &&
-           pl_now_ms() - hsm->attempted_ms >= (urgent                 ? URGENT_MS
+    if (!hsm->borrowed)
+        return pl_hsm_can_refresh(hsm);
+    return hsm->anchor && hsm->anchor->text.n && !hsm->app->refreshing && !hsm->app->busy;
+}
+
+static bool is_old(const struct pl_hsm *hsm, bool urgent)
+{
+    return pl_now_ms() - hsm->attempted_ms >= (urgent                 ? URGENT_MS
                                                : hsm->anchor->follows ? NETWORK_MS
                                                                       : FOLDER_MS);
+}
+
+static bool is_due(const struct pl_hsm *hsm, bool urgent)
+{
+    return pl_hsm_can_refresh(hsm) && is_old(hsm, urgent);
 }
 
 /* If it fails, the present view stays in use. */
 static void refresh(struct pl_hsm *hsm)
 {
+    struct pl_hsm *lender = hsm->borrowed ? hsm->app->locked_in : NULL;
+    const int64_t asked_ms = pl_now_ms();
     struct pl_app *app = pl_hsm_lock(hsm);
     app->refreshing = hsm->anchor;
     app->locked_in =
         NULL; /* its rounds keep the lock, and work also after the engine has stopped */
-    (void)!pl_hsm_read_view(hsm);
+    if (hsm->attempted_ms <= asked_ms) /* or else another thread has done it meanwhile */
+        (void)!pl_hsm_read_view(hsm);
     app->locked_in = hsm;
     app->refreshing = NULL;
     pl_hsm_unlock(hsm, PL_OK);
+    if (hsm->borrowed)
+        app->locked_in = lender;
 }
 
 void pl_hsm_refresh(struct pl_hsm *hsm)
@@ -142,15 +175,15 @@ void pl_hsm_refresh(struct pl_hsm *hsm)
 
 void pl_hsm_refresh_now(struct pl_hsm *hsm)
 {
-    if (pl_hsm_can_refresh(hsm))
+    if (can_follow(hsm))
         refresh(hsm);
 }
 
 void pl_hsm_refresh_urgently(struct pl_hsm *hsm)
 {
-    pl_hsm_lock(hsm); /* which a refresh that is under way holds */
-    const bool due = is_due(hsm, true);
-    pl_hsm_unlock(hsm, PL_OK);
+    pthread_mutex_lock(&hsm->lock); /* which a refresh that is under way holds */
+    const bool due = can_follow(hsm) && is_old(hsm, true);
+    pthread_mutex_unlock(&hsm->lock);
     if (due)
         refresh(hsm);
 }

@@ -5,6 +5,7 @@
  * to the same terms. */
 #include "client/import/offline.h"
 #include "client/hsm/older.h"
+#include "client/hsm/attempts.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
 #include "client/vault_list/team.h"
@@ -152,25 +153,38 @@ static pl_err find_target(struct target *t, struct pl_hsm *hsm)
     return e;
 }
 
-pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                         const struct pl_hsm_key_spec *spec, const struct pl_import_key *key)
+static pl_err import_once(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                          const struct pl_hsm_key_spec *spec, const struct pl_import_key *key)
 {
-    struct target t PL_CLEANUP(free_target) = {0};
+    struct target t PL_CLEANUP(free_target) = {.spec = *spec};
     struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(SEALED_BYTES);
-    *out = NULL;
-    pl_hsm_enter();
-    PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
-    PL_TRY(require_type(key, t.spec.type));
-    PL_TRY(pl_hsm_choose_custody(&t.spec, hsm, true));
-    if (t.spec.threshold)
-        return pl_threshold_create(out, hsm, &t.spec, pl_span(key->raw, key->n), NULL);
+    if (spec->threshold)
+        return pl_threshold_create(out, hsm, spec, pl_span(key->raw, key->n), NULL);
     PL_TRY(find_target(&t, hsm));
-    struct pl_api_create request = pl_placement_request(&t.placement, &t.spec);
+    struct pl_api_create request = pl_placement_request(&t.placement, spec);
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(hsm, seal(&sealed, app->crypto, &t.to.key, &request, key)));
     request.has_import = true;
     request.import = pl_wr_span(&sealed);
-    return pl_hsm_create_at(out, hsm, &t.spec, &t.placement, &request);
+    return pl_hsm_create_at(out, hsm, spec, &t.placement, &request, !spec->vault);
+}
+
+pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec, const struct pl_import_key *key)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct pl_hsm_key_spec s;
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    PL_TRY(require_type(key, s.type));
+    PL_TRY(pl_hsm_choose_custody(&s, hsm, true));
+    do
+        e = import_once(out, hsm, &s, key);
+    while (pl_try_again(&attempts, hsm, &e));
+    return e;
 }
 
 /* ---- The file -------------------------------------------------------------------------------- */
@@ -471,5 +485,5 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
     struct pl_api_create request = pl_placement_request(&placement, &spec);
     request.has_import = true;
     request.import = m.file.sealed;
-    return pl_hsm_create_at(out, hsm, &spec, &placement, &request);
+    return pl_hsm_create_at(out, hsm, &spec, &placement, &request, false);
 }

@@ -133,7 +133,7 @@ pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_
 /* ---- Creation -------------------------------------------------------------------------------- */
 
 static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const struct pl_placement *p,
-                      struct pl_api_create m, bool no_redial, struct pl_meanwhile meanwhile)
+                      struct pl_api_create m, bool has_others, struct pl_meanwhile meanwhile)
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     const struct pl_replica vault = {.place = p->place};
@@ -145,7 +145,8 @@ static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const stru
                             .replicas = 1,
                             .method = "POST",
                             .path = "/v1/keys",
-                            .no_redial = no_redial,
+                            .no_redial = has_others,
+                            .timeout_ms = has_others ? pl_round_ms(hsm, 0) : 0,
                             .body = pl_wr_span(&body)};
     return pl_hsm_exchange_with(hsm, &x, meanwhile, out);
 }
@@ -251,6 +252,82 @@ static void describe(void *arg)
     pl_change_report_describe(key, key->replica);
 }
 
+/* From the pending descriptor to the final one. `first` may be NULL. */
+static pl_err establish(struct reservation *r, struct pl_hsm_key *key,
+                        struct pl_first_replicas *first)
+{
+    const struct files *f = &r->files;
+    PL_TRY(key->threshold ? pl_threshold_activate(key, !key->anchor->team)
+           : first        ? pl_first_replicas_deliver(first)
+                          : activate(key));
+    if (r->spec->replicas > 1)
+        return pl_custody_complete(key->hsm, f->final, r->spec->replicas, true, first);
+    PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
+    return pl_sync_finish_with(r->record, (struct pl_meanwhile){describe, key});
+}
+
+static bool has_key(const char *path, const struct pl_hsm_key *key)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    return pl_file_read(&text, path, PL_DESCRIPTOR_MAX) == PL_OK &&
+           pl_descriptor_read(&d, NULL, pl_wr_span(&text)) == PL_OK &&
+           memcmp(d.m.vaults.v->handle, key->handle, sizeof(key->handle)) == 0;
+}
+
+/* Goes on with the same key, from wherever the record and the files say that it has got. */
+static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
+                              const struct pl_placement *placement)
+{
+    const struct files *f = &r->files;
+    if (r->record)
+        pl_sync_restart(r->record);
+    PL_TRY(pl_sync_take(r->record, 0));
+    if (has_key(f->final, key) && r->spec->replicas > 1) {
+        const pl_err e = pl_custody_complete(key->hsm, f->final, r->spec->replicas, false, NULL);
+        PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
+    } else if (has_key(f->pending, key)) {
+        PL_TRY(pl_hsm_resume_creation(key->hsm, f->final, key->name));
+        if (!has_key(f->final, key))
+            return pl_hsm_explain(PL_FAIL(STATE), "the vaults have dropped the new key before it "
+                                                  "was finished; run the command again");
+    } else if (!has_key(f->final, key)) {
+        PL_TRY(record_pending(r, key, placement, NULL));
+        return establish(r, key, NULL);
+    }
+    return pl_sync_finish(r->record);
+}
+
+/* No activation has been sent, so the prepared key lapses, and another vault can make a new one. */
+static pl_err withdraw(const struct reservation *r, pl_err why)
+{
+    struct pl_failure failure;
+    pl_failure_keep(&failure, why);
+    PL_TRY(pl_store_remove(r->files.final, PL_STORE_WANTED));
+    PL_TRY(pl_hsm_explain(pl_remove_file(r->files.pending), "%s", r->files.pending));
+    PL_TRY(pl_sync_keep(r->record));
+    return pl_failure_restore(&failure);
+}
+
+/* Once the record may name the key, a failure is never answered with a second key. */
+static pl_err record_and_establish(struct reservation *r, struct pl_hsm_key *key,
+                                   const struct pl_placement *placement,
+                                   struct pl_first_replicas *first)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_attempts_begin(&attempts, 0);
+    pl_err e = record_pending(r, key, placement, first);
+    if (e == PL_OK && first && (e = pl_first_replicas_check_source(first)) != PL_OK) {
+        first->source_failed = true;
+        return withdraw(r, e);
+    }
+    pl_attempts_commit(&attempts);
+    e = e == PL_OK ? establish(r, key, first) : e;
+    while (*r->files.pending && pl_try_again(&attempts, key->hsm, &e))
+        e = establish_again(r, key, placement);
+    return e;
+}
+
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
  * activation that this very vault signed it. */
 static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
@@ -266,19 +343,11 @@ static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
     PL_TRY(open_record(&record, hsm, spec));
     struct reservation r = {.record = record, .key = key, .spec = spec};
-    const struct files *f = &r.files;
     first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;
-    PL_TRY(record_pending(&r, key, placement, first));
-    PL_TRY(key->threshold ? pl_threshold_activate(key, !key->anchor->team)
-           : first        ? pl_first_replicas_deliver(first)
-                          : activate(key));
-    if (spec->replicas > 1) {
-        PL_TRY(pl_custody_complete(hsm, f->final, spec->replicas, true, first));
-        return pl_hsm_key_open(out, hsm, f->final);
-    }
-    PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
-    PL_TRY(pl_sync_finish_with(record, (struct pl_meanwhile){describe, key}));
-    pl_hsm_key_watch(key, f->final);
+    PL_TRY(record_and_establish(&r, key, placement, first));
+    if (spec->replicas > 1)
+        return pl_hsm_key_open(out, hsm, r.files.final);
+    pl_hsm_key_watch(key, r.files.final);
     *out = key;
     key = NULL;
     return PL_OK;
@@ -304,7 +373,7 @@ static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
 
 pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                         const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
-                        const struct pl_api_create *request)
+                        const struct pl_api_create *request, bool has_others)
 {
     struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_first_replicas first PL_CLEANUP(pl_first_replicas_free) = {0};
@@ -315,7 +384,7 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                               "or `pleiad key import`");
     if (spec->replicas > 1 && !request->has_import)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
-    PL_TRY(prepare(&created, hsm, p, *request, false, (struct pl_meanwhile){0}));
+    PL_TRY(prepare(&created, hsm, p, *request, has_others, (struct pl_meanwhile){0}));
     return finish(out, hsm, spec, p, created, &first);
 }
 
@@ -370,13 +439,13 @@ static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct attemp
     PL_REQUIRE(!a->name_in_doubt, TURN_AGAIN);
     *out_next = e != PL_OK && pl_err_class(e) != PL_C_INVALID;
     PL_TRY(e);
-    return finish(out, a->hsm, a->spec, &p, created, &a->first);
+    const pl_err finished = finish(out, a->hsm, a->spec, &p, created, &a->first);
+    *out_next = a->first.source_failed;
+    return finished;
 }
 
-/* With `unread`, the name is presumed to be free. TURN_AGAIN if its record says otherwise;
- * the prepared key then lapses. */
-static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                       const struct pl_hsm_key_spec *spec, struct pl_sync *unread)
+static pl_err generate_once(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                            const struct pl_hsm_key_spec *spec, struct pl_sync *unread)
 {
     struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
@@ -395,6 +464,20 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
         pl_outage_add(&outage, place[i].endpoint, pl_err_code(e));
     }
     return next && pl_outage_detail(detail, &outage) ? pl_hsm_explain(e, "%s", detail) : e;
+}
+
+/* With `unread`, the name is presumed to be free. TURN_AGAIN if its record says otherwise;
+ * the prepared key then lapses. */
+static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                       const struct pl_hsm_key_spec *spec, struct pl_sync *unread)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do
+        e = generate_once(out, hsm, spec, unread);
+    while (!(unread && pl_err_code(e) == PL_E_TURN_AGAIN) && pl_try_again(&attempts, hsm, &e));
+    return e;
 }
 
 pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
@@ -560,5 +643,5 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
     struct pl_api_create request = pl_placement_request(&p, &s);
     request.has_ticket = true;
     request.ticket = pl_span(ticket->bytes, ticket->n);
-    return pl_hsm_create_at(out, parent->hsm, &s, &p, &request);
+    return pl_hsm_create_at(out, parent->hsm, &s, &p, &request, false);
 }

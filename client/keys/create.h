@@ -45,7 +45,7 @@ PL_CHECKED pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_
 /* Sends the request, with the placement's grant, and finishes the creation. */
 PL_CHECKED pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                    const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
-                                   const struct pl_api_create *request);
+                                   const struct pl_api_create *request, bool has_others);
 /* Writes the descriptor of a key that these vaults have prepared, and activates it. */
 PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                          const struct pl_hsm_key_spec *spec,

@@ -1,10 +1,12 @@
 #include "client/kinds/tracking.h"
+#include "client/hsm/attempts.h"
 #include "client/records/application.h"
 #include "client/records/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct record {
@@ -27,10 +29,7 @@ static pl_err read_record(struct record *r, struct pl_hsm *hsm, struct pl_span d
     PL_TRY(pl_descriptor_read(&r->d, NULL, descriptor));
     pl_tracked_name(r->cell.name, &r->d);
     PL_TRY(pl_register_open(&r->reg, hsm, 0));
-    const pl_err e = pl_tracked_read(&r->tracked, &r->reg, &r->cell);
-    return e != PL_OK && pl_register_reopen(&r->reg, &r->cell, e)
-               ? pl_tracked_read(&r->tracked, &r->reg, &r->cell)
-               : e;
+    return pl_tracked_read(&r->tracked, &r->reg, &r->cell);
 }
 
 /* An application gives many disks the same name, so a label ends with the first split's id. */
@@ -149,13 +148,13 @@ static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *ord
     return e;
 }
 
-pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
+static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
+                         struct pl_report *report)
 {
     struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
     struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
     struct pl_split_order named = *order;
-    if (report)
-        memset(report, 0, sizeof(*report));
+    memset(report, 0, sizeof(*report));
     PL_TRY(pl_acting_split(&as, &named, app));
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
@@ -166,4 +165,54 @@ pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct p
             report);
     PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
     return pl_app_sync_publish(&sync, app);
+}
+
+/* The shares that the last attempt could not activate are of this call's secret. */
+static pl_err finish_split(struct pl_app *app, const struct pl_split_order *order,
+                           struct pl_report *report)
+{
+    enum pl_resumed how;
+    PL_TRY(pl_split_resume(app, order, &how, report));
+    return how == PL_RESUMED_DONE ? pl_descriptor_sync(app, order->anchor, order->descriptor)
+                                  : split_once(app, order, report);
+}
+
+/* Any other files may be another call's, or need the caller's attention. */
+static bool can_repeat(const struct pl_split_order *o, pl_err e)
+{
+    struct pl_split_files f;
+    if (e == PL_OK || !o->descriptor || pl_split_paths(&f, o->descriptor) != PL_OK ||
+        pl_file_there(f.final))
+        return false;
+    return pl_err_code(e) == PL_E_SPLIT_STUCK ||
+           (!pl_file_there(f.journal) && !pl_file_there(f.fresh));
+}
+
+struct splitting {
+    struct pl_report report;
+    struct pl_place place[PL_VAULTS_MAX]; /* of a newer roster */
+};
+
+static void splitting_free(struct splitting **s) { free(*s); }
+
+pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct splitting *s PL_CLEANUP(splitting_free) = malloc(sizeof(*s));
+    struct pl_split_order o = *order;
+    pl_attempts_begin(&attempts, o.deadline_ms ? o.deadline_ms : PL_SPLIT_MS);
+    PL_REQUIRE(s, NO_MEMORY);
+    report = report ? report : &s->report;
+    pl_err e = split_once(app, &o, report);
+    while (can_repeat(&o, e)) {
+        pl_err cause = pl_report_cause(e, report, pl_split_least(&o, o.n));
+        if (!pl_app_try_again(&attempts, app, &o.anchor, &cause))
+            break;
+        if (o.anchor != order->anchor && o.anchor->team) {
+            o.places = pl_anchor_places(o.anchor, s->place);
+            o.place = s->place;
+        }
+        e = (pl_err_code(e) == PL_E_SPLIT_STUCK ? finish_split : split_once)(app, &o, report);
+    }
+    return e;
 }

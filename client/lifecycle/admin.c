@@ -239,7 +239,7 @@ struct pl_recover_order pl_admin_order(struct pl_admin *a, const struct pl_admin
 pl_err pl_admin_read(struct pl_admin *a)
 {
     const struct pl_recover_order order = pl_admin_order(a, NULL);
-    PL_TRY(pl_update_read(&a->update, a->app, &order, &a->report));
+    PL_TRY(pl_update_read(&a->update, a->app, &order, false, &a->report));
     pl_admin_mark_vacant(a);
     return PL_OK;
 }

@@ -145,7 +145,7 @@ static bool is_retired(const struct approved *t, size_t build)
     return strstr(list, name) != NULL;
 }
 
-static pl_err set_retired(const struct approved *t, struct pl_span build,
+static pl_err set_retired(struct approved *t, struct pl_span build,
                           const uint8_t profile[static 32], bool retired)
 {
     struct pl_retirement r;
@@ -157,7 +157,7 @@ static pl_err set_retired(const struct approved *t, struct pl_span build,
 }
 
 /* For each build that `with` admits and `without` does not. */
-static pl_err set_each_retired(const struct approved *t, const struct pl_policy *with,
+static pl_err set_each_retired(struct approved *t, const struct pl_policy *with,
                                const struct pl_policy *without, bool retired)
 {
     for (size_t i = 0; i < pl_policy_profiles(with); i++)
@@ -169,7 +169,7 @@ static pl_err set_each_retired(const struct approved *t, const struct pl_policy 
 
 /* A vault profile's memo has the digest of its name, and so bars nobody. It only tells a repeated
  * retirement from a mistyped one. */
-static pl_err record_retirements(const struct approved *t, const struct pl_update *u)
+static pl_err record_retirements(struct approved *t, const struct pl_update *u)
 {
     char name[PL_POLICY_NAME + 1];
     uint8_t digest[PL_SHA256_BYTES];

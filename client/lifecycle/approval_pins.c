@@ -110,7 +110,7 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
     if (stranded)
         return refuse(e, "hand that key over to a vault that stays");
     if (a && relies_on_silent(a, e))
-        return refuse(e, "start or replace its holder that does not answer");
+        return pl_for_now(refuse(e, "start or replace its holder that does not answer"));
     return PL_OK;
 }
 

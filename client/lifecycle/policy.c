@@ -191,7 +191,7 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
     pl_err e = pl_app_sync_open(out, a->app, a->key.anchor, a->path);
     pl_sync_hurry(out->record, patient ? 0 : PL_SYNC_URGENT_MS);
     if (e == PL_OK && pl_sync_is_writable(out->record))
-        e = pl_sync_pull(out->record);
+        e = pl_sync_pull_patiently(out->record);
     if (!pl_sync_is_writable(out->record))
         pl_sync_close(&out->record);
     if (e == PL_OK && out->record)

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { REREADS = 2, LONGEST_PAUSE = 5, COPIES = 4, RESTART_MS = 4000 };
+enum { REREADS = 2, LONGEST_PAUSE = 5, COPIES = 4 };
 
 void pl_guarded_pause(const struct pl_register *reg, unsigned attempt)
 {
@@ -11,32 +11,21 @@ void pl_guarded_pause(const struct pl_register *reg, unsigned attempt)
         reg->pause(reg, attempt - 1 < LONGEST_PAUSE ? attempt - 1 : LONGEST_PAUSE);
 }
 
-/* The first attempt skips vaults that were down, so it is always repeated with them. After that,
- * the vaults get the time for a restart, as they do when a key is used. */
-bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err e,
+/* The first attempt skips vaults that were down, so it is repeated with them at once. */
+bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err *e,
                          struct pl_failures *failures)
 {
-    const unsigned patience_ms = reg->deadline_ms < RESTART_MS ? reg->deadline_ms : RESTART_MS;
-    if (++failures->n >= PL_EDIT_ATTEMPTS)
+    const uint64_t serial = reg->by.serial;
+    if (failures->n++ == 0 && pl_err_code(*e) == PL_E_RECORD_FEW)
+        return true;
+    if (!reg->recover || !reg->recover(reg, cell, &failures->attempts, e))
         return false;
-    if (reg->reopen && reg->reopen(reg, cell, e)) {
+    if (reg->by.serial != serial)
         cell->dropped = 0;
-        return true;
-    }
-    if (pl_err_code(e) != PL_E_RECORD_ROSTER && pl_err_code(e) != PL_E_RECORD_FEW)
-        return false;
-    if (failures->n == 1)
-        return true;
-    const int64_t waited_ms = pl_now_ms() - failures->start_ms;
-    if (waited_ms < reg->restart_ms) {
-        failures->n--;
-        failures->waits++;
-    } else if (waited_ms >= patience_ms) {
-        return false;
-    }
-    reg->pause(reg, LONGEST_PAUSE + 1);
     return true;
 }
+
+void pl_failures_end(struct pl_failures *failures) { pl_attempts_end(&failures->attempts); }
 
 /* ---- Copying --------------------------------------------------------------------------------- */
 
@@ -110,11 +99,13 @@ pl_err pl_guarded_read(struct pl_register *reg, struct pl_cell *cell,
                        const struct pl_meanwhile *meanwhile)
 {
     struct pl_proposal p = {.reg = reg, .cell = cell};
+    struct pl_failures failures PL_CLEANUP(pl_failures_end) = {0};
+    pl_attempts_begin(&failures.attempts, 0);
     if (meanwhile)
         p.meanwhile = *meanwhile;
-    for (struct pl_failures failures = {.start_ms = pl_now_ms()};; p.attempt++) {
-        const pl_err e = read_committed(&p);
-        if (e == PL_OK || !pl_guarded_recovers(reg, cell, e, &failures))
+    for (;; p.attempt++) {
+        pl_err e = read_committed(&p);
+        if (e == PL_OK || !pl_guarded_recovers(reg, cell, &e, &failures))
             return e;
     }
 }

@@ -172,22 +172,23 @@ static void leave_joint(const struct pl_register *reg, const struct pl_cell *wri
 pl_err pl_guarded_edit(struct pl_register *reg, struct pl_cell *cell, struct pl_edit *edit)
 {
     struct editor ed = {.edit = edit};
-    struct pl_failures failures = {.start_ms = pl_now_ms()};
+    struct pl_failures failures PL_CLEANUP(pl_failures_end) = {0};
+    pl_attempts_begin(&failures.attempts, 0);
     PL_REQUIRE(*edit->writer.name && strlen(edit->writer.name) < PL_POLICY_NAME_SIZE,
                RECORD_WRITER);
     PL_TRY(pl_hsm_check_name(cell->name));
     PL_TRY(pl_entropy(ed.id, sizeof(ed.id)));
     cell->dropped = 0;
     for (unsigned attempt = 0;
-         !ed.done && attempt < PL_EDIT_ATTEMPTS + failures.waits && ed.applied < PL_EDIT_ATTEMPTS;
+         !ed.done && attempt < PL_EDIT_ATTEMPTS + failures.n && ed.applied < PL_EDIT_ATTEMPTS;
          attempt++) {
         struct pl_proposal p PL_CLEANUP(pl_proposal_free) = {
             .reg = reg, .cell = cell, .attempt = attempt, .writer = &edit->writer};
         if (attempt == 0)
             p.meanwhile = edit->meanwhile;
         pl_guarded_pause(reg, attempt);
-        const pl_err e = attempt_edit(&ed, &p);
-        if (e != PL_OK && !pl_guarded_recovers(reg, cell, e, &failures))
+        pl_err e = attempt_edit(&ed, &p);
+        if (e != PL_OK && !pl_guarded_recovers(reg, cell, &e, &failures))
             return give_up(&ed, e);
     }
     if (!ed.done)

@@ -2,6 +2,7 @@
 #ifndef PL_CLIENT_RECORDS_GUARDED_INTERNAL_H
 #define PL_CLIENT_RECORDS_GUARDED_INTERNAL_H
 
+#include "client/hsm/attempts.h"
 #include "client/records/guarded.h"
 
 /* ---- guarded_value.c ------------------------------------------------------------------------- */
@@ -66,12 +67,12 @@ PL_CHECKED pl_err pl_proposal_accept(struct pl_proposal *p, const struct pl_valu
 
 void pl_guarded_pause(const struct pl_register *reg, unsigned attempt);
 struct pl_failures {
-    int64_t start_ms; /* of the operation */
+    struct pl_attempts attempts;
     unsigned n;
-    unsigned waits; /* for an expected restart; these do not count as attempts */
 };
+void pl_failures_end(struct pl_failures *failures);
 /* Whether an operation should go on after this error. It follows a new roster. */
-bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err e,
+bool pl_guarded_recovers(struct pl_register *reg, struct pl_cell *cell, pl_err *e,
                          struct pl_failures *failures);
 
 enum pl_copy_goal {

@@ -36,6 +36,7 @@ struct pl_acting;
 struct pl_cell;
 
 /* The register under one roster, for one thread. */
+struct pl_attempts;
 struct pl_register {
     struct pl_crypto *crypto;
     uint8_t team[32], instance[PL_INSTANCE_ID_BYTES];
@@ -55,14 +56,14 @@ struct pl_register {
     void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */
     /* Checks a descriptor against the anchor and a name. NULL without register_net.c. */
     pl_err (*verify)(const struct pl_register *reg, const char *name, struct pl_span descriptor);
-    /* pl_register_reopen(). May be NULL. */
-    bool (*reopen)(struct pl_register *reg, struct pl_cell *cell, pl_err why);
+    /* pl_register_try_again(). May be NULL. */
+    bool (*recover)(struct pl_register *reg, struct pl_cell *cell, struct pl_attempts *attempts,
+                    pl_err *why);
     _Atomic uint64_t *hints; /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
     unsigned threads;        /* that may call `exchange` at once, besides the caller's */
     void *arg;
     const struct pl_anchor *anchor; /* NULL without register_net.c */
     unsigned deadline_ms;
-    unsigned restart_ms; /* how long to wait for vaults that are expected to restart; 0: none are */
 };
 
 static inline struct pl_voters pl_register_voters(const struct pl_register *reg)
@@ -286,9 +287,17 @@ bool pl_register_exists(const struct pl_hsm *hsm);
  * again before that. deadline_ms is that of one round, or 0. */
 PL_CHECKED pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm,
                                    unsigned deadline_ms);
-/* After this error: looks for a newer roster. If there is one, opens *reg again, forgets the cell's
- * promises and returns true. Otherwise the thread's detail stays. */
+/* pl_try_again() for a read or a swap. Under a newer roster, it opens *reg again and forgets the
+ * cell's promises. A swap that another writer has overtaken is not repeated. */
+bool pl_register_try_again(struct pl_register *reg, struct pl_cell *cell,
+                           struct pl_attempts *attempts, pl_err *why);
+/* The same without waiting: it returns true only if there is a newer roster. */
 bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why);
+/* pl_register_read() and pl_register_swap(), repeated until `deadline_ms`, which may be 0. */
+PL_CHECKED pl_err pl_register_read_until(struct pl_register *reg, struct pl_cell *cell,
+                                         unsigned deadline_ms);
+PL_CHECKED pl_err pl_register_swap_until(struct pl_register *reg, struct pl_cell *cell,
+                                         const struct pl_value *next, unsigned deadline_ms);
 void pl_register_close(struct pl_register *reg);
 
 /* ---- register_value.c: for the files above --------------------------------------------------- */

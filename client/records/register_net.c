@@ -1,4 +1,5 @@
 /* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
+#include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
 #include "client/hsm/older.h"
 #include "client/records/application.h"
@@ -154,13 +155,12 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .exchange = exchange,
                                 .pause = pause_randomly,
                                 .verify = verify,
-                                .reopen = pl_register_reopen,
+                                .recover = pl_register_try_again,
                                 .hints = round_hints,
                                 .threads = hsm->borrowed ? 0 : THREADS,
                                 .arg = hsm,
                                 .anchor = anchor,
                                 .deadline_ms = deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)};
-    reg->restart_ms = pl_hsm_expects_restart(hsm) ? hsm->deadline_ms : 0;
     PL_TRY(reg->crypto ? PL_OK : pl_crypto_new(&reg->crypto));
     if (!roster || !roster->m.vaults.n)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW),
@@ -175,25 +175,57 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     return reg->as ? pl_register_act_as(&reg->by, reg->crypto, reg->as->application) : PL_OK;
 }
 
-bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)
+bool pl_register_try_again(struct pl_register *reg, struct pl_cell *cell,
+                           struct pl_attempts *attempts, pl_err *why)
 {
     struct pl_hsm *hsm = reg->arg;
-    const enum pl_code code = pl_err_code(why);
-    char detail[PL_DETAIL_SIZE];
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    if (code == PL_E_RECORD_ROSTER && reg->anchor == hsm->anchor)
-        pl_hsm_refresh_now(hsm);
-    else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST ||
-             (code == PL_E_RESTORE_AWAITED && !reg->by.awaiting) ||
-             pl_code_topic(code) == PL_TOPIC_PROFILE) /* a roster changes those too */
-        pl_hsm_refresh_urgently(hsm);
-    if (reg->anchor == hsm->anchor || pl_register_open(reg, hsm, reg->deadline_ms) != PL_OK) {
-        pl_hsm_explain(why, "%s", detail);
+    const enum pl_code code = pl_err_code(*why);
+    if (*why == PL_OK || code == PL_E_DESCRIPTOR_BUSY || code == PL_E_RECORD_OUTCOME ||
+        (code == PL_E_RESTORE_AWAITED && reg->by.awaiting && reg->anchor == hsm->anchor))
         return false;
-    }
+    if (reg->anchor == hsm->anchor && !pl_try_again(attempts, hsm, why))
+        return false;
+    if (reg->anchor == hsm->anchor)
+        return true;
+    *why = pl_register_open(reg, hsm, reg->deadline_ms);
     memset(cell->promised, 0, sizeof(cell->promised));
     cell->round = 0;
-    return true;
+    return *why == PL_OK;
+}
+
+bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_attempts_begin(&attempts, 0);
+    attempts.never_waits = true;
+    return pl_register_try_again(reg, cell, &attempts, &why);
+}
+
+pl_err pl_register_read_until(struct pl_register *reg, struct pl_cell *cell, unsigned deadline_ms)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, deadline_ms);
+    do
+        e = pl_register_read(reg, cell);
+    while (reg->recover && reg->recover(reg, cell, &attempts, &e));
+    return e;
+}
+
+/* A swap succeeds also if it finds `next`, so it takes effect once however often it is made. */
+pl_err pl_register_swap_until(struct pl_register *reg, struct pl_cell *cell,
+                              const struct pl_value *next, unsigned deadline_ms)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    uint8_t expected[PL_VALUE_ID];
+    pl_err e;
+    memcpy(expected, cell->value.id, sizeof(expected));
+    pl_attempts_begin(&attempts, deadline_ms);
+    do {
+        memcpy(cell->value.id, expected, sizeof(expected));
+        e = pl_register_swap(reg, cell, next);
+    } while (reg->recover && reg->recover(reg, cell, &attempts, &e));
+    return e;
 }
 
 void pl_register_close(struct pl_register *reg)

@@ -31,7 +31,7 @@ bool pl_retirement_is_in_force(const struct pl_retirement *r, const struct pl_va
     return memcmp(maker, v->maker, sizeof(maker)) == 0;
 }
 
-static pl_err set_at(const struct pl_register *reg, struct pl_span id,
+static pl_err set_at(struct pl_register *reg, struct pl_span id,
                      const struct pl_retirement *r, bool retired)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * sizeof(*r));
@@ -39,7 +39,7 @@ static pl_err set_at(const struct pl_register *reg, struct pl_span id,
     struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
     pl_retirement_maker(next.maker, r->application, r->profile);
     pl_hex(cell.name + strlen(cell.name), id);
-    PL_TRY(pl_register_read(reg, &cell));
+    PL_TRY(pl_register_read_until(reg, &cell, 0));
     const bool in_force = pl_retirement_is_in_force(r, &cell.value);
     if (!retired)
         return in_force ? pl_memo_store(reg, &cell, (struct pl_span){0}) : PL_OK;
@@ -52,11 +52,11 @@ static pl_err set_at(const struct pl_register *reg, struct pl_span id,
     PL_TRY(pl_wr_end(&w));
     next.payload = pl_wr_span(&w);
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
-    return pl_register_swap(reg, &cell, &next);
+    return pl_register_swap_until(reg, &cell, &next, 0);
 }
 
 /* A malicious build can foresee the usual name, and occupy it. The vaults go only by the maker. */
-pl_err pl_retirement_set(const struct pl_register *reg, const struct pl_retirement *r, bool retired)
+pl_err pl_retirement_set(struct pl_register *reg, const struct pl_retirement *r, bool retired)
 {
     uint8_t id[PL_RECORD_MAKER];
     pl_retirement_maker(id, r->application, r->profile);

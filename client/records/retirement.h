@@ -19,7 +19,7 @@ bool pl_retirement_parse(struct pl_retirement *out, struct pl_span payload);
 /* Whether the value has the memo's maker, and thus comes from an administrator. */
 bool pl_retirement_is_in_force(const struct pl_retirement *r, const struct pl_value *v);
 /* For an administrator: stores the memo, or removes it if there is one. */
-PL_CHECKED pl_err pl_retirement_set(const struct pl_register *reg, const struct pl_retirement *r,
+PL_CHECKED pl_err pl_retirement_set(struct pl_register *reg, const struct pl_retirement *r,
                                     bool retired);
 
 #endif

@@ -1,4 +1,5 @@
 /* Opening a record, its lease, and pushing. */
+#include "client/hsm/attempts.h"
 #include "client/records/given_up.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
@@ -7,7 +8,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,12 +85,11 @@ static pl_err try_lock(struct pl_sync *r, const char *path)
 
 static pl_err lock(struct pl_sync *r, unsigned patience_ms)
 {
-    const int64_t until_ms = pl_now_ms() + patience_ms;
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(lock_path(path, r));
-    for (;; poll(NULL, 0, LOCK_RETRY_MS)) {
+    for (struct pl_retry retry = pl_retry_within(patience_ms, LOCK_RETRY_MS);;) {
         const pl_err e = try_lock(r, path);
-        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || pl_now_ms() >= until_ms)
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || !pl_retry_pause(&retry))
             return e;
     }
 }
@@ -173,6 +172,8 @@ void pl_sync_hurry(struct pl_sync *r, unsigned deadline_ms)
 {
     if (r && deadline_ms && deadline_ms < r->reg.deadline_ms)
         r->reg.deadline_ms = deadline_ms;
+    if (r && deadline_ms)
+        r->deadline_ms = deadline_ms;
 }
 
 void pl_sync_note(struct pl_sync *r, const char *path)
@@ -223,12 +224,22 @@ static pl_err check_lease(const struct pl_sync *r)
                           pl_team_key_name(shown, r->cell.name), (long long)lease_left_s(r));
 }
 
+pl_err pl_sync_pull_patiently(struct pl_sync *r)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, r ? r->deadline_ms : 0);
+    do
+        e = pl_sync_pull(r);
+    while (r && pl_register_try_again(&r->reg, &r->cell, &attempts, &e));
+    return e;
+}
+
 pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
 {
-    const int64_t until_ms = pl_now_ms() + patience_ms;
-    for (;; poll(NULL, 0, LEASE_RETRY_MS)) {
-        PL_TRY(pl_sync_pull(r));
-        if (!pl_sync_is_leased(r) || pl_now_ms() >= until_ms)
+    for (struct pl_retry retry = pl_retry_within(patience_ms, LEASE_RETRY_MS);;) {
+        PL_TRY(pl_sync_pull_patiently(r));
+        if (!pl_sync_is_leased(r) || !pl_retry_pause(&retry))
             return check_lease(r);
     }
 }
@@ -276,24 +287,17 @@ static pl_err describe(struct pl_value *out, const struct pl_sync *r, const stru
     return pl_entropy(out->id, sizeof(out->id));
 }
 
-/* A team that has never had a record has no mark. A roster may also have changed meanwhile. */
+/* A team that has never had a record has no mark. */
 static pl_err swap(struct pl_sync *r, const struct pl_value *next)
 {
     uint8_t expected[PL_VALUE_ID];
     memcpy(expected, r->cell.value.id, sizeof(expected));
-    const pl_err e = pl_register_swap(&r->reg, &r->cell, next);
-    const unsigned deadline_ms = r->reg.deadline_ms;
-    if (pl_err_code(e) == PL_E_RECORD_UNFILLED && r->reg.by.admin) {
-        PL_TRY(pl_sync_found(&r->reg, &r->cache));
-    } else if (pl_err_code(e) == PL_E_RECORD_ROSTER && pl_hsm_can_refresh(r->hsm)) {
-        pl_hsm_refresh_now(r->hsm);
-        PL_TRY(pl_register_open(&r->reg, r->hsm, deadline_ms));
-        memset(r->cell.promised, 0, sizeof(r->cell.promised));
-    } else {
+    const pl_err e = pl_register_swap_until(&r->reg, &r->cell, next, r->deadline_ms);
+    if (pl_err_code(e) != PL_E_RECORD_UNFILLED || !r->reg.by.admin)
         return e;
-    }
+    PL_TRY(pl_sync_found(&r->reg, &r->cache));
     memcpy(r->cell.value.id, expected, sizeof(expected));
-    return pl_register_swap(&r->reg, &r->cell, next);
+    return pl_register_swap_until(&r->reg, &r->cell, next, r->deadline_ms);
 }
 
 /* The first eight bytes of a payload, which pl_bundle_parse() may have taken for zero. */
@@ -323,7 +327,7 @@ static pl_err read_pins(struct pl_sync *r)
 {
     struct pl_cell now PL_CLEANUP(pl_cell_free) = {0};
     memcpy(now.name, r->cell.name, sizeof(now.name));
-    PL_TRY(pl_register_read(&r->reg, &now));
+    PL_TRY(pl_register_read_until(&r->reg, &now, r->deadline_ms));
     pl_pins_free(&r->cell.pins);
     r->cell.pins = now.pins;
     now.pins = (struct pl_pins){0};
@@ -407,7 +411,7 @@ static pl_err check_before_lease(struct pl_sync *r)
     char shown[PL_HSM_NAME_MAX + 1];
     if (!r->pulled) {
         r->changed = false;
-        PL_TRY(pl_sync_pull(r));
+        PL_TRY(pl_sync_pull_patiently(r));
         PL_TRY(r->changed ? pl_sync_overtaken(r) : PL_OK);
     }
     PL_TRY(check_lease(r));
@@ -559,7 +563,7 @@ pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
     if (!*out_written)
         return PL_OK;
     r->pulled = false; /* the value may be another by now */
-    return pl_register_swap(&r->reg, &r->cell, NULL);
+    return pl_register_swap_until(&r->reg, &r->cell, NULL, r->deadline_ms);
 }
 
 pl_err pl_sync_remove(struct pl_sync *r)

@@ -33,6 +33,8 @@ void pl_sync_note(struct pl_sync *r, const char *path);
 
 /* One vault is enough. After an error the files are as before. RECORD_*. */
 PL_CHECKED pl_err pl_sync_pull(struct pl_sync *r);
+/* The same for a caller that cannot do without the record. It waits for vaults that are away. */
+PL_CHECKED pl_err pl_sync_pull_patiently(struct pl_sync *r);
 /* The same for a caller that is about to write, whose first write then needs no prepare.
  * Unless it fails, `meanwhile` has run, before any file changed. Returns whether one has. */
 PL_CHECKED pl_err pl_sync_pull_to_write(bool *out_changed, struct pl_sync *r,

@@ -1,6 +1,7 @@
 /* All names at once. keys/.records/.cursors has, for each vault, its id and a u64 from which its
  * list goes on. */
 #include "client/records/parallel.h"
+#include "client/hsm/attempts.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
@@ -319,6 +320,19 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
 
 /* ---- Without a folder ------------------------------------------------------------------------ */
 
+static pl_err read_pinned(const struct pl_value **out, struct pl_register *reg,
+                          struct pl_cell *cell)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do {
+        e = pl_register_read(reg, cell);
+        e = e == PL_OK ? pl_pins_choose(out, reg, cell) : e;
+    } while (pl_register_try_again(reg, cell, &attempts, &e));
+    return e;
+}
+
 pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
@@ -329,8 +343,7 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
     PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);
     snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    PL_TRY(pl_register_read(&reg, &cell));
-    PL_TRY(pl_pins_choose(&value, &reg, &cell));
+    PL_TRY(read_pinned(&value, &reg, &cell));
     const struct pl_span descriptor = pl_payload_file(value->payload, PL_STORE_KEY);
     PL_REQUIRE(descriptor.n, NAME_UNKNOWN);
     PL_TRY(pl_application_check_key(hsm, name, descriptor));
@@ -352,9 +365,5 @@ pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descr
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
     memcpy(next.maker, reg.by.maker, sizeof(next.maker));
     next.payload = pl_wr_span(&payload);
-    const pl_err e = pl_register_swap(&reg, &cell, &next);
-    if (e == PL_OK || !pl_register_reopen(&reg, &cell, e))
-        return e;
-    memset(cell.value.id, 0, sizeof(cell.value.id));
-    return pl_register_swap(&reg, &cell, &next);
+    return pl_register_swap_until(&reg, &cell, &next, 0);
 }

@@ -38,6 +38,7 @@ struct pl_sync {
 
     int lock;
     unsigned depth;
+    unsigned deadline_ms;  /* for repeating a read or a write; 0: that of the pl_hsm */
     struct pl_sync *outer; /* another one that this thread has open */
 
     bool pulled;    /* the cell has been read, and the files follow it */

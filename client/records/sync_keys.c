@@ -37,7 +37,7 @@ pl_err pl_hsm_key_find(char out[PL_HSM_PATH_SIZE], bool *out_named, struct pl_hs
         PL_TRY(pl_sync_open(&r, hsm, name_or_path, PATIENCE_MS));
     if (!r && pl_hsm_check_name(pl_app_name_stored(stored, name_or_path)) == PL_OK)
         PL_TRY(open_named(&r, hsm, name_or_path));
-    PL_TRY(pl_sync_pull(r));
+    PL_TRY(pl_sync_pull_patiently(r));
     return pl_hsm_folder_find(out, out_named, hsm->folder, name_or_path);
 }
 
@@ -129,7 +129,7 @@ pl_err pl_descriptor_sync(struct pl_app *app, const struct pl_anchor *anchor, co
 {
     struct pl_app_sync a PL_CLEANUP(pl_app_sync_close) = {0};
     PL_TRY(tell(app, pl_app_sync_open(&a, app, anchor, path)));
-    PL_TRY(tell(app, pl_sync_pull(a.record)));
+    PL_TRY(tell(app, (pl_file_there(path) ? pl_sync_pull : pl_sync_pull_patiently)(a.record)));
     if (!a.record || !pl_sync_is_writable(a.record) || !pl_sync_is_unsent(a.record))
         return PL_OK;
     return tell(app, pl_sync_keep(a.record));

@@ -22,7 +22,7 @@ bool pl_template_memo_parse(struct pl_template_memo *out, struct pl_span payload
            (!out->retired.n || pl_tracked_is_label(out->retired));
 }
 
-pl_err pl_template_memo_write(const struct pl_register *reg, struct pl_cell *cell,
+pl_err pl_template_memo_write(struct pl_register *reg, struct pl_cell *cell,
                               struct pl_template_memo memo)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);

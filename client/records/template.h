@@ -17,7 +17,7 @@ void pl_template_memo_name(char out[static PL_HSM_NAME_MAX + 1], const uint8_t d
 /* False if the payload is no such memo. Any creator can write one, so check the policy's digest. */
 bool pl_template_memo_parse(struct pl_template_memo *out, struct pl_span payload);
 /* Replaces the value that was read into the cell. */
-PL_CHECKED pl_err pl_template_memo_write(const struct pl_register *reg, struct pl_cell *cell,
+PL_CHECKED pl_err pl_template_memo_write(struct pl_register *reg, struct pl_cell *cell,
                                          struct pl_template_memo memo);
 
 #endif

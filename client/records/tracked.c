@@ -20,7 +20,7 @@ bool pl_memo_begins(struct pl_rd *r, const char *kind)
     return pl_span_zero(pl_rd_bytes(r, HEAD_BYTES)) && pl_span_is(pl_rd_vec(r, strlen(kind)), kind);
 }
 
-pl_err pl_memo_store(const struct pl_register *reg, struct pl_cell *cell, struct pl_span contents)
+pl_err pl_memo_store(struct pl_register *reg, struct pl_cell *cell, struct pl_span contents)
 {
     struct pl_value next = {.removed = !contents.n,
                             .vouched = true,
@@ -30,7 +30,7 @@ pl_err pl_memo_store(const struct pl_register *reg, struct pl_cell *cell, struct
         return PL_OK;
     memcpy(next.maker, reg->by.maker, sizeof(next.maker));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
-    return pl_register_swap(reg, cell, &next);
+    return pl_register_swap_until(reg, cell, &next, 0);
 }
 
 bool pl_tracked_is_label(struct pl_span label)
@@ -77,17 +77,17 @@ pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *t)
     return pl_wr_end(out);
 }
 
-pl_err pl_tracked_read(struct pl_tracked *out, const struct pl_register *reg, struct pl_cell *cell)
+pl_err pl_tracked_read(struct pl_tracked *out, struct pl_register *reg, struct pl_cell *cell)
 {
     const struct pl_value *v = &cell->value;
     *out = (struct pl_tracked){0};
-    PL_TRY(pl_register_read(reg, cell));
+    PL_TRY(pl_register_read_until(reg, cell, 0));
     if (!v->removed && v->payload.n && !pl_tracked_parse(out, v->payload))
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", cell->name);
     return PL_OK;
 }
 
-pl_err pl_tracked_write(const struct pl_register *reg, struct pl_cell *cell,
+pl_err pl_tracked_write(struct pl_register *reg, struct pl_cell *cell,
                         const struct pl_tracked *t)
 {
     struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);

@@ -39,17 +39,17 @@ PL_CHECKED pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *
 
 /* Reads the record of cell->name. *out borrows from the cell, and is zeroed if there is no record.
  * NAME_TAKEN if the record is of another kind. */
-PL_CHECKED pl_err pl_tracked_read(struct pl_tracked *out, const struct pl_register *reg,
+PL_CHECKED pl_err pl_tracked_read(struct pl_tracked *out, struct pl_register *reg,
                                   struct pl_cell *cell);
 /* Replaces the value that was read into the cell. NULL removes the record. */
-PL_CHECKED pl_err pl_tracked_write(const struct pl_register *reg, struct pl_cell *cell,
+PL_CHECKED pl_err pl_tracked_write(struct pl_register *reg, struct pl_cell *cell,
                                    const struct pl_tracked *t);
 
 /* A memo is a record like this one, which describes no named key. These begin one, and store it for
  * good. Empty contents remove the record. */
 void pl_memo_begin(struct pl_wr *out, const char *kind);
 bool pl_memo_begins(struct pl_rd *r, const char *kind);
-PL_CHECKED pl_err pl_memo_store(const struct pl_register *reg, struct pl_cell *cell,
+PL_CHECKED pl_err pl_memo_store(struct pl_register *reg, struct pl_cell *cell,
                                 struct pl_span contents);
 
 #endif

@@ -1,6 +1,6 @@
 #include "client/threshold/ceremony.h"
+#include "client/hsm/attempts.h"
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -434,22 +434,25 @@ static bool was_overtaken(const struct pl_ceremony *c, pl_err e)
            (code == PL_E_KEY_EXISTS && c->m.has_handle);
 }
 
-bool pl_ceremony_awaits_restart(const struct pl_ceremony *c, pl_err e, unsigned attempt)
+/* After some restarts, the caller may do better without the vault that causes them. */
+bool pl_ceremony_try_again(const struct pl_ceremony *c, struct pl_attempts *attempts, pl_err *e)
 {
     enum { RESTARTS = 4 };
-    if (!was_overtaken(c, e) || attempt > RESTARTS)
+    if (!was_overtaken(c, *e))
         return false;
-    (void)poll(NULL, 0, (int)attempt * 2 * PL_GENERATION_MS);
-    pl_hsm_enter();
-    return true;
+    *e = pl_for_now(*e);
+    return attempts->failed < RESTARTS && pl_try_again(attempts, c->hsm, e);
 }
 
 pl_err pl_ceremony_run(struct pl_ceremony *c)
 {
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
     PL_ASSERT(c->m.kind != PL_API_CEREMONY_RESHARE);
-    pl_err e = deal_and_certify(c);
-    for (unsigned attempt = 1; pl_ceremony_awaits_restart(c, e, attempt); attempt++)
+    pl_attempts_begin(&attempts, c->approved.deadline_ms);
+    do
         e = deal_and_certify(c);
+    while (pl_ceremony_try_again(c, &attempts, &e));
     PL_TRY(e);
     return conclude(c);
 }

@@ -55,9 +55,10 @@ void pl_ceremony_free(struct pl_ceremony *c);
 
 /* Runs all steps once. It succeeds only if every member has committed. */
 PL_CHECKED pl_err pl_ceremony_attempt(struct pl_ceremony *c);
-/* After that has failed for the nth time: whether new terms may succeed. If so, it has waited. A
- * reshare must first survey again, because the attempt may have created members or got votes. */
-bool pl_ceremony_awaits_restart(const struct pl_ceremony *c, pl_err e, unsigned attempt);
+struct pl_attempts;
+/* pl_try_again() after that has failed, if new terms for the same parties may succeed. A reshare
+ * must first survey again, because the attempt may have created members or got votes. */
+bool pl_ceremony_try_again(const struct pl_ceremony *c, struct pl_attempts *attempts, pl_err *e);
 /* Makes attempts with the same parties, for a new key or a rotation. */
 PL_CHECKED pl_err pl_ceremony_run(struct pl_ceremony *c);
 /* Whether the members of the last attempt have certified the membership with this digest. */

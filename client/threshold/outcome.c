@@ -23,7 +23,8 @@ static bool is_unavailable(pl_err e)
     const enum pl_code code = pl_err_code(e);
     const enum pl_class class = pl_err_class(e);
     return pl_code_is_silence(code) || class == PL_C_LOCKED || code == PL_E_OUTCOME_UNKNOWN ||
-           code == PL_E_WITNESSES_AWAY || code == PL_E_WITNESSES_AWAITED || code == PL_E_CALL_QUEUE;
+           code == PL_E_WITNESSES_AWAY || code == PL_E_WITNESSES_AWAITED ||
+           code == PL_E_CALL_QUEUE || e->for_now;
 }
 
 /* A reshare is in progress, or the descriptor is about to follow one. */

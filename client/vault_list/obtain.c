@@ -4,6 +4,7 @@
 #include "client/vault_list/ask.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
+#include "platform/retry.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -245,9 +246,14 @@ static pl_err discover(struct search *s)
     return consider(s, &b->newer);
 }
 
+/* Whether the caller has a list to go on with. */
+static bool is_hurried(const struct search *s)
+{
+    return s->app->refreshing || s->anchor->is_folders;
+}
+
 static pl_err search(struct search *s)
 {
-    const bool hurried = s->app->refreshing || s->anchor->is_folders;
     pl_vault_list_free(&s->anchor->list);
     s->why = s->anchor->team ? PL_FAIL(ROSTER_NONE) : PL_FAIL(VAULT_LIST_NONE);
     PL_TRY(read_sources(s));
@@ -259,11 +265,23 @@ static pl_err search(struct search *s)
             break;
         if (known_serial(s) == serial)
             PL_TRY(discover(s));
-        if (known_serial(s) == serial && (s->redial || hurried))
+        if (known_serial(s) == serial && (s->redial || is_hurried(s)))
             break;
         s->redial = known_serial(s) == serial;
     }
     return PL_OK;
+}
+
+/* All vaults restart after a roster has changed their configuration. */
+static pl_err search_patiently(struct search *s)
+{
+    for (struct pl_retry retry = pl_retry_within(PL_RECOVER_MS, 4 * PL_REDIAL_MS);;) {
+        const int64_t began_ms = pl_now_ms();
+        PL_TRY(search(s));
+        if (!pl_err_may_pass(s->why) || is_hurried(s) || s->contested ||
+            s->app->setback_ms < began_ms || !pl_retry_pause(&retry))
+            return PL_OK;
+    }
 }
 
 /* One vault may have offered a roster whose rival the others have. */
@@ -280,7 +298,7 @@ static pl_err search_again(struct search *s)
 static pl_err obtain(struct search *s)
 {
     struct pl_anchor *a = s->anchor;
-    PL_TRY(search(s));
+    PL_TRY(search_patiently(s));
     PL_TRY(s->why == PL_OK ? PL_OK : search_again(s));
     if (s->why == PL_OK && s->settled && *s->saved && known_serial(s) > s->stored)
         (void)!pl_file_write(s->saved, pl_wr_span(&a->list->text), 0644, PL_FILE_REPLACE);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct pl_site pl_site_ok = {PL_E_OK, 0, ""};
+const struct pl_site pl_site_ok = {PL_E_OK, 0, "", false};
 
 struct code_row {
     const char *name, *text;
@@ -35,6 +35,10 @@ int pl_code_http(enum pl_code c) { return row(c)->http; }
 bool pl_code_retry(enum pl_code c) { return row(c)->retry; }
 enum pl_class pl_code_class(enum pl_code c) { return row(c)->class_; }
 enum pl_outlook pl_code_outlook(enum pl_code c) { return row(c)->outlook; }
+enum pl_outlook pl_err_outlook(pl_err e)
+{
+    return e && e->for_now ? PL_OUTLOOK_TEMPORARY : pl_code_outlook(pl_err_code(e));
+}
 enum pl_topic pl_code_topic(enum pl_code c) { return row(c)->topic; }
 
 enum pl_code pl_code_named(const char *name)

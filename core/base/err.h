@@ -32,6 +32,9 @@ enum pl_outlook {
     PL_OUTLOOK_FINAL = 0, /* it will fail again, until somebody changes something */
     PL_OUTLOOK_TEMPORARY, /* the cause may pass by itself */
     PL_OUTLOOK_UNKNOWN,   /* the same, and the request may have taken effect */
+    PL_OUTLOOK_DOUBTFUL,  /* final, unless the vaults or their roster have just changed */
+    PL_OUTLOOK_LASTING,   /* the cause may pass, but not while the caller waits */
+    PL_OUTLOOKS
 };
 
 /* What a code is about, for callers that treat a family of codes alike. */
@@ -46,6 +49,7 @@ enum pl_topic {
     PL_TOPIC_CONFIG,    /* a vault's configuration */
     PL_TOPIC_RECORD,    /* a team's records */
     PL_TOPIC_DEALING,   /* a participant's wrong contribution to a ceremony */
+    PL_TOPIC_SUMMARY,   /* too few vaults have done something, each for its own reason */
 };
 
 /* One code for each line of err.def; stable names, numbers are internal. */
@@ -60,6 +64,7 @@ struct pl_site {
     enum pl_code code;
     int line;
     const char *file; /* base name, the same in every build folder */
+    bool for_now;     /* here the cause may pass, whatever the code's outlook is */
 };
 
 typedef const struct pl_site *pl_err;
@@ -69,20 +74,22 @@ extern const struct pl_site pl_site_ok;
 
 /* An error made here. The variable keeps clang from folding the expression into a constant
  * initialiser, in which it would leave the site zeroed. */
-#define PL_FAIL(name)                                                                              \
+#define PL_FAIL_AS(name, for_now)                                                                  \
     (__extension__({                                                                               \
-        static const struct pl_site pl_site_here = {PL_E_##name, __LINE__, __FILE_NAME__};         \
+        static const struct pl_site pl_site_here = {name, __LINE__, __FILE_NAME__, for_now};       \
         pl_err pl_made_here = &pl_site_here;                                                       \
         pl_made_here;                                                                              \
     }))
+#define PL_FAIL(name)         PL_FAIL_AS(PL_E_##name, false)
+#define PL_FAIL_FOR_NOW(name) PL_FAIL_AS(PL_E_##name, true)
 
 /* Clang's analyzer forgets that a pointer differs from an address, but not that it differs from a
  * number. Without this it follows paths on which a function both fails and succeeds. */
 #ifdef __clang_analyzer__
 #undef PL_OK
-#undef PL_FAIL
-#define PL_OK         ((pl_err)1)
-#define PL_FAIL(name) ((pl_err)(2UL + PL_E_##name))
+#undef PL_FAIL_AS
+#define PL_OK                     ((pl_err)1)
+#define PL_FAIL_AS(name, for_now) ((pl_err)(2UL + (name)))
 #endif
 
 /* Returns the error of `expr` from the enclosing function unless it is PL_OK. */
@@ -119,6 +126,13 @@ enum pl_class pl_code_class(enum pl_code c);
 enum pl_code pl_code_named(const char *name); /* of pl_code_name(); PL_E_BUG for any other */
 enum pl_outlook pl_code_outlook(enum pl_code c);
 enum pl_topic pl_code_topic(enum pl_code c);
+
+enum pl_outlook pl_err_outlook(pl_err e);
+/* Whether it is worth waiting for the cause to pass. */
+static inline bool pl_err_may_pass(pl_err e)
+{
+    return pl_err_outlook(e) == PL_OUTLOOK_TEMPORARY || pl_err_outlook(e) == PL_OUTLOOK_UNKNOWN;
+}
 
 static inline bool pl_err_is_about(pl_err e, enum pl_topic topic)
 {

@@ -50,6 +50,8 @@ enum pl_agent_status agent_status(pl_err e)
     for (size_t i = 0; i < sizeof(by_code) / sizeof(*by_code); i++)
         if (by_code[i].code == pl_err_code(e))
             return by_code[i].status;
+    if (pl_err_may_pass(e))
+        return PL_AGENT_UNAVAILABLE;
     /* A vault that the agent does not trust, or not yet, says nothing about the client's rights. */
     if (kind == PL_C_DENIED)
         return pl_err_is_about(e, PL_TOPIC_PROFILE) ? PL_AGENT_UNAVAILABLE : PL_AGENT_DENIED;

@@ -56,6 +56,11 @@ def by_ceremony(model, thing):
     return thing.rotates_by_ceremony or (thing.derives and bool(model.unrepaired))
 
 
+def splits_over_all(model, thing):
+    """Whoever asks for as many shares as there are vaults gets no fewer."""
+    return thing.has_share_in_each_vault
+
+
 class Event(NamedTuple):
     happen: Callable  # gets the Life, the thing and the administrator
     needs: str | None  # the attribute that the thing must have; None if the event concerns all things at once
@@ -97,7 +102,8 @@ def is_ready(model, thing):
 
 REPAIR = 'repair', 'reshare'
 EVENTS = {
-    'create': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True),
+    'create': change(on_things.create, 'create', always, needs_every_vault=splits_over_all, is_resumed=True,
+                     keeps_backup=True),
     'create-another': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True, is_toured=False),
     'use': Event(on_things.unless_changed(on_things.use), 'use', usable, keeps_backup=True),
     'verify': Event(on_things.unless_changed(on_things.verify), 'verify', keeps_backup=True, is_toured=False),

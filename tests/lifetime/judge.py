@@ -6,6 +6,7 @@ from operators import NO_ANSWER, node_of
 from troubles import LOCAL_KINDS
 
 TEMPORARY = 3, 4, 503, 504  # the statuses after which the manual expects a repetition
+USES = 'use', 'verify', 'get'
 UNANSWERED = -signal.SIGKILL, NO_ANSWER
 
 
@@ -18,6 +19,8 @@ def verdict(troubles, step, needs_every_vault, thing, failure):
     own_faults = troubles.on(node_of(failure.who or ''))
     if is_final(failure):
         return None if set(own_faults) & set(LOCAL_KINDS) else Violation('refusal', thing, failure)
+    if 'DESCRIPTOR_BUSY' in failure.text and step.event not in USES and troubles.clients():
+        return None  # The lease of a client that has stopped lasts for a minute.
     if own_faults or len(troubles.vaults()) > 1 or (needs_every_vault and troubles.vaults(but=step)):
         return None
     return Violation('available', thing, failure)

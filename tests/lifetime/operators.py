@@ -16,6 +16,7 @@ from services import Service
 NO_ANSWER = 0  # the status of a request whose connection failed
 REST_S = 12  # longer than the agents keep a roster, and than the vaults wait before they dial a peer again
 START_S = 120
+PARTIAL_REQUEST = re.compile(r'warning: .* did not answer, so .* cannot change its cop')
 
 
 class Broken(Exception):
@@ -72,6 +73,13 @@ class Operators(Reference):
         if done.returncode not in (0, 1, 3, 4, -signal.SIGKILL):
             raise Broken(f'status {done.returncode}: {command}\n{done.stderr}')
         return done
+
+    def does(self, who, *args, **more):
+        """Nobody has a request signed after the warning that it leaves out a vault, so that is a temporary failure."""
+        done = self.at(who, *args, **more)
+        if done.returncode or PARTIAL_REQUEST.search(done.stderr):
+            raise Failed(done.returncode or 3, f'{who}: {" ".join(args)}\n{said(done)}', who)
+        return done.stdout
 
     def http(self, who, method, route, headers=None, **body):
         """Returns an agent's response, or raises Failed."""

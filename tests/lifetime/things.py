@@ -30,6 +30,7 @@ class Thing(Promises):
     is_rebuilt = False  # The vaults rebuild its lost shares among themselves, even while it is frozen.
     is_recorded = True  # Otherwise the status cannot name it once all its copies are lost.
     derives = False  # It is a threshold key whose members derive its versions.
+    has_share_in_each_vault = False  # from its creation
     logged_as = None  # the operation under which the team's audit shows each use()
 
     def __init__(self, team, kind, admin, options=''):
@@ -239,7 +240,7 @@ class RsaSigner(Signer):
 
 class Secret(Key):
     operations, rotate = 'export', None
-    has_named_shares = is_rebuilt = True
+    has_named_shares = is_rebuilt = has_share_in_each_vault = True
 
     def create(self):
         self.team.does(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
@@ -291,7 +292,7 @@ class Attested(Key):
 
 class Disk(Attested):
     operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
-    is_rebuilt, deletion = True, None
+    is_rebuilt, has_share_in_each_vault, deletion = True, True, None
 
     holders, threshold = Thing.holders, Thing.threshold
 

@@ -75,6 +75,10 @@ class Troubles:
         return ({places.get(fault.node, fault.node) for fault in self.fired() if role_of(fault.node) == 'vault'} |
                 {place for place, step in self.changed if step is not but})
 
+    def clients(self):
+        """The callers and maintainers that are faulty."""
+        return set() if self.are_over else {fault.node for fault in self.fired() if role_of(fault.node) != 'vault'}
+
     def words(self):
         """For waiting.tsv, such as `pause:vault` or `kill:caller`."""
         return [f'{fault.kind}:{role_of(fault.node)}' for fault in self.fired()]

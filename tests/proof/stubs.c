@@ -1,7 +1,7 @@
 /* What stands beside the readers, as far as it matters to them. */
 #include "proof.h"
 
-const struct pl_site pl_site_ok = {PL_E_OK, 0, ""};
+const struct pl_site pl_site_ok = {PL_E_OK, 0, "", false};
 enum pl_code pl_err_code(pl_err e) { return e ? e->code : PL_E_BUG; }
 
 /*@ requires contract: \false; */

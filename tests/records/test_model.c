@@ -144,10 +144,11 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
 
 static void learn_roster(struct desk *d);
 
-static bool reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)
+static bool recover(struct pl_register *reg, struct pl_cell *cell, struct pl_attempts *attempts,
+                    pl_err *why)
 {
-    (void)cell;
-    if (reg->by.serial == world.serial || pl_err_code(why) == PL_E_NET_CANCELLED)
+    (void)cell, (void)attempts;
+    if (reg->by.serial == world.serial || pl_err_code(*why) == PL_E_NET_CANCELLED)
         return false;
     learn_roster(reg->arg);
     return true;
@@ -157,7 +158,7 @@ static void learn_roster(struct desk *d)
 {
     d->reg = desk(ADMIN, (char)('a' + (d - h.desk)));
     d->reg.exchange = exchange;
-    d->reg.reopen = reopen;
+    d->reg.recover = recover;
     d->reg.arg = d;
     for (unsigned name = 0; name < NAMES; name++) {
         d->cell[name].round = 0;

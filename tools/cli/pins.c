@@ -1,9 +1,12 @@
 #include "tools/cli/pins.h"
 #include "pleiad/access.h"
 #include "pleiad/team.h"
+#include "platform/retry.h"
 #include "tools/client.h"
 
 #include <string.h>
+
+enum { RESTART_MS = 4000, PAUSE_MS = 1500 };
 
 void tool_warn_of_names(const struct tool *t, const struct pl_health *h, const char *consequence)
 {
@@ -30,11 +33,26 @@ int tool_check_pins(struct tool *t, const struct pl_approval *request, const str
         tool_note(t, "--force overrides this: %s", pl_hsm_detail());
         return -1;
     }
-    tool_fail_as(t, NULL, e, "%s, or else give --force", pl_hsm_detail());
-    return TOOL_REFUSED;
+    tool_fail_as(t, NULL, e, "%s%s", pl_hsm_detail(),
+                 pl_err_may_pass(e) ? "" : ", or else give --force");
+    return tool_exit_for(e);
 }
 
 static void free_health(struct pl_health **h) { pl_health_free(*h); }
+
+/* Waits for a holder that is restarting. */
+static pl_err take_inventory(struct pl_health **out, struct pl_hsm *hsm,
+                             struct pl_approval *const *requests, size_t n, bool forced)
+{
+    for (struct pl_retry retry = pl_retry_within(RESTART_MS, PAUSE_MS);; pl_health_free(*out)) {
+        bool waits = false;
+        PL_TRY(pl_inventory_take(out, hsm, NULL));
+        for (size_t i = 0; i < n; i++)
+            waits |= pl_err_may_pass(pl_approval_check_pins(requests[i], *out));
+        if (forced || !waits || !pl_retry_pause(&retry))
+            return PL_OK;
+    }
+}
 
 int tool_check_signers_pins(struct tool *t, struct pl_approval *const *requests, size_t n)
 {
@@ -47,7 +65,7 @@ int tool_check_signers_pins(struct tool *t, struct pl_approval *const *requests,
         return -1;
     pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
     if (e == PL_OK)
-        e = pl_inventory_take(&h, hsm, NULL);
+        e = take_inventory(&h, hsm, requests, n, tool_flag(t, "force"));
     pl_hsm_close(hsm);
     if (e != PL_OK || pl_inventory_summary(h)->records_unread) {
         tool_note(t, "the pins of the team's names were not checked; see `pleiad status`");

@@ -264,12 +264,32 @@ static void name_unaccounted(struct survey *s, const struct member *m)
     }
 }
 
+/* The vaults that stay would show what is lost or unaccounted, so nothing is known without them. */
+static bool awaits_vault(const struct survey *s)
+{
+    const struct constellation *c = s->c;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        const struct pl_inventory_vault *v = find_vault(s, m);
+        if (v && !v->listed && (m->retires || !m->leaves))
+            return true;
+    }
+    return false;
+}
+
 static int refuse(const struct survey *s, bool retiring)
 {
     const struct constellation *c = s->c;
     const pl_err e = PL_FAIL(CONSTELLATION_MEMBER);
     const char *outcome = retiring ? "the old vault was not retired" : "nothing was changed";
     const char *give = retiring ? "run `pleiad constellation resume` with" : "give";
+    if (!s->lost && awaits_vault(s)) {
+        tool_fail_as(c->t, NULL, e,
+                     "%s, because a vault does not list its copies; once `pleiad status` shows "
+                     "that it serves, %s; if it never will, %s --accept-unaccounted",
+                     outcome, retiring ? "run `pleiad constellation resume`" : "repeat the command",
+                     give);
+        return TOOL_UNREACHABLE;
+    }
     if (s->lost && retiring)
         tool_fail_as(
             c->t, NULL, e,
@@ -286,7 +306,7 @@ static int refuse(const struct survey *s, bool retiring)
                      "%s, because not every copy is accounted for; name each disk and descriptor "
                      "with `pleiad key track FILE`, or else %s --accept-unaccounted",
                      outcome, give);
-    return TOOL_REFUSED;
+    return awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
 }
 
 static int without_inventory(const struct constellation *c, pl_err e)
@@ -321,7 +341,7 @@ static int check(struct survey *s, bool retiring)
                      "it is unknown what would be lost, because %s; repeat this in a member's "
                      "folder once `pleiad status` there shows all items, or give --force",
                      unreadable);
-        return TOOL_REFUSED;
+        return awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
     }
     if (*unreadable) {
         s->doubts++;

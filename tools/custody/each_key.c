@@ -400,7 +400,7 @@ void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct
         pl_hex(id, PL_ARR(report->vault[i].vault_id));
         (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
     }
-    e->unreachable |= is_unanswered(why) || pl_err_code(why) == PL_E_KEYS_PENDING;
+    e->unreachable |= tool_exit_for(why) != TOOL_REFUSED;
     e->denied |= pl_err_code(why) == PL_E_DENIED;
     const bool detailed = !*vault && *pl_hsm_detail();
     (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault,

@@ -151,7 +151,7 @@ static void on_event(void *arg, const struct pl_repair_event *event)
         return;
     }
     /* Status 3 says that the same command may succeed later, so anything else prevails. */
-    const int code = event->error ? tool_exit_of(pl_err_code(event->error)) : TOOL_DONE;
+    const int code = event->error ? tool_exit_for(event->error) : TOOL_DONE;
     const enum pl_code why = pl_err_code(event->error ? event->error : PL_OK);
     const bool waits = code != TOOL_REFUSED && why != PL_E_REPLICA_LAGS && why != PL_E_RECOVER_FEW;
     if (event->error && tally->code != TOOL_REFUSED)

@@ -1,4 +1,5 @@
 /* pleiad key create, public, rotate and export. */
+#include "platform/failure.h"
 #include "pleiad/replicas.h"
 #include "base/message.h"
 #include "pleiad/team.h"
@@ -184,6 +185,8 @@ int tool_key_rotate(struct tool *t)
         tool_key_changed(t);
     if (code >= 0)
         return code;
+    if (pl_err_code(pl_failure_last()->error) == PL_E_REPLICA_LAGS)
+        tool_note(t, "%s; a repair gives it the version once its vault serves", pl_hsm_detail());
     if (pl_hsm_result_is_fresh(u.result) && pl_team_is_folder(tool_home_name(t)))
         tool_note(t,
                   "no backup has this version yet, and none can derive it; unless the vaults are "
