@@ -9,7 +9,7 @@ from fleet import KEY, SECRET, PLEIAD, Machine, Vault, desk, grant, initialise, 
 from fleet import stop, stop_all, write
 from scene import ok, path, play, until
 
-CHECKPOINT_S = 10
+CHECKPOINT_S = 60
 
 
 def enclave(machine, program, **env):
@@ -55,15 +55,12 @@ def launcher():
         stop(first)
 
 
-def await_checkpoints():
-    """Vaults write a checkpoint every ten seconds of the machine's clock, all at once. On a broken disk that write
-    would lock their logs before any request arrives, so this returns just after one."""
-    def syncs():
-        return [read(f"trace{i}").count("sync log.0") for i in range(3)]
-    time.sleep((CHECKPOINT_S - 0.2 - time.monotonic()) % CHECKPOINT_S)
-    before = syncs()
-    time.sleep(0.2)
-    until(lambda: all(now > then for now, then in zip(syncs(), before)))
+def avoid_checkpoint():
+    """All vaults write a checkpoint at each full minute of the machine's clock, and then log each other's. On a broken
+    disk, those writes would lock the logs before the request arrives."""
+    before_s, after_s = 15, 5
+    into_window_s = (time.monotonic() + before_s) % CHECKPOINT_S
+    time.sleep(max(0, before_s + after_s - into_window_s))
 
 
 def test():
@@ -98,7 +95,7 @@ def test():
            f"rename {name}\n" in read(trace) and not unsynced(trace, "rename"), unsynced(trace, "rename"))
     ok("the vault unseals again", vaults[0].start(*options).ready(), read(vaults[0].log))
     ok("and the secret is still there", app.pleiad("key", "recover", *KEY).stdout == SECRET)
-    await_checkpoints()
+    avoid_checkpoint()
     write("broken", "")
     refused("no share leaves while its log entry cannot be synced",
             app.pleiad("key", "recover", "--deadline", "2000", *KEY), "OUTCOME_UNKNOWN")
