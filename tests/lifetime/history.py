@@ -59,10 +59,12 @@ class History:
     maintainer: str = 'never'  # when it starts: first, after the faults (`late`), or never
     clients: str = 'present'  # or `released`
     deployment: str = 'reference'  # or `by-hand`
+    failures: str = 'judged'  # or `none`, if every call must succeed
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
-                'clients': ('present', 'released'), 'deployment': ('reference', 'by-hand')}
+                'clients': ('present', 'released'), 'deployment': ('reference', 'by-hand'),
+                'failures': ('judged', 'none')}
 
     def __str__(self):
         lines = [f'{name} {getattr(self, name)}' for name in self.SETTINGS

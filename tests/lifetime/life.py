@@ -23,7 +23,8 @@ AFTERMATH_S = 10  # for which clients may still have the earlier roster
 class Life:
     """Each lane has a shallow copy, which shares everything but the attributes of its present step."""
 
-    def __init__(self, team, checks):
+    def __init__(self, team, checks, allows_failures=True):
+        self.allows_failures = allows_failures
         self.team, self.checks, self.model, self.troubles = team, checks, Model(), Troubles(team)
         self.violations, self.covered, self.skipped, self.began, self.labels = [], set(), [], [], Counter()
         self.is_over = self.is_crowded = self.is_resuming = False
@@ -72,7 +73,9 @@ class Life:
     def judge(self, failure):
         event = EVENTS[self.step.event]
         needs_every_vault = event.needs_every_vault(self.model, self.thing)
-        if violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.thing, failure):
+        if not self.allows_failures:
+            self.record(Violation('available', self.thing, failure))
+        elif violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.thing, failure):
             self.record(violation)
 
     def check(self, *names):

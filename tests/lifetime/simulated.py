@@ -58,7 +58,7 @@ def main(text, kept=None):
         life = Life(ByHand(), ['lost'])
     else:
         clients = os.environ['RELEASED_PLEIAD'] if history.clients == 'released' else PLEIAD
-        life = Life(operators.Operators(kept, clients), list(CHECKS))
+        life = Life(operators.Operators(kept, clients), list(CHECKS), history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,
