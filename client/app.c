@@ -107,7 +107,7 @@ struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval 
 
 /* ---- the channel's keys and certificates ----
  *
- * Each connection has a key and a certificate of its own, so that two vaults see nothing in common.
+ * Each vault gets a key and a certificate of its own, so that two vaults see nothing in common.
  * No evidence is in them: that would cost a quote more, and what the session's evidence says, of
  * this key and of this very connection, says it all. */
 
@@ -115,9 +115,9 @@ static pl_err make_key(struct pl_app *app, struct pl_priv *out)
 {
     uint8_t seed[PL_P256_SEED_BYTES], pub[PL_P256_PUB_BYTES];
     pl_err e = pl_entropy(seed, sizeof(seed));
-    out->type = PL_PUB_P256;
     if (e == PL_OK)
         e = pl_p256_make(app->crypto, out->raw, pub, seed);
+    out->type = e == PL_OK ? PL_PUB_P256 : PL_PUB_NONE;
     pl_wipe(seed, sizeof(seed));
     return e;
 }
@@ -153,14 +153,26 @@ static pl_err make_leaf(struct pl_app *app, struct pl_tls_ctx **out, const struc
     return pl_tls_ctx_new(out, app->crypto, &cfg);
 }
 
+/* A vault recognises the creator of a prepared key, and a repeated request, by the key of the
+ * connection. An attested caller therefore keeps one key for each vault, which tells that vault no
+ * more than the caller's evidence does. */
+static pl_err choose_key(struct pl_priv *out, struct pl_app *app, const uint8_t *vault_id)
+{
+    struct pl_priv *root = &app->key[2];
+    if (!vault_id || (!app->owner && !app->tee))
+        return make_key(app, out);
+    if (!app->owner && root->type == PL_PUB_NONE)
+        PL_TRY(make_key(app, root));
+    return pl_owner_derive(app->crypto, out, app->owner ? app->owner : root, vault_id);
+}
+
 pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,
                    struct pl_tls_ctx **out)
 {
     if (by_client_key)
         return make_leaf(app, out, app->key);
     struct pl_priv *key = &app->key[1];
-    pl_err e = app->owner && vault_id ? pl_owner_derive(app->crypto, key, app->owner, vault_id)
-                                      : make_key(app, key);
+    pl_err e = choose_key(key, app, vault_id);
     if (e == PL_OK)
         e = make_leaf(app, out, key);
     pl_wipe(key, sizeof(*key)); /* TLS keeps its own copy */
@@ -252,8 +264,9 @@ static pl_err open_app(struct pl_app *app, const struct pl_app_config *cfg)
     PL_TRY(pl_p256_keep_verified(app->crypto));
     PL_TRY(pl_locked_map(&app->locked, PL_APP_SECRETS + 4096));
     app->secrets = pl_locked_arena(&app->locked);
-    app->key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, 2 * sizeof(*app->key));
+    app->key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, 3 * sizeof(*app->key));
     PL_ASSERT(app->key);
+    app->key[2] = (struct pl_priv){0};
     PL_TRY(load_trust(app, cfg));
     PL_TRY(open_key(app, cfg->client_key));
     PL_TRY(open_owner(app, cfg->owner_key));

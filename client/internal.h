@@ -52,7 +52,7 @@ struct pl_app {
     struct pl_chain_cache chains;
     struct pl_locked locked; /* key of the channel, then `secrets` */
     struct pl_arena secrets;
-    struct pl_priv *key;     /* two: own_key, and that of the connection being made */
+    struct pl_priv *key;     /* own_key, that of the connection being made, and the root of those */
     struct pl_wr tokens;     /* a line each, as `Authorization` has it */
     struct pl_wr leaf;       /* certificate of own_key, from its file; empty: one a connection */
     int64_t leaf_to_s;       /* it is good until then */

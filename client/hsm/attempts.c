@@ -48,23 +48,27 @@ static bool may_pass(const struct pl_attempts *a, const struct pl_hsm *hsm, pl_e
 
 /* ---- Until when ------------------------------------------------------------------------------ */
 
-static bool is_outage(const struct pl_hsm *hsm)
+/* Since when half of the vaults cannot be reached, or 0. */
+static int64_t outage_since_ms(const struct pl_hsm *hsm)
 {
+    int64_t since_ms = 0;
     size_t down = 0;
-    for (size_t i = 0; i < hsm->places; i++)
-        down += pl_silence_has_failed(hsm, &hsm->place[i]);
-    return down > 0 && 2 * down >= hsm->places;
+    for (size_t i = 0; i < hsm->places; i++) {
+        const int64_t failed_ms = pl_silence_failed_ms(hsm, &hsm->place[i]);
+        down += failed_ms != 0;
+        since_ms = failed_ms > since_ms ? failed_ms : since_ms;
+    }
+    return 2 * down >= hsm->places ? since_ms : 0;
 }
 
 /* In an outage, vaults get only the time for a restart, unless the caller chose a deadline. */
 static int64_t limit_of(const struct pl_attempts *a, const struct pl_hsm *hsm)
 {
-    const bool is_brief = hsm->default_deadline && !pl_hsm_expects_restart(hsm) && is_outage(hsm);
-    int64_t until_ms = INT64_MAX;
+    const bool is_brief = hsm->default_deadline && !a->deadline_ms && !pl_hsm_expects_restart(hsm);
+    const int64_t outage_ms = is_brief ? outage_since_ms(hsm) : 0;
+    int64_t until_ms = outage_ms ? outage_ms + PL_RESTART_MS : INT64_MAX;
     for (; a; a = a->outer) {
-        const int64_t own_ms = a->start_ms + (a->deadline_ms ? a->deadline_ms
-                                              : is_brief     ? PL_RESTART_MS
-                                                             : hsm->deadline_ms);
+        const int64_t own_ms = a->start_ms + (a->deadline_ms ? a->deadline_ms : hsm->deadline_ms);
         until_ms = own_ms < until_ms ? own_ms : until_ms;
     }
     return until_ms;

@@ -53,10 +53,10 @@ bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place)
     return s && s->down;
 }
 
-bool pl_silence_has_failed(const struct pl_hsm *hsm, const struct pl_place *place)
+int64_t pl_silence_failed_ms(const struct pl_hsm *hsm, const struct pl_place *place)
 {
     const struct pl_silence *s = find(hsm, place);
-    return s && s->failed;
+    return s ? s->failed_ms : 0;
 }
 
 void pl_silence_begin(struct pl_silence *s)
@@ -115,7 +115,10 @@ void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
     const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
     const bool refused = code == PL_E_NET_CONNECT && pl_now_ms() - begun_ms < UNREACHABLE_MS;
     const bool timed_out = code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME;
-    s->failed = timed_out || code == PL_E_NET_CONNECT;
+    if (!timed_out && code != PL_E_NET_CONNECT)
+        s->failed_ms = 0;
+    else if (!s->failed_ms)
+        s->failed_ms = pl_now_ms();
     if (!why)
         adjust_patience(s, begun_ms);
     if (refused || (!timed_out && code != PL_E_NET_CONNECT)) {

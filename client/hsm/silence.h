@@ -11,7 +11,7 @@ struct pl_silence {
     const struct pl_hsm *hsm;
     char endpoint[sizeof(((struct pl_place *)NULL)->endpoint)];
     _Atomic pl_err down;      /* what pl_hsm_unreachable() reports; NULL: nothing */
-    _Atomic bool failed;      /* the last attempt to connect has */
+    _Atomic int64_t failed_ms; /* since when each attempt to connect has failed; 0: not so */
     _Atomic int64_t until_ms; /* when it is no longer watched */
     int64_t since_ms;         /* 0: it is not silent */
     int64_t patience_ms;      /* that of the pl_hsm, or more for a slow vault; 0: no limit */
@@ -24,8 +24,8 @@ struct pl_silence *pl_silence_of(struct pl_hsm *hsm, const struct pl_place *plac
 void pl_silence_free(struct pl_hsm *hsm);
 /* Whether pl_hsm_unreachable() would report the vault. Any thread may ask. */
 bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place);
-/* Whether the last attempt to connect to it has failed. Any thread may ask. */
-bool pl_silence_has_failed(const struct pl_hsm *hsm, const struct pl_place *place);
+/* Since when each attempt to connect to it has failed, or 0. Any thread may ask. */
+int64_t pl_silence_failed_ms(const struct pl_hsm *hsm, const struct pl_place *place);
 
 /* Watches the vault for a request of a round. */
 void pl_silence_watch(struct pl_silence *s, unsigned timeout_ms);

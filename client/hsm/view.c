@@ -153,6 +153,9 @@ static void refresh(struct pl_hsm *hsm)
 {
     struct pl_hsm *lender = hsm->borrowed ? hsm->app->locked_in : NULL;
     const int64_t asked_ms = pl_now_ms();
+    char detail[sizeof(hsm->app->detail)] = "";
+    if (hsm->borrowed)
+        memcpy(detail, hsm->app->detail, sizeof(detail));
     struct pl_app *app = pl_hsm_lock(hsm);
     app->refreshing = hsm->anchor;
     app->locked_in =
@@ -161,6 +164,7 @@ static void refresh(struct pl_hsm *hsm)
         (void)!pl_hsm_read_view(hsm);
     app->locked_in = hsm;
     app->refreshing = NULL;
+    memcpy(app->detail, detail, sizeof(detail));
     pl_hsm_unlock(hsm, PL_OK);
     if (hsm->borrowed)
         app->locked_in = lender;

@@ -61,7 +61,7 @@ static pl_err sync_record(struct pl_sync *r)
         return PL_OK;
     const bool known = r->cached.exists;
     r->displaced = false;
-    PL_TRY(pl_sync_pull(r));
+    PL_TRY(pl_sync_pull_patiently(r));
     PL_TRY(pl_sync_is_unsent(r) ? pl_sync_take(r, PATIENCE_MS) : PL_OK);
     return known && r->displaced ? pl_sync_overtaken(r) : PL_OK;
 }
