@@ -130,11 +130,11 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
 {
     const bool narrows = pl_is_narrowing(change);
     if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
-        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                               "the key is getting new shares, or has got them; repeat the command");
     /* The loop freezes the new holders, but would take any other change for one that has failed. */
     if (c->moved && change != PL_HSM_FREEZE)
-        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                               "the key has moved meanwhile; repeat the command");
     PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
     *out_before = c->wanted.m;

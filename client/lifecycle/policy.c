@@ -173,7 +173,7 @@ static pl_err check_unmoved(const struct pl_admin *a)
                 memcmp(place.vault_id, known, PL_ID_BYTES) == 0);
     }
     return same ? PL_OK
-                : pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                : pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                                  "the key has moved; run the command again");
 }
 

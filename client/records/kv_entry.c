@@ -310,6 +310,6 @@ pl_err pl_kv_entry_store(struct pl_kv_entry *e)
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
     const pl_err error = pl_register_swap(&e->reg, &e->cell, &next);
     if (error != PL_OK && pl_register_reopen(&e->reg, &e->cell, error))
-        return PL_FAIL(DESCRIPTOR_BUSY);
+        return PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY);
     return error;
 }

@@ -449,7 +449,7 @@ pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
         /* The value that was sent may have been committed, removed and dropped by now. */
         const bool unsure = sent && !*cell->value.name && cell->dropped > sent;
         if (next && (unsure || (!has_id(cell, expected) && !has_id(cell, next->id))))
-            return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+            return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                                   "another client has changed the key; run the command again");
         sent = sent ? sent : cell->round;
         cell->offered |= next != NULL;

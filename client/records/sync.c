@@ -80,7 +80,7 @@ static pl_err try_lock(struct pl_sync *r, const char *path)
     if (r->lock >= 0)
         close(r->lock);
     r->lock = -1;
-    return PL_FAIL(DESCRIPTOR_BUSY);
+    return PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY);
 }
 
 static pl_err lock(struct pl_sync *r, unsigned patience_ms)
@@ -218,7 +218,7 @@ static pl_err check_lease(const struct pl_sync *r)
     char shown[PL_HSM_NAME_MAX + 1];
     if (!pl_sync_is_leased(r))
         return PL_OK;
-    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+    return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                           "another client is working on %s; if it has stopped, its lease ends in "
                           "%lld s",
                           pl_team_key_name(shown, r->cell.name), (long long)lease_left_s(r));
@@ -267,7 +267,7 @@ bool pl_sync_is_writable(const struct pl_sync *r)
 pl_err pl_sync_overtaken(const struct pl_sync *r)
 {
     char shown[PL_HSM_NAME_MAX + 1];
-    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+    return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                           "another client has changed %s; run the command again",
                           pl_team_key_name(shown, r->cell.name));
 }

@@ -74,12 +74,13 @@ static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
     return PL_OK;
 }
 
-/* A vault names the participant whose contribution or evidence it refuses. */
+/* A vault names the participant whose contribution or evidence it refuses. The client has just
+ * verified all evidence, so a vault that finds it untimely has the wrong clock itself. */
 static void find_culprit(struct pl_ceremony *c, size_t failed, pl_err e)
 {
     const struct pl_diagnosis diagnosis = pl_failure_diagnosis(e);
     c->culprit = failed;
-    for (size_t i = 0; i < c->parties; i++)
+    for (size_t i = 0; pl_err_code(e) != PL_E_EVIDENCE_TIME && i < c->parties; i++)
         if (pl_diagnosis_blames(&diagnosis, c->party[i].place.vault_id)) {
             c->culprit = i;
             c->accused = pl_err_is_about(e, PL_TOPIC_DEALING);

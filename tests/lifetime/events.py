@@ -56,9 +56,9 @@ def by_ceremony(model, thing):
     return thing.rotates_by_ceremony or (thing.derives and bool(model.unrepaired))
 
 
-def splits_over_all(model, thing):
-    """Whoever asks for as many shares as there are vaults gets no fewer."""
-    return thing.has_share_in_each_vault
+def names_its_vaults(model, thing):
+    """Whoever asks for as many shares as there are vaults gets no fewer, and a sealed import opens in one vault."""
+    return thing.names_its_vaults
 
 
 class Event(NamedTuple):
@@ -102,7 +102,7 @@ def is_ready(model, thing):
 
 REPAIR = 'repair', 'reshare'
 EVENTS = {
-    'create': change(on_things.create, 'create', always, needs_every_vault=splits_over_all, is_resumed=True,
+    'create': change(on_things.create, 'create', always, needs_every_vault=names_its_vaults, is_resumed=True,
                      keeps_backup=True),
     'create-another': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True, is_toured=False),
     'use': Event(on_things.unless_changed(on_things.use), 'use', usable, keeps_backup=True),

@@ -30,7 +30,7 @@ class Thing(Promises):
     is_rebuilt = False  # The vaults rebuild its lost shares among themselves, even while it is frozen.
     is_recorded = True  # Otherwise the status cannot name it once all its copies are lost.
     derives = False  # It is a threshold key whose members derive its versions.
-    has_share_in_each_vault = False  # from its creation
+    names_its_vaults = False  # Its creation cannot pass over a vault.
     logged_as = None  # the operation under which the team's audit shows each use()
 
     def __init__(self, team, kind, admin, options=''):
@@ -180,6 +180,10 @@ class Signer(Key):
 class Imported(Signer):
     """Ben imports offline, and the others in one step."""
 
+    @property
+    def names_its_vaults(self):
+        return self.user == 'ben'
+
     def create(self):
         file = self.name + '.pem'
         if not self.results:
@@ -240,7 +244,7 @@ class RsaSigner(Signer):
 
 class Secret(Key):
     operations, rotate = 'export', None
-    has_named_shares = is_rebuilt = has_share_in_each_vault = True
+    has_named_shares = is_rebuilt = names_its_vaults = True
 
     def create(self):
         self.team.does(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
@@ -292,7 +296,7 @@ class Attested(Key):
 
 class Disk(Attested):
     operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
-    is_rebuilt, has_share_in_each_vault, deletion = True, True, None
+    is_rebuilt, names_its_vaults, deletion = True, True, None
 
     holders, threshold = Thing.holders, Thing.threshold
 

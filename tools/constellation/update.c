@@ -204,6 +204,12 @@ static int refuse(const struct update *u, size_t i, const char *why)
     return tool_fail_with(u->c->t, u->c->r.member[i].endpoint, PL_FAIL(UNLOCK_UNSAFE), "%s", why);
 }
 
+static int refuse_for_now(const struct update *u, size_t i, const char *why)
+{
+    return tool_fail_with(u->c->t, u->c->r.member[i].endpoint, PL_FAIL_FOR_NOW(UNLOCK_UNSAFE), "%s",
+                          why);
+}
+
 static int check_vault(const struct update *u, size_t i)
 {
     const struct pl_unlock_info *info = &u->sight[i].unlock;
@@ -233,14 +239,15 @@ static int check_ready(struct update *u, size_t i)
     const int code = check_vault(u, i);
     for (size_t k = 0; code < 0 && k < u->c->r.members; k++)
         if (!serves(&u->sight[k]))
-            return refuse(u, k, "it does not serve, so no other host may be updated now");
+            return refuse_for_now(u, k, "it does not serve, so no other host may be updated now");
     if (code >= 0)
         return code;
     parts_explain(u->c, &u->c->r.member[i], info, u->serving);
     if (pl_witness_margin(u->serving, u->c->r.witnesses_needed) < 1 ||
         info->peers.holding < info->peers.quorum)
         return refuse(u, i, "too few other vaults could open it");
-    return parts_are_current(info) ? -1 : refuse(u, i, "the parts of its root are not current");
+    return parts_are_current(info) ? -1
+                                   : refuse_for_now(u, i, "the parts of its root are not current");
 }
 
 /* Names reach the command only through its environment. */
