@@ -324,7 +324,8 @@ static uint64_t worth_asking(const struct asking *a, const struct pl_round *r, i
         const enum pl_outlook outlook = pl_err_outlook(why);
         const bool is_safe = outlook == PL_OUTLOOK_TEMPORARY || outlook == PL_OUTLOOK_DOUBTFUL ||
                              (outlook == PL_OUTLOOK_UNKNOWN && !r->once);
-        if (is_safe && a->at[i].unfit == PL_OK &&
+        const bool had_its_time = pl_err_code(why) == PL_E_NET_DEADLINE;
+        if (is_safe && !had_its_time && a->at[i].unfit == PL_OK &&
             !pl_gives_up(a->app, &r->replica[i].place, (unsigned)(pl_now_ms() - start_ms)))
             vaults |= UINT64_C(1) << i;
     }

@@ -48,6 +48,7 @@ void pl_vc_fail(struct pl_vc *vc, pl_err why)
     if (vc->state == PL_VC_FAILED)
         return;
     why = in_transition(vc->fan->anchor, why);
+    pl_app_note_setback(vc->fan->app, why);
     vc->state = PL_VC_FAILED;
     vc->seen->why = why;
     pl_wr_free(&vc->body); /* it may hold a share */

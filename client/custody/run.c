@@ -60,7 +60,7 @@ static pl_err probe(struct pl_run *run)
         struct pl_health_vault v = {0};
         const pl_err e = pl_vault_take_status(&v, status.answer[i]);
         run->vault[i].refusal = e == PL_OK ? NULL : e;
-        pl_app_note_setback(run->hsm->app, e);
+        pl_app_note_setback(run->hsm->app, status.answer[i]->error == PL_OK ? e : NULL);
         memcpy(run->vault[i].operator_id, self[i].operator_id, sizeof(self[i].operator_id));
         run->vault[i].witnessed = v.witnesses > 0;
         run->vault[i].answered = status.answer[i]->error == PL_OK;

@@ -38,12 +38,14 @@ static bool is_final(const struct pl_attempts *a, pl_err e)
            (pl_err_class(e) != PL_C_LOCKED || a->failed);
 }
 
-/* A summary such as "too few replicas" also describes a team that has too few vaults. */
+/* A summary such as "too few replicas" also describes a team that has too few vaults, and a vault
+ * that cannot be reached may have been waited for by an earlier call. */
 static bool may_pass(const struct pl_attempts *a, const struct pl_hsm *hsm, pl_err e)
 {
     if (pl_err_outlook(e) == PL_OUTLOOK_DOUBTFUL)
         return a->followed;
-    return !pl_err_is_about(e, PL_TOPIC_SUMMARY) || hsm->app->setback_ms >= a->began_ms;
+    return hsm->app->setback_ms >= a->began_ms ||
+           !(pl_err_is_about(e, PL_TOPIC_SUMMARY) || pl_err_is_about(e, PL_TOPIC_NETWORK));
 }
 
 /* ---- Until when ------------------------------------------------------------------------------ */

@@ -46,7 +46,8 @@ static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_
     seen.step = seen.step ? seen.step : x->step ? x->step : PL_STEP_CONNECT;
     if (x->seen)
         *x->seen = seen;
-    pl_app_note_setback(all->hsm->app, seen.why);
+    if (!pl_silence_has_lasted(all->hsm, place))
+        pl_app_note_setback(all->hsm->app, seen.why);
     all->pending--;
     x->done(x, seen.why, NULL, detail);
 }

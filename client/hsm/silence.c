@@ -59,6 +59,12 @@ int64_t pl_silence_failed_ms(const struct pl_hsm *hsm, const struct pl_place *pl
     return s ? s->failed_ms : 0;
 }
 
+bool pl_silence_has_lasted(const struct pl_hsm *hsm, const struct pl_place *place)
+{
+    const int64_t since_ms = pl_silence_failed_ms(hsm, place);
+    return since_ms && pl_now_ms() - since_ms >= hsm->deadline_ms;
+}
+
 void pl_silence_begin(struct pl_silence *s)
 {
     if (!s->since_ms && pl_now_ms() < s->until_ms)
@@ -118,7 +124,7 @@ void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
     if (!timed_out && code != PL_E_NET_CONNECT)
         s->failed_ms = 0;
     else if (!s->failed_ms)
-        s->failed_ms = pl_now_ms();
+        s->failed_ms = begun_ms;
     if (!why)
         adjust_patience(s, begun_ms);
     if (refused || (!timed_out && code != PL_E_NET_CONNECT)) {

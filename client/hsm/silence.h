@@ -26,6 +26,8 @@ void pl_silence_free(struct pl_hsm *hsm);
 bool pl_silence_is_down(const struct pl_hsm *hsm, const struct pl_place *place);
 /* Since when each attempt to connect to it has failed, or 0. Any thread may ask. */
 int64_t pl_silence_failed_ms(const struct pl_hsm *hsm, const struct pl_place *place);
+/* Whether that is longer than a call's deadline, so that no further call need wait for it. */
+bool pl_silence_has_lasted(const struct pl_hsm *hsm, const struct pl_place *place);
 
 /* Watches the vault for a request of a round. */
 void pl_silence_watch(struct pl_silence *s, unsigned timeout_ms);
