@@ -398,6 +398,18 @@ static bool absent_are_given_up(const struct reshare *r)
     return true;
 }
 
+/* Whether a member has voted in a reshare that catch_up() could not finish, while one is frozen. */
+static bool freeze_holds_up_vote(const struct reshare *r)
+{
+    bool voted = false, frozen = false;
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        const struct pl_copy *copy = r->view.copy[i];
+        voted |= copy && pl_location_of(r->c, copy)->seen.key.voted;
+        frozen |= copy && copy->state == PL_COPY_FROZEN;
+    }
+    return voted && frozen;
+}
+
 static pl_err add_dealers(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
@@ -419,7 +431,15 @@ static pl_err add_dealers(struct reshare *r)
     if (dealers < r->view.m.k)
         return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
                               dealers, r->view.m.k);
-    if (m->has_absent && !r->o.force && !absent_are_given_up(r))
+    const bool refused = m->has_absent && !r->o.force && !absent_are_given_up(r);
+    if (refused && freeze_holds_up_vote(r))
+        return pl_hsm_explain(
+            PL_FAIL(STATE),
+            "the key was frozen during a reshare, and a new member has not shown "
+            "that it is frozen too; start and update its vault, and have an "
+            "administrator run `pleiad key freeze`. If that vault is lost, unfreeze the "
+            "key or have the owners run `pleiad key reshare --force`");
+    if (refused)
         return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                               "%u members can take part, and %u are needed to rule out that the "
                               "others go on using the key; start those, or have the owners run "

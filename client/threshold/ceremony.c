@@ -20,7 +20,9 @@ struct pl_relay {
     struct pl_span voucher;
     uint8_t session[32], outcome[32];
     bool has_outcome;
+    bool shows_freeze; /* the members that do not deal have voted, since they are frozen */
     unsigned failures; /* in the last step */
+    bool met_freeze;   /* some vault has refused a step because of its copy's state */
     struct pl_hsm_result *kept[2 * STEPS * PL_PARTICIPANTS_MAX];
     size_t kept_n;
 };
@@ -135,7 +137,7 @@ static pl_err write_step(struct pl_wr *body, const struct pl_ceremony *c, enum p
         .has_session = step >= PL_API_STEP_VOTE,
         .step = step,
         .terms = c->terms.text,
-        .has_votes = step == PL_API_STEP_COMMIT && !is_new,
+        .has_votes = step == PL_API_STEP_COMMIT ? !is_new : r->shows_freeze,
         .votes = {r->data[PL_API_STEP_VOTE], c->parties}};
     memcpy(m.outcome, r->outcome, sizeof(m.outcome));
     memcpy(m.session, r->session, sizeof(m.session));
@@ -171,6 +173,7 @@ static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_st
         const pl_err e = round->answer[i] ? take(c, step, i, round->answer[i]) : PL_OK;
         *out_done |= round->answer[i] && e == PL_OK ? bit(i) : 0;
         c->relay->failures += e != PL_OK;
+        c->relay->met_freeze |= pl_err_code(e) == PL_E_STATE;
         if (e == PL_OK || (first.error && (pl_is_refusal(first.error) || !pl_is_refusal(e))))
             continue;
         pl_failure_keep(&first, e);
@@ -382,13 +385,36 @@ static pl_err commit(struct pl_ceremony *c)
     return pl_hsm_explain(f.error, "%s", f.detail);
 }
 
+static bool is_quorum(const struct pl_ceremony *c, uint64_t voted)
+{
+    return (uint64_t)__builtin_popcountll(voted) >= c->terms.m.votes;
+}
+
+/* A dealer that was frozen after it dealt votes only once the other members show that they are
+ * frozen too (core/vault/member/frozen.c). Returns the dealers that have then voted. */
+static uint64_t vote_despite_freeze(struct pl_ceremony *c, uint64_t dealers)
+{
+    struct pl_relay *r = c->relay;
+    const uint64_t others = r->members & ~r->dealers;
+    uint64_t frozen = 0, voted = 0;
+    (void)!run_step(&frozen, c, PL_API_STEP_VOTE, others);
+    r->shows_freeze = frozen == others;
+    if (r->shows_freeze)
+        (void)!run_step(&voted, c, PL_API_STEP_VOTE, dealers);
+    return voted;
+}
+
 static pl_err vote_and_commit(struct pl_ceremony *c)
 {
+    const struct pl_relay *r = c->relay;
+    struct pl_failure f = {0};
     uint64_t voted = 0;
-    const pl_err e = run_step(&voted, c, PL_API_STEP_VOTE, c->relay->dealers);
-    if ((uint64_t)__builtin_popcountll(voted) < c->terms.m.votes)
-        return e == PL_OK ? PL_FAIL(RESHARE_QUORUM) : e;
-    return commit(c);
+    pl_failure_keep(&f, run_step(&voted, c, PL_API_STEP_VOTE, r->dealers));
+    if (!is_quorum(c, voted) && r->met_freeze && (r->members & ~r->dealers))
+        voted |= vote_despite_freeze(c, r->dealers & ~voted);
+    if (is_quorum(c, voted))
+        return commit(c);
+    return f.error == PL_OK ? PL_FAIL(RESHARE_QUORUM) : pl_failure_restore(&f);
 }
 
 static pl_err deal_and_certify(struct pl_ceremony *c)

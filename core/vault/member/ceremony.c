@@ -20,13 +20,11 @@ struct pl_span pl_ceremony_terms(const struct pl_turn *t) { return t->ceremony->
 
 static const char label[] = "pleiad ceremony 1"; /* signed with its NUL */
 enum { SIGNED_BYTES = sizeof(label) + 1 + 32 + 32 };
-/* The first byte after the label is the step, or this for the vote of frozen.c. */
-enum { FROZEN_VOTE = 0x80 | PL_API_STEP_VOTE };
 
 /* An offer covers the terms, and every later contribution the ceremony's id. A certificate and a
  * vote are only a signature, over the outcome. */
 static pl_err signed_text(uint8_t out[static SIGNED_BYTES], const struct ceremony *c,
-                          struct pl_crypto *crypto, unsigned step, struct pl_span data)
+                          struct pl_crypto *crypto, enum pl_api_step step, struct pl_span data)
 {
     struct pl_wr w = pl_wr_fixed(out, SIGNED_BYTES);
     pl_wr_bytes(&w, PL_ARR(label));
@@ -51,8 +49,8 @@ pl_err pl_ceremony_blame(struct pl_turn *t, size_t i, pl_err e)
     return e;
 }
 
-static pl_err verify(const struct ceremony *c, const struct pl_env *env, unsigned step, size_t i,
-                     struct pl_span contribution)
+static pl_err verify(const struct ceremony *c, const struct pl_env *env, enum pl_api_step step,
+                     size_t i, struct pl_span contribution)
 {
     uint8_t text[SIGNED_BYTES];
     struct pl_pub key;
@@ -68,20 +66,14 @@ static pl_err verify(const struct ceremony *c, const struct pl_env *env, unsigne
 pl_err pl_contribution_verify(struct pl_turn *t, const struct pl_env *env, enum pl_api_step step,
                               size_t i, struct pl_span contribution)
 {
-    pl_err e = verify(t->ceremony, env, step, i, contribution);
-    if (e != PL_OK && step == PL_API_STEP_VOTE && pl_ceremony_counts_frozen_votes(t))
-        e = verify(t->ceremony, env, FROZEN_VOTE, i, contribution);
-    return pl_ceremony_blame(t, i, e);
+    return pl_ceremony_blame(t, i, verify(t->ceremony, env, step, i, contribution));
 }
 
-static pl_err sign(struct pl_wr *contribution, const struct pl_turn *t, const struct pl_env *env)
+static pl_err sign(struct pl_wr *contribution, const struct ceremony *c, const struct pl_env *env)
 {
-    const struct ceremony *c = t->ceremony;
-    const bool frozen = c->m.step == PL_API_STEP_VOTE && pl_ceremony_votes_frozen(t);
     uint8_t text[SIGNED_BYTES];
     PL_TRY(pl_wr_end(contribution));
-    PL_TRY(signed_text(text, c, env->crypto, frozen ? FROZEN_VOTE : c->m.step,
-                       pl_wr_span(contribution)));
+    PL_TRY(signed_text(text, c, env->crypto, c->m.step, pl_wr_span(contribution)));
     uint8_t *signature = pl_wr_take(contribution, PL_CONTRIBUTION_SIGNATURE_BYTES);
     PL_REQUIRE(signature, NO_SPACE);
     return pl_priv_sign(env->crypto, signature, c->signer, PL_ARR(text));
@@ -102,7 +94,9 @@ static pl_err check_members(const struct ceremony *c)
         [PL_API_STEP_COMMIT] =
             HAS(session) | HAS(outcome) | (is_new ? HAS(certificates) : HAS(votes)),
     };
-    const uint64_t optional = c->m.step == PL_API_STEP_OPEN ? HAS(statements) : 0;
+    const uint64_t optional = c->m.step == PL_API_STEP_OPEN   ? HAS(statements)
+                              : c->m.step == PL_API_STEP_VOTE ? HAS(votes)
+                                                              : 0;
     const uint64_t has = pl_api_members(PL_API_ceremony, &c->m) & ~(HAS(step) | HAS(terms));
     const size_t counts[] = {c->m.evidence.n, c->m.offers.n, c->m.dealings.n, c->m.certificates.n,
                              c->m.votes.n};
@@ -365,7 +359,7 @@ pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env, con
     if (step == PL_API_STEP_DEAL)
         PL_TRY(write_dealing(&data, t, env));
     if (step != PL_API_STEP_COMMIT)
-        PL_TRY(sign(&data, t, env));
+        PL_TRY(sign(&data, c, env));
     struct pl_api_contribution m = {.has_data = data.n > 0,
                                     .data = pl_wr_span(&data),
                                     .index = p->index,

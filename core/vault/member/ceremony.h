@@ -4,7 +4,8 @@
  *   deal     A dealer checks the offers, and records that it may vote only for this ceremony.
  *   certify  A new member checks the dealings, and stores its share beside any present one.
  *   vote     A dealer checks that all members have certified. It then deals for no successor but
- *            this one, and refuses its share if a reshare replaces it.
+ *            this one, and refuses its share if a reshare replaces it. A member that does not deal
+ *            votes only to show that it is frozen (frozen.c), and no commit counts that vote.
  *   commit   With a quorum of votes, a member switches to its new share, and old ones are erased.
  *
  * A key stays usable until a dealer votes, and after that anybody can finish the ceremony with what
@@ -62,12 +63,10 @@ PL_CHECKED pl_err pl_signers_key(struct pl_pub *out, const struct ceremony *c, s
 
 /* Whether the step is allowed, given the state of this copy and of the dealers. STATE. */
 PL_CHECKED pl_err pl_ceremony_check_freeze(const struct pl_turn *t);
-/* Whether this vault's part in the outcome leaves a frozen key as unusable as it was. */
-bool pl_ceremony_keeps_freeze(const struct pl_turn *t);
-/* Whether the votes of dealers that were frozen after they dealt count here. */
-bool pl_ceremony_counts_frozen_votes(const struct pl_turn *t);
-/* Whether this dealer is frozen, and the terms of the reshare do not say so. */
-bool pl_ceremony_votes_frozen(const struct pl_turn *t);
+/* Before a dealer votes. If it is frozen and the terms do not say so, the threshold must not fall,
+ * and the request must have the vote of each member that does not deal. STATE, CEREMONY_SIGNATURE.
+ */
+PL_CHECKED pl_err pl_ceremony_check_members_frozen(struct pl_turn *t, const struct pl_env *env);
 
 /* ---- open.c --------------------------------------------------------------------------------- */
 

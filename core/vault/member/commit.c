@@ -35,19 +35,51 @@ static bool has_dealt(const struct ceremony *c)
     return c->self->dealer && memcmp(c->member.dealt, c->id, sizeof(c->id)) == 0;
 }
 
+static struct pl_span pending_membership(const struct ceremony *c, const struct key_version *v)
+{
+    return pl_span_sub(v->pub, sizeof(c->id), v->pub.n - sizeof(c->id));
+}
+
+/* The share that this member has certified in this ceremony, and for this outcome. */
+static pl_err find_pending(struct key_version *out, const struct pl_turn *t,
+                           const struct pl_env *env)
+{
+    const struct ceremony *c = t->ceremony;
+    uint8_t outcome[32];
+    PL_REQUIRE(pl_version_find(out, pl_span(t->record->sealed, t->record->sealed_n), PENDING) ==
+                       PL_OK &&
+                   pl_span_eq(pl_span_sub(out->pub, 0, sizeof(c->id)), PL_ARR(c->id)),
+               CEREMONY_CLOSED);
+    PL_TRY(pl_sha256_one(env->crypto, outcome, pending_membership(c, out)));
+    PL_REQUIRE(memcmp(outcome, c->outcome, sizeof(outcome)) == 0, CEREMONY_CLOSED);
+    return PL_OK;
+}
+
+/* pl_ceremony_check_freeze() has found this member frozen. Its vote changes nothing here. */
+static pl_err vote_without_dealing(struct pl_turn *t, const struct pl_env *env)
+{
+    struct key_version pending;
+    PL_TRY(find_pending(&pending, t, env));
+    return pl_signers_choose(t, env);
+}
+
 pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
 {
     struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
     struct ceremony *c = t->ceremony;
     struct member next = c->member;
+    if (!c->self->dealer)
+        return vote_without_dealing(t, env);
     PL_REQUIRE(has_dealt(c), CEREMONY_CLOSED);
     PL_TRY(pl_signers_choose(t, env));
     PL_TRY(verify_certificates(t, env));
     if (has_committed(c))
         return PL_OK;
-    /* Other dealers may have given up their shares, so nothing may hold up a reshare. Its commit
+    PL_TRY(pl_ceremony_check_members_frozen(t, env));
+    /* Other dealers may have given up their shares, so no version may hold up a reshare. Its commit
      * keeps the versions that this dealer has derived meanwhile. */
     PL_TRY(c->terms.m.kind == PL_API_CEREMONY_ROTATE ? pl_ceremony_check_latest(t) : PL_OK);
+    c->m.has_votes = false; /* dealers of release 0.3.0 must accept the proof too */
     PL_TRY(pl_api_write_ceremony(&proof, &c->m));
     next.voted = true;
     /* Subkeys stay as they are, so only a member that leaves stops using them. */
@@ -69,17 +101,9 @@ static pl_err leave(struct pl_turn *t, const struct pl_env *env)
 static pl_err read_pending(struct pl_membership *out, struct pl_span *out_secrets,
                            const struct pl_turn *t, const struct pl_env *env)
 {
-    const struct ceremony *c = t->ceremony;
     struct key_version v;
-    uint8_t outcome[32];
-    PL_REQUIRE(pl_version_find(&v, pl_span(t->record->sealed, t->record->sealed_n), PENDING) ==
-                       PL_OK &&
-                   pl_span_eq(pl_span_sub(v.pub, 0, sizeof(c->id)), PL_ARR(c->id)),
-               CEREMONY_CLOSED);
-    const struct pl_span encoded = pl_span_sub(v.pub, sizeof(c->id), v.pub.n - sizeof(c->id));
-    PL_TRY(pl_sha256_one(env->crypto, outcome, encoded));
-    PL_REQUIRE(memcmp(outcome, c->outcome, sizeof(outcome)) == 0, CEREMONY_CLOSED);
-    PL_TRY(pl_membership_read(out, encoded));
+    PL_TRY(find_pending(&v, t, env));
+    PL_TRY(pl_membership_read(out, pending_membership(t->ceremony, &v)));
     return pl_member_open(out_secrets, env, t->record, &v);
 }
 

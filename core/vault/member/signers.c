@@ -61,9 +61,9 @@ static pl_err choose_offered(struct pl_turn *t, const struct pl_env *env)
 pl_err pl_signers_choose(struct pl_turn *t, const struct pl_env *env)
 {
     struct ceremony *c = t->ceremony;
-    const bool installs = c->m.step == PL_API_STEP_COMMIT && c->self->member;
+    const bool receives = c->m.step == PL_API_STEP_COMMIT ? c->self->member : !c->self->dealer;
     c->signers = c->member.signers[c->m.step <= PL_API_STEP_CERTIFY ? SIGNERS_OPENED
-                                   : installs                       ? SIGNERS_PENDING
+                                   : receives                       ? SIGNERS_PENDING
                                                                     : SIGNERS_DEALT];
     PL_REQUIRE(c->signers.n == 0 || c->signers.n == c->terms.m.participants.n * PL_P256_PUB_BYTES,
                CEREMONY_CLOSED);

@@ -226,64 +226,103 @@ TEST(a_frozen_key_keeps_its_threshold_and_its_size)
     stop();
 }
 
-TEST(a_reshare_that_a_freeze_interrupts_is_finished_only_at_frozen_members)
+/* Vault 0 has voted for replacing vaults 2 and 3 when the key is frozen at these vaults. */
+static void interrupt_reshare(struct relay *r, const char *frozen)
+{
+    start_frozen(2, "0123", "");
+    plan_reshare(r, 2, "012-", "0145");
+    CHECK_OK(run(r, OPEN, CERTIFY));
+    CHECK_OK(step(r, VOTE, 0));
+    change_all(frozen, "/freeze");
+}
+
+TEST(a_frozen_dealer_votes_only_after_each_new_member_has_shown_that_it_is_frozen)
 {
     struct relay r;
-    start_frozen(2, "0123", "");
-    plan_reshare(&r, 2, "012-", "0145");
-    CHECK_OK(run(&r, OPEN, CERTIFY));
-    CHECK_OK(step(&r, VOTE, 0));
-    change_all("012", "/freeze");
-    CHECK_OK(steps(&r, VOTE, "12"));
-    CHECK_ERR(step(&r, COMMIT, 4), RESHARE_QUORUM);
-    CHECK_ERR(step(&r, COMMIT, 5), RESHARE_QUORUM);
-    change_all("45", "/freeze");
-    CHECK_OK(steps(&r, COMMIT, "0145"));
+    interrupt_reshare(&r, "0124");
+    CHECK_ERR(step(&r, VOTE, 1), STATE);
+    CHECK_OK(step(&r, VOTE, 4));
+    CHECK_ERR(step(&r, VOTE, 5), CEREMONY_CLOSED);
+    r.shows_votes = true;
+    CHECK_ERR(step(&r, VOTE, 1), STATE);
+    r.data[VOTE][5] = r.data[VOTE][4];
+    CHECK_ERR(step(&r, VOTE, 1), CEREMONY_SIGNATURE);
+    r.data[VOTE][5] = r.data[CERTIFY][5];
+    CHECK_ERR(step(&r, VOTE, 1), CEREMONY_SIGNATURE);
+    change_all("5", "/freeze");
+    CHECK_OK(steps(&r, VOTE, "51"));
+    CHECK_ERR(step(&r, COMMIT, 4), RESHARE_QUORUM); /* only the votes of dealers count */
+    CHECK_OK(step(&r, VOTE, 2));
+    CHECK_OK(run(&r, COMMIT, COMMIT));
+    CHECK_ERR(sign_with("45"), STATE);
     change_all("45", "/unfreeze");
     CHECK_OK(sign_with("45"));
     stop();
 }
 
-TEST(a_dealer_that_leaves_keeps_its_share_until_the_votes_are_ordinary)
+TEST(a_member_shows_its_freeze_only_for_the_share_that_it_has_certified)
 {
     struct relay r;
-    start_frozen(2, "0123", "");
-    plan_reshare(&r, 2, "012-", "456");
-    CHECK_OK(run(&r, OPEN, CERTIFY));
-    change_all("012", "/freeze");
-    CHECK_OK(run(&r, VOTE, VOTE));
-    EACH_VAULT(v, "012")
-    {
-        CHECK_ERR(step(&r, COMMIT, v), RESHARE_QUORUM);
-        CHECK(stored_secret(v).n > 0);
-    }
+    interrupt_reshare(&r, "01245");
+    r.outcome[0] ^= 1;
+    CHECK_ERR(step(&r, VOTE, 4), CEREMONY_CLOSED);
+    r.outcome[0] ^= 1;
+    r.m.nonce[0] ^= 1;
+    CHECK_ERR(step(&r, VOTE, 4), CEREMONY_CLOSED);
+    stop();
+}
+
+static struct pl_span proof_at(unsigned v)
+{
+    struct pl_api_ceremony_state state = {0};
+    CHECK_OK(call(v, "GET", key_path("/ceremony"), NULL));
+    answer_of(v, PL_API_ceremony_state, &state);
+    return kept(state.proof);
+}
+
+/* The relay commits vaults 0 and 1 and disappears. Vault 0 is then lost, and the key unfrozen. */
+TEST(members_follow_one_that_has_committed_during_a_freeze)
+{
+    struct relay r;
+    interrupt_reshare(&r, "01245");
+    CHECK_OK(steps(&r, VOTE, "45"));
+    r.shows_votes = true;
+    CHECK_OK(steps(&r, VOTE, "12"));
+    CHECK(pl_span_eq(proof_at(1), proof_at(0)));
+    CHECK_OK(steps(&r, COMMIT, "01"));
+    change_all("1245", "/unfreeze");
+    const char *proof = (const char *)proof_at(1).p;
+    EACH_VAULT(v, "452")
+    CHECK_OK(post(v, "/ceremony", proof));
+    CHECK_OK(sign_with("14"));
+    CHECK_OK(sign_with("45"));
+    stop();
+}
+
+/* A member of release 0.3.0 never shows a freeze, and neither does one that is lost. */
+TEST(without_the_word_of_a_new_member_the_dealers_keep_their_shares)
+{
+    struct relay r;
+    interrupt_reshare(&r, "012");
+    EACH_VAULT(v, "12")
+    CHECK_ERR(step(&r, VOTE, v), STATE);
+    EACH_VAULT(v, "01245")
+    CHECK_ERR(step(&r, COMMIT, v), RESHARE_QUORUM);
     change_all("012", "/unfreeze");
+    CHECK_OK(sign_with("12"));
     CHECK_OK(run(&r, VOTE, COMMIT));
     CHECK_OK(sign_with("45"));
     stop();
 }
 
-TEST(frozen_votes_do_not_commit_dealers_that_are_too_few_for_the_new_threshold)
-{
-    struct relay r;
-    start_frozen(2, "0123", "");
-    plan_reshare(&r, 4, "012-", "012456");
-    CHECK_OK(run(&r, OPEN, CERTIFY));
-    change_all("012", "/freeze");
-    CHECK_OK(run(&r, VOTE, VOTE));
-    CHECK_ERR(step(&r, COMMIT, 1), RESHARE_QUORUM);
-    stop();
-}
-
-TEST(frozen_votes_do_not_lower_the_threshold_of_active_members)
+TEST(a_frozen_dealer_does_not_vote_for_a_lower_threshold)
 {
     struct relay r;
     start_frozen(3, "01234", "");
     plan_reshare(&r, 2, "01234", "01234");
     CHECK_OK(run(&r, OPEN, CERTIFY));
     change_all("012", "/freeze");
-    CHECK_OK(run(&r, VOTE, VOTE));
-    CHECK_ERR(step(&r, COMMIT, 3), RESHARE_QUORUM);
+    CHECK_ERR(step(&r, VOTE, 1), STATE);
     stop();
 }
 

@@ -195,7 +195,7 @@ pl_err step(struct relay *r, enum pl_api_step which, unsigned v)
         .statements = {&statement, 1},
         .step = which,
         .terms = names.terms.text,
-        .has_votes = which == COMMIT && !is_new,
+        .has_votes = which == COMMIT ? !is_new : which == VOTE && r->shows_votes,
         .votes = in_order(list[VOTE], r, VOTE),
     };
     for (size_t i = 0; which == OPEN && i < r->m.participants.n; i++)

@@ -69,6 +69,7 @@ struct relay {
     struct pl_span absent[VAULTS], membership;
     struct pl_span data[PL_API_step_end][VAULTS]; /* the contributions of each vault */
     const char *statement;                        /* goes with the step `open`; may be NULL */
+    bool shows_votes;                             /* the step `vote` has those so far */
     uint8_t outcome[32];                          /* as the last certificate has it */
 };
 
