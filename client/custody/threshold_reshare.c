@@ -1,7 +1,6 @@
 /* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
 #include "client/custody/threshold.h"
 #include "base/message.h"
-#include "client/hsm/older.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
@@ -461,6 +460,19 @@ static pl_err follow_freeze(struct reshare *r)
                                           "have an administrator run `pleiad repair`");
 }
 
+static pl_err check_frozen_terms(const struct reshare *r)
+{
+    for (size_t i = 0; r->ceremony.m.frozen && i < r->ceremony.parties; i++) {
+        const struct pl_copy *copy = copy_at(r->c, r->ceremony.party[i].place.vault_id);
+        if (!pl_features_have(pl_location_of(r->c, copy)->seen.features, PL_FEATURE_FROZEN_TERMS))
+            return pl_hsm_explain(PL_FAIL(STATE),
+                                  "the key is frozen, and vault %s runs a release that cannot "
+                                  "reshare a frozen key; update the vaults",
+                                  short_id(copy->vault_id).text);
+    }
+    return PL_OK;
+}
+
 static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
 {
     const struct pl_copy *copy = r->next[number - 1];
@@ -500,7 +512,7 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));
-    return PL_OK;
+    return check_frozen_terms(r);
 }
 
 /* ---- Resharing ------------------------------------------------------------------------------ */
@@ -595,9 +607,6 @@ static pl_err run_ceremony(struct reshare *r)
         if (f.error == PL_OK || (e == PL_OK && has_taken_effect(r)))
             return e;
         r->outcome = before;
-        if (r->ceremony.m.frozen && pl_older_lacks(f.error, PL_NEW_MEMBER))
-            return pl_hsm_explain(PL_FAIL(STATE), "the key is frozen, and a vault's release cannot "
-                                                  "reshare a frozen key; update the vaults");
         if (!again || e != PL_OK)
             return explain_failure(&f);
     }

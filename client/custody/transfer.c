@@ -179,12 +179,13 @@ pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c
 struct declaration {
     struct pl_span holder[DECLARED_MAX], gone[DECLARED_MAX];
     struct reply counted; /* `gone` may borrow from it */
-    struct reply frozen, identity;
+    struct reply challenge, frozen, identity;
 };
 
 static void declaration_free(struct declaration *d)
 {
     reply_free(&d->counted);
+    reply_free(&d->challenge);
     reply_free(&d->frozen);
     reply_free(&d->identity);
 }
@@ -212,16 +213,29 @@ static void declare(struct pl_api_transfer *m, struct declaration *d, const stru
     m->has_replaces = m->replaces.n > 0;
 }
 
+static bool knows_shown(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return pl_features_have(pl_location_of(c, copy)->seen.features, PL_FEATURE_SHOWN);
+}
+
 /* Only the quorum declares a vault of the roster gone, unless that vault says its copy is frozen.
- */
+ * If either vault lacks the feature, the source judges the declaration by the caller alone. */
 static pl_err show_frozen(struct pl_api_transfer *m, struct declaration *d,
-                          const struct pl_custody *c, const struct pl_copy *copy)
+                          const struct pl_custody *c, const struct pl_copy *source,
+                          const struct pl_copy *copy)
 {
     const struct pl_replica *replica = &pl_location_of(c, copy)->replica;
     const struct pl_replica vault = {.place = replica->place};
     struct pl_api_identity identity;
     struct pl_api_key key;
-    PL_TRY(ask(&d->frozen, c, replica, "?frozen", (struct pl_span){0}, false));
+    char query[sizeof("?frozen=") + PL_B64U_LEN(sizeof(key.challenge))] = "?frozen=";
+    if (!knows_shown(c, source) || !knows_shown(c, copy))
+        return PL_OK;
+    PL_TRY(ask(&d->challenge, c, &pl_location_of(c, source)->replica, "?frozen",
+               (struct pl_span){0}, false));
+    PL_TRY(pl_parse(&d->challenge.parsed, PL_API_key, &key, reply_text(&d->challenge)));
+    pl_b64u(query + strlen(query), PL_ARR(key.challenge));
+    PL_TRY(ask(&d->frozen, c, replica, query, (struct pl_span){0}, false));
     PL_TRY(pl_parse(&d->frozen.parsed, PL_API_key, &key, reply_text(&d->frozen)));
     PL_TRY(ask(&d->identity, c, &vault, "/v1/identity", (struct pl_span){0}, false));
     PL_TRY(pl_parse(&d->identity.parsed, PL_API_identity, &identity, reply_text(&d->identity)));
@@ -248,7 +262,7 @@ static pl_err declare_outdated(struct pl_api_transfer *m, struct declaration *d,
             gone = is_given_up(copy);
             if (gone && c->plan.of_team && !m->has_statements && !m->has_shown &&
                 pl_copy_exists(copy) && copy->state != PL_COPY_ACTIVE)
-                (void)!show_frozen(m, d, c, copy); /* or else the source names the remedy */
+                (void)!show_frozen(m, d, c, source, copy); /* or else the source names the remedy */
         }
         if (gone)
             d->gone[m->replaces.n++] = key.holders.v[i];
@@ -266,17 +280,6 @@ static pl_err send_request(struct reply *out, const struct pl_custody *c,
     PL_TRY(pl_api_write_transfer(&body, m));
     return ask(out, c, &pl_location_of(c, source)->replica,
                c->plan.moves ? "/hand_over" : "/replicate", pl_wr_span(&body), m->has_statements);
-}
-
-/* An older source takes no other vault's word, and judges the declaration by the caller alone. */
-static pl_err send_declaration(struct reply *out, const struct pl_custody *c,
-                               const struct pl_copy *source, struct pl_api_transfer *m)
-{
-    const pl_err e = send_request(out, c, source, m);
-    if (!m->has_shown || !pl_older_lacks(e, PL_NEW_MEMBER))
-        return e;
-    m->has_shown = m->has_shown_by = false;
-    return send_request(out, c, source, m);
 }
 
 static pl_err seal(struct reply *out, const struct pl_custody *c, const struct pl_copy *source,
@@ -303,7 +306,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
         PL_TRY(declare_outdated(&m, &d, c, source));
     else
         return e;
-    return send_declaration(out, c, source, &m);
+    return send_request(out, c, source, &m);
 }
 
 static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,

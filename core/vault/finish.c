@@ -150,6 +150,8 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
         state_provenance(&m, approved, &r->birth.provenance);
     m.has_frozen_at = t->call.frozen && stays_frozen(r, env);
     m.frozen_at = env->now.earliest_s;
+    m.has_challenge = t->call.has_challenge;
+    memcpy(m.challenge, t->call.challenge, sizeof(m.challenge));
     find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =
@@ -370,6 +372,8 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     memcpy(m.commitment, r->birth.commitment, sizeof(m.commitment));
     memcpy(m.handle, r->handle, sizeof(m.handle));
     memcpy(m.policy_sha256, pl_policy_sha256(r->policy->policy), 32);
+    m.has_challenge = t->call.frozen;
+    PL_TRY(m.has_challenge ? pl_challenge_make(m.challenge, env, env->now.earliest_s) : PL_OK);
     struct pl_span holders[HOLDERS_MAX];
     m.has_holders = t->call.copies;
     m.holders.v = holders;

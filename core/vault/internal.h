@@ -506,7 +506,11 @@ bool pl_team_could_create(const struct pl_turn *t);
 /* Sets t->facts.restores if a rotation comes with another listed vault's statement that it already
  * has that version. ROTATE_VERSION if the statement shows anything else. */
 PL_CHECKED pl_err pl_check_shown_version(struct pl_turn *t, const struct pl_env *env);
-/* Whether a transfer comes with this listed vault's recent statement that its copy is frozen. */
+/* A challenge of this time, which only this vault can make. */
+PL_CHECKED pl_err pl_challenge_make(uint8_t out[static PL_CHALLENGE_BYTES],
+                                    const struct pl_env *env, int64_t at_s);
+/* Whether a transfer comes with this listed vault's recent statement that its copy is frozen, in
+ * answer to a recent challenge. */
 bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
                         const uint8_t vault_id[static HOLDER_BYTES]);
 bool pl_team_manages(const struct pl_turn *t); /* a creator, administrator or maintainer calls */

@@ -63,12 +63,40 @@ static bool is_recent(int64_t stated_s, int64_t now_s)
            now_s - stated_s <= RECENT_S;
 }
 
+/* A challenge is a time and the start of its MAC, so the vault stores nothing for it. */
+pl_err pl_challenge_make(uint8_t out[static PL_CHALLENGE_BYTES], const struct pl_env *env,
+                         int64_t at_s)
+{
+    uint8_t mac[32];
+    struct pl_wr w = pl_wr_fixed(out, PL_CHALLENGE_BYTES);
+    const struct pl_span key = pl_generation_secret(env->keys, pl_generation_newest(env->keys));
+    pl_wr_be64(&w, (uint64_t)at_s);
+    const struct pl_span parts[] = {PL_LIT("pleiad challenge 1"), pl_wr_span(&w)};
+    PL_TRY(pl_hmac(env->crypto, mac, key, parts, 2));
+    pl_wr_bytes(&w, pl_span(mac, PL_CHALLENGE_BYTES - w.n));
+    return PL_OK;
+}
+
+static bool is_own_challenge(const uint8_t challenge[static PL_CHALLENGE_BYTES],
+                             const struct pl_env *env)
+{
+    uint8_t expected[PL_CHALLENGE_BYTES];
+    struct pl_rd in = pl_rd(pl_span(challenge, PL_CHALLENGE_BYTES));
+    const int64_t at_s = (int64_t)pl_rd_be64(&in);
+    return is_recent(at_s, env->now.earliest_s) &&
+           pl_challenge_make(expected, env, at_s) == PL_OK &&
+           pl_ct_eq(expected, challenge, sizeof(expected));
+}
+
+/* A date that one fast clock has put into the future would become recent later. So the statement
+ * must be recent both by its vault's clock and by this vault's challenge. */
 bool pl_is_shown_frozen(const struct pl_turn *t, const struct pl_env *env,
                         const uint8_t vault_id[static HOLDER_BYTES])
 {
     struct pl_api_key_statement shown;
     return t->shown.n && read_shown(&shown, t, env) == PL_OK && shown.has_frozen_at &&
-           is_recent(shown.frozen_at, env->now.earliest_s) &&
+           is_recent(shown.frozen_at, env->now.earliest_s) && shown.has_challenge &&
+           is_own_challenge(shown.challenge, env) &&
            memcmp(shown.vault_id, vault_id, HOLDER_BYTES) == 0 &&
            memcmp(shown.handle, t->record->handle, sizeof(shown.handle)) == 0;
 }

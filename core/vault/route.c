@@ -114,14 +114,20 @@ static pl_err read_collection(struct pl_call *out, struct pl_span *path)
     return PL_OK;
 }
 
-static void read_view(struct pl_call *out, struct pl_span *query)
+static pl_err read_view(struct pl_call *out, struct pl_span *query)
 {
     out->copies = out->op == PL_OP_DESCRIBE && take(query, "?copies");
     out->provenance = out->op == PL_OP_DESCRIBE && take(query, "?provenance");
     out->frozen = out->op == PL_OP_DESCRIBE && take(query, "?frozen");
+    out->has_challenge = out->frozen && take(query, "=");
+    if (out->has_challenge)
+        PL_REQUIRE(pl_unb64u_exact(out->challenge, sizeof(out->challenge), until(query, '&')) ==
+                       PL_OK,
+                   PATH_QUERY);
     if (out->ceremony && out->op == PL_OP_DESCRIBE)
         (void)take(query, "?epochs"); /* a client tells older vaults by their refusal */
     out->voucher = out->op == PL_OP_READ_POLICY && take(query, "?voucher");
+    return PL_OK;
 }
 
 pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span path)
@@ -148,7 +154,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     out->batch = take(&word, "batch/");
     PL_TRY(read_staged(out, &word));
     PL_TRY(match(out, method, word));
-    read_view(out, &query);
+    PL_TRY(read_view(out, &query));
     PL_REQUIRE(query.n == 0 || out->op == PL_OP_LIST || out->op == PL_OP_AUDIT, PATH_QUERY);
     return read_query(out, query);
 }

@@ -224,6 +224,8 @@ void pl_vault_refusals(struct pl_vault *v, const struct pl_log *log, struct pl_i
 /* ---- a request ---------------------------------------------------------------------------------
  */
 
+enum { PL_CHALLENGE_BYTES = 24 };
+
 /* Which operation on which key a method and path mean. */
 struct pl_call {
     enum pl_op op;
@@ -237,6 +239,8 @@ struct pl_call {
      * start of the grant's key id. */
     bool has_owner;
     uint8_t owner[PL_HANDLE_BYTES];
+    bool has_challenge; /* describe: the statement is to repeat another vault's challenge */
+    uint8_t challenge[PL_CHALLENGE_BYTES];
     struct pl_span body;            /* borrowed until pl_turn_end */
     struct pl_span idempotency_key; /* empty: none */
     struct pl_span authorization;   /* "Bearer TOKEN"; empty: none */
@@ -249,7 +253,7 @@ struct pl_call {
     bool history;                   /* holdings: a key_log instead; see vault/auditable.h */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
-    bool frozen;                    /* describe: it reads frozen_at */
+    bool frozen;                    /* describe: it reads frozen_at and a challenge */
     bool provenance;                /* describe: it reads those about the provenance */
     bool voucher;                   /* read_policy: it asks for a policy_voucher */
     bool ceremony;                  /* describe: the state of a threshold key instead */

@@ -222,8 +222,9 @@ def declarations(team):
         file = json.loads(read(f'{HOME}/keys/{key}.key'))
         return file.get('descriptor', file)['vaults'][0]['handle']
 
-    def word_of(vault, key):
-        return {'shown': ann.call(vault, f'keys/{handle_of(key)}?frozen')['statement'],
+    def word_of(vault, about):
+        challenge = ann.call(source, f'keys/{handle_of(key)}?frozen')['challenge']
+        return {'shown': ann.call(vault, f'keys/{handle_of(about)}?frozen={challenge}')['statement'],
                 'shown_by': ann.call(vault, 'identity')['key_list']}
 
     def declare(proof):

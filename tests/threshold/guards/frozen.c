@@ -338,17 +338,57 @@ static bool takes_word(struct pl_span statement, int64_t now_s)
                               .shown_by = pl_wr_span(&list),
                               .roster = roster,
                               .record = pl_vault_find(w->vault, handle)};
-    const struct pl_env env = {.crypto = w->c, .secrets = &scratch, .now = {now_s, INT64_MAX}};
+    const struct pl_env env = {
+        .crypto = w->c, .keys = &w->keys, .secrets = &scratch, .now = {now_s, INT64_MAX}};
     return pl_is_shown_frozen(&t, &env, vault[1].self.vault_id);
+}
+
+/* Vault 1 answers the challenge that this vault makes now, with the bits `alter` of its time
+ * flipped. */
+static struct pl_span word_for(unsigned challenger, uint8_t alter)
+{
+    struct pl_api_key key;
+    char text[PL_B64U_LEN(sizeof(key.challenge)) + 1];
+    CHECK_OK(call(challenger, "GET", key_path("?frozen"), NULL));
+    answer_of(challenger, PL_API_key, &key);
+    key.challenge[sizeof(int64_t) - 1] ^= alter;
+    pl_b64u(text, PL_ARR(key.challenge));
+    CHECK_OK(call(1, "GET", key_path(json("?frozen=%s", text)), NULL));
+    answer_of(1, PL_API_key, &key);
+    return kept(key.statement);
+}
+
+TEST(a_statement_that_a_copy_is_frozen_must_answer_the_vaults_own_challenge)
+{
+    struct pl_api_key key;
+    start_frozen(2, "0123", "1");
+    const int64_t now_s = vault[2].now_s;
+    CHECK(takes_word(word_for(2, 0), now_s));
+    CHECK(!takes_word(word_for(3, 0), now_s) && !takes_word(word_for(2, 1), now_s));
+    CHECK_OK(call(1, "GET", key_path("?frozen"), NULL));
+    answer_of(1, PL_API_key, &key);
+    CHECK(!takes_word(kept(key.statement), now_s));
+    CHECK_ERR(call(1, "GET", key_path("?frozen=AAAA"), NULL), PATH_QUERY);
+    stop();
+}
+
+TEST(a_statement_from_one_fast_clock_does_not_become_valid_later)
+{
+    enum { AHEAD_S = 7200 };
+    for (unsigned fast = 1; fast <= 2; fast++) {
+        start_frozen(2, "0123", "1");
+        const int64_t now_s = vault[fast].now_s;
+        vault[fast].now_s += AHEAD_S;
+        const struct pl_span statement = word_for(2, 0);
+        CHECK(!takes_word(statement, now_s) && !takes_word(statement, now_s + AHEAD_S));
+        stop();
+    }
 }
 
 TEST(a_statement_that_a_copy_is_frozen_counts_only_around_its_date)
 {
-    struct pl_api_key key;
     start_frozen(2, "0123", "1");
-    CHECK_OK(call(1, "GET", key_path("?frozen"), NULL));
-    answer_of(1, PL_API_key, &key);
-    const struct pl_span statement = kept(key.statement);
+    const struct pl_span statement = word_for(2, 0);
     const int64_t now_s = vault[1].now_s;
     CHECK(takes_word(statement, now_s));
     CHECK(!takes_word(statement, now_s + 3600) && !takes_word(statement, now_s - 3600));
