@@ -715,6 +715,9 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
     if (!pl_copy_is_known(target))
         return target->gone || (source && find_target(p)) ? act(PL_DO_ABANDON, target, NULL)
                                                           : unanswered(target);
+    /* The reference may itself have missed a rotation, so it does not vouch for the version. */
+    if (target->state != PL_COPY_ABSENT && target->version < pl_plan_newest(p))
+        return act(PL_DO_ABANDON, target, NULL);
     if (target->state != PL_COPY_ABSENT)
         return adopt(p, target, reference(p),
                      count_holders(p) >= p->copies ? pl_plan_departing(p) : NULL);

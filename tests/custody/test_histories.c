@@ -581,6 +581,21 @@ TEST(k_active_members_become_the_key_once_the_others_have_lapsed)
     CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
 }
 
+TEST(a_holder_that_has_missed_a_rotation_does_not_vouch_for_a_new_replica)
+{
+    for (uint32_t version = 1; version <= 2; version++) {
+        struct pl_copy copy[5];
+        struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+        p.version = 2;
+        copy[1].version = 1;
+        copy[1].failed = 1U << PL_DO_ROTATE;
+        copy[2].role = PL_ROLE_INCOMING;
+        copy[2].version = version;
+        copy[2].failed = 1U << PL_DO_ROTATE;
+        CHECK(next_is(&p, version == 2 ? PL_DO_ADOPT : PL_DO_ABANDON, &copy[2]));
+    }
+}
+
 TEST(a_missed_rotation_excuses_no_other_difference)
 {
     for (unsigned flaw = 0; flaw < 4; flaw++) {
