@@ -210,6 +210,8 @@ PL_CHECKED pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_want
 
 /* ---- survey.c -------------------------------------------------------------------------------- */
 
+/* Sets what one vault's answer says about its copy, without regard to the other vaults. */
+void pl_copy_observe(struct pl_copy *copy, const struct pl_plan *p, const struct pl_observed *o);
 /* Asks the vaults about every copy, and gives the plan what it needs to know. */
 PL_CHECKED pl_err pl_custody_survey(struct pl_custody *c);
 /* The same for two copies. */

@@ -231,7 +231,8 @@ struct pl_action pl_plan_update_profiles(const struct pl_plan *p);
 uint32_t pl_plan_usable_version(const struct pl_plan *p);
 /* Whether a listed member of a threshold key is still prepared, or in a team has no copy. */
 bool pl_plan_lacks_member(const struct pl_plan *p);
-/* Whether this run can give a prepared member every change that it has missed. */
+/* Whether this run can give a prepared member every change that it may have missed. It cannot if
+ * more than one holder fails to show its state. A resumed creation asks this too. */
 bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);

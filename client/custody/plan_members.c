@@ -19,6 +19,18 @@ bool pl_plan_lacks_member(const struct pl_plan *p)
     return false;
 }
 
+/* A member that is silent, hidden or without its copy may be the only one that has had a
+ * restriction. That is ruled out for an acknowledged restriction, which has missed at most one
+ * member, if two show their state. A second member that shows none could hide one that has reached
+ * all members that were active. */
+static bool shows_restrictions(const struct pl_plan *p)
+{
+    unsigned shown = 0;
+    PL_EACH_COPY(h, p)
+        shown += is_holder(h) && (h->prepared || pl_copy_exists(h));
+    return shown >= 2 && count_holders(p) - shown <= 1;
+}
+
 /* A prepared member starts as the key was created. Only a recorded change is made up afterwards,
  * and a change of policy may need approvals that no repair has. */
 bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
@@ -34,7 +46,7 @@ bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
             (h->min_version > 1 && !c->versions_due))
             return false;
     }
-    return true;
+    return shows_restrictions(p);
 }
 
 /* The ceremony finds out whether enough members and vaults can take part, and says why not. */

@@ -66,16 +66,10 @@ static bool is_of_this_name(const struct pl_custody *c, const struct pl_observed
     return own.n && c->commitments.n && memmem(c->commitments.p, c->commitments.n, own.p, own.n);
 }
 
-static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed *fresh)
+void pl_copy_observe(struct pl_copy *copy, const struct pl_plan *p, const struct pl_observed *o)
 {
-    struct pl_observed *o = &pl_location_of(c, copy)->seen;
-    pl_observed_free(o);
-    *o = *fresh;
-    *fresh = (struct pl_observed){0};
     const bool described = o->error == PL_OK;
-    copy->state = state_of(o, &c->plan);
-    copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
-    copy->unproven = described && c->plan.of_team && !is_of_this_name(c, o);
+    copy->state = state_of(o, p);
     copy->prepared = copy->state == PL_COPY_HIDDEN && o->cause == PL_API_CAUSE_PREPARED;
     copy->pending = described && o->key.pending;
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
@@ -85,6 +79,17 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     memset(copy->policy, 0, sizeof(copy->policy));
     if (described && o->policy)
         memcpy(copy->policy, o->common, sizeof(copy->policy));
+}
+
+static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed *fresh)
+{
+    struct pl_observed *o = &pl_location_of(c, copy)->seen;
+    pl_observed_free(o);
+    *o = *fresh;
+    *fresh = (struct pl_observed){0};
+    pl_copy_observe(copy, &c->plan, o);
+    copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
+    copy->unproven = o->error == PL_OK && c->plan.of_team && !is_of_this_name(c, o);
 }
 
 static bool only_adds_version(const struct pl_custody *c)

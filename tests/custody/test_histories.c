@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { HISTORIES = 20000, EVENTS = 30, ACTIONS_MAX = 300 };
 
@@ -563,22 +564,60 @@ TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_miss
     }
 }
 
-TEST(a_resumed_creation_is_complete_only_if_fewer_than_k_members_can_be_prepared)
+/* A key of which the first n members are as the letters say: active, prepared, silent, hidden or
+ * without a copy. The last one is prepared. */
+static bool may_activate_last(const char *members)
 {
-    struct pl_activation a = {.k = 2, .needed = 3, .active = 3, .uncertain = true};
-    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_COMPLETE);
-    a = (struct pl_activation){.k = 2, .needed = 3, .active = 2};
-    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_AWAITS_REPAIR);
+    static const char letters[] = "apshw";
+    static const enum pl_copy_state state[] = {PL_COPY_ACTIVE, PL_COPY_HIDDEN, PL_COPY_UNKNOWN,
+                                               PL_COPY_HIDDEN, PL_COPY_ABSENT};
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_ACTIVE);
+    p.n = strlen(members);
+    for (size_t i = 0; i < p.n; i++)
+        copy[i] = (struct pl_copy){.role = PL_ROLE_HOLDER,
+                                   .state = state[strchr(letters, members[i]) - letters],
+                                   .prepared = members[i] == 'p'};
+    return pl_plan_may_activate(&p, &copy[p.n - 1]);
 }
 
-TEST(k_active_members_become_the_key_once_the_others_have_lapsed)
+TEST(a_prepared_member_is_activated_only_if_at_most_one_member_shows_nothing)
 {
-    struct pl_activation a = {.k = 2, .needed = 3, .active = 2, .entitled = true};
-    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_COMPLETE);
-    a.uncertain = true;
-    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
-    a = (struct pl_activation){.k = 2, .needed = 3, .active = 1, .entitled = true};
-    CHECK(pl_activation_outcome(a) == PL_ACTIVATION_FAILED);
+    CHECK(may_activate_last("sppp") && may_activate_last("saap") && may_activate_last("wap"));
+    CHECK(!may_activate_last("sspp") && !may_activate_last("hhpp") && !may_activate_last("wwpp"));
+    CHECK(!may_activate_last("shaap"));
+    CHECK(may_activate_last("ap") && !may_activate_last("sp"));
+}
+
+/* For a key of 2 of 4. */
+static enum pl_activation_outcome outcome_of(size_t active, size_t prepared, size_t silent,
+                                             bool entitled)
+{
+    return pl_activation_outcome((struct pl_activation){.k = 2,
+                                                        .needed = 3,
+                                                        .active = active,
+                                                        .prepared = prepared,
+                                                        .silent = silent,
+                                                        .entitled = entitled});
+}
+
+TEST(a_resumed_creation_is_complete_only_if_fewer_than_k_members_can_be_prepared)
+{
+    CHECK(outcome_of(3, 0, 1, false) == PL_ACTIVATION_COMPLETE);
+    CHECK(outcome_of(2, 0, 0, false) == PL_ACTIVATION_AWAITS_REPAIR);
+    CHECK(outcome_of(2, 0, 0, true) == PL_ACTIVATION_COMPLETE);
+    CHECK(outcome_of(2, 0, 1, true) == PL_ACTIVATION_COMPLETE);
+    CHECK(outcome_of(2, 2, 0, true) == PL_ACTIVATION_UNCERTAIN);
+    CHECK(outcome_of(2, 1, 1, true) == PL_ACTIVATION_UNCERTAIN);
+}
+
+TEST(a_creation_has_lapsed_only_if_it_cannot_reach_k_members)
+{
+    CHECK(outcome_of(1, 0, 0, true) == PL_ACTIVATION_LAPSED);
+    CHECK(outcome_of(0, 0, 1, true) == PL_ACTIVATION_LAPSED);
+    CHECK(outcome_of(1, 0, 1, true) == PL_ACTIVATION_UNCERTAIN);
+    CHECK(outcome_of(1, 3, 0, true) == PL_ACTIVATION_UNCERTAIN);
+    CHECK(outcome_of(1, 3, 0, false) == PL_ACTIVATION_LAPSED);
 }
 
 TEST(a_holder_that_has_missed_a_rotation_does_not_vouch_for_a_new_replica)
