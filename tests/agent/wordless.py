@@ -3,22 +3,9 @@
 import glob
 import json
 import os
-import shutil
 from concurrent.futures import ThreadPoolExecutor
 
-from reference import PLEIAD, Agent, Reference, constellation, end, ok, play, read, said, until, vault_host, write
-
-
-class Wordless(Reference):
-    def set_up(self):
-        """`dev up` runs the programs that are beside its own."""
-        os.mkdir('bin')
-        self.program = shutil.copy(PLEIAD, os.path.abspath('bin/pleiad'))
-        shutil.copy(os.environ['WORDLESS'], 'bin/pleiad-vaultd-sim')
-        for daemon in 'pleiad-simd', 'pleiad-registryd':
-            os.symlink(vault_host.program(daemon), 'bin/' + daemon)
-        os.symlink(os.path.realpath(PLEIAD) + '-secret', 'bin/pleiad-secret')
-        super().set_up()
+from reference import Agent, WithVaults, constellation, end, ok, play, read, said, until, write
 
 
 def approval(team):
@@ -48,7 +35,7 @@ def repair(team):
 
 
 def test():
-    team = Wordless()
+    team = WithVaults(os.environ['WORDLESS'])
     approval(team)
     repair(team)
 

@@ -7,7 +7,8 @@ import subprocess
 import sys
 
 INTERRUPTED = os.path.abspath(os.environ['INTERRUPTED'])  # see interrupted.c
-from reference import HOME, Failed, Reference, b64, end, ok, play, policy, read, said, write  # noqa: E402
+OLDER_VAULTD = os.path.abspath(os.environ['OLDER_VAULTD'])  # see ../lying/older.c
+from reference import HOME, Failed, Reference, WithVaults, b64, end, ok, play, policy, read, said, write  # noqa: E402
 from parcel import Courier  # noqa: E402
 from constellation import copies, holders, replace, stop, vaults  # noqa: E402
 
@@ -126,10 +127,10 @@ def missed(team):
 
 def ceremonies(team):
     faults = ('deal', 'OUTCOME_UNKNOWN'), ('certify', 'WITNESSES_AWAY'), ('commit', 'OUTCOME_UNKNOWN')
-    keys, overtaken, halfway = [create(team, 'ed25519') for _ in faults], *(create(team, 'ed25519') for _ in 'ab')
-    status, output = interrupt(team, 'maintainer', step('commit'), 'die', 'key', 'reshare', '--key', halfway)
+    keys, overtaken = [create(team, 'ed25519') for _ in faults], create(team, 'ed25519')
+    status, output = interrupt(team, 'maintainer', step('commit'), 'die', 'key', 'reshare', '--key', overtaken)
     ok('a maintainer does not reshare a healthy key', status == 1 and 'DENIED' in output, output)
-    replace(holders(halfway)[0])
+    replace(holders(overtaken)[0])
     for key, (at, fault) in zip(keys, faults):
         status, output = interrupt(team, 'ann', step(at), fault, 'repair', '--key', key)
         ok(f'a repair survives {fault} in the step {at}', status == 0, output)
@@ -139,10 +140,30 @@ def ceremonies(team):
         'ann', 'team', 'add', '--role', 'admin', 'dee=dee.pem.pub', *team.quorum()))
     ok('and a change of administrators', status == 0, output)
 
-    interrupt(team, 'ann', step('vote'), 'cut 1', 'repair', '--key', halfway)
-    team.at('ann', 'key', 'freeze', '--key', halfway)
-    repairs(team, 'maintainer', 'a reshare is finished although the key was frozen after the first vote', halfway)
-    has_states(team, 'its members are frozen', halfway, frozen=4)
+
+def frozen_midway(team):
+    """The key is frozen after the first vote for a new member."""
+    key, missed_key = create(team, 'ed25519'), create(team, 'ed25519')
+    before = set(vaults())
+    replace(holders(key)[0])
+    successor, = set(vaults()) - before
+    for name in key, missed_key:
+        interrupt(team, 'ann', step('vote'), 'cut 1', 'repair', '--key', name)
+    team.at('ann', 'key', 'freeze', '--key', key)
+    repairs(team, 'maintainer', 'the maintainer finishes the reshare', key)
+    has_states(team, 'its members are frozen', key, frozen=4)
+
+    stop(successor)
+    team.at('ann', 'key', 'freeze', '--key', missed_key)
+    start_vaults(team)
+    done = team.at('maintainer', 'repair', '--key', missed_key)
+    ok('it does not if the new member has missed the freeze',
+       done.returncode and successor not in holders(missed_key) and 'pleiad key freeze' in said(done), said(done))
+    repairs(team, 'ben', "an administrator's repair freezes that member, and finishes", missed_key)
+    has_states(team, 'these members are frozen too', missed_key, frozen=4)
+    for name in key, missed_key:
+        unfreeze(team, name)
+        ok('the key signs once it is unfrozen', signs(team, name))
 
 
 def users(team):
@@ -165,6 +186,18 @@ def users(team):
        wanted)
 
 
+def cut_creation(team, name, active):
+    """Returns the options that name the key, which has so many active members and no name yet."""
+    interrupt(team, 'cy', '/activate', f'cut {active}', 'key', 'create', '--type', 'ed25519', '--name', name)
+    pending = json.loads(read(f'{HOME}/cy/keys/{name}.key.pending'))
+    return '--descriptor', write(f'unnamed-{name}.key', json.dumps(pending.get('descriptor', pending)))
+
+
+def unnamed_states(team, unnamed):
+    shown = team.at('ann', 'key', 'status', '--json', *unnamed)
+    return {copy['vault_id']: copy['state'] for copy in json.loads(shown.stdout)}
+
+
 def creations(team):
     for reached, who in (1, 'ann'), (3, 'maintainer'):
         name = team.new_name('cut')
@@ -179,15 +212,29 @@ def creations(team):
     repairs(team, 'maintainer', 'the maintainer finishes that creation')
     has_states(team, 'all are active', 'halved', active=4)
 
-    interrupt(team, 'cy', '/activate', 'cut 2', 'key', 'create', '--type', 'ed25519', '--name', 'stopped')
-    pending = json.loads(read(f'{HOME}/cy/keys/stopped.key.pending'))
-    unnamed = '--descriptor', write('unnamed.key', json.dumps(pending.get('descriptor', pending)))
+    unnamed = cut_creation(team, 'stopped', 2)
     frozen = team.at('ann', 'key', 'freeze', *unnamed)
     repaired = team.at('maintainer', 'repair', '--all')
-    shown = team.at('ann', 'key', 'status', '--json', *unnamed)
-    found = [copy['state'] for copy in json.loads(shown.stdout or '[]')]
+    found = list(unnamed_states(team, unnamed).values())
     ok('no repair activates members that have missed the freeze of a key without a name',
-       found.count('frozen') >= 2 and 'active' not in found, *map(said, (frozen, repaired, shown)))
+       found.count('frozen') >= 2 and 'active' not in found, found, *map(said, (frozen, repaired)))
+
+
+def silent_members(team):
+    unnamed = cut_creation(team, 'stopped', 2)
+    team.at('ann', 'key', 'freeze', *unnamed)
+    output = interrupt(team, 'maintainer', '', 'lose "state":"frozen"', 'repair', '--all')[1]
+    found = list(unnamed_states(team, unnamed).values())
+    ok('no repair activates members while those that were frozen are silent',
+       found.count('frozen') == 2 and 'active' not in found, found, output)
+
+    for name, leave in ('away', stop), ('lost', replace):
+        unnamed = cut_creation(team, name, 1)
+        active, = [vault for vault, state in unnamed_states(team, unnamed).items() if state == 'active']
+        leave(active)
+        done = team.at('maintainer', 'repair', '--all')
+        ok(f'a creation is finished although its only active member is {name}', signs(team, name, 'cy'), said(done))
+        start_vaults(team)
 
 
 def passing_over(team):
@@ -268,4 +315,45 @@ def placement(team):
     is_well(team, 'nothing is left to do')
 
 
-play(lambda: globals()[sys.argv[1]](Reference()), end)
+def restart_vaults(team, which, older):
+    for vault in which:
+        stop(vault)
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer', env={'OLDER': '1'} if older else {})
+
+
+def older_vaults(team):
+    """Vaults without the features of this release get no request that needs one."""
+    shared, whole = create(team, 'ed25519'), create(team, 'p256')
+    team.does('ann', 'key', 'freeze', '--key', shared)
+    former, target = holders(whole)[0], outsider(whole)
+    team.does('ann', 'key', 'hand-over', '--key', whole, '--from', former, '--to', target)
+    replace(target)  # the only holder that knows of the move
+    restart_vaults(team, set(vaults()) - {former}, older=True)
+    done = team.at('maintainer', 'repair', '--key', whole)
+    ok("an older source is not shown another vault's statement, and judges the declaration itself",
+       'REPLICA_DECLARATION' in said(done), said(done))
+    done = team.at('maintainer', 'repair', '--key', shared)
+    ok('older vaults are not asked to reshare a frozen key', 'update the vaults' in said(done), said(done))
+
+    restart_vaults(team, [former], older=True)
+    for name, active in ('half', 2), ('one', 1):
+        cut_creation(team, name, active)
+    done = team.at('ann', 'repair', '--all')
+    left = sorted(name for name in os.listdir(f'{HOME}/keys') if name.startswith(('half.', 'one.')))
+    ok('a creation whose prepared members refuse a repair is neither named nor given up',
+       [name for name in left if not name.endswith('.wanted')] == ['half.key.pending', 'one.key.pending'], left,
+       said(done))
+
+    restart_vaults(team, vaults(), older=False)
+    repairs(team, 'maintainer', 'once the vaults are updated, the maintainer repairs all of that')
+    has_states(team, 'the replicas are there', whole, active=3)
+    has_states(team, 'so are the frozen members', shared, frozen=4)
+    for name in 'half', 'one':
+        has_states(team, 'and the new ones', name, active=4)
+
+
+def main(scenario):
+    globals()[scenario](WithVaults(OLDER_VAULTD) if scenario == 'older_vaults' else Reference())
+
+
+play(lambda: main(sys.argv[1]), end)

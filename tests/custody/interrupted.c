@@ -5,6 +5,7 @@
  *            `next-vault` then has the id of the round's first vault.
  *   die      It ends there at once, and keeps its lease.
  *   cut N    The first such round reaches only N vaults. It then fails, as do all later ones.
+ *   lose T   In every such round, the answers that contain the text T are lost.
  *   CODE     In the first such round, one vault acts, but its answer is this error. */
 #include "client/hsm/round.h"
 #include "platform/platform.h"
@@ -52,6 +53,19 @@ static pl_err replace_answer(struct pl_round *r, struct pl_hsm *hsm, const char 
     return PL_OK;
 }
 
+static pl_err lose_answers(struct pl_round *r, struct pl_hsm *hsm, const char *text)
+{
+    PL_TRY(__real_pl_round_run(r, hsm));
+    for (uint64_t left = r->vaults; left; left &= left - 1) {
+        struct pl_hsm_result **answer = &r->answer[__builtin_ctzll(left)];
+        if (!*answer || !contains(pl_span((*answer)->bytes, (*answer)->n), text))
+            continue;
+        pl_hsm_result_free(*answer);
+        *answer = pl_result_failed(PL_FAIL(NET_CONNECT), "");
+    }
+    return PL_OK;
+}
+
 static pl_err stop_before(const struct pl_round *r)
 {
     const struct pl_span id = PL_ARR(r->replica[__builtin_ctzll(r->vaults)].place.vault_id);
@@ -69,6 +83,8 @@ pl_err __wrap_pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
     const bool first = !atomic_exchange(&happened, true);
     if (strncmp(fault, "cut ", 4) == 0)
         return cut(r, hsm, first ? strtol(fault + 4, NULL, 10) : 0);
+    if (strncmp(fault, "lose ", 5) == 0)
+        return lose_answers(r, hsm, fault + 5);
     if (strcmp(fault, "die") == 0)
         _exit(9);
     if (first && strcmp(fault, "stop") != 0)

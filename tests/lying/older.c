@@ -1,0 +1,39 @@
+/* A vault that, if it starts with $OLDER set, treats a repair as release 0.3.0 does: it has no
+ * features, refuses the newer members of requests, and lets only a key's creator activate it. */
+#include "api/api.h"
+#include "vault/internal.h"
+
+#include <stdlib.h>
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
+__typeof__(pl_features_read) __real_pl_features_read, __wrap_pl_features_read;
+__typeof__(pl_features_write) __real_pl_features_write, __wrap_pl_features_write;
+__typeof__(pl_api_read) __real_pl_api_read, __wrap_pl_api_read;
+__typeof__(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_record_is_authoritys;
+
+static bool is_older(void) { return getenv("OLDER") != NULL; }
+
+uint32_t __wrap_pl_features_read(struct pl_span header)
+{
+    return is_older() ? 0 : __real_pl_features_read(header);
+}
+
+struct pl_span __wrap_pl_features_write(char text[static PL_FEATURES_TEXT], uint32_t features)
+{
+    return __real_pl_features_write(text, is_older() ? 0 : features);
+}
+
+pl_err __wrap_pl_api_read(enum pl_api_msg kind, void *out, struct pl_api_in *in)
+{
+    PL_TRY(__real_pl_api_read(kind, out, in));
+    const bool is_new = (kind == PL_API_transfer && ((struct pl_api_transfer *)out)->has_shown) ||
+                        (kind == PL_API_terms && ((struct pl_api_terms *)out)->has_frozen);
+    return is_new && is_older() ? PL_FAIL(JSON_UNKNOWN) : PL_OK;
+}
+
+/* Outside record.c, only the activation of members and the reshare of frozen keys ask this. */
+bool __wrap_pl_record_is_authoritys(const struct record *r)
+{
+    return !is_older() && __real_pl_record_is_authoritys(r);
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
