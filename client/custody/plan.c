@@ -318,18 +318,21 @@ static struct pl_action plan_versions(const struct pl_plan *p)
 enum respect { IN_STATE, IN_POLICY, IN_MIN_VERSION, RESPECTS };
 
 /* Whether the record explains how the holder differs in this respect, and new copies can be made
- * regardless. Members can deal in different states, but not under different policies. */
+ * regardless. Members can deal in different states, and a team's under different policies. */
 static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum respect respect)
 {
     const bool missed_state = c->state_due && state_in_force(p);
+    const bool missed_policy = c->policy_due && policy_in_force(p);
     if (!pl_copy_is_live(c) || c->differs)
         return false;
+    if (pl_plan_has_members(p))
+        return respect == IN_STATE ? missed_state
+                                   : respect == IN_POLICY && missed_policy && p->of_team;
     if (!pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
-        return pl_plan_has_members(p) && respect == IN_STATE && missed_state;
+        return false;
     if (respect == IN_STATE)
         return missed_state || (pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
-    return respect == IN_POLICY ? c->policy_due && policy_in_force(p)
-                                : c->versions_due && min_version_in_force(p);
+    return respect == IN_POLICY ? missed_policy : c->versions_due && min_version_in_force(p);
 }
 
 static enum pl_obstacle difference(const struct pl_copy *a, const struct pl_copy *b,

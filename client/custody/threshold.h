@@ -80,7 +80,8 @@ PL_CHECKED pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_cust
                                    const struct pl_members_view *v, enum pl_api_ceremony_kind kind);
 /* The newest version that this copy's vault has described; 0 for NULL. */
 uint32_t pl_members_latest_at(const struct pl_custody *c, const struct pl_copy *copy);
-/* The first member among those that can deal, and with which the most others agree; or NULL. */
+/* The first member among those that can deal, and with which the most others agree; or NULL. It
+ * has missed a change of policy only if all of those have. */
 const struct pl_copy *pl_members_first(const struct pl_custody *c, const struct pl_members_view *v);
 /* Reads the files and asks the vaults again. */
 PL_CHECKED pl_err pl_members_survey(struct pl_custody *c);

@@ -334,6 +334,8 @@ const struct pl_copy *pl_members_first(const struct pl_custody *c, const struct 
         unsigned same = 0;
         for (unsigned other = 0; other < v->m.n; other++)
             same += have_same_terms(c, v->copy[i], v->copy[other]);
+        /* New members must not get a policy that is being replaced, however many still have it. */
+        same += same && !v->copy[i]->policy_due ? PL_MEMBERS_MAX : 0;
         /* Of two groups of the same size, the one that has not missed a rotation counts. */
         const bool newer = same && same == most &&
                            pl_members_latest_at(c, v->copy[i]) > pl_members_latest_at(c, best);

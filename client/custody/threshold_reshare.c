@@ -103,11 +103,19 @@ static bool state_fits(const struct reshare *r, const struct pl_copy *copy)
     return pl_plan_can_reshare(&r->c->plan, copy) && (frozen || r->repairs);
 }
 
+/* A member of a team's key that has missed the recorded change of policy deals under its own. */
+static bool lags(const struct reshare *r, const struct pl_copy *copy)
+{
+    return r->c->plan.of_team && copy->policy_due && deals(r, copy) &&
+           memcmp(copy->policy, first_member(r)->policy, sizeof(copy->policy)) != 0;
+}
+
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
 {
     const struct pl_copy *first = first_member(r);
-    const bool reusable = first && state_fits(r, copy) &&
-                          memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0;
+    const bool reusable =
+        first && state_fits(r, copy) &&
+        (memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0 || lags(r, copy));
     return copy->accepted && (copy->state == PL_COPY_ABSENT || reusable);
 }
 
@@ -460,17 +468,48 @@ static pl_err follow_freeze(struct reshare *r)
                                           "have an administrator run `pleiad repair`");
 }
 
-static pl_err check_frozen_terms(const struct reshare *r)
+static pl_err name_lagging_dealers(struct reshare *r)
 {
-    for (size_t i = 0; r->ceremony.m.frozen && i < r->ceremony.parties; i++) {
+    unsigned current = 0;
+    PL_EACH_COPY(copy, &r->c->plan) {
+        const struct pl_policy *own = pl_location_of(r->c, copy)->seen.policy;
+        const bool lagging = own && lags(r, copy);
+        current += deals(r, copy) && !lagging;
+        if (!lagging)
+            continue;
+        struct pl_party *p = party_of(r, copy);
+        p->lags = true;
+        PL_TRY(pl_policy_shared_sha256(r->c->crypto, p->own_policy, own, NULL));
+    }
+    if (current >= r->view.m.k)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
+                          "a change of policy has reached only %u of the members that can deal; "
+                          "have an administrator run `pleiad policy set --key KEY --resume`",
+                          current);
+}
+
+static pl_err require_feature(const struct reshare *r, enum pl_feature feature, const char *what)
+{
+    for (size_t i = 0; i < r->ceremony.parties; i++) {
         const struct pl_copy *copy = copy_at(r->c, r->ceremony.party[i].place.vault_id);
-        if (!pl_features_have(pl_location_of(r->c, copy)->seen.features, PL_FEATURE_FROZEN_TERMS))
-            return pl_hsm_explain(PL_FAIL(STATE),
-                                  "the key is frozen, and vault %s runs a release that cannot "
-                                  "reshare a frozen key; update the vaults",
-                                  short_id(copy->vault_id).text);
+        if (!pl_features_have(pl_location_of(r->c, copy)->seen.features, feature))
+            return pl_hsm_explain(
+                PL_FAIL(STATE), "vault %s runs a release that cannot reshare %s; update the vaults",
+                short_id(copy->vault_id).text, what);
     }
     return PL_OK;
+}
+
+/* Every party reads the whole terms. */
+static pl_err check_features(const struct reshare *r)
+{
+    for (size_t i = 0; i < r->ceremony.parties; i++)
+        if (r->ceremony.party[i].lags)
+            PL_TRY(require_feature(r, PL_FEATURE_DEALER_POLICY,
+                                   "a key while a member lacks its policy"));
+    return r->ceremony.m.frozen ? require_feature(r, PL_FEATURE_FROZEN_TERMS, "a frozen key")
+                                : PL_OK;
 }
 
 static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
@@ -509,10 +548,11 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(check_none_ahead(r));
     PL_TRY(add_dealers(r));
     PL_TRY(follow_freeze(r));
+    PL_TRY(name_lagging_dealers(r));
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));
-    return check_frozen_terms(r);
+    return check_features(r);
 }
 
 /* ---- Resharing ------------------------------------------------------------------------------ */

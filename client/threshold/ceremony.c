@@ -259,7 +259,9 @@ void pl_ceremony_list(struct pl_api_participant out[static PL_PARTICIPANTS_MAX],
                                              .dealer = p->dealer,
                                              .has_member = p->member != 0,
                                              .member = p->member,
-                                             .has_owner = p->member && m->has_owner_name};
+                                             .has_owner = p->member && m->has_owner_name,
+                                             .has_policy = p->lags};
+        memcpy(out[i].policy, p->own_policy, sizeof(p->own_policy));
         memcpy(out[i].vault_id, p->place.vault_id, PL_ID_BYTES);
         if (out[i].has_owner)
             memcpy(out[i].owner, p->owner, sizeof(p->owner));

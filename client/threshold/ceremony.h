@@ -14,6 +14,8 @@ struct pl_party {
     struct pl_place place;
     unsigned member, dealer;
     uint8_t owner[32];
+    bool lags;              /* it deals, and has missed a change of policy */
+    uint8_t own_policy[32]; /* pl_policy_shared_sha256() of the policy that it then has */
     /* For a vault that lacks the key: its policy there, and any grant. */
     struct pl_span policy, grant;
 };

@@ -71,6 +71,9 @@ static pl_err read_participants(struct pl_terms *terms)
         PL_TRY(check_distinct(m, i));
         PL_REQUIRE(has_role(m, p) && p->has_owner == (m->has_owner_name && p->member),
                    CEREMONY_TERMS);
+        PL_REQUIRE(!p->has_policy ||
+                       (p->dealer && m->kind == PL_API_CEREMONY_RESHARE && !m->has_owner_name),
+                   CEREMONY_TERMS);
         PL_TRY(place(terms->member_at, &members, p->member, i));
         PL_TRY(place(terms->dealer_at, &terms->dealers, p->dealer, i));
     }

@@ -125,6 +125,31 @@ def missed(team):
     has_states(team, 'all members are then frozen', shared, frozen=4)
 
 
+def missed_policy(team):
+    keys = {create(team, 'ed25519'): 'sign', create(team, 'aes256_gcm'): 'wrap'}
+    signer, wrapper = keys
+    blob = team.does('ann', 'wrap', '--key', wrapper, input='a secret')
+    for key, op in keys.items():
+        allow = 'key', 'allow', '--key', key, '--to', 'agent1', '--op', op
+        team.does('ann', *allow, *team.approval('ann', *allow))
+    ok('the agent signs', signs(team, signer, 'agent1'))
+    away, lost = holders(signer)[:2]
+    stop(away)
+    for key, op in keys.items():
+        team.at('ann', 'key', 'disallow', '--key', key, '--to', 'agent1', '--op', op)
+    start_vaults(team)
+    replace(lost)
+    done = team.at('maintainer', 'repair', '--all')
+    ok('the maintainer reports the changes that it cannot finish', done.returncode != 0, said(done))
+    for key in keys:
+        has_states(team, 'it replaces a member although another has missed one', key, active=4)
+        ok('the record names the new member', lost not in holders(key), said(done))
+    ok('that member has the narrower policy', not signs(team, signer, 'agent1') and signs(team, signer))
+    repairs(team, 'ann', "an administrator's repair finishes the changes")
+    ok('the other key decrypts', team.does('ann', 'unwrap', '--key', wrapper, input=blob) == 'a secret')
+    is_well(team, 'nothing is left to do')
+
+
 def ceremonies(team):
     faults = ('deal', 'OUTCOME_UNKNOWN'), ('certify', 'WITNESSES_AWAY'), ('commit', 'OUTCOME_UNKNOWN')
     keys, overtaken = [create(team, 'ed25519') for _ in faults], create(team, 'ed25519')

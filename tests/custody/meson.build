@@ -20,7 +20,7 @@ endforeach
 pleiad_interrupted = executable('pleiad-interrupted', 'interrupted.c', c_args: test_args, include_directories: test_inc,
   objects: pleiad.extract_all_objects(recursive: false), link_with: core_libs + [lib_platform], dependencies: tool_deps,
   link_args: '-Wl,--wrap=pl_round_run')
-converge_simulated = ['frozen_midway', 'silent_members', 'older_vaults']
+converge_simulated = ['frozen_midway', 'missed_policy', 'silent_members', 'older_vaults']
 foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing_over', 'placement', 'declarations'] + converge_simulated
   test('converge_' + name, name in converge_simulated ? simulated : unsimulated, args: [files('converge.py'), name],
     env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path(), 'OLDER_VAULTD': vaultd_older.full_path()},

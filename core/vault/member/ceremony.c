@@ -337,11 +337,12 @@ static pl_err write_dealing(struct pl_wr *out, const struct pl_turn *t, const st
     return pl_ceremony_scheme(&t->ceremony->terms)->deal(out, t, env);
 }
 
-/* Only a frozen dealer vouches for a frozen member, so whoever relays cannot freeze a new one. */
+/* Only a frozen dealer vouches for a frozen member, so whoever relays cannot freeze a new one.
+ * Likewise, only a dealer with the terms' policy vouches for a member with that policy. */
 static bool vouches(const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
-    return t->asked == PL_OP_HAND_OVER && c->self->dealer &&
+    return t->asked == PL_OP_HAND_OVER && c->self->dealer && !c->self->has_policy &&
            (!c->terms.m.frozen || t->record->state == PL_STATE_FROZEN);
 }
 

@@ -71,7 +71,7 @@ PL_CHECKED pl_err pl_ceremony_check_members_frozen(struct pl_turn *t, const stru
 /* ---- open.c --------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env);
-/* The key's policy is the one that the terms name, if they name one. CEREMONY_POLICY. */
+/* The key's policy is the one that the terms name for this vault, if any. CEREMONY_POLICY. */
 PL_CHECKED pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env);
 /* Whether the terms fit the membership that they replace. */
 PL_CHECKED pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old);

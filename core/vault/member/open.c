@@ -134,12 +134,14 @@ static pl_err check_owner(const struct pl_turn *t)
 pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env)
 {
     const struct pl_api_terms *m = &t->ceremony->terms.m;
+    const struct pl_api_participant *self = t->ceremony->self;
     uint8_t digest[32];
     if (!m->has_policy)
         return PL_OK;
     PL_TRY(pl_policy_shared_sha256(env->crypto, digest, t->policy->policy,
                                    m->has_owner_name ? m->owner_name : NULL));
-    PL_REQUIRE(memcmp(digest, m->policy, sizeof(digest)) == 0, CEREMONY_POLICY);
+    PL_REQUIRE(memcmp(digest, self->has_policy ? self->policy : m->policy, sizeof(digest)) == 0,
+               CEREMONY_POLICY);
     return PL_OK;
 }
 
@@ -196,6 +198,18 @@ pl_err pl_ceremony_check_latest(const struct pl_turn *t)
     return PL_OK;
 }
 
+/* New members get the terms' policy. That allows nothing new if k dealers have it, since those can
+ * already use the key under it. A restriction that has missed at most one member so stays in force.
+ */
+static pl_err check_policy_prevails(const struct pl_terms *terms, const struct pl_membership *old)
+{
+    unsigned same = 0;
+    for (size_t i = 0; i < terms->m.participants.n; i++)
+        same += terms->m.participants.v[i].dealer && !terms->m.participants.v[i].has_policy;
+    PL_REQUIRE(same >= old->k, CEREMONY_POLICY);
+    return PL_OK;
+}
+
 pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old)
 {
     const struct pl_threshold_key sizes = {.k = old->k, .n = old->n};
@@ -205,6 +219,7 @@ pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership
     PL_REQUIRE(rotates || terms->m.has_vendors || !old->vendors, CEREMONY_TERMS);
     PL_REQUIRE(terms->m.votes == (terms->m.has_absent ? old->k : pl_reshare_quorum(&sizes)),
                RESHARE_QUORUM);
+    PL_TRY(check_policy_prevails(terms, old));
     PL_TRY(terms->m.has_absent ? check_absent(terms, old) : PL_OK);
     PL_TRY(old->encrypts || rotates ? check_numbers(terms, old) : PL_OK);
     return check_epochs(terms, old);

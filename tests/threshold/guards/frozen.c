@@ -214,6 +214,20 @@ TEST(a_dealer_that_missed_the_freeze_stays_the_only_active_member)
     stop();
 }
 
+TEST(a_dealer_that_names_its_own_policy_vouches_for_no_other)
+{
+    struct relay r;
+    struct pl_api_contribution offer;
+    start_frozen(2, "0123", "");
+    plan_reshare(&r, 2, "012-", "0124");
+    name_own_policy(&r, "1");
+    r.m.policy[0] ^= 1;
+    CHECK_OK(step(&r, OPEN, 1));
+    answer_of(1, PL_API_contribution, &offer);
+    CHECK(!offer.has_voucher);
+    stop();
+}
+
 TEST(a_frozen_key_keeps_its_threshold_and_its_size)
 {
     struct relay r;

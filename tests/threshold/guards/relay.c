@@ -64,6 +64,16 @@ static void plan(struct relay *r, const char *type, unsigned k, const char *deal
     }
 }
 
+void name_own_policy(struct relay *r, const char *vaults)
+{
+    EACH_VAULT(v, vaults)
+    {
+        struct pl_api_participant *p = participant_of(r, v);
+        p->has_policy = true;
+        memcpy(p->policy, r->m.policy, sizeof(p->policy));
+    }
+}
+
 void plan_key(struct relay *r, const char *type, unsigned k, const char *members)
 {
     plan(r, type, k, members, members);

@@ -79,6 +79,8 @@ void plan_reshare(struct relay *r, unsigned k, const char *dealers, const char *
 void plan_forced(struct relay *r, unsigned k, const char *dealers, const char *members);
 void plan_rotation(struct relay *r, unsigned k, const char *members);
 struct pl_api_participant *participant_of(struct relay *r, unsigned v);
+/* Says in the terms that these vaults have the policy that the terms name at this moment. */
+void name_own_policy(struct relay *r, const char *vaults);
 
 pl_err step(struct relay *r, enum pl_api_step which, unsigned v);
 /* At each vault of the list, until one refuses. */
