@@ -442,10 +442,9 @@ static pl_err add_dealers(struct reshare *r)
     if (refused && freeze_holds_up_vote(r))
         return pl_hsm_explain(
             PL_FAIL(STATE),
-            "the key was frozen during a reshare, and a new member has not shown "
-            "that it is frozen too; start and update its vault, and have an "
-            "administrator run `pleiad key freeze`. If that vault is lost, unfreeze the "
-            "key or have the owners run `pleiad key reshare --force`");
+            "the key was frozen during a reshare that cannot be finished yet; start and update its "
+            "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
+            "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
     if (refused)
         return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                               "%u members can take part, and %u are needed to rule out that the "
