@@ -66,6 +66,8 @@ test('compat_threshold_backup', find_program('threshold_backup.py'), env: compat
   depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
 test('compat_threshold_team', simulated, args: files('threshold_team.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_frozen_ceremonies', simulated, args: files('frozen_ceremonies.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_other_files', simulated, args: files('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],
   env: compat_env + {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
