@@ -2,6 +2,7 @@
 """Whatever is frozen, missed or interrupted, a repair on the reference deployment finishes it."""
 import json
 import os
+import pathlib
 import signal
 import subprocess
 import sys
@@ -340,10 +341,14 @@ def placement(team):
     is_well(team, 'nothing is left to do')
 
 
-def restart_vaults(team, which, older):
-    for vault in which:
-        stop(vault)
-    team.does('ann', 'dev', 'up', '--team', '--no-maintainer', env={'OLDER': '1'} if older else {})
+def make_older(which):
+    """All other vaults behave as this release again."""
+    for vault, shown in vaults().items():
+        marker = pathlib.Path(f'{HOME}/vault-{shown["number"]}/older')
+        if vault in which:
+            marker.touch()
+        else:
+            marker.unlink(missing_ok=True)
 
 
 def older_vaults(team):
@@ -352,15 +357,16 @@ def older_vaults(team):
     team.does('ann', 'key', 'freeze', '--key', shared)
     former, target = holders(whole)[0], outsider(whole)
     team.does('ann', 'key', 'hand-over', '--key', whole, '--from', former, '--to', target)
-    replace(target)  # the only holder that knows of the move
-    restart_vaults(team, set(vaults()) - {former}, older=True)
+    # Only the target knows of the move. replace() would start the ordinary vaults.
+    team.does('ann', 'dev', 'up', '--replace', str(vaults()[target]['number']))
+    make_older(set(vaults()) - {former})
     done = team.at('maintainer', 'repair', '--key', whole)
     ok("an older source is not shown another vault's statement, and judges the declaration itself",
        'REPLICA_DECLARATION' in said(done), said(done))
     done = team.at('maintainer', 'repair', '--key', shared)
     ok('older vaults are not asked to reshare a frozen key', 'update the vaults' in said(done), said(done))
 
-    restart_vaults(team, [former], older=True)
+    make_older(vaults())
     for name, active in ('half', 2), ('one', 1):
         cut_creation(team, name, active)
     done = team.at('ann', 'repair', '--all')
@@ -369,7 +375,7 @@ def older_vaults(team):
        [name for name in left if not name.endswith('.wanted')] == ['half.key.pending', 'one.key.pending'], left,
        said(done))
 
-    restart_vaults(team, vaults(), older=False)
+    make_older([])
     repairs(team, 'maintainer', 'once the vaults are updated, the maintainer repairs all of that')
     has_states(team, 'the replicas are there', whole, active=3)
     has_states(team, 'so are the frozen members', shared, frozen=4)

@@ -1,9 +1,22 @@
-/* A vault that, if it starts with $OLDER set, treats a repair as release 0.3.0 does: it has no
- * features, refuses the newer members of requests, and lets only a key's creator activate it. */
+/* A vault that treats a repair as release 0.3.0 does while its directory has the file `older`: it
+ * has no features, refuses the newer members of requests, and lets only a key's creator activate
+ * it. */
 #include "api/api.h"
 #include "vault/internal.h"
 
-#include <stdlib.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static char marker[4096];
+
+/* The C library passes the program's arguments to constructors. */
+__attribute__((constructor)) static void find_marker(int argc, char **argv)
+{
+    for (int i = 1; i + 1 < argc; i++)
+        if (strcmp(argv[i], "--dir") == 0)
+            (void)snprintf(marker, sizeof(marker), "%s/older", argv[i + 1]);
+}
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
 __typeof__(pl_features_read) __real_pl_features_read, __wrap_pl_features_read;
@@ -11,7 +24,7 @@ __typeof__(pl_features_write) __real_pl_features_write, __wrap_pl_features_write
 __typeof__(pl_api_read) __real_pl_api_read, __wrap_pl_api_read;
 __typeof__(pl_record_is_authoritys) __real_pl_record_is_authoritys, __wrap_pl_record_is_authoritys;
 
-static bool is_older(void) { return getenv("OLDER") != NULL; }
+static bool is_older(void) { return access(marker, F_OK) == 0; }
 
 uint32_t __wrap_pl_features_read(struct pl_span header)
 {
