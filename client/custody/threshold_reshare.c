@@ -417,6 +417,21 @@ static bool freeze_holds_up_vote(const struct reshare *r)
     return voted && frozen;
 }
 
+static pl_err explain_no_quorum(const struct reshare *r, unsigned regular)
+{
+    if (freeze_holds_up_vote(r))
+        return pl_hsm_explain(
+            PL_FAIL(STATE),
+            "the key was frozen during a reshare that cannot be finished yet; start and update its "
+            "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
+            "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
+    return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
+                          "%u members can take part, and %u are needed to rule out that the "
+                          "others go on using the key; start those, or have the owners run "
+                          "`pleiad key reshare --force`",
+                          regular, (unsigned)r->ceremony.m.votes);
+}
+
 static pl_err add_dealers(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
@@ -438,19 +453,8 @@ static pl_err add_dealers(struct reshare *r)
     if (dealers < r->view.m.k)
         return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
                               dealers, r->view.m.k);
-    const bool refused = m->has_absent && !r->o.force && !absent_are_given_up(r);
-    if (refused && freeze_holds_up_vote(r))
-        return pl_hsm_explain(
-            PL_FAIL(STATE),
-            "the key was frozen during a reshare that cannot be finished yet; start and update its "
-            "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
-            "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
-    if (refused)
-        return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
-                              "%u members can take part, and %u are needed to rule out that the "
-                              "others go on using the key; start those, or have the owners run "
-                              "`pleiad key reshare --force`",
-                              regular, (unsigned)m->votes);
+    if (m->has_absent && !r->o.force && !absent_are_given_up(r))
+        return explain_no_quorum(r, regular);
     m->votes = m->has_absent ? r->view.m.k : m->votes;
     return PL_OK;
 }

@@ -74,7 +74,8 @@ def test():
     ok("a repair finishes the other", done.returncode == 0, done.stderr)
     for key in KEYS:
         states = [copy["state"] for copy in f.json("key", "status", "--key", key)]
-        ok(f"{key} has four frozen members", states == ["frozen"] * 4 and f.manifest["lost"] not in members(f, key), states)
+        ok(f"{key} has four frozen members",
+           states == ["frozen"] * 4 and f.manifest["lost"] not in members(f, key), states)
         done = f.run("audit", "read", "--key", key)
         ok("its log shows the reshare", done.returncode == 0 and b"reshare" in done.stdout, done.stderr)
         f.must("key", "unfreeze", "--key", key)
