@@ -318,18 +318,21 @@ static struct pl_action plan_versions(const struct pl_plan *p)
 enum respect { IN_STATE, IN_POLICY, IN_MIN_VERSION, RESPECTS };
 
 /* Whether the record explains how the holder differs in this respect, and new copies can be made
- * regardless. Members can deal in different states, but not under different policies. */
+ * regardless. Members can deal in different states, and a team's under different policies. */
 static bool is_excused(const struct pl_plan *p, const struct pl_copy *c, enum respect respect)
 {
     const bool missed_state = c->state_due && state_in_force(p);
+    const bool missed_policy = c->policy_due && policy_in_force(p);
     if (!pl_copy_is_live(c) || c->differs)
         return false;
+    if (pl_plan_has_members(p))
+        return respect == IN_STATE ? missed_state
+                                   : respect == IN_POLICY && missed_policy && p->of_team;
     if (!pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
-        return pl_plan_has_members(p) && respect == IN_STATE && missed_state;
+        return false;
     if (respect == IN_STATE)
         return missed_state || (pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
-    return respect == IN_POLICY ? c->policy_due && policy_in_force(p)
-                                : c->versions_due && min_version_in_force(p);
+    return respect == IN_POLICY ? missed_policy : c->versions_due && min_version_in_force(p);
 }
 
 static enum pl_obstacle difference(const struct pl_copy *a, const struct pl_copy *b,
@@ -365,6 +368,8 @@ static struct pl_action conflict_with_record(const struct pl_plan *p,
     struct pl_copy *c = first[IN_STATE];
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
     if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
+        return left(PL_LEFT_STATE, c);
+    if (c && may_be_restored(p, c) && pl_is_removal(p->state))
         return left(PL_LEFT_STATE, c);
     c = first[IN_POLICY];
     if (!c || (p->changing && c->policy_due))
@@ -715,6 +720,9 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
     if (!pl_copy_is_known(target))
         return target->gone || (source && find_target(p)) ? act(PL_DO_ABANDON, target, NULL)
                                                           : unanswered(target);
+    /* The reference may itself have missed a rotation, so it does not vouch for the version. */
+    if (target->state != PL_COPY_ABSENT && target->version < pl_plan_newest(p))
+        return act(PL_DO_ABANDON, target, NULL);
     if (target->state != PL_COPY_ABSENT)
         return adopt(p, target, reference(p),
                      count_holders(p) >= p->copies ? pl_plan_departing(p) : NULL);

@@ -1,7 +1,6 @@
 /* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
 #include "client/custody/threshold.h"
 #include "base/message.h"
-#include "client/hsm/older.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
@@ -104,11 +103,19 @@ static bool state_fits(const struct reshare *r, const struct pl_copy *copy)
     return pl_plan_can_reshare(&r->c->plan, copy) && (frozen || r->repairs);
 }
 
+/* A member of a team's key that has missed the recorded change of policy deals under its own. */
+static bool lags(const struct reshare *r, const struct pl_copy *copy)
+{
+    return r->c->plan.of_team && copy->policy_due && deals(r, copy) &&
+           memcmp(copy->policy, first_member(r)->policy, sizeof(copy->policy)) != 0;
+}
+
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
 {
     const struct pl_copy *first = first_member(r);
-    const bool reusable = first && state_fits(r, copy) &&
-                          memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0;
+    const bool reusable =
+        first && state_fits(r, copy) &&
+        (memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0 || lags(r, copy));
     return copy->accepted && (copy->state == PL_COPY_ABSENT || reusable);
 }
 
@@ -398,6 +405,33 @@ static bool absent_are_given_up(const struct reshare *r)
     return true;
 }
 
+/* Whether a member has voted in a reshare that catch_up() could not finish, while one is frozen. */
+static bool freeze_holds_up_vote(const struct reshare *r)
+{
+    bool voted = false, frozen = false;
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        const struct pl_copy *copy = r->view.copy[i];
+        voted |= copy && pl_location_of(r->c, copy)->seen.key.voted;
+        frozen |= copy && copy->state == PL_COPY_FROZEN;
+    }
+    return voted && frozen;
+}
+
+static pl_err explain_no_quorum(const struct reshare *r, unsigned regular)
+{
+    if (freeze_holds_up_vote(r))
+        return pl_hsm_explain(
+            PL_FAIL(STATE),
+            "the key was frozen during a reshare that cannot be finished yet; start and update its "
+            "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
+            "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
+    return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
+                          "%u members can take part, and %u are needed to rule out that the "
+                          "others go on using the key; start those, or have the owners run "
+                          "`pleiad key reshare --force`",
+                          regular, (unsigned)r->ceremony.m.votes);
+}
+
 static pl_err add_dealers(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
@@ -420,11 +454,7 @@ static pl_err add_dealers(struct reshare *r)
         return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
                               dealers, r->view.m.k);
     if (m->has_absent && !r->o.force && !absent_are_given_up(r))
-        return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
-                              "%u members can take part, and %u are needed to rule out that the "
-                              "others go on using the key; start those, or have the owners run "
-                              "`pleiad key reshare --force`",
-                              regular, (unsigned)m->votes);
+        return explain_no_quorum(r, regular);
     m->votes = m->has_absent ? r->view.m.k : m->votes;
     return PL_OK;
 }
@@ -439,6 +469,50 @@ static pl_err follow_freeze(struct reshare *r)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(STATE), "the key's freeze has reached no member that can deal; "
                                           "have an administrator run `pleiad repair`");
+}
+
+static pl_err name_lagging_dealers(struct reshare *r)
+{
+    unsigned current = 0;
+    PL_EACH_COPY(copy, &r->c->plan) {
+        const struct pl_policy *own = pl_location_of(r->c, copy)->seen.policy;
+        const bool lagging = own && lags(r, copy);
+        current += deals(r, copy) && !lagging;
+        if (!lagging)
+            continue;
+        struct pl_party *p = party_of(r, copy);
+        p->lags = true;
+        PL_TRY(pl_policy_shared_sha256(r->c->crypto, p->own_policy, own, NULL));
+    }
+    if (current >= r->view.m.k)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
+                          "a change of policy has reached only %u of the members that can deal; "
+                          "have an administrator run `pleiad policy set --key KEY --resume`",
+                          current);
+}
+
+static pl_err require_feature(const struct reshare *r, enum pl_feature feature, const char *what)
+{
+    for (size_t i = 0; i < r->ceremony.parties; i++) {
+        const struct pl_copy *copy = copy_at(r->c, r->ceremony.party[i].place.vault_id);
+        if (!pl_features_have(pl_location_of(r->c, copy)->seen.features, feature))
+            return pl_hsm_explain(
+                PL_FAIL(STATE), "vault %s runs a release that cannot reshare %s; update the vaults",
+                short_id(copy->vault_id).text, what);
+    }
+    return PL_OK;
+}
+
+/* Every party reads the whole terms. */
+static pl_err check_features(const struct reshare *r)
+{
+    for (size_t i = 0; i < r->ceremony.parties; i++)
+        if (r->ceremony.party[i].lags)
+            PL_TRY(require_feature(r, PL_FEATURE_DEALER_POLICY,
+                                   "a key while a member lacks its policy"));
+    return r->ceremony.m.frozen ? require_feature(r, PL_FEATURE_FROZEN_TERMS, "a frozen key")
+                                : PL_OK;
 }
 
 static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
@@ -477,10 +551,11 @@ static pl_err make_terms(struct reshare *r)
     PL_TRY(check_none_ahead(r));
     PL_TRY(add_dealers(r));
     PL_TRY(follow_freeze(r));
+    PL_TRY(name_lagging_dealers(r));
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
         PL_TRY(add_member(r, i, policy));
-    return PL_OK;
+    return check_features(r);
 }
 
 /* ---- Resharing ------------------------------------------------------------------------------ */
@@ -577,9 +652,6 @@ static pl_err run_ceremony(struct reshare *r)
         if (f.error == PL_OK || (e == PL_OK && has_taken_effect(r)))
             return e;
         r->outcome = before;
-        if (r->ceremony.m.frozen && pl_older_lacks(f.error, PL_NEW_MEMBER))
-            return pl_hsm_explain(PL_FAIL(STATE), "the key is frozen, and a vault's release cannot "
-                                                  "reshare a frozen key; update the vaults");
         if (!again || e != PL_OK)
             return explain_failure(&f);
     }

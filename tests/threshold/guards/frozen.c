@@ -214,6 +214,20 @@ TEST(a_dealer_that_missed_the_freeze_stays_the_only_active_member)
     stop();
 }
 
+TEST(a_dealer_that_names_its_own_policy_vouches_for_no_other)
+{
+    struct relay r;
+    struct pl_api_contribution offer;
+    start_frozen(2, "0123", "");
+    plan_reshare(&r, 2, "012-", "0124");
+    name_own_policy(&r, "1");
+    r.m.policy[0] ^= 1;
+    CHECK_OK(step(&r, OPEN, 1));
+    answer_of(1, PL_API_contribution, &offer);
+    CHECK(!offer.has_voucher);
+    stop();
+}
+
 TEST(a_frozen_key_keeps_its_threshold_and_its_size)
 {
     struct relay r;
@@ -226,64 +240,103 @@ TEST(a_frozen_key_keeps_its_threshold_and_its_size)
     stop();
 }
 
-TEST(a_reshare_that_a_freeze_interrupts_is_finished_only_at_frozen_members)
+/* Vault 0 has voted for replacing vaults 2 and 3 when the key is frozen at these vaults. */
+static void interrupt_reshare(struct relay *r, const char *frozen)
+{
+    start_frozen(2, "0123", "");
+    plan_reshare(r, 2, "012-", "0145");
+    CHECK_OK(run(r, OPEN, CERTIFY));
+    CHECK_OK(step(r, VOTE, 0));
+    change_all(frozen, "/freeze");
+}
+
+TEST(a_frozen_dealer_votes_only_after_each_new_member_has_shown_that_it_is_frozen)
 {
     struct relay r;
-    start_frozen(2, "0123", "");
-    plan_reshare(&r, 2, "012-", "0145");
-    CHECK_OK(run(&r, OPEN, CERTIFY));
-    CHECK_OK(step(&r, VOTE, 0));
-    change_all("012", "/freeze");
-    CHECK_OK(steps(&r, VOTE, "12"));
-    CHECK_ERR(step(&r, COMMIT, 4), RESHARE_QUORUM);
-    CHECK_ERR(step(&r, COMMIT, 5), RESHARE_QUORUM);
-    change_all("45", "/freeze");
-    CHECK_OK(steps(&r, COMMIT, "0145"));
+    interrupt_reshare(&r, "0124");
+    CHECK_ERR(step(&r, VOTE, 1), STATE);
+    CHECK_OK(step(&r, VOTE, 4));
+    CHECK_ERR(step(&r, VOTE, 5), CEREMONY_CLOSED);
+    r.shows_votes = true;
+    CHECK_ERR(step(&r, VOTE, 1), STATE);
+    r.data[VOTE][5] = r.data[VOTE][4];
+    CHECK_ERR(step(&r, VOTE, 1), CEREMONY_SIGNATURE);
+    r.data[VOTE][5] = r.data[CERTIFY][5];
+    CHECK_ERR(step(&r, VOTE, 1), CEREMONY_SIGNATURE);
+    change_all("5", "/freeze");
+    CHECK_OK(steps(&r, VOTE, "51"));
+    CHECK_ERR(step(&r, COMMIT, 4), RESHARE_QUORUM); /* only the votes of dealers count */
+    CHECK_OK(step(&r, VOTE, 2));
+    CHECK_OK(run(&r, COMMIT, COMMIT));
+    CHECK_ERR(sign_with("45"), STATE);
     change_all("45", "/unfreeze");
     CHECK_OK(sign_with("45"));
     stop();
 }
 
-TEST(a_dealer_that_leaves_keeps_its_share_until_the_votes_are_ordinary)
+TEST(a_member_shows_its_freeze_only_for_the_share_that_it_has_certified)
 {
     struct relay r;
-    start_frozen(2, "0123", "");
-    plan_reshare(&r, 2, "012-", "456");
-    CHECK_OK(run(&r, OPEN, CERTIFY));
-    change_all("012", "/freeze");
-    CHECK_OK(run(&r, VOTE, VOTE));
-    EACH_VAULT(v, "012")
-    {
-        CHECK_ERR(step(&r, COMMIT, v), RESHARE_QUORUM);
-        CHECK(stored_secret(v).n > 0);
-    }
+    interrupt_reshare(&r, "01245");
+    r.outcome[0] ^= 1;
+    CHECK_ERR(step(&r, VOTE, 4), CEREMONY_CLOSED);
+    r.outcome[0] ^= 1;
+    r.m.nonce[0] ^= 1;
+    CHECK_ERR(step(&r, VOTE, 4), CEREMONY_CLOSED);
+    stop();
+}
+
+static struct pl_span proof_at(unsigned v)
+{
+    struct pl_api_ceremony_state state = {0};
+    CHECK_OK(call(v, "GET", key_path("/ceremony"), NULL));
+    answer_of(v, PL_API_ceremony_state, &state);
+    return kept(state.proof);
+}
+
+/* The relay commits vaults 0 and 1 and disappears. Vault 0 is then lost, and the key unfrozen. */
+TEST(members_follow_one_that_has_committed_during_a_freeze)
+{
+    struct relay r;
+    interrupt_reshare(&r, "01245");
+    CHECK_OK(steps(&r, VOTE, "45"));
+    r.shows_votes = true;
+    CHECK_OK(steps(&r, VOTE, "12"));
+    CHECK(pl_span_eq(proof_at(1), proof_at(0)));
+    CHECK_OK(steps(&r, COMMIT, "01"));
+    change_all("1245", "/unfreeze");
+    const char *proof = (const char *)proof_at(1).p;
+    EACH_VAULT(v, "452")
+    CHECK_OK(post(v, "/ceremony", proof));
+    CHECK_OK(sign_with("14"));
+    CHECK_OK(sign_with("45"));
+    stop();
+}
+
+/* A member of release 0.3.0 never shows a freeze, and neither does one that is lost. */
+TEST(without_the_word_of_a_new_member_the_dealers_keep_their_shares)
+{
+    struct relay r;
+    interrupt_reshare(&r, "012");
+    EACH_VAULT(v, "12")
+    CHECK_ERR(step(&r, VOTE, v), STATE);
+    EACH_VAULT(v, "01245")
+    CHECK_ERR(step(&r, COMMIT, v), RESHARE_QUORUM);
     change_all("012", "/unfreeze");
+    CHECK_OK(sign_with("12"));
     CHECK_OK(run(&r, VOTE, COMMIT));
     CHECK_OK(sign_with("45"));
     stop();
 }
 
-TEST(frozen_votes_do_not_commit_dealers_that_are_too_few_for_the_new_threshold)
-{
-    struct relay r;
-    start_frozen(2, "0123", "");
-    plan_reshare(&r, 4, "012-", "012456");
-    CHECK_OK(run(&r, OPEN, CERTIFY));
-    change_all("012", "/freeze");
-    CHECK_OK(run(&r, VOTE, VOTE));
-    CHECK_ERR(step(&r, COMMIT, 1), RESHARE_QUORUM);
-    stop();
-}
-
-TEST(frozen_votes_do_not_lower_the_threshold_of_active_members)
+TEST(a_frozen_dealer_does_not_vote_for_a_lower_threshold)
 {
     struct relay r;
     start_frozen(3, "01234", "");
     plan_reshare(&r, 2, "01234", "01234");
     CHECK_OK(run(&r, OPEN, CERTIFY));
     change_all("012", "/freeze");
-    CHECK_OK(run(&r, VOTE, VOTE));
-    CHECK_ERR(step(&r, COMMIT, 3), RESHARE_QUORUM);
+    CHECK_ERR(step(&r, VOTE, 1), STATE);
     stop();
 }
 
@@ -299,17 +352,57 @@ static bool takes_word(struct pl_span statement, int64_t now_s)
                               .shown_by = pl_wr_span(&list),
                               .roster = roster,
                               .record = pl_vault_find(w->vault, handle)};
-    const struct pl_env env = {.crypto = w->c, .secrets = &scratch, .now = {now_s, INT64_MAX}};
+    const struct pl_env env = {
+        .crypto = w->c, .keys = &w->keys, .secrets = &scratch, .now = {now_s, INT64_MAX}};
     return pl_is_shown_frozen(&t, &env, vault[1].self.vault_id);
+}
+
+/* Vault 1 answers the challenge that this vault makes now, with the bits `alter` of its time
+ * flipped. */
+static struct pl_span word_for(unsigned challenger, uint8_t alter)
+{
+    struct pl_api_key key;
+    char text[PL_B64U_LEN(sizeof(key.challenge)) + 1];
+    CHECK_OK(call(challenger, "GET", key_path("?frozen"), NULL));
+    answer_of(challenger, PL_API_key, &key);
+    key.challenge[sizeof(int64_t) - 1] ^= alter;
+    pl_b64u(text, PL_ARR(key.challenge));
+    CHECK_OK(call(1, "GET", key_path(json("?frozen=%s", text)), NULL));
+    answer_of(1, PL_API_key, &key);
+    return kept(key.statement);
+}
+
+TEST(a_statement_that_a_copy_is_frozen_must_answer_the_vaults_own_challenge)
+{
+    struct pl_api_key key;
+    start_frozen(2, "0123", "1");
+    const int64_t now_s = vault[2].now_s;
+    CHECK(takes_word(word_for(2, 0), now_s));
+    CHECK(!takes_word(word_for(3, 0), now_s) && !takes_word(word_for(2, 1), now_s));
+    CHECK_OK(call(1, "GET", key_path("?frozen"), NULL));
+    answer_of(1, PL_API_key, &key);
+    CHECK(!takes_word(kept(key.statement), now_s));
+    CHECK_ERR(call(1, "GET", key_path("?frozen=AAAA"), NULL), PATH_QUERY);
+    stop();
+}
+
+TEST(a_statement_from_one_fast_clock_does_not_become_valid_later)
+{
+    enum { AHEAD_S = 7200 };
+    for (unsigned fast = 1; fast <= 2; fast++) {
+        start_frozen(2, "0123", "1");
+        const int64_t now_s = vault[fast].now_s;
+        vault[fast].now_s += AHEAD_S;
+        const struct pl_span statement = word_for(2, 0);
+        CHECK(!takes_word(statement, now_s) && !takes_word(statement, now_s + AHEAD_S));
+        stop();
+    }
 }
 
 TEST(a_statement_that_a_copy_is_frozen_counts_only_around_its_date)
 {
-    struct pl_api_key key;
     start_frozen(2, "0123", "1");
-    CHECK_OK(call(1, "GET", key_path("?frozen"), NULL));
-    answer_of(1, PL_API_key, &key);
-    const struct pl_span statement = kept(key.statement);
+    const struct pl_span statement = word_for(2, 0);
     const int64_t now_s = vault[1].now_s;
     CHECK(takes_word(statement, now_s));
     CHECK(!takes_word(statement, now_s + 3600) && !takes_word(statement, now_s - 3600));

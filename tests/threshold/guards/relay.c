@@ -64,6 +64,16 @@ static void plan(struct relay *r, const char *type, unsigned k, const char *deal
     }
 }
 
+void name_own_policy(struct relay *r, const char *vaults)
+{
+    EACH_VAULT(v, vaults)
+    {
+        struct pl_api_participant *p = participant_of(r, v);
+        p->has_policy = true;
+        memcpy(p->policy, r->m.policy, sizeof(p->policy));
+    }
+}
+
 void plan_key(struct relay *r, const char *type, unsigned k, const char *members)
 {
     plan(r, type, k, members, members);
@@ -195,7 +205,7 @@ pl_err step(struct relay *r, enum pl_api_step which, unsigned v)
         .statements = {&statement, 1},
         .step = which,
         .terms = names.terms.text,
-        .has_votes = which == COMMIT && !is_new,
+        .has_votes = which == COMMIT ? !is_new : which == VOTE && r->shows_votes,
         .votes = in_order(list[VOTE], r, VOTE),
     };
     for (size_t i = 0; which == OPEN && i < r->m.participants.n; i++)
