@@ -183,6 +183,14 @@ PL_CHECKED pl_err pl_backup_rehearse_set(uint64_t *vaults, struct pl_hsm *hsm,
                                          const struct pl_backup_set *set,
                                          const struct pl_backup_order *order);
 
+/* ---- backup_choose.c ------------------------------------------------------------------------- */
+
+/* The path of the backup in `folder` that the successors of the team's lost vaults are to restore.
+ * CALL_ARGUMENT if a person must choose between two, BACKUP_SUCCESSOR if none has a lost vault, and
+ * FILE_*. */
+PL_CHECKED pl_err pl_backup_choose(char out[static PL_HSM_PATH_SIZE], const struct pl_team *team,
+                                   const char *folder);
+
 /* ---- backup_take.c --------------------------------------------------------------------------- */
 
 /* The roster's vaults in its order, or NULL without memory. The caller frees the result. */

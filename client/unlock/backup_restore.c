@@ -101,65 +101,6 @@ static pl_err fetch_import_key(const struct restoring *r, struct target *t)
 
 /* ---- Before anything is sent ----------------------------------------------------------------- */
 
-/* What a backup has of the lost vaults, without those of which a newer backup has a file. */
-struct worth {
-    bool lost, faulty;
-    uint64_t keys, records;
-    bool serves[PL_VAULTS_MAX]; /* by the successor's place in the roster */
-    uint64_t keys_for[PL_VAULTS_MAX];
-};
-
-static bool is_newest_file(const struct pl_backup_list *list, size_t at, const uint8_t *vault_id)
-{
-    char path[PL_HSM_PATH_SIZE];
-    for (size_t i = 0; i <= at; i++)
-        if (pl_backup_list_path(path, list, i) == PL_OK && pl_backup_has_vault(path, vault_id))
-            return i == at;
-    return false;
-}
-
-static struct worth assess(const struct pl_roster *roster, const struct pl_backup_list *list,
-                           size_t at, const char *path)
-{
-    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    struct pl_backup_event file;
-    struct worth w = {0};
-    for (size_t i = 0; i < roster->m.successors.n && !w.faulty; i++) {
-        const struct pl_api_succession *s = &roster->m.successors.v[i];
-        if (pl_roster_vault(roster, s->from) || !pl_roster_vault(roster, s->to) ||
-            !is_newest_file(list, at, s->from))
-            continue;
-        w.faulty = !w.lost && pl_backup_open(&set, path) != PL_OK;
-        w.lost = true;
-        if (w.faulty)
-            break;
-        pl_backup_check(&file, &set, s->from);
-        w.faulty = file.error != NULL;
-        w.keys += file.keys;
-        w.records += file.records;
-        const size_t to = (size_t)(pl_roster_vault(roster, s->to) - roster->m.vaults.v);
-        w.serves[to] |= file.keys || file.records;
-        w.keys_for[to] += file.keys;
-    }
-    pl_hsm_enter();
-    return w;
-}
-
-/* A faulty backup may have keys, so it is chosen and its fault is reported. */
-static unsigned rank(const struct worth *w)
-{
-    return w->keys || w->faulty ? 3 : w->records ? 2 : w->lost;
-}
-
-/* A successor that got a few keys before it was lost too must not hide its predecessor's. */
-static bool is_rival(const struct worth *older, const struct worth *chosen)
-{
-    for (size_t i = 0; chosen->keys && !chosen->faulty && i < PL_VAULTS_MAX; i++)
-        if (chosen->serves[i] && older->keys_for[i] > chosen->keys_for[i])
-            return true;
-    return false;
-}
-
 static pl_err open_backup(struct restoring *r, const char *path)
 {
     const pl_err e = pl_backup_open(&r->set, path);
@@ -182,33 +123,6 @@ static pl_err refuse_incomplete(const struct restoring *r)
                           r->set.path);
 }
 
-static pl_err choose_backup(struct restoring *r)
-{
-    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
-    char path[PL_HSM_PATH_SIZE], chosen[PL_HSM_PATH_SIZE] = "";
-    struct worth best = {0};
-    PL_TRY(pl_backup_list(&list, r->order.folder));
-    for (size_t i = 0; i < list.n; i++) {
-        PL_TRY(pl_backup_list_path(path, &list, i));
-        const struct worth w = assess(r->roster, &list, i, path);
-        if (is_rival(&w, &best))
-            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                                  "%s is newer, but %s has more keys for the same successor, which "
-                                  "restores only one; name one of them",
-                                  chosen, path);
-        if (rank(&w) > rank(&best)) {
-            best = w;
-            memcpy(chosen, path, sizeof(chosen));
-        }
-    }
-    if (best.lost)
-        return open_backup(r, chosen);
-    return pl_hsm_explain(PL_FAIL(BACKUP_SUCCESSOR),
-                          "this folder has roster %llu; if the team has a later one, renew the "
-                          "folder with `pleiad join`",
-                          (unsigned long long)r->roster->m.serial);
-}
-
 static pl_err inspect(const struct restoring *r, struct target *t)
 {
     struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
@@ -220,7 +134,11 @@ static pl_err inspect(const struct restoring *r, struct target *t)
     pl_listed_place(&t->vault.place, next);
     PL_TRY(pl_backup_reader_open(&file, &r->set, t->event.vault_id));
     PL_REQUIRE(pl_parts_are_backup(&file.parts, r->roster->team), ROSTER_TEAM);
-    PL_REQUIRE(pl_chain_has_basis(&list->chain, file.parts.m.basis), ROSTER_FORK);
+    if (!pl_chain_has_basis(&list->chain, file.parts.m.basis))
+        return pl_hsm_explain(PL_FAIL(ROSTER_FORK),
+                              "the backup was made under a roster that the new vaults' roster does "
+                              "not descend from; tell the administrators that the vaults were "
+                              "added from a folder that had missed a change of the team");
     if (!pl_custodian_part(r->custodian, &file.parts))
         return pl_hsm_explain(PL_FAIL(UNLOCK_HOLDER),
                               "you were no custodian when this backup was made");
@@ -305,6 +223,9 @@ static pl_err restore_all(struct restoring *r)
 static pl_err explain_failure(const struct restoring *r)
 {
     struct pl_good_backup good;
+    if (pl_code_outlook(pl_err_code(r->failure)) != PL_OUTLOOK_FINAL)
+        return pl_hsm_explain(r->failure, "nothing was sent; run the command again when every "
+                                          "successor serves");
     const bool has_older =
         pl_backup_newest(&good, r->order.folder) == PL_OK && strcmp(good.path, r->set.path) < 0;
     pl_hsm_enter();
@@ -321,12 +242,14 @@ static pl_err explain_failure(const struct restoring *r)
 pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_order *order)
 {
     struct restoring *r PL_CLEANUP(restoring_free) = calloc(1, sizeof(*r));
+    char path[PL_HSM_PATH_SIZE];
     PL_REQUIRE(r, NO_MEMORY);
     r->custodian = custodian;
     r->team = custodian->team;
     r->roster = pl_anchor_roster(r->team->anchor);
     PL_TRY(pl_backup_order_read(&r->order, order));
-    PL_TRY(choose_backup(r));
+    PL_TRY(pl_backup_choose(path, r->team, r->order.folder));
+    PL_TRY(open_backup(r, path));
     PL_TRY(refuse_incomplete(r));
     inspect_all(r);
     pl_hsm_enter();

@@ -1,7 +1,7 @@
 # Backups of a team's vaults, restored by custodians with real gpg keys; see disaster.py.
 foreach name, suites : {'restore': [], 'survivor': ['long'], 'guards': ['long'], 'interrupted': ['long'],
-    'unrecorded': ['long'], 'twice': ['long'], 'threshold': ['long']}
-  test('backup_' + name, name == 'interrupted' ? simulated : unsimulated, args: files(name + '.py'),
+    'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['long']}
+  test('backup_' + name, name in ['interrupted', 'newest'] ? simulated : unsimulated, args: files(name + '.py'),
     env: custody_env + reference_env,
     suite: ['e2e', 'plain'] + suites, depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach

@@ -21,7 +21,8 @@ def test():
 
     refused('files without keys or records are not restored', recover(dee, empty), 'neither keys nor records')
     shutil.copytree(full, 'few/' + os.path.basename(full))
-    refused("a successor's few keys do not hide its predecessor's", recover(dee, 'few'), few, 'name one of them')
+    refused("a successor's few keys do not hide its predecessor's", recover(dee, 'few'), few, 'name one of them',
+            'without a confirmed restore')
     ok('no successor has used up its restore', untouched())
     recover(dee)
     done = recover(fay)
