@@ -141,12 +141,13 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
             "%s; its writer has left the team, so only a new member with the same name and groups, "
             "or an administrator who may read it, can repair it",
             what);
-    else if (may_await_quorum(e, lacks_copies))
+    else if (may_await_quorum(e, lacks_copies)) {
         say(p, REPAIR,
             "%s; if that change needs the quorum, repeat its command with --out FOLDER instead of "
             "a repair",
             what);
-    else {
+        p->kind = PL_ADVICE_REPEAT;
+    } else {
         say(p, REPAIR, "%s", what);
         p->as = reader ? reader : "";
     }
@@ -360,6 +361,7 @@ static void add(struct advisor *a, const char *name, struct pl_problem p)
     struct group *g = find_group(a, &p);
     if (!g && a->groups >= GROUPS_EXACT) {
         say(&p, "", "further problems, which `pleiad drill --all` lists");
+        p.kind = PL_ADVICE_OTHER;
         p.as = "";
         g = find_group(a, &p);
     }
@@ -626,7 +628,8 @@ static void advise_on_backups(struct advisor *a)
 static void advise_on_leftovers(struct advisor *a)
 {
     const struct pl_inventory_summary *s = &a->report->summary;
-    struct pl_problem p = {.status = s->stale ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+    struct pl_problem p = {.status = s->stale ? PL_HEALTH_DEGRADED : PL_HEALTH_OK,
+                           .kind = PL_ADVICE_TRACK};
     say(&p, "pleiad key track DISK|DESCRIPTOR",
         "%zu unaccounted %s, perhaps of a disk or an application's key%s", s->unaccounted,
         s->unaccounted == 1 ? "copy" : "copies",

@@ -259,10 +259,21 @@ static const char *lock_text(const struct pl_health *h, const struct pl_health_v
     return "it does not say whether it lacks witnesses or cannot write its log; read its journal";
 }
 
+/* A vault that has stopped writing its log does not try again. */
+static bool needs_restart(const struct pl_health_vault *v)
+{
+    const enum pl_code code = pl_err_code(v->error);
+    return v->host.cause == PL_API_LOCK_DISK_FULL || v->host.cause == PL_API_LOCK_DISK_ERROR ||
+           code == PL_E_LOG_LOCKED || code == PL_E_EPOCH_FULL;
+}
+
 void pl_outage_problem(struct pl_problem *p, const struct pl_health *h,
                        const struct pl_health_vault *v, bool is_dev)
 {
     const char *locked = lock_text(h, v);
+    p->kind = pl_vault_is_silent(v) ? PL_ADVICE_SILENT
+              : needs_restart(v)    ? PL_ADVICE_RESTART
+                                    : PL_ADVICE_OTHER;
     if (pl_vault_is_silent(v))
         say_silent(p, h, v, is_dev);
     else if (!v->answered && pl_clock_differs(v))

@@ -130,10 +130,15 @@ static void put_owners(struct pl_jw *j, const struct pl_health *h)
 
 static void put_advice(struct pl_jw *j, const struct pl_inventory_summary *s)
 {
+    static const char *const kinds[] = {
+        [PL_ADVICE_OTHER] = "other",   [PL_ADVICE_NAME] = "name",
+        [PL_ADVICE_SILENT] = "silent", [PL_ADVICE_RESTART] = "restart",
+        [PL_ADVICE_REPEAT] = "repeat", [PL_ADVICE_TRACK] = "track"};
     open_member(j, "advice", '[');
     for (size_t i = 0; i < s->pieces; i++) {
         pl_jw_open(j, '{');
         put_text(j, "status", statuses[s->advice[i]->status]);
+        put_text(j, "kind", kinds[s->advice[i]->kind]);
         put_text(j, "text", s->advice[i]->text);
         put_text(j, "command", s->advice[i]->command);
         put_text(j, "as", s->advice[i]->as);

@@ -49,12 +49,17 @@ struct pl_inventory_vault {
     size_t unaccounted;
 };
 
-/* One problem, which may concern many items, and its remedy. */
+/* What a piece of advice asks for. Later versions may add kinds. */
 enum pl_advice_kind {
     PL_ADVICE_OTHER = 0,
-    PL_ADVICE_NAME, /* one administrator could give, or has given, a key's name to another key */
+    PL_ADVICE_NAME,    /* one administrator could give, or has given, a key's name to another key */
+    PL_ADVICE_SILENT,  /* a vault does not answer: start it, or wait for it */
+    PL_ADVICE_RESTART, /* a vault serves again only after a restart */
+    PL_ADVICE_REPEAT,  /* a change is unfinished, and its own command may have to be repeated */
+    PL_ADVICE_TRACK,   /* copies are unaccounted until their disk or descriptor is tracked */
 };
 
+/* One problem, which may concern many items, and its remedy. */
 struct pl_advice {
     /* What it means for the whole: PL_HEALTH_OK if it is only a warning. */
     enum pl_health_status status;

@@ -8,7 +8,7 @@ import on_hosts
 from history import CHECKED, Step
 from model import ACTIVE, FROZEN, SPOILED, Violation
 from operators import Broken
-from reference import Failed, said
+from reference import Failed
 
 # When somebody reads the status, in seconds after the faults. They follow its advice except at 15 and at 300.
 READINGS_S = 15, 45, 90, 190, 300
@@ -38,28 +38,30 @@ def resume(life, is_meant):
         life.resume(step, thing)
 
 
-def restart_named_vaults(life, text):
-    """A vault that could not write its log asks for a restart."""
-    if '`pleiad constellation status` shows more' in text:
-        text += '\n' + said(life.team.at(life.admin(), 'constellation', 'status'))
+def names(piece, host):
+    return re.search(rf'{re.escape(host.endpoint)}\b', piece['text'])
+
+
+def restart_named_vaults(life, piece):
     for host in life.team.hosts:
-        if host.process and re.search(rf'{host.endpoint}.*restart (it|the vault)', text):
+        if host.process and names(piece, host):
             life.team.note(f'{host.node} is restarted, as the status advises')
             host.kill()
             host.start()
 
 
 def follow(life, pieces):
-    """Returns what each command has said."""
+    """Returns what each command has said. The text of a piece only tells which hosts and things it is about."""
     outputs = {}
     for piece in pieces:
-        command = piece['command']
-        restart_named_vaults(life, piece['text'])
-        if command.startswith('pleiad key track'):  # Only whoever finishes a disk's creation has its header.
+        kind, command = piece.get('kind'), piece['command']  # The status of release 0.3.0 has no kinds.
+        if kind == 'restart':
+            restart_named_vaults(life, piece)
+        elif kind == 'track':  # Only whoever finishes a disk's creation has its header.
             resume(life, lambda step, thing: thing and thing not in life.model.things)
-        if 'repeat its command' in piece['text']:
+        elif kind == 'repeat':
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
-        if life.team.exchange and any(host.endpoint in piece['text'] for host in life.team.exchange[0]):
+        if life.team.exchange and any(names(piece, host) for host in life.team.exchange[0]):
             resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)  # The host that was to leave is dead.
         elif command and command not in outputs and not command.startswith(NEED_A_HOST):
             try:
