@@ -251,6 +251,15 @@ static pl_err check_places(const struct pl_api_approval_file *m)
     return PL_OK;
 }
 
+static pl_err digest_change(uint8_t out[static 32], struct pl_crypto *c,
+                            struct pl_statement_draft d)
+{
+    struct pl_wr display PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    d.exp_s = 0;
+    PL_TRY(pl_statement_display(&display, &d));
+    return pl_sha256_one(c, out, pl_wr_span(&display));
+}
+
 /* The statement says what the file says, and nothing else. */
 static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
 {
@@ -281,6 +290,7 @@ static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
     }
     PL_TRY(build(&again, c, &d, f->m.fill, act, f->vaults));
     PL_REQUIRE(pl_span_eq(pl_wr_span(&again), f->text), APPROVAL_FILE);
+    PL_TRY(digest_change(f->change_sha256, c, d));
     f->display = pl_wr_heap(PL_STATEMENT_WORDS);
     PL_TRY(pl_statement_display(&f->display, &d));
     pl_wr_u8(&f->display, 0);

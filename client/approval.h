@@ -59,6 +59,7 @@ struct pl_approval_file {
     struct pl_statement statement; /* form and fields; proved by nobody */
     struct pl_span text;           /* of it */
     struct pl_wr display;          /* its sentence with the whole change, and a NUL */
+    uint8_t change_sha256[32];     /* of that sentence without the expiry */
     size_t vaults;
     struct pl_approval_seat {
         struct pl_act act;

@@ -130,7 +130,7 @@ pl_err pl_vault_call(struct pl_app *app, const struct pl_call_order *order, stru
     if (seen)
         *seen = report.vault[0];
     out->status = r.answer[0] ? r.answer[0]->status : 0;
-    PL_TRY(e);
+    PL_TRY(r.answer[0] && e == r.answer[0]->error ? pl_result_check(r.answer[0]) : e);
     return pl_answer_keep(out, out->status, pl_span(r.answer[0]->bytes, r.answer[0]->n));
 }
 

@@ -25,14 +25,8 @@ void pl_report_line(char out[PL_REPORT_LINE], const struct pl_report_vault *v)
 {
     char message[PL_REPORT_LINE - 384]; /* leaves room for the vault and the error's name */
     const bool bad = v->why && !pl_ok(v->why);
-    /* A caller that the policy does not name gets no reason, only an id to give to the owner. */
-    if (bad && !*v->detail && *v->request_id && pl_err_code(v->why) == PL_E_DENIED)
-        snprintf(
-            message, sizeof(message),
-            "denied; the key's owner can see why with pleiad policy explain --refused %s --key KEY",
-            v->request_id);
-    else if (bad)
-        pl_message(message, sizeof(message), pl_err_code(v->why), v->detail);
+    if (bad)
+        pl_vault_message(message, sizeof(message), pl_err_code(v->why), v->detail, v->request_id);
     const char *what = v->wrong  ? "FAULTY: its share is not the one that was stored"
                        : bad     ? message
                        : v->used ? "verified, used"

@@ -24,7 +24,7 @@ static int compile(struct tool *t, const char *file, struct pl_span text, struct
     e = pl_policy_load(out, c, text, &why);
     if (e == PL_OK)
         return -1;
-    bool more = strcmp(why.text, pl_code_text(pl_err_code(e))) != 0;
+    const bool more = !why.is_generic;
     return tool_fail_with(t, file, e, "at %s%s%s", why.pointer[0] ? why.pointer : "the document",
                           more ? ": " : "", more ? why.text : "");
 }

@@ -39,6 +39,7 @@ void pl_older_diagnose(struct pl_diagnosis *out, const struct pl_api_problem *p)
     const char *detail = p->has_detail ? p->detail : "";
     out->cause = cause_in(code, detail, p->has_pointer && *p->pointer);
     out->approvable = code == PL_E_DENIED && strstr(detail, PL_PHRASE_APPROVAL);
+    out->predates_route = code == PL_E_NO_ROUTE;
     find_culprit(out, detail);
 }
 

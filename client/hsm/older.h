@@ -6,8 +6,8 @@
 
 #include "platform/failure.h"
 
-/* Finds the cause, the culprit and whether approvals would help in the words of a problem document
- * from a vault without the feature `causes`. The other members of *out stay. */
+/* Finds the cause, the culprit, whether approvals would help and whether the route is too new, in a
+ * problem document from a vault without the feature `causes`. The other members of *out stay. */
 void pl_older_diagnose(struct pl_diagnosis *out, const struct pl_api_problem *p);
 
 /* What an older vault may not know. */

@@ -60,6 +60,7 @@ static void fill_info(struct pl_approval_content *c)
         .reason = f->m.has_reason ? f->m.reason : "",
         .file_name = f->m.has_file_name ? f->m.file_name : "",
     };
+    memcpy(c->info.change_sha256, f->change_sha256, sizeof(f->change_sha256));
     memcpy(c->info.challenge, s->sha256, sizeof(c->info.challenge));
     memcpy(c->info.requester, s->requester, sizeof(c->info.requester));
     pl_approval_nonce(f, c->info.nonce);
@@ -194,7 +195,8 @@ pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *ros
                 ? "the request replaces a roster %llu, and this folder knows only roster %llu; if "
                   "the vaults are locked, first run `pleiad join` with a new invitation from the "
                   "requester"
-                : "the request replaces a roster %llu, and roster %llu is in force",
+                : "the request replaces a roster %llu, and roster %llu is in force; its "
+                  "requester must make the change again",
             (unsigned long long)replaced->m.serial, (unsigned long long)roster->m.serial);
     }
     pl_roster_put(a->team);

@@ -311,14 +311,23 @@ static pl_err add_to_stored(struct pl_loss_list *own, struct pl_hsm *hsm)
     return pl_losses_store(hsm, pl_wr_span(&text));
 }
 
-static void show_change(void *lines, const char *key, const char *text, pl_err e)
+struct findings {
+    struct pl_wr lines;
+    bool unchecked; /* something could not be compared */
+};
+
+static void findings_free(struct findings *f) { pl_wr_free(&f->lines); }
+
+static void show_change(void *findings, const char *key, const char *text, pl_err e)
 {
+    struct findings *f = findings;
     char shown[PL_HSM_NAME_MAX + 1];
     key = pl_team_key_name(shown, key);
+    f->unchecked |= e != NULL;
     if (e)
-        pl_display_line(lines, "UNCHECKED %s: %s", key, pl_error_message(e, text));
+        pl_display_line(&f->lines, "UNCHECKED %s: %s", key, pl_error_message(e, text));
     else
-        pl_display_line(lines, "CHANGED   %s %s", key, text);
+        pl_display_line(&f->lines, "CHANGED   %s %s", key, text);
 }
 
 static pl_err add_own_losses(struct pl_wr *lines, struct pl_hsm *hsm,
@@ -343,16 +352,18 @@ static pl_err add_own_losses(struct pl_wr *lines, struct pl_hsm *hsm,
 pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm, struct pl_bytes report)
 {
     struct pl_losses claimed PL_CLEANUP(pl_losses_free) = {0};
-    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINES_BYTES);
+    struct findings f PL_CLEANUP(findings_free) = {.lines = pl_wr_heap(LINES_BYTES)};
     *out = NULL;
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_REQUIRE(hsm->folder && pl_register_exists(hsm), TEAM_FOLDER);
     PL_TRY(pl_losses_parse(&claimed, pl_span_of(report)));
-    pl_err e = pl_review_folder(hsm, PL_REVIEW_ORDER(.report = show_change, .arg = &lines));
+    pl_err e = pl_review_folder(hsm, PL_REVIEW_ORDER(.report = show_change, .arg = &f));
     if (e == PL_OK)
-        e = add_own_losses(&lines, hsm, &claimed.m);
-    PL_TRY(lines.n ? PL_OK : e);
+        e = add_own_losses(&f.lines, hsm, &claimed.m);
+    PL_TRY(f.lines.n ? PL_OK : e);
     if (e != PL_OK)
-        show_change(&lines, "the stored report", pl_hsm_detail(), e);
-    return pl_result_of(out, &lines, 0);
+        show_change(&f, "the stored report", pl_hsm_detail(), e);
+    PL_TRY(pl_result_of(out, &f.lines, 0));
+    pl_failure_qualify(f.unchecked ? PL_CAVEAT_UNSEARCHED : PL_CAVEAT_NONE);
+    return PL_OK;
 }

@@ -193,6 +193,8 @@ enum { PL_CODE_TEXT = 64 };
 void pl_api_code(char out[static PL_CODE_TEXT], enum pl_code c);
 /* The code of such a name; PL_E_BUG when this build knows none. */
 enum pl_code pl_api_code_of(struct pl_span text);
+/* Whether a response's body is a problem document with this code. */
+bool pl_api_is_problem(struct pl_span body, enum pl_code c);
 
 /* Fills code, type, title, status and retry for c; text is their storage. request_id and everything
  * optional is left zero, for the caller to add. What may be told to whom is the caller's choice. */

@@ -24,6 +24,15 @@ enum pl_code pl_api_code_of(struct pl_span text)
     return PL_E_BUG;
 }
 
+bool pl_api_is_problem(struct pl_span body, enum pl_code c)
+{
+    char code[PL_CODE_TEXT];
+    const struct pl_span quoted = pl_json_member(body, "code");
+    pl_api_code(code, c);
+    return quoted.n > 2 && quoted.p[0] == '"' &&
+           pl_span_is(pl_span(quoted.p + 1, quoted.n - 2), code);
+}
+
 void pl_api_problem(struct pl_api_problem *out, struct pl_problem_text *text, enum pl_code c)
 {
     static const char urn[] = "urn:pleiad:error:";

@@ -28,6 +28,7 @@ static const enum use uses[PL_E_COUNT] = {
     [PL_E_KEY_THRESHOLD] = MAY_REPLACE,      [PL_E_THRESHOLD_TYPE] = MAY_REPLACE,
     [PL_E_RECORD_FEW] = MAY_REPLACE,         [PL_E_TEAM_CHANGE] = REPLACES_CAUSE,
     [PL_E_TEAM_CONSENT] = MAY_REPLACE,       [PL_E_CREATE_DENIED] = MAY_REPLACE,
+    [PL_E_ROSTER_FORK] = MAY_REPLACE,
 };
 
 /* The offset of the first `mark` in `s`, or s.n. */
@@ -118,8 +119,8 @@ static void put_joined(struct pl_wr *w, enum pl_code code, struct pl_span words)
         put(w, from(text, remedy));
 }
 
-/* A client checks types and fields before it sends them, so a vault that knows fewer is older. */
-static bool vault_is_older(enum pl_code code, const struct detail *d)
+/* A client checks types and fields before it sends them, so the usual remedy would not help. */
+static bool is_unknown_to_vault(enum pl_code code, const struct detail *d)
 {
     return d->vault.n && (code == PL_E_KEY_TYPE || code == PL_E_JSON_UNKNOWN);
 }
@@ -136,7 +137,7 @@ void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
     PL_ASSERT(size > 0);
     struct pl_wr w = pl_wr_fixed(out, size - 1);
     const struct detail d = split(pl_span_str(detail));
-    if (vault_is_older(code, &d)) {
+    if (is_unknown_to_vault(code, &d)) {
         say(&w, "the vault's build does not know ");
         say(&w, code == PL_E_KEY_TYPE ? "this type of key" : "a field of the request");
         say(&w, d.words.n ? ": " : "");
@@ -158,6 +159,21 @@ void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
         put(&w, d.request);
         say(&w, ")");
     }
+    out[w.n] = '\0';
+}
+
+void pl_vault_message(char *out, size_t size, enum pl_code code, const char *detail,
+                      const char *request_id)
+{
+    PL_ASSERT(size > 0);
+    if (code != PL_E_DENIED || *detail || !*request_id) {
+        pl_message(out, size, code, detail);
+        return;
+    }
+    struct pl_wr w = pl_wr_fixed(out, size - 1);
+    say(&w, "denied; the key's owner can see why with pleiad policy explain --refused ");
+    say(&w, request_id);
+    say(&w, " --key KEY");
     out[w.n] = '\0';
 }
 

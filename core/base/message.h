@@ -12,6 +12,10 @@ enum { PL_MESSAGE_SIZE = 1536, PL_OUTAGE_SIZE = 320 };
 
 /* Writes at most size - 1 bytes and a NUL. `detail` may be empty, and must not overlap `out`. */
 void pl_message(char *out, size_t size, enum pl_code code, const char *detail);
+/* The same for what one vault has said. A caller that the policy does not name gets no reason for a
+ * denial, only the request's id to give to the owner. */
+void pl_vault_message(char *out, size_t size, enum pl_code code, const char *detail,
+                      const char *request_id);
 
 /* The parts of a detail, for laying out a message. Nothing else may be decided by them. */
 bool pl_detail_names_vault(const char *detail); /* it begins with the vault that gave it */

@@ -203,6 +203,8 @@ bool pl_load_refuse(struct pl_refusal *why, struct pl_json *j, pl_err e, const c
 /* A refusal that belongs to no value being read. */
 pl_err pl_load_refuse_at(struct pl_refusal *why, pl_err e, const char *pointer, const char *text,
                          ...) __attribute__((format(printf, 4, 5)));
+/* The same with only the sentence of the error's code. */
+pl_err pl_load_fail_at(struct pl_refusal *why, pl_err e, const char *pointer);
 /* The error of j, with its pointer and at least the code's sentence in why. */
 pl_err pl_load_error(struct pl_refusal *why, const struct pl_json *j);
 /* Text of a value or key, safe to print: at most 40 bytes of it. */

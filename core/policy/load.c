@@ -19,6 +19,7 @@ bool pl_load_refuse(struct pl_refusal *why, struct pl_json *j, pl_err e, const c
     va_start(args, text);
     pl_say_textv(why->text, sizeof(why->text), text, args);
     va_end(args);
+    why->is_generic = false;
     pl_json_refuse(j, e);
     return false;
 }
@@ -31,7 +32,15 @@ pl_err pl_load_refuse_at(struct pl_refusal *why, pl_err e, const char *pointer, 
     pl_say_textv(why->text, sizeof(why->text), text, args);
     va_end(args);
     pl_say_text(why->pointer, sizeof(why->pointer), "%s", pointer);
+    why->is_generic = false;
     return e;
+}
+
+pl_err pl_load_fail_at(struct pl_refusal *why, pl_err e, const char *pointer)
+{
+    const pl_err same = pl_load_refuse_at(why, e, pointer, "%s", pl_code_text(pl_err_code(e)));
+    why->is_generic = true;
+    return same;
 }
 
 pl_err pl_load_error(struct pl_refusal *why, const struct pl_json *j)
@@ -44,8 +53,10 @@ pl_err pl_load_error(struct pl_refusal *why, const struct pl_json *j)
     if (why->text[0] == '\0' && j->expected != PL_JSON_NONE)
         pl_say_text(why->text, sizeof(why->text), "a value has the wrong JSON type; write %s",
                     types[j->expected]);
-    if (why->text[0] == '\0')
+    if (why->text[0] == '\0') {
         pl_say_text(why->text, sizeof(why->text), "%s", pl_code_text(pl_err_code(j->err)));
+        why->is_generic = true;
+    }
     return j->err;
 }
 
@@ -424,7 +435,7 @@ static pl_err canonical_form(struct pl_wr *out, struct pl_span text, struct pl_r
         return pl_load_error(why, &j);
     pl_err e = pl_jcs(out, text);
     if (e != PL_OK)
-        return pl_load_refuse_at(why, e, "", "%s", pl_code_text(pl_err_code(e)));
+        return pl_load_fail_at(why, e, "");
     return PL_OK;
 }
 

@@ -58,6 +58,7 @@ struct pl_policy; /* one allocation of about the document's size, and 40 bytes a
 struct pl_refusal {
     char pointer[PL_JSON_POINTER_MAX]; /* RFC 6901; "" is the whole document */
     char text[256];                    /* a sentence: what is wrong and what to write instead */
+    bool is_generic;                   /* `text` is only that of the error's code */
 };
 
 /* NULL out on error. Errors: JSON_* for form; POLICY_NAME unknown name, POLICY_BUILD known but not

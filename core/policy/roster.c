@@ -424,9 +424,7 @@ static pl_err parse(const struct loader *l, struct pl_span text)
     r->envelopes = whole.proofs;
     if (e == PL_OK)
         e = pl_api_read_roster(&r->m, &in);
-    return e == PL_OK
-               ? load_annex(l, whole.annex)
-               : pl_load_refuse_at(l->why, e, in.pointer, "%s", pl_code_text(pl_err_code(e)));
+    return e == PL_OK ? load_annex(l, whole.annex) : pl_load_fail_at(l->why, e, in.pointer);
 }
 
 static pl_err load(const struct loader *l, struct pl_span text)

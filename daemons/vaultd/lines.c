@@ -205,7 +205,7 @@ static pl_err take_answer(bool *out_news, struct lines *l, struct peer *p,
                           const struct pl_response *a)
 {
     const size_t size = pl_api_scratch(PL_API_generation_report);
-    PL_REQUIRE(!pl_span_contains(a->body, "\"vault-locked\""), VAULT_LOCKED);
+    PL_REQUIRE(!pl_api_is_problem(a->body, PL_E_VAULT_LOCKED), VAULT_LOCKED);
     PL_REQUIRE(a->status == 200, GENERATION_STALE);
     void *memory = calloc(1, size);
     struct pl_arena scratch = pl_arena(memory, size);

@@ -216,7 +216,7 @@ static pl_err explain(const struct seat *s, const struct pl_response *a, pl_err 
 {
     if (e == PL_OK || !s->w->log.kind)
         return e;
-    PL_REQUIRE(!pl_span_contains(a->body, "\"vault-locked\""), VAULT_LOCKED);
+    PL_REQUIRE(!pl_api_is_problem(a->body, PL_E_VAULT_LOCKED), VAULT_LOCKED);
     PL_REQUIRE(!pl_span_is(a->body, pl_code_name(PL_E_NO_ROUTE)), VAULT_NO_EVIDENCE);
     return e;
 }

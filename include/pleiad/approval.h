@@ -87,6 +87,9 @@ struct pl_approval_info {
     /* The requester's claims, or "". They may hold any character: show them as text, as claims. */
     const char *reason, *file_name;
     const char *known_key; /* the key's name according to pl_approval_find_key(); "" if unknown */
+    /* A digest of `display` without its expiry, by which requests for the same change can be
+     * grouped. It is zero for a roster. */
+    uint8_t change_sha256[32];
 };
 PL_API const struct pl_approval_info *pl_approval_about(const struct pl_approval *a);
 

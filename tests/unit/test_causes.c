@@ -151,6 +151,9 @@ TEST(the_words_of_released_vaults_are_understood)
     CHECK(by_words(PL_E_TRANSFER_TARGET, "GENERATION_STALE").cause ==
           PL_API_CAUSE_GENERATION_STALE);
     CHECK(by_words(PL_E_DENIED, "get their approval with pleiad approval request").approvable);
+    CHECK(by_words(PL_E_NO_ROUTE, "").predates_route && !by_words(PL_E_DENIED, "").predates_route);
+    CHECK(pl_api_is_problem(PL_LIT("{\"code\":\"vault-locked\"}"), PL_E_VAULT_LOCKED));
+    CHECK(!pl_api_is_problem(PL_LIT("{\"detail\":\"vault-locked\"}"), PL_E_VAULT_LOCKED));
     CHECK(strcmp(PL_PHRASE_APPROVAL, PL_DETAIL_NEEDS_APPROVAL) == 0);
     const struct pl_diagnosis d = by_words(PL_E_DKG_SHARE, "the cause is vault 0a1b2c3d");
     CHECK(pl_diagnosis_blames(&d, blamed) && !pl_diagnosis_blames(&d, other));

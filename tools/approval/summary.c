@@ -46,12 +46,8 @@ static pl_err digest_change(struct summary *s, struct row *row)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     const struct pl_approval_info *info = pl_approval_about(row->request);
     const struct pl_approval_signature *by;
-    char until[PL_TIME_LEN + 1];
-    pl_time_format(until, info->expires_s);
-    const char *expiry = strstr(info->display, until);
-    PL_REQUIRE(expiry, APPROVAL_FILE);
-    put_field(&w, pl_span(info->display, (size_t)(expiry - info->display)));
-    put_field(&w, pl_span_str(expiry + strlen(until)));
+    PL_REQUIRE(info->targets, APPROVAL_FILE);
+    put_field(&w, PL_ARR(info->change_sha256));
     put_field(&w, pl_span_str(info->signs));
     put_field(&w, pl_span_str(info->reason));
     put_field(&w, pl_span_str(info->file_name));

@@ -1,4 +1,5 @@
 #include "tools/cli/failures.h"
+#include "base/message.h"
 #include "pleiad/restore.h"
 
 #include <string.h>
@@ -16,16 +17,16 @@ static bool has_one_cause(const struct pl_report *r)
 
 void tool_print_report(const struct tool *t, const struct pl_report *report)
 {
-    static const char before_cause[] = " ms: ";
-    const bool once = has_one_cause(report) && !(tool_takes(t, "report") && tool_flag(t, "report"));
+    const struct pl_report_vault *first = report->vault;
     char line[PL_REPORT_LINE];
+    if (has_one_cause(report) && !(tool_takes(t, "report") && tool_flag(t, "report"))) {
+        pl_vault_message(line, sizeof(line), pl_err_code(first->why), first->detail,
+                         first->request_id);
+        tool_note(t, "all %zu vaults: %s [%s]", report->vaults, line, pl_error_name(first->why));
+        return;
+    }
     for (size_t i = 0; i < report->vaults; i++) {
         pl_report_line(line, &report->vault[i]);
-        const char *cause = once ? strstr(line, before_cause) : NULL;
-        if (cause) {
-            tool_note(t, "all %zu vaults: %s", report->vaults, cause + strlen(before_cause));
-            return;
-        }
         tool_note(t, "%s", line);
     }
 }
@@ -68,4 +69,15 @@ bool tool_fail_if_key_lost(const struct tool *t, const struct tool_job *j, pl_er
     return tool_read(&descriptor, path, TOOL_FILE_MAX) == PL_OK &&
            tool_fail_if_lost(t, j, tool_key_given(t), (struct pl_bytes){descriptor.p, descriptor.n},
                              e);
+}
+
+bool tool_denial_is_loss(struct pl_hsm *hsm, const char *key, const struct pl_report *report)
+{
+    struct pl_health *health;
+    if (!find_bare_denial(report) ||
+        pl_hsm_drill(&health, hsm, &PL_DRILL_ORDER(.key = key)) != PL_OK)
+        return false;
+    const bool is_lost = pl_health_key(health, 0)->verdict == PL_VERDICT_LOST;
+    pl_health_free(health);
+    return is_lost;
 }

@@ -2,6 +2,7 @@
 #ifndef PL_TOOLS_CLI_FAILURES_H
 #define PL_TOOLS_CLI_FAILURES_H
 
+#include "pleiad/drill.h"
 #include "tools/job.h"
 
 /* Prints a line for each vault on standard error. If all have failed for the same cause, it prints
@@ -14,5 +15,7 @@ void tool_print_report(const struct tool *t, const struct pl_report *report);
 bool tool_fail_if_lost(const struct tool *t, const struct tool_job *j, const char *name,
                        struct pl_bytes descriptor, pl_err e);
 bool tool_fail_if_key_lost(const struct tool *t, const struct tool_job *j, pl_err e);
+/* Whether the report has a denial without a reason, and a drill of the key then finds it lost. */
+bool tool_denial_is_loss(struct pl_hsm *hsm, const char *key, const struct pl_report *report);
 
 #endif

@@ -56,8 +56,7 @@ static pl_err find_mistake(struct pl_span written, struct pl_span json, const ch
     if (pl_input_is_signed(json))
         return PL_OK;
     const pl_err e = load(json, &why);
-    const bool explained = strcmp(why.text, pl_code_text(pl_err_code(e))) != 0;
-    return pl_input_blame_at(e, path, written, why.pointer, explained ? why.text : "");
+    return pl_input_blame_at(e, path, written, why.pointer, why.is_generic ? "" : why.text);
 }
 
 pl_err tool_document_read(struct pl_wr *out, const char *path, size_t max)

@@ -439,7 +439,7 @@ static int check_policy(struct draft *d)
     if (e == PL_OK)
         return -1;
     const char *source = source_of(d, why.pointer);
-    const bool has_cause = strcmp(why.text, pl_code_text(pl_err_code(e))) != 0;
+    const bool has_cause = !why.is_generic;
     return tool_fail_with(d->t, source ? source : "the new policy", e, "%s%s(the policy's %s)",
                           has_cause ? why.text : "", has_cause ? " " : "", why.pointer);
 }

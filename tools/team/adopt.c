@@ -1,6 +1,7 @@
 #include "tools/team/adopt.h"
 #include "platform/platform.h"
 #include "pleiad/policy.h"
+#include "platform/failure.h"
 #include "policy/change.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/custody/each_key.h"
@@ -40,7 +41,7 @@ static int check_vault(struct tool *t, const struct tool_home *h, struct pl_app 
     if (e == PL_OK)
         return tool_fail_with(t, place->endpoint, PL_FAIL(TEAM_FOLDER),
                               "a team has adopted this vault already; ask it for an invitation");
-    if (pl_err_code(e) == PL_E_NO_ROUTE)
+    if (pl_failure_diagnosis(e).predates_route)
         return tool_fail_with(t, place->endpoint, PL_FAIL(CONFIG_BUILD),
                               "this vault's build knows no teams; first upgrade the vaults%s",
                               tool_is_development(h) ? " with `pleiad dev up`" : "");

@@ -1,4 +1,5 @@
 #include "tools/team/restore.h"
+#include "platform/failure.h"
 #include "policy/roster.h"
 #include "tools/home.h"
 #include "tools/job.h"
@@ -79,6 +80,7 @@ static int review_folder(struct tool *t, const char *folder, struct pl_bytes rep
     pl_err e = open_folder(&hsm, folder);
     if (e == PL_OK)
         e = pl_losses_beyond(&lines, hsm, report);
+    const bool checked = e == PL_OK && pl_failure_last()->diagnosis.caveat == PL_CAVEAT_NONE;
     const void *text = e == PL_OK ? pl_hsm_result_bytes(lines, &n) : NULL;
     if (e != PL_OK)
         tool_note(t, "the report was not compared with your folder: %s",
@@ -86,7 +88,6 @@ static int review_folder(struct tool *t, const char *folder, struct pl_bytes rep
     if (text && n)
         fprintf(stderr, "Your folder and the vaults show further losses:\n%.*s\n", (int)n,
                 (const char *)text);
-    const bool checked = e == PL_OK && !(n && pl_span_contains(pl_span(text, n), "UNCHECKED "));
     if (checked || !pl_json_member(pl_span(report.p, report.n), "backup").n ||
         !name_freezes(t, folder, NULL) || (tool_takes(t, "force") && tool_flag(t, "force")))
         return -1;
