@@ -2,6 +2,7 @@
  * are in use/keys.c. */
 #include "platform/platform.h"
 #include "platform/failure.h"
+#include "tools/cli/failures.h"
 #include "pleiad/team.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
@@ -315,7 +316,16 @@ static pl_err states_json(struct tool *t, const struct pl_report *r)
     return tool_json(t, pl_wr_span(&w));
 }
 
-static pl_err print_states(struct tool *t, const struct pl_report *r)
+/* A vault denies a key that it does not have, and gives no reason. */
+static const char *state_text(const struct pl_report_vault *v, bool is_lost)
+{
+    if (!v->why || pl_ok(v->why))
+        return v->state;
+    const bool lacks_key = is_lost && pl_err_code(v->why) == PL_E_DENIED && !*v->detail;
+    return lacks_key ? "not found" : pl_error_text(v->why);
+}
+
+static pl_err print_states(struct tool *t, const struct pl_report *r, bool is_lost)
 {
     if (t->json)
         return states_json(t, r);
@@ -323,11 +333,10 @@ static pl_err print_states(struct tool *t, const struct pl_report *r)
     struct tool_table tab = tool_table(5, heads);
     for (size_t i = 0; i < r->vaults; i++) {
         const struct pl_report_vault *v = &r->vault[i];
-        bool bad = v->why && !pl_ok(v->why);
         tool_cellf(&tab, "%02x%02x%02x%02x", v->vault_id[0], v->vault_id[1], v->vault_id[2],
                    v->vault_id[3]);
         tool_cell(&tab, v->endpoint);
-        tool_cellf(&tab, "%s%s", bad ? pl_error_text(v->why) : v->state, tool_pending(v->pending));
+        tool_cellf(&tab, "%s%s", state_text(v, is_lost), tool_pending(v->pending));
         if (v->policy_version)
             tool_cellf(&tab, "version %llu", (unsigned long long)v->policy_version);
         else
@@ -395,19 +404,33 @@ static pl_err change_state(struct tool *t, struct job *j, struct pl_recover_orde
     return e;
 }
 
+/* Only a caller whom the key's policy names is given the reason for a denial. */
+static bool is_denied_for_a_reason(const struct pl_report *r)
+{
+    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
+        if (v->why && pl_err_code(v->why) == PL_E_DENIED && *v->detail)
+            return true;
+    return false;
+}
+
 static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl_err e)
 {
+    const bool is_lost = tool_fail_if_key_lost(t, &j->j, e);
     if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
         if (change)
             tool_key_changed(t);
-        pl_err out = print_states(t, &j->j.report);
+        pl_err out = print_states(t, &j->j.report, is_lost);
         e = out == PL_OK ? e : out;
     }
+    if (is_lost)
+        return TOOL_REFUSED;
     if (!change && j->j.report.vaults)
         tool_warn_of_expiry(t, &j->j, pl_wr_span(&j->descriptor));
     const int code = tool_seats_done(t, &j->j, e);
     if (change == PL_HSM_DESTROY && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
         tool_note(t, "a vault also denies this if it has already destroyed the key");
+    if (change && is_denied_for_a_reason(&j->j.report) && !tool_nth_if_taken(t, "approval", 0))
+        tool_note(t, "if others must approve this, write the request with --out FOLDER");
     return code;
 }
 

@@ -681,7 +681,8 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
     }
     if (silent)
         report(&j, PL_REPAIR_LEFT, "", NULL,
-               "a vault that may have some of their copies does not serve; start or replace it",
+               "a vault that may have some of their copies does not serve; repair again when it "
+               "does, and run `pleiad status` for the cause if that lasts",
                PL_FAIL(REPLICA_FEW));
     if (awaits_owners)
         report(&j, PL_REPAIR_LEFT, "", NULL, p.text, PL_FAIL(GRANT_VAULT));

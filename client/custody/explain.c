@@ -40,8 +40,8 @@ static const struct {
     enum pl_code code;
     const char *text;
 } obstacles[PL_LEFT_KINDS] = {
-    [PL_LEFT_SILENT] = {PL_E_NET_DEADLINE, "vault %s does not answer; start it, or replace it with "
-                                           "`pleiad constellation add --replace`"},
+    [PL_LEFT_SILENT] = {PL_E_NET_DEADLINE, "vault %s does not answer; try again when it does, and "
+                                           "run `pleiad status` for the cause if that lasts"},
     [PL_LEFT_HIDDEN] = {PL_E_DENIED, "vault %s does not let this caller describe the key and read "
                                      "its policy; the key's owner can allow that"},
     [PL_LEFT_PENDING] = {PL_E_KEYS_PENDING, "the last change in vault %s is not yet durable and "
@@ -96,7 +96,8 @@ static const struct {
                          "copy, destroy it first with `pleiad key hand-over --destroy-source`"},
     [PL_LEFT_MACHINE_HIDDEN] = {PL_E_NET_DEADLINE,
                                 "vault %s holds another share, and may be on the target's machine; "
-                                "start it, reshare without it, or give --allow-unreachable"},
+                                "try again when it answers, and only if it is lost for good, "
+                                "reshare without it or give --allow-unreachable"},
     [PL_LEFT_RECEIVED] = {PL_E_KEY_EXISTS,
                           "the target has received the key; repeat the hand-over to finish"},
     [PL_LEFT_TARGET_GONE] =
@@ -105,7 +106,8 @@ static const struct {
          "`pleiad key hand-over` with --abort"},
     [PL_LEFT_FORMER] = {PL_E_STATE,
                         "vault %s keeps a former copy, since too few holders confirm all that it "
-                        "contains; the owner can remove it with `pleiad key hand-over "
+                        "contains; repair again when all holders serve, and only if it then "
+                        "remains, have the owner remove it with `pleiad key hand-over "
                         "--destroy-source` or `pleiad key reshare --retire`"},
     [PL_LEFT_BLOB] =
         {PL_E_STATE,
@@ -114,7 +116,8 @@ static const struct {
     [PL_LEFT_STRAY] =
         {PL_E_KEY_EXISTS,
          "vault %s holds a copy that this descriptor does not name; use the newest "
-         "descriptor, or run `pleiad key hand-over --key KEY --from %s --to %s --destroy-source`"},
+         "descriptor, and only if there is none and no other command is changing the key, run "
+         "`pleiad key hand-over --key KEY --from %s --to %s --destroy-source`"},
 };
 
 const char *pl_action_verb(enum pl_action_kind kind) { return actions[kind].verb; }
@@ -143,6 +146,11 @@ static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, st
     out->error = silent && seen && seen != PL_OK ? seen : pl_told_err(obstacles[a.obstacle].code);
     if (a.obstacle == PL_LEFT_SILENT && !pl_err_is_about(out->error, PL_TOPIC_NETWORK))
         snprintf(out->text, sizeof(out->text), "vault %s: %s", id, pl_error_text(out->error));
+    else if (a.obstacle == PL_LEFT_HIDDEN && a.at->prepared)
+        snprintf(out->text, sizeof(out->text),
+                 "the key's creation has not finished in vault %s; try again, and run `pleiad "
+                 "repair` if that lasts",
+                 id);
     else
         snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id, holder_id);
 }

@@ -119,8 +119,8 @@ static pl_err explain_unable(const struct reshare *r, const uint8_t *vault_id,
     if (!copy || !pl_copy_is_known(copy))
         return pl_hsm_explain(
             PL_FAIL(NET_CONNECT),
-            "every new member must take part, and vault %s does not answer; start "
-            "it, or name it with `pleiad key reshare --replace`",
+            "every new member must take part, and vault %s does not answer; try again when it "
+            "does, and run `pleiad status` for the cause if that lasts",
             id.text);
     if (copy->state == PL_COPY_ACTIVE && !state_fits(r, copy))
         return pl_hsm_explain(PL_FAIL(STATE),
@@ -278,8 +278,12 @@ static pl_err choose_members(struct reshare *r)
     const pl_err e =
         pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->ceremony.m.vendors);
     if (e != PL_OK && s.n < n && r->view.m.encrypts)
-        return pl_hsm_explain(e, "no vault can take the vacant place; start or add one, on a "
-                                 "machine that has never had another member's subkeys");
+        return pl_hsm_explain(e,
+                              "no vault can take the vacant place; %sstart or add one, on a "
+                              "machine that has never had another member's subkeys",
+                              r->o.replaced ? "if the replaced member's vault still serves, "
+                                              "`pleiad repair` gives it its share; otherwise "
+                                            : "");
     PL_TRY(e);
     number_members(r, &s);
     r->ceremony.m.threshold = k;
@@ -384,7 +388,8 @@ static pl_err check_none_ahead(const struct reshare *r)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                           "vault %s has a newer share that too few others match; start or restore "
-                          "those, or give up any newer versions with `pleiad key reshare --force`",
+                          "those, and only if they are lost for good, give up any newer versions "
+                          "with `pleiad key reshare --force`",
                           short_id(ahead->vault_id).text);
 }
 
@@ -422,8 +427,8 @@ static pl_err add_dealers(struct reshare *r)
     if (m->has_absent && !r->o.force && !absent_are_given_up(r))
         return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                               "%u members can take part, and %u are needed to rule out that the "
-                              "others go on using the key; start those, or have the owners run "
-                              "`pleiad key reshare --force`",
+                              "others go on using the key; start those, and only if they are lost "
+                              "for good, have the owners run `pleiad key reshare --force`",
                               regular, (unsigned)m->votes);
     m->votes = m->has_absent ? r->view.m.k : m->votes;
     return PL_OK;

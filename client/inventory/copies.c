@@ -398,6 +398,7 @@ void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
         compare_with_wanted(h, e, &e->copy[i].holder);
         check_lost(h, e, &e->copy[i]);
         e->copy[i].presence = presence_of(h, &e->copy[i]);
+        e->copy[i].holder.absent = e->copy[i].presence == PL_ABSENT;
         k->repairable |= is_gap(e, &e->copy[i]);
         if (h->witness_margin < 0)
             pl_holder_fail(&e->copy[i].holder, PL_FAIL(WITNESSES_AWAY),

@@ -70,7 +70,8 @@ pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_ro
             PL_FAIL(TEAM_CHANGE), "the vault at %s %s", m->vaults.v[i].endpoint,
             pl_older_lacks(e, PL_NEW_ROUTE)
                 ? "runs a release that cannot serve an upgraded team; update it first"
-                : "does not serve, so its release is unknown; first start or replace it");
+                : "does not serve, so its release is unknown; try again when it serves, and run "
+                  "`pleiad status` for the cause if that lasts");
     }
     return PL_OK;
 }

@@ -191,10 +191,22 @@ static pl_err publish(struct delivery *d, const struct pl_vault_list *list)
     const size_t logged = count(d->logged & d->deciding);
     if (!d->deciding || 2 * logged > count(d->deciding))
         return PL_OK;
-    return pl_hsm_explain(refusing(d, d->deciding) ? PL_FAIL(ROSTER_FORK)
-                                                   : PL_FAIL(ROSTER_UNCONFIRMED),
-                          "%zu of %zu vaults have logged roster %llu, and it needs a majority",
-                          logged, count(d->deciding), (unsigned long long)next->m.serial);
+    const bool has_rival = refusing(d, d->deciding);
+    return pl_hsm_explain(has_rival ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_UNCONFIRMED),
+                          "%zu of %zu vaults have logged roster %llu, and it needs a majority%s",
+                          logged, count(d->deciding), (unsigned long long)next->m.serial,
+                          has_rival ? "; compare `pleiad team show` with another administrator, "
+                                      "and make the change again if it is missing"
+                                    : "");
+}
+
+/* Only here is the caller known to be making a change. */
+static pl_err explain_fork(pl_err e)
+{
+    if (pl_err_code(e) != PL_E_ROSTER_FORK)
+        return e;
+    return pl_hsm_explain(e, "another change of the team came before this request; make the change "
+                             "again");
 }
 
 pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
@@ -211,7 +223,7 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     if (!next)
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it is about a key, and not about the team");
     d->team = team;
-    PL_TRY(pl_team_list_extend(&list, team->anchor->list, next));
+    PL_TRY(explain_fork(pl_team_list_extend(&list, team->anchor->list, next)));
     PL_TRY(pl_team_check_peers(team, next));
     const pl_err e = publish(d, list);
     if (report)

@@ -223,7 +223,7 @@ static pl_err restore_all(struct restoring *r)
 static pl_err explain_failure(const struct restoring *r)
 {
     struct pl_good_backup good;
-    if (pl_code_outlook(pl_err_code(r->failure)) != PL_OUTLOOK_FINAL)
+    if (pl_err_may_pass(r->failure))
         return pl_hsm_explain(r->failure, "nothing was sent; run the command again when every "
                                           "successor serves");
     const bool has_older =

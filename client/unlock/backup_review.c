@@ -67,6 +67,7 @@ pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out
 struct review {
     struct pl_run run;
     struct pl_review_order order;
+    bool is_signed;       /* by the quorum, so that the vaults are only still unfreezing keys */
     pthread_mutex_t lock; /* guards the members below, and calls of order.report */
     size_t failed;
     struct pl_wr recorded;       /* the handles of the copies that a descriptor names */
@@ -140,15 +141,30 @@ static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *c
     return state && state != PL_HSM_UNFREEZE ? "stays frozen, as the team's record says" : NULL;
 }
 
+/* When a confirmation is repeated, the vaults that have already carried it out are no survivors. */
+static bool has_confirmed(const struct review *r, const struct pl_copy *other)
+{
+    return r->is_signed &&
+           pl_roster_restored(pl_anchor_roster(r->run.hsm->anchor), other->vault_id);
+}
+
 static const char *judge(const struct review *r, const struct pl_custody *c,
                          const struct pl_copy *copy)
 {
-    const char *why = NULL;
-    PL_EACH_COPY(survivor, &c->plan)
-        if (!why && survivor->role == PL_ROLE_HOLDER && !is_restored(r, survivor) &&
-            !is_reinstated(r, c->name, survivor))
-            why = by_survivor(survivor, copy);
-    return why ? why : by_wanted(c, copy);
+    bool stopped_elsewhere = false;
+    PL_EACH_COPY(other, &c->plan) {
+        if (other->role != PL_ROLE_HOLDER || is_restored(r, other) ||
+            is_reinstated(r, c->name, other))
+            continue;
+        const char *why = by_survivor(other, copy);
+        if (why && !has_confirmed(r, other))
+            return why;
+        stopped_elsewhere |= why != NULL;
+    }
+    const char *why = by_wanted(c, copy);
+    return why || !stopped_elsewhere ? why
+                                     : "stays frozen, because it is frozen, deleted or changed in "
+                                       "a vault whose restore is already confirmed";
 }
 
 static bool awaits(const struct review *r, const struct pl_copy *copy)
@@ -561,6 +577,7 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     counted.report = report;
     counted.arg = &r;
     PL_TRY(adopt_records(&r, &counted));
+    r.is_signed = is_signed(&r);
     PL_TRY(r.order.vaults ? review_copies(&r, &counted) : PL_OK);
     pin_names(&r);
     PL_TRY(is_signed(&r) ? PL_OK : report_losses(&r, &counted));

@@ -63,8 +63,11 @@ static pl_err explain_request(pl_err e, const struct pl_team *team, const struct
     if (pl_err_code(e) == PL_E_ROSTER_GAP)
         return pl_hsm_explain(PL_FAIL(UNLOCK_ROSTER),
                               "it knows roster %llu, and the request is for %llu", known, given);
-    return pl_hsm_explain(e, "the request is for roster %llu, and this folder knows roster %llu",
-                          given, known);
+    const bool overtaken =
+        pl_err_code(e) == PL_E_ROSTER_FORK || pl_err_code(e) == PL_E_ROSTER_STALE;
+    return pl_hsm_explain(e, "the request is for roster %llu, and this folder knows roster %llu%s",
+                          given, known,
+                          overtaken ? "; ask an administrator for a new request" : "");
 }
 
 static pl_err choose_roster(struct pl_recovery *r)

@@ -63,7 +63,12 @@ enum pl_agent_status agent_status(pl_err e)
 void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    if (agent_status(e) == PL_AGENT_DENIED && code != PL_E_KEY_VERSION_RETIRED)
+    if (code == PL_E_STATE) /* only a client with the right to ask gets that far */
+        snprintf(out, AGENT_DETAIL_SIZE,
+                 "permission denied: the key that this needs is frozen, deleted or not yet active; "
+                 "an administrator's `pleiad status` says how to bring it back [%s]",
+                 pl_error_name(e));
+    else if (agent_status(e) == PL_AGENT_DENIED && code != PL_E_KEY_VERSION_RETIRED)
         snprintf(out, AGENT_DETAIL_SIZE, "permission denied");
     else if (code == PL_E_NOT_A_MEMBER) /* the agent has tried the newest descriptor already */
         snprintf(out, AGENT_DETAIL_SIZE,

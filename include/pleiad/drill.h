@@ -50,6 +50,8 @@ struct pl_holder_health {
      * vault's configuration. "" when it is not known. */
     const char *frozen_by;
     bool exercised; /* drill: this member of a threshold key gave a correct part in a trial use */
+    /* The vault has no copy. It says so with DENIED, which then is no refusal of the caller. */
+    bool absent;
 };
 
 struct pl_key_health {

@@ -68,12 +68,17 @@ def check_waiting(agent, when):
 def check_called_lost(team, when):
     for *command, key in (('sign', 'invoices'), ('key', 'describe', 'whole'), ('key', 'rotate', 'whole'),
                           ('key', 'recover', 'password'), ('policy', 'show', 'whole'),
-                          ('policy', 'explain', 'sign', 'invoices')):
+                          ('policy', 'explain', 'sign', 'invoices'), ('key', 'freeze', 'whole'),
+                          ('key', 'status', 'invoices')):
         done = team.at('ann', *command, '--key', key, input='text')
         ok(f'{when}, {command[-1]} fails for the loss of {key}, and not as a denial', done.returncode and
            f'pleiad: {key}: ' in done.stderr and f'{key} was lost with' in done.stderr and
            '127.0.0.1:' in done.stderr and 'backup may have it' in done.stderr and
            'denied' not in said(done).lower(), said(done))
+    for command in ('drill', '--key', 'invoices'), ('key', 'freeze', '--key', 'whole', '--key', 'invoices', '--yes'):
+        done = team.at('ann', *command)
+        ok(f'{when}, the table of {" ".join(command[:2])} calls no lost key denied',
+           done.returncode and 'it is lost' in done.stdout and 'denied' not in said(done).lower(), said(done))
 
 
 def total():

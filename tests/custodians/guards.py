@@ -25,8 +25,8 @@ def forks(dee, eli, fay):
     eli.join()
     pleiad('dev', 'update', '1', '2', '3', '4')
     rival = sign_elsewhere('rival.json', fay)
-    refused('a fork of the roster is refused', recover(dee, rival), 'ROSTER_FORK')
-    refused('so is an outdated request', recover(eli, rival), 'ROSTER_STALE')
+    refused('a fork of the roster is refused', recover(dee, rival), 'ROSTER_FORK', 'for a new request')
+    refused('so is an outdated request', recover(eli, rival), 'ROSTER_STALE', 'for a new request')
     refused('a folder that is older than the vaults cannot be shown that fork', recover(fay, rival), 'UNLOCK_ROSTER')
     update('--build', 'next.profile', '--out', 'accept.json', signer=None).check_returncode()
     refused('an administrator whose folder is out of date is told to join again',

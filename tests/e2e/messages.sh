@@ -141,6 +141,10 @@ quietly pleiad team invite --out invitation.json
 quietly pleiad join invitation.json --dir ben --no-passphrase
 ok "joining without being added" fails "plain: denied: this key is not a member of the team; ask $rest" sign --key plain --dir ben one
 ok "an invitation as a request" fails "invitation.json: this is an invitation $rest; give it to .pleiad join. $rest" team apply invitation.json
+mkdir requests
+ok "a key's requests as a roster's" fails "requests: this is a folder, $rest; $rest with --approval requests .FILE_KIND." team apply requests
+quietly pleiad approval request --op freeze --key plain --out freeze.json
+ok "and one such request" fails "freeze.json: this is about a key, $rest; $rest with --approval freeze.json $rest" team apply freeze.json
 ok "an unknown member" fails "zed: the team has no such member$rest; see $rest" team remove zed
 ok "an exportable threshold key" fails "x: a threshold key cannot be exportable; leave out $rest" key create --type ed25519 --name x --threshold 2 --exportable
 ok "a backup that does not exist" fails "none: no such file or folder; check the path $rest" constellation backup --verify none

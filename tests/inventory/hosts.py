@@ -2,13 +2,18 @@
 """The status names a wrong clock and a failing disk, as the vaults report them, and advises no hasty replacement."""
 import glob
 import json
+import re
 import resource
 
-from reference import Reference, end, ok, play, run, until
+from reference import Reference, end, ok, play, run, said, until
 
 
 def advice(status):
     return ' | '.join(f'{piece["text"]} {piece["command"]}' for piece in status['advice'])
+
+
+def kinds(status, host):
+    return [piece['kind'] for piece in status['advice'] if piece['text'].startswith(host.endpoint + ':')]
 
 
 def public_status(host, who, *options):
@@ -48,6 +53,7 @@ def failing_disk(team):
     status = team.status()
     ok('a vault that cannot write its log says so',
        f'{host.endpoint}: not serving: its disk fails' in advice(status) and status['serving'] == 3, status)
+    ok('programs learn that it needs a restart', kinds(status, host) == ['restart'], status)
     host.kill()
 
 
@@ -58,6 +64,12 @@ def silent_vault(team):
     text = advice(team.status())
     ok('the others report one that has just stopped, and no replacement is advised',
        f'{host.endpoint}: no answer, and the other vaults have none either' in text and 'replace' not in text, text)
+    ok('programs learn that it is silent', kinds(team.status(), host) == ['silent'], team.status())
+    done = team.at('ann', 'repair', '--key', 'release')
+    ok('a repair advises nothing destructive either',
+       'try again' in said(done) and not re.search('--replace|--force|destroy', said(done)), said(done))
+    done = team.at('ann', 'key', 'delete', '--key', 'second')
+    ok('a change that needs the quorum names --out', 'write the request with --out' in done.stderr, said(done))
 
 
 def test():

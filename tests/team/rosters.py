@@ -105,7 +105,7 @@ def requests():
     does('cy', 'approval', 'sign', '--yes', 'one.json', '--out', 'two.json')
     change('set', '--replicas', '3')
     refused('a signed request is void once the roster has changed', at('dan', 'team', 'apply', 'two.json'),
-            'ROSTER_FORK')
+            'ROSTER_FORK', 'make the change again')
     refused('and is not signed any more', at('ann', 'approval', 'sign', '--yes', 'one.json'), 'ROSTER_STALE')
     refused('the quorum cannot exceed the administrators', at('ann', 'team', 'remove', 'ben', 'cy'), 'quorum exceeds')
 

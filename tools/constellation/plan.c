@@ -268,8 +268,9 @@ static int check_counts(const struct constellation *c)
     if (c->r.config.n && pl_witness_margin(running, c->r.witnesses_needed) < 0 && !c->quorum_lost)
         return refuse(c, c->r.name,
                       c->team.team
-                          ? "too few vaults are running to witness the change; if the others are "
-                            "lost, name them all with `pleiad constellation add --replace`"
+                          ? "too few vaults are running to witness the change; start the others, "
+                            "and only if they are lost for good, name them all with `pleiad "
+                            "constellation add --replace`"
                           : "too few vaults are running to witness the change");
     return -1;
 }

@@ -130,7 +130,8 @@ static int propose(struct confirmation *c)
     if (some && !tool_flag(c->t, "force"))
         return tool_fail_with(c->t, c->team.h.dir, e,
                               "nothing was confirmed, because that could unfreeze keys which must "
-                              "stay frozen; --force accepts that");
+                              "stay frozen; run the command again when the errors above are gone, "
+                              "and accept that with --force only if they last");
     if (!c->vaults)
         tool_note(c->t, "WARNING: KV secrets that only survivors have may look unused from when "
                         "this request is applied until they are copied; stop their writers until "
@@ -185,7 +186,7 @@ int tool_confirm_restore(struct tool *t)
     if (e != PL_OK)
         return tool_use_fail(t, c.team.h.dir, e);
     const bool awaited = pl_hsm_awaits_restore(c.hsm);
-    const size_t restored = c.vaults;
+    const bool was_confirmed = c.vaults == 0;
     code = check_order(&c, awaited);
     if (code < 0 && (c.vaults || awaited))
         code = propose(&c);
@@ -197,12 +198,12 @@ int tool_confirm_restore(struct tool *t)
         printf("{\"confirmed\":%zu}\n", c.confirmed);
     else if (tool_flag(t, "no-restore"))
         printf("The team awaits no restore. Run `pleiad repair --all` next.\n");
-    else if (!restored)
+    else if (was_confirmed)
         printf("The restore is already confirmed. Run `pleiad repair --all` next.\n");
     else
         printf("The restore of %zu vault%s is confirmed. Run `pleiad repair --all` next.\n"
                "Keys with a later change or another owner stay frozen; `pleiad key list` shows "
                "them.\n",
-               restored, restored == 1 ? "" : "s");
+               c.confirmed, c.confirmed == 1 ? "" : "s");
     return TOOL_DONE;
 }

@@ -1,4 +1,5 @@
 #include "tools/custody/each_key.h"
+#include "tools/cli/failures.h"
 #include "pleiad/changes.h"
 #include "pleiad/team.h"
 #include "tools/cli/tracked.h"
@@ -401,6 +402,10 @@ void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct
         (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
     }
     e->unreachable |= tool_exit_for(why) != TOOL_REFUSED;
+    if (of_vaults && tool_denial_is_loss(e->use.hsm, tool_each_path(key), report)) {
+        tool_each_set(e, key, TOOL_KEY_FAILED, "it is lost, unless a backup has it");
+        return;
+    }
     e->denied |= pl_err_code(why) == PL_E_DENIED;
     const bool detailed = !*vault && *pl_hsm_detail();
     (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault,

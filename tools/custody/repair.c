@@ -176,10 +176,11 @@ static void print_summary(const struct tally *tally)
                tally->keys == 1 ? "key" : "keys", tally->keys - tally->repaired - tally->left,
                tally->repaired, dry_run ? "to repair" : "repaired", tally->left);
     if (tally->reshared && !dry_run)
-        tool_note(tally->t,
-                  "a reshared secret needs its new descriptor: replace the copies that "
-                  "applications keep outside this folder%s",
-                  pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
+        tool_note(
+            tally->t,
+            "a reshared secret, unlike a threshold key, needs its new descriptor: replace any "
+            "copies that applications keep outside this folder%s",
+            pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
 }
 
 /* A named key comes before a tracked item of the same name. */

@@ -39,9 +39,16 @@ static pl_err examine(struct tool *t, struct drill *d)
 
 /* ---- Output ---------------------------------------------------------------------------------- */
 
+static bool only_lacks_copy(const struct pl_holder_health *v)
+{
+    return v->absent && pl_err_code(v->error) == PL_E_DENIED;
+}
+
 static const char *reason_of(const struct pl_holder_health *v)
 {
-    return *v->detail && !pl_detail_names_vault(v->detail) ? v->detail : pl_error_text(v->error);
+    if (*v->detail && !pl_detail_names_vault(v->detail))
+        return v->detail;
+    return only_lacks_copy(v) ? "it has no copy" : pl_error_text(v->error);
 }
 
 /* The first holder that is not ready. */
@@ -112,7 +119,9 @@ static pl_err print_holders(const struct tool *t, const struct pl_key_health *k)
         pl_hex(id, PL_ARR(v->place->vault_id));
         tool_cellf(&tab, "%.8s", id);
         tool_cell(&tab, v->place->endpoint);
-        if (!v->ready)
+        if (!v->ready && only_lacks_copy(v))
+            tool_cell(&tab, reason_of(v));
+        else if (!v->ready)
             tool_cellf(&tab, "%s [%s]", reason_of(v), pl_error_name(v->error));
         else if (v->exercised)
             tool_cell(&tab, "ready; its part of a trial use was correct");

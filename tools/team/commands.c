@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 enum { DOCUMENT_MAX = 256 * 1024, INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
 
@@ -261,12 +262,23 @@ static int enact(struct tool *t, struct tool_team *team, struct pl_approval *req
     return code;
 }
 
+/* The requests about keys are written to a folder, or by `approval request` to a file. */
+static int refuse_key_request(struct tool *t, const char *path, pl_err e, const char *what)
+{
+    tool_fail_as(t, path, e,
+                 "this is %s, and no request for a change of the team; to carry out a signed "
+                 "request about a key, repeat the key's command with --approval %s",
+                 what, path);
+    return TOOL_REFUSED;
+}
+
 static int apply(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct pl_approval *request PL_CLEANUP(close_request) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = t->args[0], *who;
+    struct stat file;
     pl_err e = path ? tool_read(&text, path, PL_APPROVAL_BYTES_MAX) : PL_OK;
     if (e == PL_OK && path)
         e = pl_approval_open(&request, text.p, text.n);
@@ -274,8 +286,12 @@ static int apply(struct tool *t)
         pl_span_is(pl_json_member(pl_wr_span(&text), "typ"), "\"pleiad-invitation-1\""))
         return tool_fail_with(t, path, PL_FAIL(CALL_ARGUMENT),
                               "this is an invitation and not a request; give it to `pleiad join`");
+    if (pl_err_code(e) == PL_E_FILE_KIND && stat(path, &file) == 0 && S_ISDIR(file.st_mode))
+        return refuse_key_request(t, path, e, "a folder");
     if (e != PL_OK)
         return tool_use_fail(t, path, e);
+    if (request && pl_approval_about(request)->targets)
+        return refuse_key_request(t, path, PL_FAIL(APPROVAL_FILE), "about a key");
     const unsigned missing = request ? pl_team_missing(request, &who) : 0;
     if (missing && !tool_text(t, "to"))
         return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);
