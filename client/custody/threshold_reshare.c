@@ -252,6 +252,16 @@ static void number_members(struct reshare *r, const struct pl_selection *s)
         }
 }
 
+static pl_err explain_vacancy(pl_err e, const struct reshare *r)
+{
+    return pl_hsm_explain(e,
+                          "no vault can take the vacant place; %sstart or add one, on a machine "
+                          "that has never had another member's subkeys",
+                          r->o.replaced ? "if the replaced member's vault still serves, `pleiad "
+                                          "repair` gives it its share; otherwise "
+                                        : "");
+}
+
 static pl_err choose_members(struct reshare *r)
 {
     struct pl_selection s = {.run = r->c->run};
@@ -278,12 +288,7 @@ static pl_err choose_members(struct reshare *r)
     const pl_err e =
         pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->ceremony.m.vendors);
     if (e != PL_OK && s.n < n && r->view.m.encrypts)
-        return pl_hsm_explain(e,
-                              "no vault can take the vacant place; %sstart or add one, on a "
-                              "machine that has never had another member's subkeys",
-                              r->o.replaced ? "if the replaced member's vault still serves, "
-                                              "`pleiad repair` gives it its share; otherwise "
-                                            : "");
+        return explain_vacancy(e, r);
     PL_TRY(e);
     number_members(r, &s);
     r->ceremony.m.threshold = k;

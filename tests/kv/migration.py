@@ -84,7 +84,8 @@ def erasing(team, agent):
     kept = team.does('agent1', 'wrap', *key, input='a data key')
     team.does('cy', 'key', 'freeze', *key)
     status, body = agent.value('app/0')
-    ok('a freeze stops reads, despite the cache, and the agent says why', status == 403 and 'is frozen' in str(body), body)
+    ok('a freeze stops reads, despite the cache, and the agent says why', status == 403 and 'is frozen' in str(body),
+       body)
     team.follow_advice('the KV key is frozen')
     ok('the advice of status ends that', is_intact(agent) and 'frozen' not in team.advice())
     access = team.does('cy', 'key', 'access', *key)

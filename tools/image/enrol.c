@@ -1,6 +1,5 @@
 /* pleiad image enrol: certifies the TPMs of running images. daemons/image/enrold.c has the routes.
  * The connection is not authenticated; the key is trusted only after one of the proofs. */
-#include "api/api.h"
 #include "attest/ratls.h"
 #include "attest/runtime.h"
 #include "attest/tpm/tpm.h"
@@ -298,7 +297,7 @@ static int certify(struct enrolment *en, struct pl_span spki)
 /* The last response is that of its vault. */
 static int report(const struct enrolment *en, bool before)
 {
-    if (pl_api_is_problem(pl_wr_span(&en->body), PL_E_VAULT_LOCKED))
+    if (pl_span_is(pl_json_member(pl_wr_span(&en->body), "code"), "\"vault-locked\""))
         tool_note(en->t, "%s: its vault is locked; `pleiad constellation status` says why",
                   en->endpoint);
     if (en->t->json)

@@ -272,30 +272,37 @@ static int refuse_key_request(struct tool *t, const char *path, pl_err e, const 
     return TOOL_REFUSED;
 }
 
+static int open_request(struct pl_approval **out, struct tool *t, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct stat file;
+    pl_err e = tool_read(&text, path, PL_APPROVAL_BYTES_MAX);
+    if (e == PL_OK)
+        e = pl_approval_open(out, text.p, text.n);
+    if (e == PL_OK)
+        return pl_approval_about(*out)->targets
+                   ? refuse_key_request(t, path, PL_FAIL(APPROVAL_FILE), "about a key")
+                   : -1;
+    if (pl_span_is(pl_json_member(pl_wr_span(&text), "typ"), "\"pleiad-invitation-1\""))
+        return tool_fail_with(t, path, PL_FAIL(CALL_ARGUMENT),
+                              "this is an invitation and not a request; give it to `pleiad join`");
+    if (stat(path, &file) == 0 && S_ISDIR(file.st_mode))
+        return refuse_key_request(t, path, e, "a folder");
+    return tool_use_fail(t, path, e);
+}
+
 static int apply(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct pl_approval *request PL_CLEANUP(close_request) = NULL;
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = t->args[0], *who;
-    struct stat file;
-    pl_err e = path ? tool_read(&text, path, PL_APPROVAL_BYTES_MAX) : PL_OK;
-    if (e == PL_OK && path)
-        e = pl_approval_open(&request, text.p, text.n);
-    if (e != PL_OK &&
-        pl_span_is(pl_json_member(pl_wr_span(&text), "typ"), "\"pleiad-invitation-1\""))
-        return tool_fail_with(t, path, PL_FAIL(CALL_ARGUMENT),
-                              "this is an invitation and not a request; give it to `pleiad join`");
-    if (pl_err_code(e) == PL_E_FILE_KIND && stat(path, &file) == 0 && S_ISDIR(file.st_mode))
-        return refuse_key_request(t, path, e, "a folder");
-    if (e != PL_OK)
-        return tool_use_fail(t, path, e);
-    if (request && pl_approval_about(request)->targets)
-        return refuse_key_request(t, path, PL_FAIL(APPROVAL_FILE), "about a key");
+    int code = path ? open_request(&request, t, path) : -1;
+    if (code >= 0)
+        return code;
     const unsigned missing = request ? pl_team_missing(request, &who) : 0;
     if (missing && !tool_text(t, "to"))
         return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);
-    int code = tool_team_begin(t, &team);
+    code = tool_team_begin(t, &team);
     if (code < 0)
         code = enact(t, &team, request, missing);
     return code >= 0 ? code : tool_team_print(t, &team, false);
