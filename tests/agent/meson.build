@@ -28,6 +28,8 @@ test('agent_fleet', find_program('fleet.py'), env: reference_env, suite: ['e2e',
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_idle', find_program('idle.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
+test('agent_updating', simulated, args: files('updating.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+  depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_overload', find_program('overload.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_wordless', find_program('wordless.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600,
