@@ -297,7 +297,7 @@ static int certify(struct enrolment *en, struct pl_span spki)
 /* The last response is that of its vault. */
 static int report(const struct enrolment *en, bool before)
 {
-    if (pl_span_contains(pl_wr_span(&en->body), "\"vault-locked\""))
+    if (pl_span_is(pl_json_member(pl_wr_span(&en->body), "code"), "\"vault-locked\""))
         tool_note(en->t, "%s: its vault is locked; `pleiad constellation status` says why",
                   en->endpoint);
     if (en->t->json)
