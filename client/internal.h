@@ -29,7 +29,7 @@ enum {
     PL_SPLIT_MS = 15000,
     PL_HEDGE_MS = 1500, /* so long a silent candidate is waited for, where enough others answered */
     PL_RESTART_MS = 4000, /* for which a call waits in an outage, unless it has its own deadline */
-    PL_REDIAL_MS = 200, /* between attempts to connect to a server that refuses */
+    PL_REDIAL_MS = 200,   /* between attempts to connect to a server that refuses */
     PL_ANCHOR_PROFILES = 8,
     PL_LIST_SOURCES = 16,
     PL_DESCRIPTOR_MAX = 1400 * 1024, /* the file */
@@ -161,7 +161,7 @@ struct pl_anchor {
     char certificate[80]; /* what stands for the owner's certificate in the team's descriptors */
     uint8_t id[32];       /* instance id or key id */
     unsigned k;           /* of a key, at least */
-    struct pl_wr text;          /* from which it can be read again; empty: it never changes */
+    struct pl_wr text;    /* from which it can be read again; empty: it never changes */
     struct pl_vault_list *list; /* NULL: none */
     bool follows;               /* the profiles are the list's, and only its vaults are used */
     unsigned profiles;

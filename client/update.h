@@ -39,7 +39,8 @@ PL_CHECKED pl_err pl_update_begin(struct pl_update *u, struct pl_app *app,
 /* Asks each vault of the descriptor. PL_OK when at least one answered. report: of each, in the
  * order of u->at; may be NULL. */
 PL_CHECKED pl_err pl_update_read(struct pl_update *u, struct pl_app *app,
-                                 const struct pl_recover_order *key, bool needs_all, struct pl_report *report);
+                                 const struct pl_recover_order *key, bool needs_all,
+                                 struct pl_report *report);
 /* `next` and `act` for each that answered. A vault says of its policy what it likes: where the
  * document does not go with it, that vault is left behind. An error when it goes with none. */
 PL_CHECKED pl_err pl_update_plan(struct pl_update *u, struct pl_crypto *c, enum pl_op op,

@@ -115,7 +115,8 @@ static void on_action(void *arg, struct pl_action a)
 {
     char text[PL_DETAIL_SIZE];
     const bool at_vault = a.kind != PL_DO_RESHARE && a.kind != PL_DO_UPDATE_PROFILES;
-    const char *absent = ((const struct job *)arg)->custody.absent;
+    struct job *j = arg;
+    const char *absent = j->custody.absent;
     pl_action_text(text, a);
     const size_t n = strlen(text);
     if (a.kind == PL_DO_RESHARE && *absent)
@@ -123,7 +124,9 @@ static void on_action(void *arg, struct pl_action a)
                  "; the lost vaults %s could still use it together, so erase their disks", absent);
     if (a.kind == PL_DO_REBUILD && *pl_hsm_detail())
         snprintf(text + n, sizeof(text) - n, "; before that, %s", pl_hsm_detail());
-    report(arg, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
+    j->event.replaces_shares = a.kind == PL_DO_RESHARE && !pl_plan_has_members(&j->custody.plan);
+    report(j, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
+    j->event.replaces_shares = false;
 }
 
 static void report_error(struct job *j, const char *what, const struct pl_left *left)

@@ -184,48 +184,56 @@ static bool is_unfinished(const struct pl_custody *c)
            (c->order.approvals && c->wanted.m.versions_due.n && !c->wanted.m.min_version);
 }
 
-/* A server tells its client of a replica that lags, so it gets the error beside its report. */
-static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
+/* Records the versions as wanted, and takes the lease if that is still to do. */
+static pl_err begin(struct pl_custody *c, struct call *call, bool adds)
 {
-    struct pl_plan *p = &c->plan;
-    const uint32_t min_version = call->options->min_version, begun = call->rotated.begun;
-    char lagging[PL_DETAIL_SIZE] = "";
-    const uint32_t newest = pl_plan_newest(p);
-    const bool unfinished = begun ? newest >= begun : is_unfinished(c);
-    const bool adds = !unfinished && !min_version;
-    bool none, away;
+    const uint32_t newest = pl_plan_newest(&c->plan), min_version = call->options->min_version;
     PL_TRY(require_same_material(c));
     PL_TRY(adds ? require_record(c) : PL_OK);
     PL_REQUIRE(!adds || newest < PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
     if (min_version > newest)
         return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
-    pl_plan_want_versions(p, newest + adds, min_version);
-    pl_plan_observe(p);
+    pl_plan_want_versions(&c->plan, newest + adds, min_version);
+    pl_plan_observe(&c->plan);
     PL_TRY(pl_custody_record(c));
     PL_TRY(pl_custody_hold(c, false));
     c->order.lazy = false;
-    call->rotated.begun = adds ? newest + 1 : begun;
+    call->rotated.begun = adds ? newest + 1 : call->rotated.begun;
     call->is_last = min_version || c->order.approvals;
-    PL_TRY(adds ? advance_replicas(c) : PL_OK);
-    PL_TRY(pl_custody_settle(c));
-    const pl_err e = outcome(&none, &away, c);
-    if (none && !unfinished)
-        PL_TRY(withdraw(c, newest));
-    report_rotation(adds || begun, none);
-    PL_TRY(away && most_have_version(c) && !pl_change_report() ? PL_OK : e);
-    PL_EACH_COPY(copy, p)
-        if (lags(p, copy))
-            snprintf(lagging, sizeof(lagging), "the replica in vault %s lacks the new version",
-                     pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    return adds ? advance_replicas(c) : PL_OK;
+}
+
+/* Success leaves a detail if a replica lags. */
+static pl_err confirm(struct pl_hsm_result **out, struct pl_custody *c, uint32_t min_version,
+                      const char *note)
+{
     PL_TRY(c->advanced_alike ? PL_OK : pl_custody_survey(c));
     PL_TRY(require_same_material(c));
     PL_TRY(min_version ? pl_custody_search(c, PL_DO_SET_MIN_VERSION) : PL_OK);
     PL_TRY(min_version ? pl_custody_require_searched(c, PL_DO_SET_MIN_VERSION) : PL_OK);
-    const char *note = adds || begun || min_version ? "" : PL_HSM_CAUGHT_UP;
-    PL_TRY(pl_result_deliver(out, pl_result_new(pl_span_str(note), p->version)));
-    if (*lagging)
-        pl_hsm_explain(e, "%s", lagging);
+    PL_TRY(pl_result_deliver(out, pl_result_new(pl_span_str(note), c->plan.version)));
+    PL_EACH_COPY(copy, &c->plan)
+        if (!min_version && lags(&c->plan, copy))
+            pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the replica in vault %s lacks the new version",
+                           pl_short_id(&pl_location_of(c, copy)->replica.place).text);
     return PL_OK;
+}
+
+static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
+{
+    const uint32_t newest = pl_plan_newest(&c->plan), min_version = call->options->min_version;
+    const uint32_t begun = call->rotated.begun;
+    const bool unfinished = begun ? newest >= begun : is_unfinished(c);
+    bool none, away;
+    PL_TRY(begin(c, call, !unfinished && !min_version));
+    PL_TRY(pl_custody_settle(c));
+    const pl_err e = outcome(&none, &away, c);
+    if (none && !unfinished)
+        PL_TRY(withdraw(c, newest));
+    report_rotation(call->rotated.begun != 0, none);
+    /* A server tells its client of a replica that lags, so it gets the error beside its report. */
+    PL_TRY(away && most_have_version(c) && !pl_change_report() ? PL_OK : e);
+    return confirm(out, c, min_version, call->rotated.begun || min_version ? "" : PL_HSM_CAUGHT_UP);
 }
 
 static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
@@ -278,8 +286,7 @@ static pl_err rotate_each(struct pl_hsm_result **out, struct pl_custody *c, stru
     if (!seen && !answered && silent)
         return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
     call->is_last = !seen;
-    const pl_err e =
-        seen ? rotate(out, c, call) : rotate_unseen(&version, c, options->min_version);
+    const pl_err e = seen ? rotate(out, c, call) : rotate_unseen(&version, c, options->min_version);
     PL_EACH_COPY(copy, &c->plan)
         if (seen && pl_copy_stays(copy) && copy->version == c->plan.version)
             version = copy->version;

@@ -340,7 +340,8 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     struct pl_api_transferred parcel;
     pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
     /* The administrators have changed since the target made its offer. */
-    struct pl_retry retry = pl_retry_within(PL_GENERATION_TRIES * PL_GENERATION_MS, PL_GENERATION_MS);
+    struct pl_retry retry =
+        pl_retry_within(PL_GENERATION_TRIES * PL_GENERATION_MS, PL_GENERATION_MS);
     while (pl_err_code(e) == PL_E_GENERATION_STALE && *out_blamed == source &&
            pl_retry_pause(&retry))
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");

@@ -4,6 +4,7 @@
 #include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
 #include "client/update.h"
+#include "policy/roster.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -138,6 +139,20 @@ static pl_err fix_idempotency_key(struct asking *a, size_t i)
     return PL_OK;
 }
 
+static pl_err prepare_all(struct asking *a, struct pl_round *r, bool has_keys)
+{
+    for (size_t i = 0; i < r->report->vaults; i++) {
+        const bool passed_over = a->ask->passed_over && a->ask->passed_over[i];
+        if (a->key.replica[i].successor) /* the statement is its predecessor's */
+            a->key.replica[i].signer.type = PL_PUB_NONE;
+        a->at[i].unfit = passed_over ? PL_OK : prepare(a, i);
+        a->request[i].only_connect = passed_over || a->at[i].unfit != PL_OK;
+        r->vaults |= (uint64_t)!r->report->vault[i].why << i;
+        PL_TRY(has_keys ? fix_idempotency_key(a, i) : PL_OK);
+    }
+    return PL_OK;
+}
+
 /* The vaults that may do better if they are asked again. */
 static uint64_t worth_asking(const struct asking *a, const struct pl_round *r, int64_t start_ms)
 {
@@ -203,15 +218,7 @@ pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
         .answered = answered,
         .user = a,
         .report = report};
-    for (size_t i = 0; i < report->vaults; i++) {
-        const bool passed_over = ask->passed_over && ask->passed_over[i];
-        if (a->key.replica[i].successor) /* the statement is its predecessor's */
-            a->key.replica[i].signer.type = PL_PUB_NONE;
-        a->at[i].unfit = passed_over ? PL_OK : prepare(a, i);
-        a->request[i].only_connect = passed_over || a->at[i].unfit != PL_OK;
-        r.vaults |= (uint64_t)!report->vault[i].why << i;
-        PL_TRY(idempotent && !reads ? fix_idempotency_key(a, i) : PL_OK);
-    }
+    PL_TRY(prepare_all(a, &r, idempotent && !reads));
     PL_TRY(ask_patiently(a, &r, order->anchor));
     return pl_answered(report) == report->vaults ? PL_OK : PL_FAIL(KEYS_SOME);
 }

@@ -25,7 +25,7 @@ struct pl_attempts {
     bool is_last;              /* see pl_attempts_commit() */
     struct pl_retry pauses;
     struct pl_meanwhile let_go; /* runs before each pause, to release what others wait for */
-    struct pl_hsm *borrowed; /* for pl_app_try_again(); NULL until an attempt fails */
+    struct pl_hsm *borrowed;    /* for pl_app_try_again(); NULL until an attempt fails */
 };
 
 void pl_attempts_begin(struct pl_attempts *a, unsigned deadline_ms);

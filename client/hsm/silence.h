@@ -10,13 +10,13 @@ struct pl_silence {
     struct pl_silence *next;
     const struct pl_hsm *hsm;
     char endpoint[sizeof(((struct pl_place *)NULL)->endpoint)];
-    _Atomic pl_err down;      /* what pl_hsm_unreachable() reports; NULL: nothing */
+    _Atomic pl_err down;       /* what pl_hsm_unreachable() reports; NULL: nothing */
     _Atomic int64_t failed_ms; /* since when each attempt to connect has failed; 0: not so */
-    _Atomic int64_t until_ms; /* when it is no longer watched */
-    int64_t since_ms;         /* 0: it is not silent */
-    int64_t patience_ms;      /* that of the pl_hsm, or more for a slow vault; 0: no limit */
-    int64_t measured_ms;      /* when that was adjusted */
-    int64_t probe_ms;         /* the time that a probe gets */
+    _Atomic int64_t until_ms;  /* when it is no longer watched */
+    int64_t since_ms;          /* 0: it is not silent */
+    int64_t patience_ms;       /* that of the pl_hsm, or more for a slow vault; 0: no limit */
+    int64_t measured_ms;       /* when that was adjusted */
+    int64_t probe_ms;          /* the time that a probe gets */
 };
 
 /* Finds or adds the entry in hsm->silence. NULL without memory. */

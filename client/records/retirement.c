@@ -31,8 +31,8 @@ bool pl_retirement_is_in_force(const struct pl_retirement *r, const struct pl_va
     return memcmp(maker, v->maker, sizeof(maker)) == 0;
 }
 
-static pl_err set_at(struct pl_register *reg, struct pl_span id,
-                     const struct pl_retirement *r, bool retired)
+static pl_err set_at(struct pl_register *reg, struct pl_span id, const struct pl_retirement *r,
+                     bool retired)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * sizeof(*r));
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {.name = KIND "-"};

@@ -87,8 +87,7 @@ pl_err pl_tracked_read(struct pl_tracked *out, struct pl_register *reg, struct p
     return PL_OK;
 }
 
-pl_err pl_tracked_write(struct pl_register *reg, struct pl_cell *cell,
-                        const struct pl_tracked *t)
+pl_err pl_tracked_write(struct pl_register *reg, struct pl_cell *cell, const struct pl_tracked *t)
 {
     struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_TRY(t ? pl_tracked_format(&contents, t) : PL_OK);

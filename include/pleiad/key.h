@@ -433,10 +433,10 @@ PL_API_CHECKED pl_err pl_hsm_derive_start(struct pl_hsm_key *key, const char *pa
                                           const struct pl_hsm_options *options, pl_hsm_done *done,
                                           void *arg);
 /* Adds a key version, which new signatures, blobs and tags then use. The result has its number.
- * REPLICA_LAGS when some replicas have it and others do not, unless most have it and a team's record
- * names the rest. If a replica that answers has missed a rotation that failed in this way, the call
- * finishes that one instead, and the result's bytes are PL_HSM_CAUGHT_UP. While a replica is
- * silent, only the owner can add a version; others get REPLICA_LAGS. */
+ * REPLICA_LAGS when some replicas have it and others do not, unless most have it and a team's
+ * record names the rest. If a replica that answers has missed a rotation that failed in this way,
+ * the call finishes that one instead, and the result's bytes are PL_HSM_CAUGHT_UP. While a replica
+ * is silent, only the owner can add a version; others get REPLICA_LAGS. */
 #define PL_HSM_CAUGHT_UP "caught up"
 PL_API_CHECKED pl_err pl_hsm_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                                     struct pl_hsm_result **out);

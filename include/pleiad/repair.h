@@ -30,10 +30,11 @@ struct pl_repair_event {
     const uint8_t *vault_id; /* the vault concerned; may be NULL */
     /* For people. PL_REPAIR_LEFT gives the cause and what to do; KEY stands for the key's name. */
     const char *text;
-    pl_err error;     /* PL_REPAIR_LEFT: its cause; otherwise NULL */
-    unsigned actions; /* of this key so far */
-    unsigned left;    /* likewise */
-    size_t keys;      /* that the call covers */
+    pl_err error;         /* PL_REPAIR_LEFT: its cause; otherwise NULL */
+    unsigned actions;     /* of this key so far */
+    unsigned left;        /* likewise */
+    size_t keys;          /* that the call covers */
+    bool replaces_shares; /* PL_REPAIR_ACTION: earlier descriptors no longer recover the secret */
 };
 
 struct pl_repair_order {

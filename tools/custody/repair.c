@@ -135,8 +135,7 @@ static void collect(struct tally *tally, const struct pl_repair_event *event)
 /* Among all items, only a KV secret has a slash in its name. Nobody keeps its descriptors. */
 static bool outdates_descriptor(const struct tool *t, const struct pl_repair_event *event)
 {
-    return event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0 &&
-           (tool_text(t, "key") || !strchr(event->key, '/'));
+    return event->replaces_shares && (tool_text(t, "key") || !strchr(event->key, '/'));
 }
 
 static void on_event(void *arg, const struct pl_repair_event *event)
@@ -176,11 +175,10 @@ static void print_summary(const struct tally *tally)
                tally->keys == 1 ? "key" : "keys", tally->keys - tally->repaired - tally->left,
                tally->repaired, dry_run ? "to repair" : "repaired", tally->left);
     if (tally->reshared && !dry_run)
-        tool_note(
-            tally->t,
-            "a reshared secret, unlike a threshold key, needs its new descriptor: replace any "
-            "copies that applications keep outside this folder%s",
-            pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
+        tool_note(tally->t,
+                  "a reshared secret needs its new descriptor: replace any "
+                  "copies that applications keep outside this folder%s",
+                  pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
 }
 
 /* A named key comes before a tracked item of the same name. */
