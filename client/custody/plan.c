@@ -369,8 +369,6 @@ static struct pl_action conflict_with_record(const struct pl_plan *p,
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
     if (c && c->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
         return left(PL_LEFT_STATE, c);
-    if (c && may_be_restored(p, c) && pl_is_removal(p->state))
-        return left(PL_LEFT_STATE, c);
     c = first[IN_POLICY];
     if (!c || (p->changing && c->policy_due))
         return nothing;

@@ -89,6 +89,12 @@ static bool policy_is_due(const struct pl_plan *p)
     return false;
 }
 
+/* A restored copy has the backup's policy, which is older than the record's. */
+static bool may_be_restored(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return p->of_team && c->successor && c->state == PL_COPY_FROZEN;
+}
+
 /* Somebody may have changed the policy without a record, which counts if enough holders agree. */
 static void observe_policy(struct pl_plan *p)
 {

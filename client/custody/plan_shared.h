@@ -65,12 +65,6 @@ static inline bool may_serve(const struct pl_copy *c)
     return c->state == PL_COPY_ACTIVE || c->state == PL_COPY_HIDDEN;
 }
 
-/* A restored copy has the backup's state and policy, which may be older than the record's. */
-static inline bool may_be_restored(const struct pl_plan *p, const struct pl_copy *c)
-{
-    return p->of_team && c->successor && c->state == PL_COPY_FROZEN;
-}
-
 /* Whether a recorded deletion or destruction is in force. */
 bool pl_plan_is_being_removed(const struct pl_plan *p);
 /* Deletes a copy, or freezes it if the caller may only do that. */

@@ -107,11 +107,18 @@ static const char *needed_reader(const struct pl_health_entry *e, bool lacks_cop
     return lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
 }
 
-/* A repair gives a team's typed key frozen copies. */
+/* A repair gives a team's typed key frozen copies, unless it has been frozen ever since a restore.
+ */
 static void say_frozen(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
 {
-    if (e->key.maker && !pl_kind_is_restored(e->kind, PL_BY_RESHARING))
-        say(p, REPAIR, "%s; a repair copies it as frozen", what);
+    bool restored = false;
+    PL_EACH_HOLDER(c, e)
+        restored |= c->at_successor && *c->holder.frozen_by;
+    if (e->key.maker && !restored && !pl_kind_is_restored(e->kind, PL_BY_RESHARING))
+        say(p, REPAIR,
+            "%s; a repair copies it as frozen, but a key that was restored frozen can get new "
+            "copies only once it is unfrozen",
+            what);
     else
         say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
 }

@@ -170,11 +170,6 @@ bool pl_policy_guard_is_open(const struct pl_policy *p, enum pl_guard g)
     return pl_guard_of(p, g).by != 0;
 }
 
-bool pl_policy_guard_is_owners(const struct pl_policy *p, enum pl_guard g)
-{
-    return (pl_guard_of(p, g).by & ~p->group[PL_GROUP_OWNER]) == 0;
-}
-
 unsigned pl_demands(const struct pl_policy *p) { return (unsigned)PL_GUARD_COUNT + p->nodes; }
 
 const struct quorum *pl_demand(const struct pl_policy *p, const struct guard *g, unsigned i)

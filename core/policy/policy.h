@@ -289,8 +289,6 @@ enum pl_guard {
 
 /* Whether anybody may change this field or do this act, by its entry or by the default. */
 bool pl_policy_guard_is_open(const struct pl_policy *p, enum pl_guard g);
-/* Whether nobody but owners may. */
-bool pl_policy_guard_is_owners(const struct pl_policy *p, enum pl_guard g);
 
 /* One approval, as far as this policy knows its signer. */
 struct pl_approval_fact {

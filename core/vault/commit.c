@@ -158,7 +158,7 @@ static pl_err check_state(const struct pl_turn *t)
     enum pl_state next;
     const struct record *r = t->record;
     if (t->asked == PL_OP_ROTATE && r->state == PL_STATE_FROZEN)
-        PL_REQUIRE(t->facts.restores && pl_record_may_be_source(r, t->since), STATE);
+        PL_REQUIRE(t->facts.restores && !pl_record_stale(r, t->since), STATE);
     return pl_record_next(&next, r, t->since, t->asked);
 }
 

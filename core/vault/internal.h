@@ -292,8 +292,6 @@ bool pl_record_is_authoritys(const struct record *r);
 /* Does it hang on a part of whom the vault believes that is newer than what its owners accepted?
  * since: of the vault. Then it is as good as frozen while it is active: */
 bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELIEFS]);
-/* Whether staleness leaves the key free to be replicated or reshared, and to catch up for that. */
-bool pl_record_may_be_source(const struct record *r, const uint64_t since[static PL_BELIEFS]);
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS]);
 /* The state after the operation, if that state allows it. */
 PL_CHECKED pl_err pl_record_next(enum pl_state *out, const struct record *r,

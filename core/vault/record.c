@@ -155,15 +155,6 @@ static bool is_held_back(const struct record *r)
            pl_record_is_authoritys(r);
 }
 
-/* A new copy does not know that its source is stale. That changes nothing for a team's restored key
- * that only the quorum may unfreeze: the copy is frozen, and takes the same quorum. */
-bool pl_record_may_be_source(const struct record *r, const uint64_t since[static PL_BELIEFS])
-{
-    return !pl_record_stale(r, since) ||
-           (is_held_back(r) && !pl_record_grant(r) &&
-            pl_policy_guard_is_owners(r->policy->policy, PL_GUARD_THAW));
-}
-
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS])
 {
     if (r->state == PL_STATE_HANDED_OVER)
@@ -208,11 +199,9 @@ void pl_record_date(struct record *r, const struct change *ch, uint64_t index)
     const enum pl_event event = pl_op_row(ch->op)->event;
     r->last = index;
     r->born = event == PL_EVENT_CREATE ? index : r->born;
-    /* Neither a new policy nor a repair accepts a restored key. The index is 0 until the entry is
-     * written. */
-    const bool mends = ch->op == PL_OP_UPDATE_POLICY ||
-                       (r->state == PL_STATE_FROZEN && restores_frozen(r, ch->op));
-    if (ch->kind == PL_ENTRY_RETURNED || (mends && (r->accepted == 0 || index == 0)))
+    /* A new policy does not accept a restored key. The index is 0 until the entry is written. */
+    if (ch->kind == PL_ENTRY_RETURNED ||
+        (ch->op == PL_OP_UPDATE_POLICY && (r->accepted == 0 || index == 0)))
         return;
     /* A grant that freezes or deletes accepts no change of trust. */
     if (event == PL_EVENT_CHANGE && pl_record_grant(r) && r->state != PL_STATE_ACTIVE)

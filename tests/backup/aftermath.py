@@ -5,7 +5,7 @@ import sys
 
 from losses import Team, encrypt, has_value, put
 from reference import APP, end, ok, play, policy as approved, said, until, write
-from constellation import copies, holders, replace, vaults
+from constellation import vaults
 
 
 def restore(team, lost=4):
@@ -63,6 +63,7 @@ def policy(lost=4):
     later = keep_policy(team, 'narrowed')
     restore(team, lost)
 
+    advises(team, 'paused', 'only once it is unfrozen')
     advises(team, 'dropped', 'delete it again')
     done = team.at('ann', 'sign', '--key', 'paused', input='text')
     ok('the settings are not blamed', 'is frozen' in done.stderr and 'trust' not in done.stderr, said(done))
@@ -91,48 +92,6 @@ def policy(lost=4):
        [signs(team, who, 'narrowed') for who in ('ann', 'agent1', 'agent2')] == [True, False, False])
     done = repair(team)[-1], team.at('ann', 'status')
     ok('nothing is left', not any(d.returncode for d in done), *map(said, done))
-
-
-def let_managers_unfreeze(team, key):
-    document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
-    for name, guard in document['mutability'].items():
-        if name != 'lifecycle_acts':
-            guard['by'] = sorted({*guard['by'], 'managers/*'})
-    done = by_quorum(team, 'policy', 'set', '--key', key, write(key + '.json', json.dumps(document)), '--yes',
-                     option='--out')
-    ok(f'one administrator may unfreeze {key}', done.returncode == 0, said(done))
-
-
-def still_frozen():
-    """Keys that a restore leaves frozen outlast further hosts."""
-    def states(key):
-        return [copy.get('state') for copy in copies(key)]
-
-    team = Team()
-    for key, type in ('shared', 'ed25519'), ('whole', 'p256'), ('lax', 'ed25519'), ('dropped', 'ed25519'):
-        team.create('ann', key, type)
-    let_managers_unfreeze(team, 'lax')
-    team.does('ann', 'key', 'freeze', '--key', 'shared,whole,lax')
-    team.back_up()
-    by_quorum(team, 'key', 'delete', '--key', 'dropped', option='--out')
-    restore(team)
-    before = set(vaults())
-    replace(copies('whole')[0]['vault_id'])
-    successor, = set(vaults()) - before
-    done = team.at('maintainer', 'repair', '--all')
-    team.does('ann', 'key', 'list')
-    for key, n in ('shared', 4), ('whole', 3):
-        ok(f'{key} gets a frozen copy', states(key) == ['frozen'] * n and successor in holders(key),
-           states(key), said(done))
-        refused = team.at('ann', 'sign', '--key', key, input='text')
-        ok('and one administrator cannot unfreeze it',
-           refused.returncode and team.at('ann', 'key', 'unfreeze', '--key', key).returncode, said(refused))
-        ok('the quorum can', unfreeze(team, key).returncode == 0 and signs(team, 'ann', key))
-    done = team.at('ben', 'repair', '--all')
-    ok('a key gets none if a new copy would be easier to unfreeze',
-       any('lax' in line and 'since it was restored' in line for line in said(done).splitlines()), said(done))
-    ok('or if it was deleted after the backup', successor not in holders('dropped'), said(done))
-    advises(team, 'dropped', 'delete it again')
 
 
 def versions():
@@ -233,4 +192,4 @@ def moved():
 
 
 play({'policy': policy, 'policy_survivor': lambda: policy(3), 'versions': versions, 'given_up': given_up,
-      'moved': moved, 'still_frozen': still_frozen, 'deleted': deleted}[sys.argv[1]], end)
+      'moved': moved, 'deleted': deleted}[sys.argv[1]], end)

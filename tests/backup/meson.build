@@ -14,8 +14,6 @@ foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', '
   test('backup_aftermath_' + story, find_program('aftermath.py'), args: story, env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
-test('backup_aftermath_still_frozen', simulated, args: [files('aftermath.py'), 'still_frozen'], env: reference_env,
-  suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 test('backup_contested', find_program('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)

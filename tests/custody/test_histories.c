@@ -635,16 +635,6 @@ TEST(a_holder_that_has_missed_a_rotation_does_not_vouch_for_a_new_replica)
     }
 }
 
-TEST(a_restored_key_whose_record_says_that_it_was_deleted_gets_no_copy)
-{
-    struct pl_copy copy[5];
-    struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_FROZEN);
-    copy[0].successor = copy[1].successor = copy[2].successor = true;
-    CHECK(pl_plan_next(&p).kind == PL_DO_RESHARE);
-    p.state = PL_HSM_DELETE;
-    CHECK(pl_plan_next(&p).kind == PL_DO_NOTHING);
-}
-
 TEST(a_missed_rotation_excuses_no_other_difference)
 {
     for (unsigned flaw = 0; flaw < 4; flaw++) {

@@ -40,7 +40,8 @@ pl_err pl_ceremony_check_freeze(const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
     const struct pl_api_terms *m = &c->terms.m;
-    PL_REQUIRE(!is_frozen(t) || pl_record_may_be_source(t->record, t->since), STATE);
+    /* A new member would not know that the key was restored, and would be easier to unfreeze. */
+    PL_REQUIRE(!is_frozen(t) || !pl_record_stale(t->record, t->since), STATE);
     if (c->m.step == PL_API_STEP_VOTE && !c->self->dealer)
         PL_REQUIRE(is_frozen(t), CEREMONY_CLOSED);
     if (c->m.step >= PL_API_STEP_VOTE)

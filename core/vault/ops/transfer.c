@@ -120,7 +120,7 @@ pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t)
 {
     const struct record *r = t->record;
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
-    PL_REQUIRE(pl_record_may_be_source(r, t->since), STATE);
+    PL_REQUIRE(!pl_record_stale(r, t->since), STATE);
     /* Only the confirmation keeps such a parcel from becoming a key that was never activated. */
     PL_REQUIRE(r->state != PL_STATE_PREPARED || pl_parcel_needs_confirmation(t), STATE);
     PL_TRY(pl_uses_write(&uses, v, r->handle));
