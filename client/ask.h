@@ -59,6 +59,9 @@ struct pl_ask {
     /* It waits for every vault, and not only for k. A change is then sent with one idempotency key
      * for each vault, so that repeating it spends no approval. */
     bool needs_all;
+    /* It lifts a restriction, so it is not repeated once a vault has obeyed. It could otherwise
+     * arrive after a later restriction that all vaults have acknowledged. */
+    bool lifts;
     pl_err (*take)(struct pl_reply *reply); /* its error is the vault's; may be NULL */
     void *user;
 };

@@ -49,15 +49,30 @@ static pl_err take_receipt(struct pl_reply *reply)
     return PL_OK;
 }
 
+/* Connects to each vault, and waits for those that are restarting. */
+static void await_vaults(struct pl_app *app, const struct pl_recover_order *order,
+                         struct pl_report *report)
+{
+    bool only_connect[PL_VAULTS_MAX];
+    memset(only_connect, true, sizeof(only_connect));
+    const struct pl_ask ask = {
+        .method = "GET", .rest = "", .passed_over = only_connect, .needs_all = true};
+    (void)!pl_ask_each(app, order, &ask, NULL, report);
+}
+
 static pl_err act(struct pl_app *app, const struct pl_recover_order *order, const char *rest,
                   const char *state, struct pl_report *report)
 {
     struct pl_report mine;
+    const bool lifts = strcmp(rest, "/unfreeze") == 0 || strcmp(rest, "/restore") == 0;
     const struct pl_ask ask = {.method = *rest ? "POST" : "DELETE",
                                .rest = rest,
-                               .needs_all = strcmp(rest, "/freeze") != 0,
+                               .needs_all = !lifts && strcmp(rest, "/freeze") != 0,
+                               .lifts = lifts,
                                .take = take_receipt,
                                .user = &state};
+    if (lifts)
+        await_vaults(app, order, &mine);
     return pl_ask_each(app, order, &ask, NULL, report ? report : &mine);
 }
 

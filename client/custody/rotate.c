@@ -285,6 +285,9 @@ static pl_err rotate_each(struct pl_hsm_result **out, struct pl_custody *c, stru
     }
     if (!seen && !answered && silent)
         return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
+    if (!seen && call->rotated.begun)
+        return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
+                              (unsigned)call->rotated.begun);
     call->is_last = !seen;
     const pl_err e = seen ? rotate(out, c, call) : rotate_unseen(&version, c, options->min_version);
     PL_EACH_COPY(copy, &c->plan)

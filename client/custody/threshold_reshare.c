@@ -484,6 +484,7 @@ static pl_err follow_freeze(struct reshare *r)
 static pl_err name_lagging_dealers(struct reshare *r)
 {
     unsigned current = 0;
+    bool any_lags = false;
     PL_EACH_COPY(copy, &r->c->plan) {
         const struct pl_policy *own = pl_location_of(r->c, copy)->seen.policy;
         const bool lagging = own && lags(r, copy);
@@ -491,10 +492,10 @@ static pl_err name_lagging_dealers(struct reshare *r)
         if (!lagging)
             continue;
         struct pl_party *p = party_of(r, copy);
-        p->lags = true;
+        p->lags = any_lags = true;
         PL_TRY(pl_policy_shared_sha256(r->c->crypto, p->own_policy, own, NULL));
     }
-    if (current >= r->view.m.k)
+    if (current >= r->view.m.k && (!any_lags || r->ceremony.m.threshold >= r->view.m.k))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
                           "a change of policy has reached only %u of the members that can deal; "

@@ -203,12 +203,19 @@ static bool has_active_member(const struct rotation *r)
     return false;
 }
 
+/* Without a lease, another caller may have derived the number that this one meant for an epoch. */
+static bool has_begun_version(const struct pl_rotated *out, const struct rotation *r, bool fresh)
+{
+    return out->begun && pl_plan_usable_version(&r->c->plan) >= out->begun &&
+           (!fresh || newest_epoch(r) >= out->begun);
+}
+
 /* An earlier attempt of this call has added the version, which is therefore its result. */
 static pl_err finish_begun(struct pl_rotated *out, struct rotation *r)
 {
     out->version = out->begun;
     out->resumed = false;
-    out->fresh = newest_epoch(r) == out->begun;
+    out->fresh = newest_epoch(r) >= out->begun;
     return advance(r, out->begun, quorum_of(r));
 }
 
@@ -224,12 +231,12 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
         return pl_hsm_explain(PL_FAIL(STATE),
                               "the key is frozen or deleted; unfreeze or restore it");
     PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);
-    if (out->begun && pl_plan_usable_version(&c->plan) >= out->begun)
+    if (has_begun_version(out, r, fresh))
         return finish_begun(out, r);
     out->fresh = out->resumed &= newest_epoch(r) > before;
     PL_TRY(out->resumed ? PL_OK : catch_up(&out->resumed, r, fresh));
     out->version = pl_plan_usable_version(&c->plan);
-    if (out->begun && out->version >= out->begun)
+    if (has_begun_version(out, r, fresh))
         return finish_begun(out, r);
     if (out->resumed)
         return PL_OK;

@@ -182,7 +182,7 @@ static pl_err ask_patiently(struct asking *a, struct pl_round *r, const struct p
         const size_t done = pl_answered(r->report), open = (size_t)__builtin_popcountll(r->vaults);
         /* Once too few have answered, the vaults are restarting, and the others will follow. */
         const bool is_enough = done >= needed && !attempts.failed;
-        e = is_enough || !open || done + open < r->need
+        e = is_enough || (a->ask->lifts && done) || !open || done + open < r->need
                 ? PL_OK
                 : r->answer[__builtin_ctzll(r->vaults)]->error;
     } while (pl_app_try_again(&attempts, a->app, &anchor, &e));

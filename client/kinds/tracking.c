@@ -1,5 +1,6 @@
 #include "client/kinds/tracking.h"
 #include "client/hsm/attempts.h"
+#include "client/place.h"
 #include "client/records/application.h"
 #include "client/records/sync.h"
 #include "client/split.h"
@@ -167,14 +168,57 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     return pl_app_sync_publish(&sync, app);
 }
 
-/* The shares that the last attempt could not activate are of this call's secret. */
-static pl_err finish_split(struct pl_app *app, const struct pl_split_order *order,
-                           struct pl_report *report)
+struct splitting {
+    struct pl_split_order order;
+    struct pl_report report;
+    struct pl_place place[PL_VAULTS_MAX]; /* of a newer roster */
+    struct pl_wr stuck;                   /* the descriptor of shares that are not all active */
+};
+
+static void splitting_free(struct splitting **s)
 {
+    if (*s)
+        pl_wr_free(&(*s)->stuck);
+    free(*s);
+}
+
+static pl_err read_unfinished(struct pl_wr *out, const struct pl_split_order *order)
+{
+    struct pl_split_files f;
+    *out = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_split_paths(&f, order->descriptor));
+    return pl_file_read(out, f.fresh, PL_DESCRIPTOR_MAX);
+}
+
+/* Some of the shares may be active, so the secret is never split a second time. Another process may
+ * have replaced the files, which were not locked during the pause. */
+static pl_err finish_split(struct pl_app *app, const struct splitting *s, struct pl_report *report)
+{
+    struct pl_wr now PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_split_order order = s->order;
     enum pl_resumed how;
-    PL_TRY(pl_split_resume(app, order, &how, report));
-    return how == PL_RESUMED_DONE ? pl_descriptor_sync(app, order->anchor, order->descriptor)
-                                  : split_once(app, order, report);
+    order.anew = false;
+    PL_REQUIRE(read_unfinished(&now, &order) == PL_OK &&
+                   pl_span_eq(pl_wr_span(&now), pl_wr_span(&s->stuck)),
+               SPLIT_OTHER);
+    PL_TRY(pl_split_resume(app, &order, &how, report));
+    if (how == PL_RESUMED_DONE)
+        return pl_descriptor_sync(app, order.anchor, order.descriptor);
+    pl_app_say(app, "", "vaults have dropped their shares before the split was finished");
+    return PL_FAIL(SPLIT_FEW);
+}
+
+/* A caller who has chosen some of the vaults keeps those. */
+static void follow_roster(struct splitting *s, const struct pl_split_order *given)
+{
+    if (s->order.anchor == given->anchor || !given->anchor->team)
+        return;
+    const size_t listed = pl_anchor_places(given->anchor, s->place);
+    bool has_all = true;
+    for (size_t i = 0; i < listed; i++)
+        has_all &= pl_place_find(given->place, given->places, s->place[i].vault_id) != NULL;
+    s->order.place = has_all ? s->place : given->place;
+    s->order.places = has_all ? pl_anchor_places(s->order.anchor, s->place) : given->places;
 }
 
 /* Any other files may be another call's, or need the caller's attention. */
@@ -188,31 +232,25 @@ static bool can_repeat(const struct pl_split_order *o, pl_err e)
            (!pl_file_there(f.journal) && !pl_file_there(f.fresh));
 }
 
-struct splitting {
-    struct pl_report report;
-    struct pl_place place[PL_VAULTS_MAX]; /* of a newer roster */
-};
-
-static void splitting_free(struct splitting **s) { free(*s); }
-
 pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    struct splitting *s PL_CLEANUP(splitting_free) = malloc(sizeof(*s));
-    struct pl_split_order o = *order;
-    pl_attempts_begin(&attempts, o.deadline_ms ? o.deadline_ms : PL_SPLIT_MS);
+    struct splitting *s PL_CLEANUP(splitting_free) = calloc(1, sizeof(*s));
+    pl_attempts_begin(&attempts, order->deadline_ms ? order->deadline_ms : PL_SPLIT_MS);
     PL_REQUIRE(s, NO_MEMORY);
+    s->order = *order;
     report = report ? report : &s->report;
-    pl_err e = split_once(app, &o, report);
-    while (can_repeat(&o, e)) {
-        pl_err cause = pl_report_cause(e, report, pl_split_least(&o, o.n));
-        if (!pl_app_try_again(&attempts, app, &o.anchor, &cause))
+    pl_err e = split_once(app, order, report);
+    while (can_repeat(order, e)) {
+        const bool is_stuck = pl_err_code(e) == PL_E_SPLIT_STUCK;
+        pl_err cause = pl_report_cause(e, report, pl_split_least(order, order->n));
+        if (is_stuck && !s->stuck.n && read_unfinished(&s->stuck, order) != PL_OK)
             break;
-        if (o.anchor != order->anchor && o.anchor->team) {
-            o.places = pl_anchor_places(o.anchor, s->place);
-            o.place = s->place;
-        }
-        e = (pl_err_code(e) == PL_E_SPLIT_STUCK ? finish_split : split_once)(app, &o, report);
+        if ((s->stuck.n && !is_stuck) ||
+            !pl_app_try_again(&attempts, app, &s->order.anchor, &cause))
+            break;
+        follow_roster(s, order);
+        e = is_stuck ? finish_split(app, s, report) : split_once(app, &s->order, report);
     }
     return e;
 }

@@ -435,8 +435,14 @@ static bool has_id(const struct pl_cell *cell, const uint8_t id[static PL_VALUE_
 pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
                         const struct pl_value *next)
 {
+    cell->sent = 0;
+    return pl_register_swap_again(reg, cell, next);
+}
+
+pl_err pl_register_swap_again(const struct pl_register *reg, struct pl_cell *cell,
+                              const struct pl_value *next)
+{
     uint8_t expected[PL_VALUE_ID];
-    uint64_t sent = 0;
     memcpy(expected, cell->value.id, sizeof(expected));
     for (unsigned attempt = 0; attempt < ATTEMPTS; attempt++) {
         struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
@@ -447,11 +453,11 @@ pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
         if (!cell->round)
             continue;
         /* The value that was sent may have been committed, removed and dropped by now. */
-        const bool unsure = sent && !*cell->value.name && cell->dropped > sent;
+        const bool unsure = cell->sent && !*cell->value.name && cell->dropped > cell->sent;
         if (next && (unsure || (!has_id(cell, expected) && !has_id(cell, next->id))))
             return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
                                   "another client has changed the key; run the command again");
-        sent = sent ? sent : cell->round;
+        cell->sent = cell->sent ? cell->sent : cell->round;
         cell->offered |= next != NULL;
         PL_TRY(accept(reg, cell, next ? next : &cell->value, pl_wr_span(&sets)));
         if (cell->round) {

@@ -125,6 +125,7 @@ struct pl_cell {
     uint64_t round; /* that a majority has promised to this cell; 0: none */
     uint64_t promised[PL_VAULTS_MAX];
     uint64_t dropped; /* the highest round of a record that a vault has dropped */
+    uint64_t sent;    /* the first round in which an unfinished swap has sent its value; 0: none */
     bool offered;     /* a swap has sent its new value, which may have won; the caller clears it */
     struct pl_meanwhile meanwhile; /* runs during the next prepare or accept, and is then cleared */
 };
@@ -293,6 +294,9 @@ bool pl_register_try_again(struct pl_register *reg, struct pl_cell *cell,
                            struct pl_attempts *attempts, pl_err *why);
 /* The same without waiting: it returns true only if there is a newer roster. */
 bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why);
+/* pl_register_swap() for a further attempt of the same swap, which keeps cell->sent. */
+PL_CHECKED pl_err pl_register_swap_again(const struct pl_register *reg, struct pl_cell *cell,
+                                         const struct pl_value *next);
 /* pl_register_read() and pl_register_swap(), repeated until `deadline_ms`, which may be 0. */
 PL_CHECKED pl_err pl_register_read_until(struct pl_register *reg, struct pl_cell *cell,
                                          unsigned deadline_ms);

@@ -189,7 +189,7 @@ bool pl_register_try_again(struct pl_register *reg, struct pl_cell *cell,
         return true;
     *why = pl_register_open(reg, hsm, reg->deadline_ms);
     memset(cell->promised, 0, sizeof(cell->promised));
-    cell->round = 0;
+    cell->round = cell->sent = 0;
     return *why == PL_OK;
 }
 
@@ -221,9 +221,10 @@ pl_err pl_register_swap_until(struct pl_register *reg, struct pl_cell *cell,
     pl_err e;
     memcpy(expected, cell->value.id, sizeof(expected));
     pl_attempts_begin(&attempts, deadline_ms);
+    cell->sent = 0;
     do {
         memcpy(cell->value.id, expected, sizeof(expected));
-        e = pl_register_swap(reg, cell, next);
+        e = pl_register_swap_again(reg, cell, next);
     } while (reg->recover && reg->recover(reg, cell, &attempts, &e));
     return e;
 }

@@ -200,13 +200,15 @@ pl_err pl_ceremony_check_latest(const struct pl_turn *t)
 
 /* New members get the terms' policy. That allows nothing new if k dealers have it, since those can
  * already use the key under it. A restriction that has missed at most one member so stays in force.
- */
+ * The dealers that lag keep their own policy, so k must not fall to their number. */
 static pl_err check_policy_prevails(const struct pl_terms *terms, const struct pl_membership *old)
 {
-    unsigned same = 0;
-    for (size_t i = 0; i < terms->m.participants.n; i++)
+    unsigned same = 0, lagging = 0;
+    for (size_t i = 0; i < terms->m.participants.n; i++) {
         same += terms->m.participants.v[i].dealer && !terms->m.participants.v[i].has_policy;
-    PL_REQUIRE(same >= old->k, CEREMONY_POLICY);
+        lagging += terms->m.participants.v[i].has_policy;
+    }
+    PL_REQUIRE(same >= old->k && (!lagging || terms->k >= old->k), CEREMONY_POLICY);
     return PL_OK;
 }
 

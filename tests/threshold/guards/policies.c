@@ -46,6 +46,27 @@ TEST(new_members_get_no_policy_that_fewer_than_k_dealers_have)
     stop();
 }
 
+TEST(k_does_not_fall_while_a_dealer_has_its_own_policy)
+{
+    struct relay lower, same, later;
+    start();
+    plan_key(&same, "ed25519", 3, "0123");
+    CHECK_OK(run_all(&same));
+    EACH_VAULT(v, "023")
+    CHECK_OK(update_policy(v, NO_SIGNING));
+    plan_reshare(&lower, 2, "0123", "0123");
+    plan_reshare(&same, 3, "0123", "0123");
+    name_own_policy(&lower, "1");
+    name_own_policy(&same, "1");
+    choose_policy(NO_SIGNING);
+    plan_reshare(&later, 3, "0123", "0123");
+    memcpy(lower.m.policy, later.m.policy, sizeof(later.m.policy));
+    memcpy(same.m.policy, later.m.policy, sizeof(later.m.policy));
+    CHECK_ERR(step(&lower, OPEN, 0), CEREMONY_POLICY);
+    CHECK_OK(step(&same, OPEN, 0));
+    stop();
+}
+
 TEST(only_a_dealer_of_a_reshare_has_a_policy_of_its_own)
 {
     struct relay r;
