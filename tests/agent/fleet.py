@@ -66,6 +66,7 @@ def sharing(team, first, second):
     ok("an agent configures the other's key", put(second, 'transit/keys/whole/config', deletion_allowed=True)[0] == 200)
     ok('and overwrites its secret', [put(agent, 'secret/data/db', data={'a': 'b'})[1].get('version')
                                      for agent in (first, second)] == [1, 2])
+    team.does('ann', 'team', 'remove', '--group', 'pleiad.agents', 'agent1', *team.quorum())
     team.does('ann', 'team', 'add', '--group', 'agents', 'agent1', *team.quorum())
     refused = put(team.agent('agent1'), 'transit/keys/whole/config', deletion_allowed=False)
     ok('another creator does not', refused[0] == 403, refused)

@@ -26,3 +26,6 @@ foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing
     env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path(), 'OLDER_VAULTD': vaultd_older.full_path()},
     depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach
+test('converge_patience', simulated, args: files('patience.py'),
+  env: reference_env + {'PYTHONPATH': reference_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/simulation'},
+  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)

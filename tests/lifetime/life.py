@@ -203,3 +203,5 @@ class Life:
         self.begin(Step(CHECKED, 'end'))
         self.is_over = True
         self.check(*CHECKS)
+        if not self.allows_failures and (count := self.team.status(self.admin())['unaccounted']):
+            self.record(Violation('status', None, f'repeated attempts have left {count} unaccounted copies'))

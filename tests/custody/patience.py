@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+"""What the rule for trying again must not repeat, and how long it waits. The times are the simulator's."""
+import fnmatch
+import json
+import os
+import time
+
+import control
+from reference import Host, Reference, end, ok, play, read, said
+
+DEADLINE_S, REST_S = 15, 12
+
+
+class Team(Reference):
+    def set_up(self):
+        super().set_up()
+        self.stop_for_hosts()
+        Host.restarts_after_failure = True
+        self.start_hosts()
+        time.sleep(REST_S)
+
+    def traced(self, *args, **more):
+        """Runs Ann's command, and notes its duration and its requests."""
+        points, start = os.path.abspath(self.new_name('points')), control.now()
+        done = self.at('ann', *args, env=control.on_node('ann', {'SIMULATION_POINTS': points}), **more)
+        done.seconds = control.now() - start
+        done.sent = lambda pattern: len(fnmatch.filter(read(points).splitlines(), 'send:' + pattern))
+        return done
+
+    def states(self, key):
+        return sorted(row['state'] for row in json.loads(self.at('ann', 'key', 'status', '--key', key, '--json').stdout))
+
+    def version(self, key):
+        return json.loads(self.does('ann', 'sign', '--key', key, '--json', input='text'))['version']
+
+    @staticmethod
+    def recover():
+        control.end_faults()
+        time.sleep(REST_S)
+
+
+def final_errors(team):
+    done = team.traced('key', 'delete', '--key', 'signer')
+    ok('a denied change is sent to each vault once', done.returncode == 1 and done.sent('*:DELETE:*') == 4, said(done))
+    done = team.traced('key', 'split', '--name', 'wide', '-n', '5', input='secret')
+    ok('a split for more vaults than there are does not wait', 'SPLIT_FEW' in done.stderr and done.seconds < 1,
+       done.seconds, said(done))
+
+
+def vault_stays_away(team):
+    control.arm('kill on=vault-1 for=600000')
+    done = team.traced('key', 'rotate', '--fresh', '--key', 'signer')
+    ok('a fresh rotation waits for a missing member until its deadline, and then fails for now',
+       done.returncode == 3 and DEADLINE_S <= done.seconds < DEADLINE_S + 2, done.seconds, said(done))
+    ok('it has added no version', team.version('signer') == 1)
+    done = team.traced('approval', 'request', '--op', 'delete', '--key', 'signer', '--out', 'partial.json')
+    ok('a request says that it leaves that vault out',
+       done.returncode == 0 and f'{team.hosts[0].endpoint} did not answer' in done.stderr, said(done))
+    team.recover()
+
+
+def stuck_split(team):
+    for vault in 3, 4:
+        control.arm(f'kill on=vault-{vault} for=600 when=ann at=file:create:*.key.new*')
+    done = team.traced('key', 'split', '--name', 'stuck', input='secret')
+    ok('a split whose activation reaches only two vaults is finished', done.returncode == 0, said(done))
+    ok('with the same shares', done.sent('*:POST:/v1/keys') == 4 and done.sent('*/activate') >= 4)
+    team.recover()
+    ok('which recover the secret', team.does('ann', 'key', 'recover', '--key', 'stuck') == 'secret')
+
+
+def interrupted_unfreeze(team):
+    team.does('ann', 'key', 'freeze', '--key', 'signer')
+    approval = team.approval('ann', 'approval', 'request', '--op', 'unfreeze', '--key', 'signer', '--minutes', '30')
+    control.arm('kill on=vault-1 for=600')
+    control.arm('kill on=vault-4 for=600 when=ann at=send:*/unfreeze')
+    done = team.traced('key', 'unfreeze', '--key', 'signer', *approval)
+    team.recover()
+    ok('an unfreeze waits for a vault before it is sent, and is not repeated where it could overtake a freeze',
+       done.returncode == 3 and team.states('signer') == ['active'] * 3 + ['frozen'], said(done), team.states('signer'))
+
+
+def test():
+    team = Team()
+    team.does('ann', 'key', 'create', '--name', 'signer', '--type', 'ed25519')
+    for case in final_errors, vault_stays_away, stuck_split, interrupted_unfreeze:
+        case(team)
+
+
+play(test, end)
