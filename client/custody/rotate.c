@@ -270,24 +270,34 @@ static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_option
                    : PL_OK;
 }
 
-static pl_err rotate_each(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
+/* A rotation without a number is only for a caller who may not describe the key. It is not sent
+ * while no replica answers, nor after an earlier attempt that may have added a version. */
+static pl_err allow_unseen(const struct pl_custody *c, const struct call *call)
 {
-    const struct pl_hsm_options *options = call->options;
     const struct pl_copy *silent = NULL;
     char detail[PL_DETAIL_SIZE];
-    uint32_t version = 0;
-    bool seen = false, answered = false;
-    PL_TRY(options->fresh ? check_fresh(c, options) : PL_OK);
+    bool answered = false;
     PL_EACH_COPY(copy, &c->plan) {
-        seen |= copy->role == PL_ROLE_HOLDER && copy->version;
         answered |= pl_copy_stays(copy) && copy->state != PL_COPY_UNKNOWN;
         silent = pl_copy_stays(copy) && !silent ? copy : silent;
     }
-    if (!seen && !answered && silent)
+    if (!answered && silent)
         return pl_hsm_explain(first_cause(detail, c, silent), "%s", detail);
-    if (!seen && call->rotated.begun)
+    if (call->rotated.begun)
         return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "no replica shows whether it has version %u",
                               (unsigned)call->rotated.begun);
+    return PL_OK;
+}
+
+static pl_err rotate_each(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
+{
+    const struct pl_hsm_options *options = call->options;
+    uint32_t version = 0;
+    bool seen = false;
+    PL_TRY(options->fresh ? check_fresh(c, options) : PL_OK);
+    PL_EACH_COPY(copy, &c->plan)
+        seen |= copy->role == PL_ROLE_HOLDER && copy->version;
+    PL_TRY(seen ? PL_OK : allow_unseen(c, call));
     call->is_last = !seen;
     const pl_err e = seen ? rotate(out, c, call) : rotate_unseen(&version, c, options->min_version);
     PL_EACH_COPY(copy, &c->plan)

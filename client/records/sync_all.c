@@ -337,7 +337,7 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    const struct pl_value *value;
+    const struct pl_value *value = &cell.value;
     char stored[PL_HSM_NAME_MAX + 1];
     name = pl_app_name_stored(stored, name);
     PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);

@@ -37,7 +37,7 @@ enum pl_class pl_code_class(enum pl_code c) { return row(c)->class_; }
 enum pl_outlook pl_code_outlook(enum pl_code c) { return row(c)->outlook; }
 enum pl_outlook pl_err_outlook(pl_err e)
 {
-    return e != NULL && e->for_now ? PL_OUTLOOK_TEMPORARY : pl_code_outlook(pl_err_code(e));
+    return (e ? e->for_now : false) ? PL_OUTLOOK_TEMPORARY : pl_code_outlook(pl_err_code(e));
 }
 enum pl_topic pl_code_topic(enum pl_code c) { return row(c)->topic; }
 

@@ -28,7 +28,8 @@ class Team(Reference):
         return done
 
     def states(self, key):
-        return sorted(row['state'] for row in json.loads(self.at('ann', 'key', 'status', '--key', key, '--json').stdout))
+        rows = json.loads(self.at('ann', 'key', 'status', '--key', key, '--json').stdout)
+        return sorted(row['state'] for row in rows)
 
     def version(self, key):
         return json.loads(self.does('ann', 'sign', '--key', key, '--json', input='text'))['version']
