@@ -73,6 +73,11 @@ static bool read_field(struct fault *f, const char *name, const char *value)
     return false;
 }
 
+static bool is_on_peer(const struct fault *f)
+{
+    return f->on >= 0 && strcmp(world->nodes[f->on].name, "peer") == 0;
+}
+
 static bool read_fault(struct fault *f, const char *text)
 {
     char copy[PATH_BYTES], *rest = copy;
@@ -87,6 +92,8 @@ static bool read_fault(struct fault *f, const char *text)
         if (!value || !*value || !read_field(f, name, value))
             return false;
     }
+    if (is_on_peer(f) && (f->when == NO_NODE || strncmp(f->at, "send:", strlen("send:")) != 0))
+        return false;
     f->when = f->when == NO_NODE ? f->on : f->when;
     const bool has_direction = f->to != NO_NODE || f->from != NO_NODE;
     return f->kind != KINDS && f->on != ALL_NODES && f->left > 0 && f->length >= 0 &&
@@ -113,9 +120,19 @@ static bool has_processes(int node)
     return false;
 }
 
+static int target_of(const struct fault *f, const char *at)
+{
+    char peer[NAME_BYTES];
+    if (!is_on_peer(f))
+        return f->on == NO_NODE ? me->node : f->on;
+    at += strlen("send:");
+    snprintf(peer, sizeof(peer), "%.*s", (int)strcspn(at, ":"), at);
+    return node_named(peer);
+}
+
 static void fire(struct fault *f, const char *at)
 {
-    const int target = f->on == NO_NODE ? me->node : f->on;
+    const int target = target_of(f, at);
     const bool ends_processes = f->kind == KILL || f->kind == POWER_CUT;
     struct node *node = &world->nodes[target];
     int64_t *until = &node->until[ends_processes ? PAUSE : f->kind];
