@@ -227,7 +227,7 @@ def maintained(team):
     ok('and so does a new machine', not any(done.returncode for done in late)
        and team.does(APP, 'unwrap', '--dir=late', '--key=orders', input=blob) == 'order 1'
        and team.does(APP, 'key', 'recover', '--dir=late', '--key=secret/token') == 'a token', list(map(said, late)))
-    refused('the loss of an only copy is named', team.at(APP, 'sign', '--key=single.key', input='x'), 'only vault')
+    refused('the loss of an only copy is named', team.at(APP, 'sign', '--key=single.key', input='x'), 'lost with')
 
 
 def test():

@@ -235,7 +235,7 @@ def forged_pins(team, other):
         record(team, key, json.loads(read(file))['vaults'], '--pin')
         done = team.at('ben', 'approval', 'sign', name + '.json', '--yes', '--out', name + '.signed')
         ok(f'a pin with another public key satisfies no signer ({name})',
-           done.returncode and f'the name {name}' in done.stderr, said(done))
+           done.returncode and f'the name `{name}`' in done.stderr, said(done))
         found = advice(team, 'the name is pinned to forged contents at ' + moved[0]['endpoints'][0])
         ok('and status names its vault', found and name in found[0]['text'], team.status())
     remedy = 'key', 'hand-over', '--key', 'onward', '--from', target, '--to', last, '--destroy-source'

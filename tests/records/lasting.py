@@ -76,22 +76,22 @@ def unpinned_move(team):
         return said(team.at('ben', 'approval', 'sign', request, '--yes', '--out', out, *options)), os.path.exists(out)
 
     text, signed = sign('removal.json')
-    ok('after an unrecorded move, the signer refuses the removal', not signed and 'the name mover' in text, text)
+    ok('after an unrecorded move, the signer refuses the removal', not signed and 'the name `mover`' in text, text)
     overwrite(team, 'mover', 'mover.key', version=2)
     for request in 'removal.json', 'requests/former.json', 'requests':
         text, signed = sign(request)
-        ok(f'after an unpinned move, the signer refuses {request}', not signed and 'the name mover' in text, text)
+        ok(f'after an unpinned move, the signer refuses {request}', not signed and 'the name `mover`' in text, text)
     with paused([target]):
         for request in 'removal.json', 'requests/former.json':
             text, signed = sign(request)
             ok(f'and {request} while the new holder is silent', not signed and 'does not answer' in text, text)
     done = team.at('ann', *remove, '--accept-unaccounted', '--out', 'honest.json')
-    ok('so does a requester', 'the name mover' in done.stderr and not os.path.exists('honest.json'), said(done))
+    ok('so does a requester', 'the name `mover`' in done.stderr and not os.path.exists('honest.json'), said(done))
     tap = dict.fromkeys(('credential_id', 'authenticator_data', 'client_data', 'signature'), 'AAAA')
     answer = at_console(team.folder('ben'), 'removal.json', 'approve', tap)[1]
-    ok('and the console', answer.get('code') == 'APPROVAL_REFUSED' and 'the name mover' in str(answer), answer)
+    ok('and the console', answer.get('code') == 'APPROVAL_REFUSED' and 'the name `mover`' in str(answer), answer)
     text, signed = sign('removal.json', '--force')
-    ok('--force overrides that', signed and 'the name mover' in text, text)
+    ok('--force overrides that', signed and 'the name `mover`' in text, text)
     team.at('ben', 'repair', '--all')
     for request in 'removal.json', 'requests':
         text, signed = sign(request)
