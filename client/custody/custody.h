@@ -362,8 +362,9 @@ PL_CHECKED pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_
 PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
                                       const char *path, size_t copies);
 /* Adds the replicas that a new key lacks: `copies`, or with 0 as many as are recorded. With
- * `pending` it then renames DESCRIPTOR.pending, also when some could not be made. NAME_TAKEN if the
- * key has been complete before. `first` may be NULL. */
+ * `pending` it then renames DESCRIPTOR.pending, also when some could not be made, unless the source
+ * has stopped and `first` has an alternative. NAME_TAKEN if the key has been complete before.
+ * `first` may be NULL. */
 struct pl_first_replicas;
 PL_CHECKED pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
                                       bool pending, struct pl_first_replicas *first);

@@ -137,12 +137,14 @@ pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *ke
     return seal(f, seals_prepared(f) ? f->targets : 0, meanwhile);
 }
 
+static bool has_stopped(pl_err e) { return pl_err_may_pass(e) || pl_err_class(e) == PL_C_LOCKED; }
+
 pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f)
 {
     pl_err e = PL_OK;
     for (size_t i = 0; i < f->run.places; i++) {
         const struct pl_hsm_result *r = f->parcels.answer[i];
-        if (r && !pl_err_may_pass(r->error) && pl_err_class(r->error) != PL_C_LOCKED)
+        if (r && !has_stopped(r->error))
             return PL_OK;
         e = r ? pl_result_check(r) : e;
     }
@@ -151,7 +153,8 @@ pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f)
 
 /* ---- Copies ---------------------------------------------------------------------------------- */
 
-pl_err pl_activate_source(const struct pl_hsm_key *key, struct pl_meanwhile meanwhile)
+pl_err pl_activate_source(const struct pl_hsm_key *key, unsigned deadline_ms,
+                          struct pl_meanwhile meanwhile)
 {
     struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
@@ -161,13 +164,27 @@ pl_err pl_activate_source(const struct pl_hsm_key *key, struct pl_meanwhile mean
                             .path = "/activate",
                             .repeatable = true,
                             .idempotent = true,
+                            .timeout_ms = deadline_ms,
                             .body = PL_LIT("{}")};
     struct pl_api_receipt m;
+    pl_hsm_set_deadline(&x, key->hsm, deadline_ms);
     PL_TRY(pl_hsm_exchange_with(key->hsm, &x, meanwhile, &r));
     PL_TRY(pl_parse(&parsed, PL_API_receipt, &m, pl_span(r->bytes, r->n)));
     PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
     PL_REQUIRE(!m.pending, KEYS_PENDING);
     return PL_OK;
+}
+
+static unsigned patience_ms(const struct pl_first_replicas *f)
+{
+    return f->has_alternative ? pl_round_ms(f->run.hsm, 0) : 0;
+}
+
+/* An activation may be repeated, and only a vault that can write its log confirms one. */
+bool pl_first_replicas_lost_source(const struct pl_first_replicas *f)
+{
+    const pl_err e = pl_activate_source(f->key, patience_ms(f), (struct pl_meanwhile){0});
+    return e != PL_OK && has_stopped(e);
 }
 
 pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_span source)
@@ -217,7 +234,8 @@ pl_err pl_first_replicas_deliver(struct pl_first_replicas *f)
     uint64_t unsealed = 0;
     f->self = calloc(f->run.places + 1, sizeof(*f->self));
     PL_REQUIRE(f->self, NO_MEMORY);
-    PL_TRY(pl_activate_source(f->key, (struct pl_meanwhile){is_quorum(f) ? NULL : deliver, f}));
+    PL_TRY(pl_activate_source(f->key, patience_ms(f),
+                              (struct pl_meanwhile){is_quorum(f) ? NULL : deliver, f}));
     for (size_t i = 0; i < f->run.places; i++)
         if (!f->parcels.answer[i] || pl_err_code(f->parcels.answer[i]->error) == PL_E_STATE)
             unsealed |= f->targets & UINT64_C(1) << i;

@@ -20,8 +20,9 @@ struct pl_first_replicas {
     struct pl_vault_self *self;
     struct pl_hsm_key *key; /* borrowed; it has only the source */
     uint64_t targets;
-    bool source_failed; /* so the creation was withdrawn */
-    uint8_t policy[32]; /* pl_policy_common() */
+    bool has_alternative; /* another vault could generate a key in the source's place */
+    bool source_failed;   /* so the creation was withdrawn */
+    uint8_t policy[32];   /* pl_policy_common() */
 };
 void pl_first_replicas_free(struct pl_first_replicas *f);
 
@@ -37,6 +38,8 @@ PL_CHECKED pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_
                                          struct pl_meanwhile meanwhile);
 /* Returns the source's error if it has sealed no parcel because it has stopped serving. */
 PL_CHECKED pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f);
+/* Whether the source has stopped serving, and does not return in the time that a restart takes. */
+bool pl_first_replicas_lost_source(const struct pl_first_replicas *f);
 /* Call it once the record has the key. It activates the key too, and returns only that outcome. */
 PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
 /* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may
@@ -48,7 +51,9 @@ void pl_first_replicas_describe(void *f);
 /* Writes the target's request from the answer of a source, whose import offer may be empty. */
 PL_CHECKED pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed,
                                      struct pl_span source);
-/* Activates a prepared key that has one vault. KEYS_PENDING if that can still be undone. */
-PL_CHECKED pl_err pl_activate_source(const struct pl_hsm_key *key, struct pl_meanwhile meanwhile);
+/* Activates a prepared key that has one vault. KEYS_PENDING if that can still be undone. A deadline
+ * of 0 is that of the key's pl_hsm. */
+PL_CHECKED pl_err pl_activate_source(const struct pl_hsm_key *key, unsigned deadline_ms,
+                                     struct pl_meanwhile meanwhile);
 
 #endif

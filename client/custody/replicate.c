@@ -329,6 +329,8 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
     const pl_err e = complete(&c, copies, first);
     const struct pl_meanwhile describe = {first ? pl_first_replicas_describe : NULL, first};
     pl_sync_defer(c.record, false);
+    if (e != PL_OK && first && first->has_alternative && !pl_copy_is_known(c.plan.copy))
+        return e; /* nobody can use a pending key, so its creator may still abandon it */
     if (pending)
         PL_TRY(pl_hsm_explain(pl_file_move(c.file, c.path), "%s", c.path));
     if (pending)

@@ -6,7 +6,9 @@
 #include "client/custody/first_replicas.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
+#include "client/kinds/tracking.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,7 +57,7 @@ static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
 
 static pl_err activate(struct pl_hsm_key *key)
 {
-    return pl_activate_source(key, (struct pl_meanwhile){0});
+    return pl_activate_source(key, 0, (struct pl_meanwhile){0});
 }
 
 /* Another member cannot activate the key, but may see that its creator has. */
@@ -298,31 +300,54 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
     return pl_sync_finish(r->record);
 }
 
-/* No activation has been sent, so the prepared key lapses, and another vault can make a new one. */
-static pl_err withdraw(const struct reservation *r, pl_err why)
+/* Frees the name, so that another vault can make a new key. */
+static pl_err withdraw(const struct reservation *r, struct pl_first_replicas *first,
+                       const struct pl_failure *why)
 {
-    struct pl_failure failure;
-    pl_failure_keep(&failure, why);
+    first->source_failed = true;
     PL_TRY(pl_store_remove(r->files.final, PL_STORE_WANTED));
     PL_TRY(pl_hsm_explain(pl_remove_file(r->files.pending), "%s", r->files.pending));
     PL_TRY(pl_sync_keep(r->record));
-    return pl_failure_restore(&failure);
+    return pl_failure_restore(why);
 }
 
-/* Once the record may name the key, a failure is never answered with a second key. */
+/* Gives up a key whose source has stopped after it was sent the activation. Nobody has used the key
+ * if it is still pending while the caller has the lease. Its copies may be active, and only the
+ * quorum could delete them, so a record explains them. Returns whether that record exists. */
+static bool abandon(const struct reservation *r, const struct pl_first_replicas *first)
+{
+    const struct pl_hsm_key *key = r->key;
+    struct pl_tracking tracking = {.hsm = key->hsm};
+    if (!first || !first->has_alternative || !has_key(r->files.pending, key) ||
+        !pl_first_replicas_lost_source(first))
+        return false;
+    pl_sync_restart(r->record);
+    (void)snprintf(tracking.label, sizeof(tracking.label), "%s (abandoned)", key->name);
+    return pl_sync_take(r->record, 0) == PL_OK && has_key(r->files.pending, key) &&
+           !pl_file_there(r->files.final) &&
+           pl_tracking_record(&tracking, pl_wr_span(&key->descriptor), PL_SPLIT_ABANDONED) == PL_OK;
+}
+
+/* Once the record may name the key, no second key is made unless the first has been withdrawn. */
 static pl_err record_and_establish(struct reservation *r, struct pl_hsm_key *key,
                                    const struct pl_placement *placement,
                                    struct pl_first_replicas *first)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct pl_failure failure;
     pl_attempts_begin(&attempts, 0);
     pl_err e = record_pending(r, key, placement, first);
     if (e == PL_OK && first && (e = pl_first_replicas_check_source(first)) != PL_OK) {
-        first->source_failed = true;
-        return withdraw(r, e);
+        pl_failure_keep(&failure, e);
+        return withdraw(r, first, &failure); /* no activation was sent, so the key lapses */
+    }
+    if (e == PL_OK && (e = establish(r, key, first)) != PL_OK) {
+        pl_failure_keep(&failure, e);
+        if (abandon(r, first))
+            return withdraw(r, first, &failure);
+        e = pl_failure_restore(&failure);
     }
     pl_attempts_commit(&attempts);
-    e = e == PL_OK ? establish(r, key, first) : e;
     while (*r->files.pending && pl_try_again(&attempts, key->hsm, &e))
         e = establish_again(r, key, placement);
     return e;
@@ -439,6 +464,7 @@ static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct attemp
     PL_REQUIRE(!a->name_in_doubt, TURN_AGAIN);
     *out_next = e != PL_OK && pl_err_class(e) != PL_C_INVALID;
     PL_TRY(e);
+    a->first.has_alternative = !a->last;
     const pl_err finished = finish(out, a->hsm, a->spec, &p, created, &a->first);
     *out_next = a->first.source_failed;
     return finished;

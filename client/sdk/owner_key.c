@@ -73,7 +73,7 @@ static pl_err generate(struct creation *c)
                                  pl_json_member(pl_span(answer->bytes, answer->n), "statement")));
     source = pl_owned_replica(&c->key, &source.place);
     source.grant = c->grant.policy;
-    return pl_activate_source(&(struct pl_hsm_key){.hsm = c->vaults.hsm, .replica = &source},
+    return pl_activate_source(&(struct pl_hsm_key){.hsm = c->vaults.hsm, .replica = &source}, 0,
                               (struct pl_meanwhile){0});
 }
 
