@@ -415,7 +415,8 @@ static bool is_denied_for_a_reason(const struct pl_report *r)
 
 static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl_err e)
 {
-    const bool is_lost = tool_fail_if_key_lost(t, &j->j, e);
+    const bool is_lost =
+        tool_fail_if_key_lost(t, &j->j, e == PL_OK ? tool_all_answered(&j->j.report) : e);
     if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
         if (change)
             tool_key_changed(t);
