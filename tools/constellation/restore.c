@@ -85,6 +85,7 @@ struct confirmation {
     struct pl_backup_index *index;
     struct pl_restored vault[PL_VAULTS_MAX]; /* those that are not confirmed */
     size_t vaults, confirmed;
+    size_t proposed; /* the vaults that this run asks the quorum to confirm */
 };
 
 static void confirmation_free(struct confirmation *c)
@@ -138,6 +139,7 @@ static int propose(struct confirmation *c)
                         "an administrator has run `pleiad repair --all`");
     if (e != PL_OK && !some)
         return tool_use_fail(c->t, c->team.h.dir, e);
+    c->proposed = losses ? c->vaults : 0; /* there is no report once the quorum has signed */
     const int code = losses ? tool_review_for_cosigners(c->t, &c->team, losses) : -1;
     if (code >= 0)
         return code;
@@ -186,7 +188,6 @@ int tool_confirm_restore(struct tool *t)
     if (e != PL_OK)
         return tool_use_fail(t, c.team.h.dir, e);
     const bool awaited = pl_hsm_awaits_restore(c.hsm);
-    const bool was_confirmed = c.vaults == 0;
     code = check_order(&c, awaited);
     if (code < 0 && (c.vaults || awaited))
         code = propose(&c);
@@ -198,12 +199,12 @@ int tool_confirm_restore(struct tool *t)
         printf("{\"confirmed\":%zu}\n", c.confirmed);
     else if (tool_flag(t, "no-restore"))
         printf("The team awaits no restore. Run `pleiad repair --all` next.\n");
-    else if (was_confirmed)
+    else if (!c.proposed)
         printf("The restore is already confirmed. Run `pleiad repair --all` next.\n");
     else
         printf("The restore of %zu vault%s is confirmed. Run `pleiad repair --all` next.\n"
                "Keys with a later change or another owner stay frozen; `pleiad key list` shows "
                "them.\n",
-               c.confirmed, c.confirmed == 1 ? "" : "s");
+               c.proposed, c.proposed == 1 ? "" : "s");
     return TOOL_DONE;
 }
