@@ -57,7 +57,7 @@ def by_ceremony(model, thing):
 
 
 def names_its_vaults(model, thing):
-    """Whoever asks for as many shares as there are vaults gets no fewer, and a sealed import opens in one vault."""
+    """Whoever asks for as many shares as there are vaults gets no fewer, and an import keeps to its first vault."""
     return thing.names_its_vaults
 
 

@@ -53,7 +53,7 @@ def restart_named_vaults(life, piece):
 def follow(life, pieces):
     """Returns what each command has said. The text of a piece only tells which hosts and things it is about."""
     outputs = {}
-    for piece in pieces:
+    for piece in sorted(pieces, key=lambda piece: piece.get('kind') != 'restart'):  # The others may need that vault.
         kind, command = piece.get('kind'), piece['command']  # The status of release 0.3.0 has no kinds.
         if kind == 'restart':
             restart_named_vaults(life, piece)
@@ -74,7 +74,8 @@ def follow(life, pieces):
 def await_health(life, start):
     outputs = {}
     # The maintainer takes an interrupted change over only after its lease, before which the status may not show it.
-    for moment in READINGS_S[bool(life.model.unfinished) * control.IS_SIMULATED * 2:]:
+    awaits_lease = life.model.unfinished or any(':failed' in word for thing in life.model.things for word in thing.past)
+    for moment in READINGS_S[bool(awaits_lease) * control.IS_SIMULATED * 2:]:
         time.sleep(max(0, start + moment - control.now()))
         if not (left := problems(life)):
             return

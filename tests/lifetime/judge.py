@@ -14,9 +14,19 @@ def is_final(failure):
     return failure.status not in TEMPORARY + UNANSWERED
 
 
-def verdict(troubles, step, needs_every_vault, thing, failure):
-    """Returns the Violation, or None."""
+def is_overtaken(troubles, changes, failure):
+    """An approval names its vaults, so it does not fit a copy that has moved since. And the ballots of two rosters do
+    not show whether a record was written and dropped in between."""
+    if '[STATEMENT_TARGET]' in failure.text:
+        return bool(troubles.changed) and not troubles.are_over
+    return bool(changes) and 'the record no longer shows what became of it' in failure.text
+
+
+def verdict(troubles, step, needs_every_vault, changes, thing, failure):
+    """Returns the Violation, or None. `changes` are those of the team or its hosts that have overlapped the step."""
     own_faults = troubles.on(node_of(failure.who or ''))
+    if is_overtaken(troubles, changes, failure):
+        return None
     if is_final(failure):
         return None if set(own_faults) & set(LOCAL_KINDS) else Violation('refusal', thing, failure)
     if 'DESCRIPTOR_BUSY' in failure.text and step.event not in USES and troubles.clients():

@@ -56,10 +56,13 @@ class Life:
 
     # ---- Violations
 
+    def overlapping_changes(self):
+        return [event for event, end in self.model.ends.items() if self.start < end + AFTERMATH_S]
+
     def record(self, violation):
         things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
         past = [*self.model.past, *(word for thing in things for word in thing.past), *self.troubles.words()]
-        past += [f'during:{event}' for event, end in self.model.ends.items() if self.start < end + AFTERMATH_S]
+        past += [f'during:{event}' for event in self.overlapping_changes()]
         kind = violation.thing.kind if violation.thing else self.step.thing
         self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
                                 'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})
@@ -75,7 +78,8 @@ class Life:
         needs_every_vault = event.needs_every_vault(self.model, self.thing)
         if not self.allows_failures:
             self.record(Violation('available', self.thing, failure))
-        elif violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.thing, failure):
+        elif violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.overlapping_changes(),
+                                        self.thing, failure):
             self.record(violation)
 
     def check(self, *names):

@@ -125,7 +125,8 @@ class Drawing:
 
     def fault(self, kind, step, is_sure):
         dice, caller = self.dice, self.caller(step)
-        node = self.weak_vault if self.is_tolerable else dice.choice(VAULTS)
+        # Vaults that are rolled back together vouch for each other, and lose what they had acknowledged.
+        node = self.weak_vault if self.is_tolerable or kind == OLD_DISK else dice.choice(VAULTS)
         if kind in ON_CALLERS and not is_sure:
             node = dice.choice([node] * 5 + ['maintainer'] + [caller] * 4 * (not self.is_tolerable))
         fields = {'on': node, 'for': self.between(100, 2000) if dice.random() < 0.3 else self.between(2000, 40000)}

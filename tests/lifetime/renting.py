@@ -30,6 +30,7 @@ class Rented(Host):
         os.mkdir(folder)
         tpm = start('swtpm', 'socket', '--tpm2', '--tpmstate', 'dir=' + folder,
                     '--server', f'type=unixio,path={folder}/tpm', '--ctrl', f'type=unixio,path={folder}/tpm.ctrl',
+                    '--seccomp', 'action=none',  # Its filter would end it at a system call of the simulator.
                     '--flags', 'not-need-init,startup-clear', stderr=subprocess.DEVNULL)
         until(lambda: os.path.exists(folder + '/tpm') and os.path.exists(folder + '/tpm.ctrl'))
         must('tpm2_pcrextend', '-T', f'swtpm:path={folder}/tpm', '11:sha256=' + 'ab' * 32)

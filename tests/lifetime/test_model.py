@@ -62,10 +62,17 @@ def test_judge():
             (-9, ['kill'], 0, False, None), (0, [], 0, False, 'available'), (1, [], 2, True, 'refusal'),
             (403, ['pause'], 0, False, 'refusal'), (500, [], 4, False, 'refusal'), (1, ['full-disk'], 0, False, None)]:
         troubles = SimpleNamespace(on=lambda node: own, vaults=lambda but=None: set(range(vaults)))
-        found = judge.verdict(troubles, None, needs_every_vault, None, Failed(status, '', 'ann'))
+        found = judge.verdict(troubles, None, needs_every_vault, [], None, Failed(status, '', 'ann'))
         ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, '
            f'needing every vault {needs_every_vault}: {invariant or "allowed"}',
            (found and found.invariant) == invariant)
+    for status, text, invariant in [(1, '[STATEMENT_TARGET]', 'refusal'),
+                                    (503, 'the record no longer shows what became of it', 'available')]:
+        for changes in [], ['replace']:
+            troubles = SimpleNamespace(on=lambda node: [], vaults=set, changed=changes, are_over=False)
+            found = judge.verdict(troubles, None, False, changes, None, Failed(status, text, 'ann'))
+            ok(f'"{text}" is allowed only during a change: {changes}',
+               (found and found.invariant) == (None if changes else invariant))
 
 
 def test_text():

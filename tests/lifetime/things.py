@@ -179,10 +179,7 @@ class Signer(Key):
 
 class Imported(Signer):
     """Ben imports offline, and the others in one step."""
-
-    @property
-    def names_its_vaults(self):
-        return self.user == 'ben'
+    names_its_vaults = True
 
     def create(self):
         file = self.name + '.pem'
