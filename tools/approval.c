@@ -79,7 +79,7 @@ static int renew(struct tool *t, const struct pl_approval_order *o)
 static void warn_of_omissions(const struct tool *t, const struct pl_report *report)
 {
     for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
-        if (v->why && tool_exit_for(v->why) > TOOL_REFUSED)
+        if (v->why && pl_err_is_outage(v->why))
             tool_note(t,
                       "warning: the vault at %s did not answer, so the request cannot change its "
                       "copy; when it is back, the key needs a new request and signatures",

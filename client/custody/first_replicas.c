@@ -137,14 +137,12 @@ pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *ke
     return seal(f, seals_prepared(f) ? f->targets : 0, meanwhile);
 }
 
-static bool has_stopped(pl_err e) { return pl_err_may_pass(e) || pl_err_class(e) == PL_C_LOCKED; }
-
 pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f)
 {
     pl_err e = PL_OK;
     for (size_t i = 0; i < f->run.places; i++) {
         const struct pl_hsm_result *r = f->parcels.answer[i];
-        if (r && !has_stopped(r->error))
+        if (r && !pl_err_is_outage(r->error))
             return PL_OK;
         e = r ? pl_result_check(r) : e;
     }
@@ -184,7 +182,7 @@ static unsigned patience_ms(const struct pl_first_replicas *f)
 bool pl_first_replicas_lost_source(const struct pl_first_replicas *f)
 {
     const pl_err e = pl_activate_source(f->key, patience_ms(f), (struct pl_meanwhile){0});
-    return e != PL_OK && has_stopped(e);
+    return e != PL_OK && pl_err_is_outage(e);
 }
 
 pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_span source)

@@ -282,16 +282,22 @@ pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
     return pl_wanted_write(&w);
 }
 
-/* Whether the one missing replica was sent to a vault that has stopped. The source counts it, so no
- * other vault can take its place. The key already survives the loss of a vault, and its next use or
- * a repair adds that replica. */
+/* Whether a replica was sent to a vault that has stopped. The source counts it, so no other vault
+ * can take its place. */
+static bool awaits_target(const struct pl_plan *p)
+{
+    PL_EACH_COPY(copy, p)
+        if (copy->role != PL_ROLE_HOLDER && copy->counted && !pl_copy_is_known(copy))
+            return true;
+    return false;
+}
+
+/* Whether only that replica is missing, and the key already survives the loss of a vault. Its next
+ * use or a repair then adds the replica. */
 static bool only_awaits_target(const struct pl_plan *p)
 {
     const unsigned have = pl_plan_staying(p);
-    PL_EACH_COPY(copy, p)
-        if (copy->role != PL_ROLE_HOLDER && copy->counted && !pl_copy_is_known(copy))
-            return have >= 2 && have + 1 == p->copies;
-    return false;
+    return awaits_target(p) && have >= 2 && have + 1 == p->copies;
 }
 
 static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_replicas *first)
@@ -307,7 +313,8 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
         return pl_custody_record(c);
     PL_TRY(pl_custody_settle(c));
     const pl_err e = c->order.pending && only_awaits_target(&c->plan) ? PL_OK : outcome(c);
-    if (pl_err_code(e) != PL_E_REPLICA_DECLARATION)
+    if (pl_err_code(e) != PL_E_REPLICA_DECLARATION &&
+        !(pl_err_code(e) == PL_E_REPLICA_LIMIT && awaits_target(&c->plan)))
         return e;
     return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "a vault that was sent a replica does not answer, "
                                                 "and only an owner can replace it");

@@ -497,6 +497,9 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     pl_wr_str(&path, x->path);
     PL_TRY(pl_wr_end(&path));
     PL_TRY(pl_anchor_accepts_request(anchor_of(c->channel), &c->session, pl_wr_span(&path)));
+    if (c->channel->stale_since_ms &&
+        pl_anchor_accepts_request(anchor_of(c->channel), &c->session, PL_LIT("")) == PL_OK)
+        c->channel->stale_since_ms = 0;
     const struct pl_request r = {
         .method = pl_span_str(x->method),
         .path = pl_wr_span(&path),
@@ -522,6 +525,14 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     return PL_OK;
 }
 
+/* A vault gets a moment to follow a new roster, once for all requests. */
+static bool stays_behind(struct pl_channel *ch)
+{
+    if (ch->stale_since_ms <= ch->all->hsm->changed_ms)
+        ch->stale_since_ms = pl_now_ms();
+    return pl_now_ms() - ch->stale_since_ms >= (int64_t)PL_GENERATION_TRIES * PL_GENERATION_MS;
+}
+
 /* Either side may be behind the other's roster, or the connection may be older than both. */
 static bool awaits_generation(struct connection *c, struct pl_exchange *x, pl_err why)
 {
@@ -532,7 +543,7 @@ static bool awaits_generation(struct connection *c, struct pl_exchange *x, pl_er
     pl_hsm_refresh_start(all->hsm, false);
     if (x->generation_waits > 0 && x->replicas > 1)
         mark_down(c->channel, BACKOFF_MS);
-    return x->generation_waits < PL_GENERATION_TRIES &&
+    return x->generation_waits < (stays_behind(c->channel) ? 1 : PL_GENERATION_TRIES) &&
            delay(all, x, x->generation_waits++ ? PL_GENERATION_MS : 0, why);
 }
 

@@ -211,6 +211,15 @@ static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
     say(p, command, "%s", e->key.warning);
 }
 
+/* A tracked descriptor has no wanted state, from which a repair could finish a change. */
+static void say_partly_deleted(struct pl_problem *p)
+{
+    say(p, "",
+        "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key delete` "
+        "with --out FOLDER, and otherwise have the quorum run `pleiad key restore`");
+    p->kind = PL_ADVICE_REPEAT;
+}
+
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
@@ -218,6 +227,8 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
         say(p, "",
             "a freeze or unfreeze has missed a vault; repeat that command, since a repair "
             "cannot tell which was meant");
+    else if (e->key.outside && pl_tally(e).deleted)
+        say_partly_deleted(p);
     else if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));

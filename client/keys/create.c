@@ -220,6 +220,7 @@ struct reservation {
     const struct pl_hsm_key *key;
     const struct pl_hsm_key_spec *spec;
     pl_err error;
+    bool has_lapsed; /* the vaults have dropped the key, so its name is free again */
 };
 
 static void reserve_meanwhile(void *arg)
@@ -290,9 +291,11 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
         PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
     } else if (has_key(f->pending, key)) {
         PL_TRY(pl_hsm_resume_creation(key->hsm, f->final, key->name));
-        if (!has_key(f->final, key))
-            return pl_hsm_explain(PL_FAIL(STATE), "the vaults have dropped the new key before it "
-                                                  "was finished; run the command again");
+        r->has_lapsed = !has_key(f->final, key);
+        PL_TRY(r->has_lapsed ? pl_sync_keep(r->record) : PL_OK);
+        if (r->has_lapsed)
+            return pl_hsm_explain(PL_FAIL_FOR_NOW(STATE), "the vaults have dropped the new key "
+                                                          "before it was finished; try again");
     } else if (!has_key(f->final, key)) {
         PL_TRY(record_pending(r, key, placement, NULL));
         return establish(r, key, NULL);
@@ -328,7 +331,7 @@ static bool abandon(const struct reservation *r, const struct pl_first_replicas 
            pl_tracking_record(&tracking, pl_wr_span(&key->descriptor), PL_SPLIT_ABANDONED) == PL_OK;
 }
 
-/* Once the record may name the key, no second key is made unless the first has been withdrawn. */
+/* Once the record may name the key, no second key is made unless the first has left it. */
 static pl_err record_and_establish(struct reservation *r, struct pl_hsm_key *key,
                                    const struct pl_placement *placement,
                                    struct pl_first_replicas *first)
@@ -347,9 +350,10 @@ static pl_err record_and_establish(struct reservation *r, struct pl_hsm_key *key
             return withdraw(r, first, &failure);
         e = pl_failure_restore(&failure);
     }
-    pl_attempts_commit(&attempts);
-    while (*r->files.pending && pl_try_again(&attempts, key->hsm, &e))
+    while (*r->files.pending && !r->has_lapsed && pl_try_again(&attempts, key->hsm, &e))
         e = establish_again(r, key, placement);
+    if (!r->has_lapsed)
+        pl_attempts_commit(&attempts);
     return e;
 }
 

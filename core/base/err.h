@@ -134,6 +134,12 @@ static inline bool pl_err_may_pass(pl_err e)
     return pl_err_outlook(e) == PL_OUTLOOK_TEMPORARY || pl_err_outlook(e) == PL_OUTLOOK_UNKNOWN;
 }
 
+/* Whether a vault has given no verdict on a request, because it is away or cannot serve. */
+static inline bool pl_err_is_outage(pl_err e)
+{
+    return pl_err_may_pass(e) || pl_err_class(e) == PL_C_LOCKED;
+}
+
 static inline bool pl_err_is_about(pl_err e, enum pl_topic topic)
 {
     return pl_code_topic(pl_err_code(e)) == topic;

@@ -296,6 +296,11 @@ static int refuse(const struct survey *s, bool retiring)
             "%s, because the vaults that stay and answer have too few copies; start any that is "
             "down and run `pleiad constellation resume`, or accept the loss with --force",
             outcome);
+    else if (s->lost && awaits_vault(s))
+        tool_fail_as(c->t, NULL, e,
+                     "%s, because a vault that stays does not serve, and %zu %s would be lost "
+                     "without it; repeat the command once `pleiad status` shows that it serves",
+                     outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets");
     else if (s->lost)
         tool_fail_as(c->t, NULL, e,
                      "%s, because %zu %s would be lost; first do what `pleiad status` advises or "

@@ -51,10 +51,10 @@ static pl_err path_in(char out[static PATH_MAX], const char *folder, const struc
     return PL_OK;
 }
 
-/* Whether the request omits a vault that has failed in the handle's last call, either by silence or
+/* Whether the request omits a vault that has failed in the handle's last call, either by an outage or
  * by a refusal. */
 static bool omits_failed_vault(const struct pl_approval *request, const struct pl_admin *admin,
-                               bool silent)
+                               bool is_away)
 {
     const struct pl_report *report = pl_admin_report(admin);
     for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
@@ -62,7 +62,7 @@ static bool omits_failed_vault(const struct pl_approval *request, const struct p
         bool named = false;
         for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
             named |= memcmp(target->vault_id, v->vault_id, PL_ID_BYTES) == 0;
-        if (!named && v->why && pl_code_is_silence(pl_err_code(v->why)) == silent)
+        if (!named && v->why && pl_err_is_outage(v->why) == is_away)
             return true;
     }
     return false;

@@ -381,7 +381,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     t->facts.restores = t->asked == PL_OP_HAND_OVER && !only_refreshes(t);
     PL_REQUIRE(m->date - DATE_SKEW_S <= env->now.latest_s &&
                    m->date + DATE_SKEW_S >= env->now.earliest_s,
-               CEREMONY_TERMS);
+               EVIDENCE_TIME);
     PL_TRY(deals_old ? check_as_dealer(t) : PL_OK);
     PL_TRY(pl_ceremony_check_policy(t, env));
     PL_TRY(m->has_policy && m->has_owner_name ? check_owner(t) : PL_OK);
