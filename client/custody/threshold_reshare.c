@@ -498,7 +498,11 @@ static pl_err name_lagging_dealers(struct reshare *r)
         p->lags = any_lags = true;
         PL_TRY(pl_policy_shared_sha256(r->c->crypto, p->own_policy, own, NULL));
     }
-    if (current >= r->view.m.k && (!any_lags || r->ceremony.m.threshold >= r->view.m.k))
+    if (any_lags && r->o.threshold && r->o.threshold < r->view.m.k)
+        return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
+                              "the threshold cannot be lowered while a member lacks the policy; "
+                              "have an administrator run `pleiad policy set --key KEY --resume`");
+    if (current >= r->view.m.k)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
                           "a change of policy has reached only %u of the members that can deal; "

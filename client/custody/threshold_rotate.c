@@ -210,13 +210,14 @@ static bool has_begun_version(const struct pl_rotated *out, const struct rotatio
            (!fresh || newest_epoch(r) >= out->begun);
 }
 
-/* An earlier attempt of this call has added the version, which is therefore its result. */
-static pl_err finish_begun(struct pl_rotated *out, struct rotation *r)
+/* An earlier attempt of this call has added the version, which is therefore its result. If others
+ * have derived that number and begun an epoch since, only the epoch's first version is fresh. */
+static pl_err finish_begun(struct pl_rotated *out, struct rotation *r, bool fresh)
 {
-    out->version = out->begun;
+    out->version = fresh ? newest_epoch(r) : out->begun;
     out->resumed = false;
-    out->fresh = newest_epoch(r) >= out->begun;
-    return advance(r, out->begun, quorum_of(r));
+    out->fresh = newest_epoch(r) == out->version;
+    return advance(r, out->version, quorum_of(r));
 }
 
 pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fresh)
@@ -232,12 +233,12 @@ pl_err pl_members_rotate(struct pl_rotated *out, struct pl_custody *c, bool fres
                               "the key is frozen or deleted; unfreeze or restore it");
     PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);
     if (has_begun_version(out, r, fresh))
-        return finish_begun(out, r);
+        return finish_begun(out, r, fresh);
     out->fresh = out->resumed &= newest_epoch(r) > before;
     PL_TRY(out->resumed ? PL_OK : catch_up(&out->resumed, r, fresh));
     out->version = pl_plan_usable_version(&c->plan);
     if (has_begun_version(out, r, fresh))
-        return finish_begun(out, r);
+        return finish_begun(out, r, fresh);
     if (out->resumed)
         return PL_OK;
     const char *why = why_fresh(r, fresh);

@@ -181,9 +181,9 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(require_type(key, s.type));
     PL_TRY(pl_hsm_choose_custody(&s, hsm, true));
-    do
+    do /* STATE: the import seems to have lapsed, but a second one could leave copies behind */
         e = import_once(out, hsm, &s, key);
-    while (pl_try_again(&attempts, hsm, &e));
+    while (pl_err_code(e) != PL_E_STATE && pl_try_again(&attempts, hsm, &e));
     return e;
 }
 

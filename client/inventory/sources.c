@@ -294,18 +294,6 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     return PL_OK;
 }
 
-/* A typed key that was given up during its creation has never been used, so it is no item. */
-static bool take_abandoned_key(struct pl_sources *s, const struct pl_named *named,
-                               const struct pl_tracked *t)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    if (t->history.stage != PL_SPLIT_ABANDONED ||
-        pl_descriptor_read(&d, NULL, t->descriptor) != PL_OK || d.type == PL_KEY_RAW_SHARE)
-        return false;
-    mention_holders(s, named, &d);
-    return true;
-}
-
 pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
 {
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
@@ -323,8 +311,10 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
         return take_path(s, named, v);
     if (pl_tracked_parse(&tracked, v->payload)) {
-        if (take_abandoned_key(s, named, &tracked))
+        if (pl_tracked_is_abandoned_key(&tracked)) { /* it explains copies, but is no item */
+            mention_text(s, named, tracked.descriptor);
             return PL_OK;
+        }
         PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
         PL_ASSERT(named->recorded);
         named->recorded->fresh = s->rereading && tracked.history.stage == PL_SPLIT_IN_USE;

@@ -42,12 +42,18 @@ struct failures {
     struct pl_failure refusal, other;
 };
 
+/* A vault that does not satisfy the client's profiles has said nothing about the key. */
+static bool has_refused(pl_err e)
+{
+    return e != PL_OK && pl_is_refusal(e) && pl_err_outlook(e) == PL_OUTLOOK_FINAL;
+}
+
 static void count_member(struct pl_activation *a, struct failures *f, pl_err e)
 {
     a->active += e == PL_OK;
-    a->silent += e != PL_OK && !pl_is_refusal(e);
+    a->silent += e != PL_OK && !has_refused(e);
     if (e != PL_OK)
-        pl_failure_keep(pl_is_refusal(e) ? &f->refusal : &f->other, e);
+        pl_failure_keep(has_refused(e) ? &f->refusal : &f->other, e);
     pl_hsm_enter();
 }
 
@@ -133,7 +139,7 @@ static pl_err count_members(struct pl_activation *a, struct failures *f,
         const pl_err e = sent->answer[i] ? read_receipt(sent->answer[i]) : PL_FAIL(STATE);
         if (e != PL_OK && has_left(key, i))
             continue;
-        refused |= (uint64_t)(e != PL_OK && pl_is_refusal(e)) << i;
+        refused |= (uint64_t)has_refused(e) << i;
         count_member(a, f, e);
     }
     PL_TRY(refused && a->active < a->needed ? survey_members(&m, key) : PL_OK);

@@ -97,7 +97,8 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     if (e == PL_OK) /* the file may be from the record */
         e = pl_application_check_key(hsm, key->name, pl_wr_span(&text));
     const enum pl_class refusal = pl_err_class(e);
-    if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
+    if ((refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT) ||
+        pl_err_outlook(e) != PL_OUTLOOK_FINAL)
         return e == PL_OK ? pl_custody_complete(hsm, path, 0, true, NULL) : e;
     PL_TRY(pl_store_replace(path, PL_STORE_LAPSED, pl_wr_span(&text)));
     PL_TRY(pl_store_remove(path, PL_STORE_WANTED));
@@ -304,31 +305,33 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
 }
 
 /* Frees the name, so that another vault can make a new key. */
-static pl_err withdraw(const struct reservation *r, struct pl_first_replicas *first,
-                       const struct pl_failure *why)
+static pl_err withdraw(const struct reservation *r, struct pl_first_replicas *first)
 {
     first->source_failed = true;
     PL_TRY(pl_store_remove(r->files.final, PL_STORE_WANTED));
     PL_TRY(pl_hsm_explain(pl_remove_file(r->files.pending), "%s", r->files.pending));
-    PL_TRY(pl_sync_keep(r->record));
-    return pl_failure_restore(why);
+    return pl_sync_keep(r->record);
 }
 
-/* Gives up a key whose source has stopped after it was sent the activation. Nobody has used the key
- * if it is still pending while the caller has the lease. Its copies may be active, and only the
- * quorum could delete them, so a record explains them. Returns whether that record exists. */
-static bool abandon(const struct reservation *r, const struct pl_first_replicas *first)
+/* Whether to give up a key whose source has stopped after it was sent the activation. Nobody has
+ * used the key if it is still pending, and no other desk has had the lease to finish it. */
+static bool can_abandon(const struct reservation *r, const struct pl_first_replicas *first)
 {
-    const struct pl_hsm_key *key = r->key;
-    struct pl_tracking tracking = {.hsm = key->hsm};
-    if (!first || !first->has_alternative || !has_key(r->files.pending, key) ||
-        !pl_first_replicas_lost_source(first))
-        return false;
-    pl_sync_restart(r->record);
-    (void)snprintf(tracking.label, sizeof(tracking.label), "%s (abandoned)", key->name);
-    return pl_sync_take(r->record, 0) == PL_OK && has_key(r->files.pending, key) &&
-           !pl_file_there(r->files.final) &&
-           pl_tracking_record(&tracking, pl_wr_span(&key->descriptor), PL_SPLIT_ABANDONED) == PL_OK;
+    return first && first->has_alternative && has_key(r->files.pending, r->key) &&
+           pl_sync_is_only_writer(r->record) && pl_first_replicas_lost_source(first);
+}
+
+/* Its copies may be active, and only the quorum could delete them. The folder therefore keeps the
+ * descriptor, and a record explains the copies. Without that record, they are unaccounted. */
+static pl_err abandon(const struct reservation *r, struct pl_first_replicas *first)
+{
+    const struct pl_span descriptor = pl_wr_span(&r->key->descriptor);
+    struct pl_tracking tracking = {.hsm = r->key->hsm};
+    (void)snprintf(tracking.label, sizeof(tracking.label), "%s (abandoned)", r->key->name);
+    PL_TRY(pl_store_replace(r->files.final, PL_STORE_LAPSED, descriptor));
+    PL_TRY(withdraw(r, first));
+    (void)!pl_tracking_record(&tracking, descriptor, PL_SPLIT_ABANDONED);
+    return PL_OK;
 }
 
 /* Once the record may name the key, no second key is made unless the first has left it. */
@@ -342,13 +345,14 @@ static pl_err record_and_establish(struct reservation *r, struct pl_hsm_key *key
     pl_err e = record_pending(r, key, placement, first);
     if (e == PL_OK && first && (e = pl_first_replicas_check_source(first)) != PL_OK) {
         pl_failure_keep(&failure, e);
-        return withdraw(r, first, &failure); /* no activation was sent, so the key lapses */
+        PL_TRY(withdraw(r, first)); /* no activation was sent, so the key lapses */
+        return pl_failure_restore(&failure);
     }
     if (e == PL_OK && (e = establish(r, key, first)) != PL_OK) {
         pl_failure_keep(&failure, e);
-        if (abandon(r, first))
-            return withdraw(r, first, &failure);
+        PL_TRY(can_abandon(r, first) ? abandon(r, first) : PL_OK);
         e = pl_failure_restore(&failure);
+        PL_TRY(first && first->source_failed ? e : PL_OK);
     }
     while (*r->files.pending && !r->has_lapsed && pl_try_again(&attempts, key->hsm, &e))
         e = establish_again(r, key, placement);

@@ -391,7 +391,14 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     r->lacking = r->overruled = false;
     r->lease = b->lease;
     r->renewed_s = now_s;
+    r->interleaved |= r->written && b->version != r->written + 1;
+    r->written = b->version;
     return pl_cached_write(r, b);
+}
+
+bool pl_sync_is_only_writer(const struct pl_sync *r)
+{
+    return r->held && !r->failure && !r->interleaved && r->cached.bundle.version == r->written;
 }
 
 /* Files beside no descriptor wait for their key. */

@@ -43,6 +43,9 @@ PL_CHECKED pl_err pl_sync_pull_to_write(bool *out_changed, struct pl_sync *r,
 PL_CHECKED pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms);
 /* Whether it has been pulled, and no other desk had the lease then. */
 bool pl_sync_is_current(const struct pl_sync *r);
+/* Whether this handle has the lease, and nobody else is known to have written since its first
+ * write. Its next write fails if somebody has. */
+bool pl_sync_is_only_writer(const struct pl_sync *r);
 /* Whether another desk had the lease at the last pull. */
 bool pl_sync_is_leased(const struct pl_sync *r);
 /* Whether its name can be pinned; see pins.h. */

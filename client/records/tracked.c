@@ -63,6 +63,13 @@ bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text)
            h->stage <= PL_SPLIT_ABANDONED;
 }
 
+bool pl_tracked_is_abandoned_key(const struct pl_tracked *t)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    return t->history.stage == PL_SPLIT_ABANDONED &&
+           pl_descriptor_read(&d, NULL, t->descriptor) == PL_OK && d.type != PL_KEY_RAW_SHARE;
+}
+
 pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *t)
 {
     pl_memo_begin(out, KIND);
