@@ -2,11 +2,13 @@
 
 Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
 """
+import contextlib
 import itertools
 import re
 
 import advice
 import control
+import judge
 import keepsakes
 import logs
 import smuggling
@@ -22,12 +24,20 @@ def must_work(check, thing, action, *args):
         raise Violation(check, thing, failure) from None
 
 
-def must_refuse(check, thing, otherwise, action, *args):
+def must_refuse(check, thing, otherwise, action, *args, for_good=False):
+    """With `for_good`, a temporary error does not count as a refusal."""
     try:
         action(*args)
-    except Failed:
+    except Failed as failure:
+        if for_good and not judge.is_final(failure):
+            raise Violation(check, thing, f'it is not known whether {otherwise}: {failure}') from None
         return
     raise Violation(check, thing, otherwise)
+
+
+def is_reachable(life, file):
+    """Whether every vault of the thing should answer. Those of an old descriptor may have left."""
+    return not file and life.step.event != 'heal' and not life.is_crowded and not life.model.missing()
 
 
 def outsider(life, thing, preferred):
@@ -42,6 +52,18 @@ def nothing_is_lost_silently(life):
             must_work('lost', thing, is_valid_or_named_lost, thing, result)
     for thing in life.model.having(LOST):
         must_work('lost', thing, loss_is_named, life, thing)
+    while life.is_over and life.excused:
+        survives_known_fault(life, life.excused.pop())
+
+
+def survives_known_fault(life, thing):
+    """A change of rights that is known to stay unfinished must still leave the key whole."""
+    may_be_gone = any(word.startswith(('delete', 'promote', 'lose-')) for word in thing.past + life.model.past)
+    if thing.results and hasattr(thing, 'by_quorum') and not may_be_gone:
+        for change in thing.freeze, thing.unfreeze:
+            with contextlib.suppress(Failed):
+                change(life.admin())
+        must_work('lost', thing, thing.verify, thing.results[0])
 
 
 def is_valid_or_named_lost(thing, result):
@@ -105,8 +127,8 @@ def what_ended_stays_ended(life):
             smuggling.no_copy_is_active(life, thing)
         for who, file in life.sample(ended_cases(life.model, thing), thing):
             must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it through {file or "its name"}',
-                        thing.attempt, who, file)
-        if 'missed' in thing.past and thing.threshold() == 1 and life.is_over:
+                        thing.attempt, who, file, for_good=is_reachable(life, file))
+        if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
 
 
@@ -133,7 +155,7 @@ def one_person_is_no_quorum(life):
         if life.is_over != (thing is life.thing):  # the step's thing now, and the others at the end
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
             must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
-                        thing.attempt, admin, file)
+                        thing.attempt, admin, file, for_good=is_reachable(life, file))
         if life.step.event in ('maintain', 'lose-unattended') and not life.is_over:
             must_refuse('quorum', thing, 'the maintainer uses it', thing.attempt, 'maintainer')
     for kept in life.model.keepsakes if life.is_over else ():
@@ -199,7 +221,7 @@ def status_is_true(life):
     if life.model.having(LOST):
         return
     status = agreeing_status(life)
-    if status['may_fail'] < 1 or not (life.omits or life.dice.random() < 0.1):
+    if status['may_fail'] < 1 or not (life.is_over or life.omits or life.dice.random() < 0.1):
         return
     stopped = life.dice.sample(life.team.hosts, status['may_fail'])
     for host in stopped:

@@ -82,15 +82,15 @@ def await_health(life, start):
         if moment not in (READINGS_S[0], READINGS_S[-1]):
             outputs.update(follow(life, left))
     for piece in left:
+        output, named = outputs.get(piece['command']) or 'nothing', life.model.named_in(piece['text'])
         text = f'the status still says: {piece["text"]}\nIts command is "{piece["command"]}", which said: '
-        violation = Violation('healed', None, text + (outputs.get(piece['command']) or 'nothing'))
-        life.record(violation)
-        named = life.model.named_in(piece['text'])
         if not named:  # The problems that follow are mostly consequences of this one.
+            life.record(Violation('healed', None, text + output))
             life.model.is_spoiled = True
             return
-        for thing in named:
-            thing.state = SPOILED
+        for thing in named:  # Each is judged alone, so that a known fault of one excuses no other.
+            lines = [line for line in output.splitlines() if thing.is_named_in(line) or not life.model.named_in(line)]
+            life.spoil(Violation('healed', thing, text + '\n'.join(lines)))
 
 
 def heal(life, starts_maintainer):
@@ -115,6 +115,7 @@ def heal(life, starts_maintainer):
     model.backed_up = None
     for thing in model.having(ACTIVE, FROZEN):
         thing.reshared = True  # or at least it may be
+        thing.forget_misses()
     for thing in model.having(FROZEN):
         life.take(Step('healed', 'unfreeze', thing.kind))
     for thing in model.having(ACTIVE):

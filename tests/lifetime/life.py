@@ -8,6 +8,8 @@ from collections import Counter
 
 import control
 import judge
+import logs
+import waiting
 from checks import CHECKS
 from events import EVENTS
 from history import CHECKED, SETUP, Step
@@ -23,15 +25,16 @@ AFTERMATH_S = 10  # for which clients may still have the earlier roster
 class Life:
     """Each lane has a shallow copy, which shares everything but the attributes of its present step."""
 
-    def __init__(self, team, checks, allows_failures=True):
-        self.allows_failures = allows_failures
+    def __init__(self, team, checks, seed, allows_failures=True):
+        self.seed, self.allows_failures = seed, allows_failures
+        self.excused = []  # the things that a known fault has spoiled
         self.team, self.checks, self.model, self.troubles = team, checks, Model(), Troubles(team)
         self.violations, self.covered, self.skipped, self.began, self.labels = [], set(), [], [], Counter()
         self.is_over = self.is_crowded = self.is_resuming = False
         self.begin(Step(SETUP, 'start'))
 
     def begin(self, step, thing=None):
-        """Every random choice depends on the step alone, so that dropping another step changes little."""
+        """Every random choice depends on the seed and the step alone, so that dropping another step changes little."""
         self.labels[str(step)] += 1
         self.step, self.label = step, f'{step} {self.labels[str(step)]}'
         self.start = control.now()
@@ -40,7 +43,7 @@ class Life:
         self.roll('event')
 
     def roll(self, purpose):
-        self.dice = random.Random(f'{self.label} {purpose}')
+        self.dice = random.Random(f'{self.seed} {self.label} {purpose}')
 
     def admin(self):
         """The person of this step, unless they have just left."""
@@ -56,13 +59,15 @@ class Life:
 
     # ---- Violations
 
-    def overlapping_changes(self):
-        return [event for event, end in self.model.ends.items() if self.start < end + AFTERMATH_S]
+    def overlapping_changes(self, *things):
+        """Those of the team, its hosts and these things."""
+        return [event for each in (self.model, *things) for event, end in each.ends.items()
+                if self.start < end + AFTERMATH_S]
 
     def record(self, violation):
         things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
         past = [*self.model.past, *(word for thing in things for word in thing.past), *self.troubles.words()]
-        past += [f'during:{event}' for event in self.overlapping_changes()]
+        past += [f'during:{event}' for event in self.overlapping_changes(*things)]
         kind = violation.thing.kind if violation.thing else self.step.thing
         self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
                                 'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})
@@ -71,13 +76,15 @@ class Life:
     def spoil(self, violation):
         self.record(violation)
         for thing in [violation.thing] if violation.thing else self.model.named_in(str(violation)):
+            if waiting.row_of(self.violations[-1]) and thing.state != SPOILED:
+                self.excused.append(thing)
             thing.state = SPOILED
 
     def judge(self, failure):
         event = EVENTS[self.step.event]
         needs_every_vault = event.needs_every_vault(self.model, self.thing)
-        if not self.allows_failures:
-            self.record(Violation('available', self.thing, failure))
+        if not self.allows_failures or not self.is_crowded:
+            self.record(Violation('refusal' if judge.is_final(failure) else 'available', self.thing, failure))
         elif violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.overlapping_changes(),
                                         self.thing, failure):
             self.record(violation)
@@ -150,7 +157,7 @@ class Life:
         if event.is_change:
             thing.is_busy, thing.is_in_doubt = True, event.changes_rights
             thing.changes += event.changes_rights
-        ends = model.ends if past is model.past and self.is_crowded else {}
+        ends = {} if not self.is_crowded else model.ends if past is model.past else thing.ends if event.needs else {}
         ends[self.step.event] = math.inf
         has_worked = self.happen(event)
         ends[self.step.event] = control.now()
@@ -193,7 +200,8 @@ class Life:
             self.take(step)
 
     def run_crowd(self, history):
-        self.troubles.keep_disks([fault for step in history.steps for fault in step.faults])
+        self.troubles.keep_disks([fault for step in history.steps for fault in step.faults],
+                                 lambda: logs.witness_before_rollback(self))
         threads = []
         for name in history.crowd():
             lane = copy.copy(self)

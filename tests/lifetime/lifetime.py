@@ -127,8 +127,8 @@ def check_scenario(outcome):
         ok(f'{history.name} shows its known fault',
            any(row and row.name == name for row in map(waiting.row_of, report['violations'])),
            'If the fault is fixed, remove its row from waiting.tsv, and keep the scenario.')
-    elif not report['violations'] and not options.only:
-        unfired = [str(fault) for step in history.steps for fault in step.faults if str(fault) not in report['fired']]
+    elif not options.only:
+        unfired = list(Counter(str(fault) for step in history.steps for fault in step.faults) - Counter(report['fired']))
         ok(f'{history.name} takes every step and has every fault', not report['skipped'] + unfired,
            *report['skipped'], *unfired)
 
@@ -186,6 +186,9 @@ def test():
     for outcome in campaign.outcomes:
         if outcome.history.name in [history.name for history in scenarios]:
             check_scenario(outcome)
+    if options.sweep and options.only is None:
+        idle = [each.history.name for each in campaign.outcomes if not each.report['fired']]
+        ok('the fault of each case has fired', not idle, *idle)
     if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
         campaign.require_faults(list(dict.fromkeys(map(plans.main_kind, options.seeds))))
         campaign.require_tolerance()

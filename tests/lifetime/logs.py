@@ -15,8 +15,8 @@ def entries(team, *command):
         raise Failed(done.returncode, said(done), AUDITOR)
     lines = [json.loads(line) for line in done.stdout.splitlines()]
     for line in lines:
-        if line.get('problem') in ('AUDIT_FORKED', 'AUDIT_SMALLER'):
-            raise Violation('log', None, f'a log has forked: {line}')
+        if line.get('problem') in ('AUDIT_FORKED', 'AUDIT_SMALLER', 'AUDIT_ROOT', 'AUDIT_TILE'):
+            raise Violation('log', None, f'a log has forked or is damaged: {line}')
     return lines
 
 
@@ -26,9 +26,19 @@ def follow(life):
         entries(life.team, 'follow', '--once', '--state', 'audit.state')
 
 
+def witness_before_rollback(life):
+    """Only a checkpoint that is newer than an old disk can show that its vault has forked."""
+    try:
+        follow(life)
+    except Failed:
+        pass  # The auditor has faults too.
+    except Violation as violation:
+        life.record(violation)
+
+
 def logs_are_whole(life):
     things = [thing for thing in life.model.having(ACTIVE) if thing.logged_as]
-    if not life.is_over or not things or AUDITOR not in life.team.admins or life.model.has_spoiled():
+    if not life.is_over or not things or AUDITOR not in life.team.admins:
         return
     follow(life)
     if life.troubles.has_lost_entries:  # A vault may forget the uses that no witness has seen.
@@ -38,5 +48,6 @@ def logs_are_whole(life):
         if act.get('kind') == 'USE' and not act.get('reason'):
             logged[act['key'].split('@')[0], act['op']] += len(act['vaults'])
     for thing in things:
-        if (found := logged[thing.label, thing.logged_as]) < thing.uses:
-            raise Violation('log', thing, f'{thing.uses} uses were acknowledged, and the logs have {found}')
+        entries_each = 1 if life.troubles.changed or not thing.holders() else thing.threshold()
+        if (found := logged[thing.label, thing.logged_as]) < thing.uses * entries_each:
+            raise Violation('log', thing, f'{thing.uses} uses were acknowledged, and the logs have {found} entries')

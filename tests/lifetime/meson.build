@@ -12,8 +12,7 @@ lifetime_runs = {
   'lifetime_seeds_c': [['--seeds', '181-220'], ['long']],
 }
 foreach name, run : lifetime_runs
-  test(name, find_program('lifetime.py'), args: ['--build', meson.project_build_root(), '--jobs', '1'] + run[0]
-    + (run[1].contains('long') ? ['--resume'] : []),
+  test(name, find_program('lifetime.py'), args: ['--build', meson.project_build_root(), '--jobs', '1'] + run[0],
     depends: lifetime_programs, suite: ['e2e', 'plain'] + run[1], protocol: 'tap', timeout: 1800, priority: 1)
 endforeach
 test('lifetime_model', find_program('test_model.py'), env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'plain', protocol: 'tap')

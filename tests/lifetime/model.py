@@ -32,11 +32,17 @@ class Promises:
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
     uses: int = 0  # acknowledged since a vault's log was last destroyed
+    version: int = 1  # the newest that a use has shown, or that the acknowledged rotations imply
+    rotations: int = 0  # that anybody has asked for
     is_created: bool = False
     is_busy: bool = False  # Somebody is changing it, or has left a change unfinished.
     is_in_doubt: bool = False  # That change concerns who may use it.
     changes: int = 0  # how many such changes have begun
     past: list = field(default_factory=list)  # the events that concerned it alone, for waiting.tsv
+    ends: dict = field(default_factory=dict)  # when each of those last ended in the crowd, or infinity
+
+    def forget_misses(self):
+        self.past[:] = [word for word in self.past if word != 'missed']
 
     def mark(self):
         """A value that differs from every later one if the rights to use it may have changed in between."""

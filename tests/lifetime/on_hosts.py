@@ -375,5 +375,6 @@ def restore(life, _, admin):
         thing.state, thing.reshared = state, True
         if not thing.derives:  # A backup has every version that is derived later.
             thing.unsaved += thing.results[saved:]
+            thing.version = 1  # The backup may lack the last rotations.
     report_is_true(life, admin, shown)
     repair(life, None, admin)

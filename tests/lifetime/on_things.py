@@ -79,8 +79,17 @@ def attempt(life, thing, admin):
             raise
 
 
+@contextmanager
+def rotating(thing):
+    least = thing.version + 1
+    thing.rotations += 1
+    yield
+    thing.version = max(thing.version, least)
+
+
 def rotate(life, thing, admin):
-    thing.rotate(admin)
+    with rotating(thing):
+        thing.rotate(admin)
     if thing.rotates_by_ceremony:
         life.model.backed_up = None
     thing.reshared = False
@@ -88,7 +97,8 @@ def rotate(life, thing, admin):
 
 
 def rotate_fresh(life, thing, admin):
-    thing.rotate_fresh(admin)
+    with rotating(thing):
+        thing.rotate_fresh(admin)
     thing.reshared = False
     use(life, thing, admin)
 
@@ -160,6 +170,7 @@ def retire(life, thing, admin):
 
 
 def delete(life, thing, admin):
+    thing.forget_misses()  # They excuse no use after an acknowledged deletion.
     with unless_done(life, 'it is deleted'), restricting(life, thing):
         thing.delete(admin)
     thing.state = DELETED

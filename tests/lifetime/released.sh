@@ -11,11 +11,7 @@ if [[ -z $bin ]]; then
         echo "ok - the losses of $release # SKIP the history of git lacks that release"
         exit
     fi
-    tree=$PWD/build/release-$release
-    mkdir -p "$tree"
-    git archive "$release" | tar -x -C "$tree"
-    "$tree/ci/meson.py" programs
-    bin=$tree/build/bin
+    bin=$(tests/lifetime/build_release.sh "$release")/../bin
 fi
 ci/meson.py build gcc lifetime > /dev/null
 

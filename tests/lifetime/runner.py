@@ -1,4 +1,4 @@
-"""Runs histories in the simulator, and keeps their reports in the build folder, so that a campaign can be resumed."""
+"""Runs histories in the simulator, and keeps their reports in build/passed, so that a campaign can be resumed."""
 import fcntl
 import glob
 import hashlib
@@ -33,13 +33,18 @@ def digest(patterns):
     return found.hexdigest()[:16]
 
 
+def dates(patterns):
+    return {name: os.stat(name).st_mtime_ns for pattern in patterns for name in glob.glob(pattern)}
+
+
 class Runner:
     def __init__(self, build, programs=None, released=None, resumes=False, is_scheduled=True):
         """`programs` is the build folder whose product is tested, and `released` that of an earlier release."""
         self.simulator, self.programs, self.resumes = build + '/tests/simulation/simulate', programs or build, resumes
         builds = [self.programs, *filter(None, [released])]
-        self.cache = f'{build}/tests/lifetime/kept/' + digest(
-            [f'{self.programs}/{pattern}' for pattern in PROGRAMS] + [build + '/tests/simulation/*simulat*'])
+        self.built = [f'{self.programs}/{pattern}' for pattern in PROGRAMS] + [build + '/tests/simulation/*simulat*']
+        self.built_at, built = dates(self.built), digest(self.built)
+        self.cache, self.results = f'{build}/tests/lifetime/kept/{built}', f'{ROOT}/build/passed/lifetime/{built}'
         self.sources = digest(SOURCES + [f'{each}/{pattern}' for each in builds[1:] for pattern in PROGRAMS])
         self.folders = {'simulator': os.path.dirname(self.simulator), 'kept': self.cache,
                         **dict(zip(('build', 'released'), builds)), 'main': ROOT}
@@ -59,11 +64,13 @@ class Runner:
         """Founds the deployment from which all histories start, unless these programs have done that already."""
         parent = os.path.dirname(self.cache)
         os.makedirs(self.cache, exist_ok=True)
+        os.makedirs(self.results, exist_ok=True)
         with open(parent + '.lock', 'w') as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             os.utime(self.cache)
             for old in sorted(glob.glob(parent + '/*'), key=os.path.getmtime)[:-3]:
                 shutil.rmtree(old)
+                shutil.rmtree(f'{os.path.dirname(self.results)}/{os.path.basename(old)}', ignore_errors=True)
             if keeps_deployment and not os.path.exists(self.archive):
                 if (run := self.simulate('keep', self.archive, seed=0)).status:
                     raise SystemExit('The reference deployment does not start:\n' + run.output)
@@ -75,12 +82,14 @@ class Runner:
 
     def run_once(self, history, purpose=''):
         """Like run(), but saves the outcome, and when resuming returns a saved one."""
-        path = f'{self.cache}/{hashlib.sha256(f"{self.sources}{purpose}{history}".encode()).hexdigest()[:32]}.json'
+        path = f'{self.results}/{hashlib.sha256(f"{self.sources}{purpose}{history}".encode()).hexdigest()[:32]}.json'
         if self.resumes and os.path.exists(path):
             with open(path) as file:
                 report, run = json.load(file)
             return Outcome(history, report, launch.Run(*run))
         outcome = self.run(history)
+        if dates(self.built) != self.built_at:
+            raise SystemExit('The programs were rebuilt while the histories ran; start again.')
         if outcome.report and self.is_scheduled:
             with open(new := f'{path}.{os.getpid()}', 'w') as file:
                 json.dump([outcome.report, outcome.run._replace(trace=[], output='')], file)

@@ -55,10 +55,10 @@ def live(life, history):
 def main(text, kept=None):
     history = History.parse(text)
     if history.deployment == 'by-hand':
-        life = Life(ByHand(), ['lost'])
+        life = Life(ByHand(), ['lost'], history.seed)
     else:
         clients = os.environ['RELEASED_PLEIAD'] if history.clients == 'released' else PLEIAD
-        life = Life(operators.Operators(kept, clients), list(CHECKS), history.failures == 'judged')
+        life = Life(operators.Operators(kept, clients), list(CHECKS), history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,

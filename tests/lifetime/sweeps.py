@@ -35,7 +35,8 @@ def requests(runner, history):
 
 def cases(runner, name, stride=1):
     history = History.parse(f'maintainer late\n{SWEEPS[name]}', name)
-    points = requests(runner, history)
+    if not (points := requests(runner, history)):
+        raise SystemExit(f'The sweep {name} has found no request that changes a vault.')
     for number, point in list(enumerate(points, 1))[::stride]:
         at = {'when': 'ann', 'nth': len(fnmatch.filter(points[:number], general(point))), 'at': general(point)}
         delay = Fault('slow-write', {'on': point.split(':')[1], 'for': DELAY_MS, **at})

@@ -3,6 +3,7 @@
 A thing takes part in an event if it has the method that the event's row names. Each method is one attempt: it raises
 Failed unless the product acknowledges it.
 """
+import base64
 import glob
 import json
 import os
@@ -20,6 +21,10 @@ from reference import AGENTS, ANCHOR, APP, PLEIAD, Build, b64, policy, read, wri
 from roles import Role
 from smuggling import Smuggled
 from world import must
+
+
+def decoded(text):
+    return base64.urlsafe_b64decode(text + '==')
 
 
 class Thing(Promises):
@@ -49,6 +54,20 @@ class Thing(Promises):
     def expect(self, got, wanted):
         if got != wanted:
             raise Violation('lost', self, f'it gives {got!r} instead of {wanted!r}')
+
+    def at_newest(self, operation, data):
+        """Returns the answer to a use, whose version must follow from the rotations."""
+        least = self.version
+        answer = json.loads(self.team.does(self.user, operation, '--key', self.key, '--json', input=data))
+        self.saw_version(answer['version'], least)
+        return answer
+
+    def saw_version(self, version, least):
+        if version < least:
+            raise Violation('order', self, f'it uses version {version}, although version {least} was acknowledged')
+        if version > 1 + self.rotations:
+            raise Violation('order', self, f'it uses version {version} after {self.rotations} rotations')
+        self.version = max(self.version, version)
 
     def holders(self):
         """The ids of its vaults, as far as a user can know them."""
@@ -140,7 +159,7 @@ class Cipher(Key):
 
     def use(self):
         text = self.team.new_name('text')
-        return text, self.team.does(self.user, 'wrap', '--key', self.key, input=text)
+        return text, os.fsdecode(decoded(self.at_newest('wrap', text)['blob']))
 
     def verify(self, result):
         self.expect(self.team.does(self.user, 'unwrap', '--key', self.key, input=result[1]), result[0])
@@ -155,23 +174,25 @@ class Signer(Key):
 
     def use(self):
         """Returns the version that signed, and its public key."""
-        least = max((version for version, _ in self.results), default=1)
-        signed = json.loads(self.team.does(self.user, 'sign', '--key', self.key, '--json', input='text'))
-        if signed['version'] < least:
-            raise Violation('order', self, f'it signs with version {signed["version"]} after version {least}')
-        return signed['version'], self.public(signed['version'])
+        signed = self.at_newest('sign', 'text')
+        result = signed['version'], self.public(signed['version'])
+        self.check_signature(result, decoded(signed['signature']))
+        return result
 
     def public(self, version):
         return self.team.does(self.user, 'key', 'public', '--key', self.key, '--key-version', str(version))
 
     def verify(self, result):
         """An old signature verifies without the private key, so this asks for a new one."""
+        signature = self.team.does(self.user, 'sign', '--key', self.key, '--key-version', str(result[0]), input='text')
+        self.check_signature(result, os.fsencode(signature))
+
+    def check_signature(self, result, signature):
         version, public = result
-        signature = self.team.does(self.user, 'sign', '--key', self.key, '--key-version', str(version), input='text')
         try:
-            load_pem_public_key(public.encode()).verify(os.fsencode(signature), b'text', *self.scheme)
+            load_pem_public_key(public.encode()).verify(signature, b'text', *self.scheme)
         except InvalidSignature:
-            raise Violation('lost', self, f'it no longer signs with version {version}') from None
+            raise Violation('lost', self, f'its signature does not fit the public key of version {version}') from None
 
     def attempt(self, who, key=None):
         return self.team.does(who, 'sign', '--key', key or self.key, input='text')
@@ -222,8 +243,10 @@ class ThresholdAgreer(ThresholdSigner):
         """Returns the version that answered, a peer's key, and the secret that this peer computes."""
         peer = X25519PrivateKey.generate()
         pem = peer.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
-        version = json.loads(self.team.does(self.user, 'agree', '--key', self.key, '--json', input=pem))['version']
-        return version, pem, peer.exchange(load_pem_public_key(self.public(version).encode()))
+        agreed = self.at_newest('agree', pem)
+        secret = peer.exchange(load_pem_public_key(self.public(agreed['version']).encode()))
+        self.expect(decoded(agreed['secret']), secret)
+        return agreed['version'], pem, secret
 
     def verify(self, result):
         version, peer, secret = result
@@ -469,8 +492,10 @@ class TransitKey(Served, Key):
         self.call('PUT', 'transit/keys/' + self.name, type='aes256-gcm96')
 
     def use(self):
-        text = b64(self.team.new_name('text').encode())
-        return text, self.call('PUT', 'transit/encrypt/' + self.name, plaintext=text)['ciphertext']
+        least, text = self.version, b64(self.team.new_name('text').encode())
+        answer = self.call('PUT', 'transit/encrypt/' + self.name, plaintext=text)
+        self.saw_version(answer['key_version'], least)
+        return text, answer['ciphertext']
 
     def decrypt(self, agent, result):
         return self.team.request(agent, 'PUT', 'transit/decrypt/' + self.name, ciphertext=result[1])['plaintext']

@@ -22,9 +22,10 @@ class Troubles:
         self.team, self.armed, self.old_disks = team, [], {}
         self.changed = []  # hosts that are being replaced or updated, which count as faulty
         self.are_over, self.ending = False, threading.Event()
-        self.swaps, self.has_lost_entries, self.effects = [], False, {}
+        self.swaps, self.has_lost_entries, self.effects, self.before_rollback = [], False, {}, None
 
-    def keep_disks(self, faults):
+    def keep_disks(self, faults, before_rollback):
+        self.before_rollback = before_rollback
         for host in self.team.hosts:
             if any(fault.kind == OLD_DISK and fault.node == host.node for fault in faults):
                 self.old_disks[host] = host.keep_disk(host.disk + '.old')
@@ -41,6 +42,7 @@ class Troubles:
 
     def run_old_disk(self, host, old, seconds):
         """As the runbook says, the newest disk is put back if the vault refuses to serve from the old one."""
+        self.before_rollback()
         starts = len(host.events('ready'))
         self.swap(host, old, host.disk + '.newest')
         self.ending.wait(seconds)

@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# Builds the programs of an earlier release from git's history, and prints its build folder.
+# usage: build_release.sh COMMIT
+set -eu -o pipefail
+cd "$(dirname "$0")/../.."
+tree=$PWD/build/release-$1
+mkdir -p "$tree"
+git archive "$1" | tar -x -C "$tree"
+"$tree/ci/meson.py" programs >&2
+echo "$tree/build/gcc"
