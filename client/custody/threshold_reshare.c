@@ -435,7 +435,10 @@ static pl_err explain_no_quorum(const struct reshare *r, unsigned regular)
             "the key was frozen during a reshare that cannot be finished yet; start and update its "
             "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
             "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
-    return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
+    bool is_any_away = false;
+    for (unsigned i = 0; i < r->view.m.n; i++)
+        is_any_away |= r->view.copy[i] && !pl_copy_is_known(r->view.copy[i]);
+    return pl_hsm_explain(is_any_away ? PL_FAIL_FOR_NOW(RESHARE_QUORUM) : PL_FAIL(RESHARE_QUORUM),
                           "%u members can take part, and %u are needed to rule out that the "
                           "others go on using the key; start those, and only if they are lost for "
                           "good, have the owners run `pleiad key reshare --force`",
@@ -495,7 +498,11 @@ static pl_err name_lagging_dealers(struct reshare *r)
         p->lags = any_lags = true;
         PL_TRY(pl_policy_shared_sha256(r->c->crypto, p->own_policy, own, NULL));
     }
-    if (current >= r->view.m.k && (!any_lags || r->ceremony.m.threshold >= r->view.m.k))
+    if (any_lags && r->o.threshold && r->o.threshold < r->view.m.k)
+        return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
+                              "the threshold cannot be lowered while a member lacks the policy; "
+                              "have an administrator run `pleiad policy set --key KEY --resume`");
+    if (current >= r->view.m.k)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(CEREMONY_POLICY),
                           "a change of policy has reached only %u of the members that can deal; "

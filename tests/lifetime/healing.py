@@ -53,7 +53,7 @@ def restart_named_vaults(life, piece):
 def follow(life, pieces):
     """Returns what each command has said. The text of a piece only tells which hosts and things it is about."""
     outputs = {}
-    for piece in pieces:
+    for piece in sorted(pieces, key=lambda piece: piece.get('kind') != 'restart'):  # The others may need that vault.
         kind, command = piece.get('kind'), piece['command']  # The status of release 0.3.0 has no kinds.
         if kind == 'restart':
             restart_named_vaults(life, piece)
@@ -74,22 +74,23 @@ def follow(life, pieces):
 def await_health(life, start):
     outputs = {}
     # The maintainer takes an interrupted change over only after its lease, before which the status may not show it.
-    for moment in READINGS_S[bool(life.model.unfinished) * control.IS_SIMULATED * 2:]:
+    awaits_lease = life.model.unfinished or any(':failed' in word for thing in life.model.things for word in thing.past)
+    for moment in READINGS_S[bool(awaits_lease) * control.IS_SIMULATED * 2:]:
         time.sleep(max(0, start + moment - control.now()))
         if not (left := problems(life)):
             return
         if moment not in (READINGS_S[0], READINGS_S[-1]):
             outputs.update(follow(life, left))
     for piece in left:
+        output, named = outputs.get(piece['command']) or 'nothing', life.model.named_in(piece['text'])
         text = f'the status still says: {piece["text"]}\nIts command is "{piece["command"]}", which said: '
-        violation = Violation('healed', None, text + (outputs.get(piece['command']) or 'nothing'))
-        life.record(violation)
-        named = life.model.named_in(piece['text'])
         if not named:  # The problems that follow are mostly consequences of this one.
+            life.record(Violation('healed', None, text + output))
             life.model.is_spoiled = True
             return
-        for thing in named:
-            thing.state = SPOILED
+        for thing in named:  # Each is judged alone, so that a known fault of one excuses no other.
+            lines = [line for line in output.splitlines() if thing.is_named_in(line) or not life.model.named_in(line)]
+            life.spoil(Violation('healed', thing, text + '\n'.join(lines)))
 
 
 def heal(life, starts_maintainer):
@@ -114,6 +115,7 @@ def heal(life, starts_maintainer):
     model.backed_up = None
     for thing in model.having(ACTIVE, FROZEN):
         thing.reshared = True  # or at least it may be
+        thing.forget_misses()
     for thing in model.having(FROZEN):
         life.take(Step('healed', 'unfreeze', thing.kind))
     for thing in model.having(ACTIVE):
