@@ -275,6 +275,12 @@ def beyond_repair(model):
     return {thing.label for thing in model.begun if thing.state in (LOST, SPOILED)}
 
 
+def needs_its_user(life, line):
+    """A secret that was split while a vault failed may not be prepared for a rebuilding. Its user then repairs it."""
+    return (life.is_crowded and 'it must be repaired where it is used' in line['text'] and
+            any('create' in thing.ends for thing in life.model.begun if thing.label == line['key']))
+
+
 def repair(life, _, admin):
     """In release 0.2.0, only the user of a secret can repair it."""
     team, model = life.team, life.model
@@ -285,10 +291,10 @@ def repair(life, _, admin):
         team.at(who, 'repair', '--all')
     done = team.at(admin, 'repair', '--all', '--json')
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
-    left = {line['key'].split('@')[0] for line in lines if line['status'] == 'left'}
-    if done.returncode and not (left and left <= beyond_repair(model)):
-        kept = [json.dumps(line) for line in lines if line['status'] == 'left']
-        raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *kept, done.stderr]), admin)
+    left = [line for line in lines if line['status'] == 'left']
+    if done.returncode and not (left and all(line['key'].split('@')[0] in beyond_repair(model) or
+                                             needs_its_user(life, line) for line in left)):
+        raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
     if not life.is_crowded:
         model.repaired()
 
