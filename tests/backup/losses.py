@@ -4,11 +4,14 @@ import json
 import os
 import shutil
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
 from reference import APP, CUSTODIANS, Host, Reference, end, ok, play, policy, said, until, write  # noqa: E402
 from constellation import holders, replace, stop, vaults  # noqa: E402
 from disaster import desks, format_disk, luks  # noqa: E402
+
+LOST_AFTER_S = 600 + 90  # The vaults notice a silent peer at their next checkpoint, which is up to a minute away.
 
 
 class Team(Reference):
@@ -474,6 +477,8 @@ def advice():
     ok('problems come first, and explain the headline', 'UNAVAILABLE, because of' in shown and
        0 < shown.find('first:\n1. 127.0.0.1:') < shown.find('Notes'), shown)
     ok('silent vaults may know of a backup', 'Backup    unknown' in shown and 'no backup' not in shown, shown)
+    ok('no replacement is advised at first', '--replace' not in shown, shown)
+    time.sleep(LOST_AFTER_S)
     command, = (piece['command'] for piece in team.status('ben')['advice'] if '--replace' in piece['command'])
     sealed = Host(9, sealed=True)
     new = {'NEW1': Host(8).endpoint, 'NEW2': sealed.endpoint}

@@ -22,12 +22,13 @@ def path(*parts):
 
 
 def until(what):
-    end = time.monotonic() + WAIT_S
-    while time.monotonic() < end:
+    """The pauses grow, because a command takes processor time but hardly any of the simulator's time."""
+    start = time.monotonic()
+    while (waited := time.monotonic() - start) < WAIT_S:
         got = what()
         if got:
             return got
-        time.sleep(0.02)
+        time.sleep(min(max(0.02, waited / 8), 1))
     return None
 
 

@@ -13,6 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from reference import Failed, Reference, constellation, end, ok, play, read, said, until, write
+from killing import IS_SIMULATED
 from parcel import Connection, Courier, copies
 from vault_host import HOME, program
 from world import free_port
@@ -151,8 +152,9 @@ def rounds(team):
 
 
 def is_stopped(pid):
-    return all(read(f'/proc/{pid}/task/{task}/stat').rsplit(')', 1)[1].split()[0] == 'T'
-               for task in os.listdir(f'/proc/{pid}/task'))
+    """The simulator stops a process at once, and does not show that in /proc."""
+    return IS_SIMULATED or all(read(f'/proc/{pid}/task/{task}/stat').rsplit(')', 1)[1].split()[0] == 'T'
+                               for task in os.listdir(f'/proc/{pid}/task'))
 
 
 def revoked(team):
