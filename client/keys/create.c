@@ -60,19 +60,27 @@ static pl_err activate(struct pl_hsm_key *key)
     return pl_activate_source(key, 0, (struct pl_meanwhile){0});
 }
 
-/* Another member cannot activate the key, but may see that its creator has. */
-static bool is_active(struct pl_hsm_key *key)
+/* Another member cannot activate the key, but may see that its creator has. If the vault does not
+ * answer, that stays unknown, and its refusal of an activation would prove no lapse. */
+static pl_err find_activated(bool *out, struct pl_hsm_key *key)
 {
     struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
-    return key->anchor->team && pl_hsm_describe(key, NULL, &r) == PL_OK &&
-           pl_span_is(pl_json_member(pl_span(r->bytes, r->n), "state"), "\"active\"");
+    const pl_err e = pl_hsm_describe(key, NULL, &r);
+    if (e != PL_OK)
+        return pl_err_outlook(e) == PL_OUTLOOK_FINAL ? PL_OK : e;
+    const struct pl_span state = pl_json_member(pl_span(r->bytes, r->n), "state");
+    *out = pl_span_is(state, "\"active\"") || pl_span_is(state, "\"frozen\"");
+    return PL_OK;
 }
 
 static pl_err activate_again(struct pl_hsm_key *key)
 {
+    bool is_activated = key->replicas > 1;
     if (key->threshold)
         return pl_threshold_resume(key);
-    return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
+    if (!is_activated && key->anchor->team)
+        PL_TRY(find_activated(&is_activated, key));
+    return is_activated ? PL_OK : activate(key);
 }
 
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
@@ -293,10 +301,11 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
     } else if (has_key(f->pending, key)) {
         PL_TRY(pl_hsm_resume_creation(key->hsm, f->final, key->name));
         r->has_lapsed = !has_key(f->final, key);
-        PL_TRY(r->has_lapsed ? pl_sync_keep(r->record) : PL_OK);
-        if (r->has_lapsed)
+        if (r->has_lapsed) {
+            (void)!pl_sync_keep(r->record); /* otherwise the next creation frees the name */
             return pl_hsm_explain(PL_FAIL_FOR_NOW(STATE), "the vaults have dropped the new key "
                                                           "before it was finished; try again");
+        }
     } else if (!has_key(f->final, key)) {
         PL_TRY(record_pending(r, key, placement, NULL));
         return establish(r, key, NULL);

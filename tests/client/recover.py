@@ -287,6 +287,7 @@ def example(x, t):
     folder = os.path.join(w.env_path("SOURCE"), "include", "pleiad")
     header = "".join(open(os.path.join(folder, name)).read() for name in os.listdir(folder))
     declared = {n for n in re.findall(r"\b(pl_\w+)\(", re.sub(r"typedef[^;]*;", "", header))}
+    declared -= set(re.findall(r"static inline [^(]*\b(pl_\w+)\(", header))
     t.ok(set(names) == declared, "the shared library exports what the header declares", set(names) ^ declared)
 
 

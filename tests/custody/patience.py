@@ -8,7 +8,7 @@ import time
 import control
 from reference import Host, Reference, end, ok, play, read, said
 
-DEADLINE_S, REST_S = 15, 12
+DEADLINE_S, REST_S, LEASE_S = 15, 12, 60
 
 
 class Team(Reference):
@@ -81,10 +81,40 @@ def interrupted_unfreeze(team):
        done.returncode == 3 and team.states('signer') == ['active'] * 3 + ['frozen'], said(done), team.states('signer'))
 
 
+def unrecorded_activation(team):
+    """Ann's key is active and her folder has it, but its record still calls it pending."""
+    create = 'key', 'create', '--name', 'lonely', '--type', 'ed25519', '--replicas', '1'
+    control.arm('reset on=ann for=600000 at=file:rename:*/lonely.key')
+    team.traced(*create)
+    team.recover()
+    anns = team.does('ann', 'key', 'public', '--key', team.folder('ann') + '/keys/lonely.key')
+    time.sleep(LEASE_S)
+    fault = control.arm(f'pause on=peer for={(DEADLINE_S + 1) * 1000} when=ben at=send:*:GET:/v1/keys/*')
+    done = team.at('ben', *create, env=control.on_node('ben'))
+    ok('a vault that does not describe a pending key frees no name', control.fired(fault) and done.returncode, said(done))
+    team.recover()
+    team.does('ben', 'repair', '--all')
+    ok('everybody gets the first key', team.does('cy', 'key', 'public', '--key', 'lonely') == anns)
+
+
+def abandoned_source(team):
+    def items():
+        return [item['name'] for item in team.status()['items'] if item['name'].startswith('second')]
+
+    control.arm('partition on=peer to=all for=600000 when=ann at=send:*:POST:/v1/keys/*/activate')
+    done = team.traced('key', 'create', '--name', 'second', '--type', 'ed25519', '--replicas', '3')
+    team.recover()
+    ok('a key whose source has stopped is abandoned for another', done.returncode == 0 and items() == ['second'],
+       said(done), items())
+    team.does('ann', 'key', 'track', team.folder('ann') + '/keys/second.key.lapsed', '--name', 'second-revived')
+    ok('whoever tracks its descriptor revives it', items() == ['second', 'second-revived'], items())
+
+
 def test():
     team = Team()
     team.does('ann', 'key', 'create', '--name', 'signer', '--type', 'ed25519')
-    for case in final_errors, vault_stays_away, stuck_split, interrupted_unfreeze:
+    for case in (final_errors, vault_stays_away, stuck_split, unrecorded_activation, abandoned_source,
+                 interrupted_unfreeze):
         case(team)
 
 
