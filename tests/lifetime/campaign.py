@@ -74,6 +74,7 @@ class Campaign:
         if len(self.explained) >= self.options.shrink or shrinking.signature(violation) in self.explained:
             return
         self.explained.append(shrinking.signature(violation))
+        comment(f'Shrinking it takes up to {shrinking.BUDGET_S} s of processor time; --shrink 0 leaves that out.')
         shrinker = shrinking.Shrinker(self.runner, outcome, violation)
         kept = shrinker.shrink()
         scenario, small = shrinking.with_named_points(self.runner, outcome.history.only(kept))

@@ -1,9 +1,17 @@
 """A history says who does what, and which faults happen meanwhile. README.md describes its text."""
+import re
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 SETUP, CHECKED = 'setup', 'checked'  # the lanes that run alone, before and after all others
 OMITTED = 'omitted'
+NODE_FIELDS, NUMBER_FIELDS = ('on', 'when', 'to', 'from'), ('for', 'by', 'keep', 'nth')
+
+
+def whole_number(name, text):
+    if not re.fullmatch(r'-?\d+', text):
+        raise ValueError(f'{name} takes a whole number')
+    return int(text)
 
 
 class Fault(NamedTuple):
@@ -20,7 +28,12 @@ class Fault(NamedTuple):
     @classmethod
     def parse(cls, text):
         kind, *fields = text.split()
-        fault = cls(kind, dict(word.split('=', 1) for word in fields))
+        fault = cls(kind, dict(word.partition('=')[::2] for word in fields))
+        for name, value in fault.fields.items():
+            if name not in (known := (*NODE_FIELDS, *NUMBER_FIELDS, 'at')):
+                raise ValueError(f'there is no field {name}; the fields are {", ".join(known)}')
+            if name in NUMBER_FIELDS:
+                whole_number(name, value)
         if 'on' not in fault.fields:
             raise ValueError('a fault needs the field "on"')
         return fault
@@ -96,11 +109,15 @@ class History:
         return replace(self, steps=tuple(step._replace(faults=()) for step in self.steps if step.lane != CHECKED))
 
     @classmethod
-    def parse(cls, text, name=''):
+    def parse(cls, text, name='', check_step=lambda step: None):
+        """`check_step` raises ValueError for a step that the deployment does not have."""
         settings, steps = {}, []
         for number, line in enumerate(text.removeprefix('\ufeff').splitlines(), 1):
             try:
+                known = len(steps)
                 cls.read_line(line.partition('#')[0].rstrip(), settings, steps)
+                for step in steps[max(known - 1, 0):]:  # A fault changes the step before it.
+                    check_step(step)
             except (ValueError, IndexError) as error:
                 raise ValueError(f'{name}, line {number}: "{line.strip()}": {error}; see tests/lifetime/README.md')
         return cls(tuple(steps), name=name, **settings)
@@ -114,7 +131,7 @@ class History:
             allowed, (value,) = cls.SETTINGS[first], words
             if allowed is not int and value not in allowed:
                 raise ValueError('the value must be one of ' + ', '.join(allowed))
-            settings[first] = int(value) if allowed is int else value
+            settings[first] = whole_number(first, value) if allowed is int else value
         elif '=' in line:
             if not steps or steps[-1].lane in (SETUP, CHECKED):
                 raise ValueError(f'a fault must follow a step whose lane is neither {SETUP} nor {CHECKED}')

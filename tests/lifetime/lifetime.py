@@ -4,6 +4,7 @@ README.md in this folder describes the histories and the invariants."""
 import argparse
 import glob
 import os
+import signal
 import sys
 from collections import Counter
 from dataclasses import replace
@@ -68,13 +69,13 @@ sys.path.insert(0, HERE)  # before the folders that the fixtures have added
 import launch  # noqa: E402
 import plans  # noqa: E402
 import sweeps  # noqa: E402
+import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from campaign import Campaign, comment  # noqa: E402
-from events import EVENTS, TOURED  # noqa: E402
+from events import TOURED  # noqa: E402
 from history import CHECKED, History  # noqa: E402
 from runner import Runner  # noqa: E402
 from things import THINGS  # noqa: E402
-from troubles import KINDS  # noqa: E402
 
 
 def short(path):
@@ -91,15 +92,9 @@ def program():
 def scenario(path):
     try:
         with open(path, encoding='utf-8', errors='replace') as file:
-            history = History.parse(file.read(), short(path))
+            history = History.parse(file.read(), short(path), vocabulary.check_step)
     except (OSError, ValueError) as error:
         raise SystemExit(str(error)) from None
-    for step in history.steps:
-        if step.event not in EVENTS or not EVENTS[step.event].concerns(step.thing):
-            raise SystemExit(f'{short(path)}: there is no step {step.word}; see the tables in events.py and things.py')
-        for fault in step.faults:
-            if fault.kind not in KINDS:
-                raise SystemExit(f'{short(path)}: there is no fault {fault.kind}; the kinds are {", ".join(KINDS)}')
     if not history.steps or (history.clients == 'released' and not options.released):
         raise SystemExit(f'{short(path)} ' + ('needs --released' if history.steps else 'has no step'))
     return history
@@ -130,7 +125,8 @@ def check_scenario(outcome):
     elif not options.only:
         unfired = list(Counter(str(fault) for step in history.steps for fault in step.faults) - Counter(report['fired']))
         ok(f'{history.name} takes every step and has every fault', not report['skipped'] + unfired,
-           *report['skipped'], *unfired)
+           *(f'The model found this step impossible: {step}' for step in report['skipped']),
+           *(f'This fault never fired; correct its point or its count: {fault}' for fault in unfired))
 
 
 def check_pairs(outcomes):
@@ -158,7 +154,14 @@ def expect(runner, history):
     comment(*(each['text'] for each in found[:1]))
 
 
+def interrupt(*_):
+    launch.interrupt()
+    raise SystemExit('Interrupted. With --resume, the same command skips the histories that have ended.')
+
+
 def test():
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, interrupt)
     runner = Runner(options.build, options.programs, options.released, options.resume, not options.unscheduled)
     if os.uname().machine == 'x86_64' and not os.path.exists(runner.simulator):
         raise SystemExit(f'The simulator is missing; build it with: ninja -C {short(options.build)} lifetime')
@@ -166,7 +169,10 @@ def test():
         return skip('the lifetime test', reason)
     scenarios = [scenario(path) for given in options.scenarios
                  for path in (sorted(glob.glob(given + '/*.history')) if os.path.isdir(given) else [given])]
-    runner.prepare(not scenarios or any(history.deployment == 'reference' for history in scenarios))
+    try:
+        runner.prepare(not scenarios or any(history.deployment == 'reference' for history in scenarios))
+    except PermissionError as error:
+        raise SystemExit(f'{error.filename} cannot be written; use a tree and a build folder of your own.') from None
     if options.expect:
         return [expect(runner, history) for history in scenarios]
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]

@@ -14,6 +14,7 @@ import judge  # noqa: E402
 import launch  # noqa: E402
 import plans  # noqa: E402
 import shrinking  # noqa: E402
+import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from history import Fault, History  # noqa: E402
 from model import Violation  # noqa: E402
@@ -78,15 +79,17 @@ def test_judge():
 def test_text():
     histories = [plans.drawn(seed) for seed in range(200)] + list(plans.tours())
     ok('every planned history is read back from its text',
-       all(str(History.parse(str(history))) == str(history) for history in histories))
+       all(str(History.parse(str(history), '', vocabulary.check_step)) == str(history) for history in histories))
     text = 'seed 3\nann +0.5 freeze:disk:ben\n    kill on=ben nth=2 at=send:*\n'
     saved = '\ufeff# a comment\r\n' + text.replace('\n', ' \r\n').replace('    ', '\t')
     ok('a file from Windows gives the same history',
        History.parse(saved) == History.parse(text))
     for wrong in 'seed x', 'maintainer soon', 'ann', 'ann a:b:c:d', 'kill on=ann', 'ann use:disk\nkill for=3', \
-            'checked use:disk\nkill on=ann':
+            'checked use:disk\nkill on=ann', 'ann craete:disk', 'ann create:disc', 'ann create:disk:anne', \
+            'ann rotate:disk', 'ann use:disk\nkill on=vault2', 'ann use:disk\nkill on=ann fro=3', \
+            'ann use:disk\nkil on=ann', 'ann use:disk\nkill on=ann for=3s':
         try:
-            History.parse(wrong, 'file')
+            History.parse(wrong, 'file', vocabulary.check_step)
             message = ''
         except ValueError as error:
             message = str(error)

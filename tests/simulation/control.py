@@ -40,7 +40,7 @@ def arm(fault):
     """Returns the fault's number."""
     number = _library.simulation_arm(fault.encode())
     if number < 0:
-        raise ValueError(f'"{fault}" is not a fault with a node; see tests/simulation/README.md')
+        raise ValueError(f'"{fault}" has no node or a wrong field; see tests/simulation/README.md')
     return number
 
 

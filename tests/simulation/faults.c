@@ -78,26 +78,46 @@ static bool is_on_peer(const struct fault *f)
     return f->on >= 0 && strcmp(world->nodes[f->on].name, "peer") == 0;
 }
 
-static bool read_fault(struct fault *f, const char *text)
+static bool names_a_point(const char *pattern)
+{
+    const size_t n = strspn(pattern, "abcdefghijklmnopqrstuvwxyz");
+    return (pattern[n] && pattern[n] != ':') || !*pattern ||
+           fnmatch("@(send|file|sync):*", pattern, FNM_EXTMATCH) == 0;
+}
+
+static const char *problem_of(const struct fault *f)
+{
+    const bool has_direction = f->to != NO_NODE || f->from != NO_NODE;
+    if (f->kind == KINDS)
+        return "its kind is unknown";
+    if (!names_a_point(f->at))
+        return "a point begins with send:, file: or sync:";
+    if (is_on_peer(f) && (f->when == NO_NODE || strncmp(f->at, "send:", strlen("send:")) != 0))
+        return "on=peer needs the fields when= and at=send:";
+    if (f->on == ALL_NODES || f->left <= 0 || f->length < 0)
+        return "on= must name one node, nth= must be positive, and for= must not be negative";
+    return has_direction == (f->kind == PARTITION) ? NULL
+                                                   : "to= or from= belongs to each partition alone";
+}
+
+/* Returns what is wrong with the text, or NULL. */
+static const char *read_fault(struct fault *f, const char *text)
 {
     char copy[PATH_BYTES], *rest = copy;
     *f = (struct fault){.when = NO_NODE, .on = NO_NODE, .to = NO_NODE, .from = NO_NODE, .left = 1};
     if (snprintf(f->text, sizeof(f->text), "%s", text) >= (int)sizeof(f->text))
-        return false;
+        return "it is too long";
     memcpy(copy, f->text, sizeof(copy));
     f->kind = kind_named(strsep(&rest, " "));
     while (rest) {
         char *value = strsep(&rest, " ");
         const char *name = strsep(&value, "=");
         if (!value || !*value || !read_field(f, name, value))
-            return false;
+            return "a field is unknown, or its value is missing, too long or not a number";
     }
-    if (is_on_peer(f) && (f->when == NO_NODE || strncmp(f->at, "send:", strlen("send:")) != 0))
-        return false;
+    const char *problem = problem_of(f);
     f->when = f->when == NO_NODE ? f->on : f->when;
-    const bool has_direction = f->to != NO_NODE || f->from != NO_NODE;
-    return f->kind != KINDS && f->on != ALL_NODES && f->left > 0 && f->length >= 0 &&
-           has_direction == (f->kind == PARTITION);
+    return problem;
 }
 
 /* ---- Firing ---- */
@@ -203,9 +223,16 @@ void arm_own_fault(void)
 {
     const char *text = getenv("SIMULATION_FAULT");
     points_file = getenv("SIMULATION_POINTS");
-    if (text && (!read_fault(&own_fault, text) || !*own_fault.at))
-        give_up("SIMULATION_FAULT is not a fault with a point; see tests/simulation/README.md",
-                text);
+    const char *problem = text ? read_fault(&own_fault, text) : NULL;
+    char message[256];
+    if (text && !problem && !*own_fault.at)
+        problem = "it needs the field at=";
+    if (!problem)
+        return;
+    snprintf(message, sizeof(message),
+             "SIMULATION_FAULT is not a fault, because %s; see tests/simulation/README.md",
+             problem);
+    give_up(message, text);
 }
 
 /* ---- What control.py calls ---- */
@@ -220,7 +247,7 @@ EXPORT int simulation_arm(const char *text)
 {
     const int number = world->faults_n;
     struct fault *f = &world->faults[number];
-    if (number == FAULTS_MAX || !read_fault(f, text) || f->on == NO_NODE)
+    if (number == FAULTS_MAX || read_fault(f, text) || f->on == NO_NODE)
         return -1;
     world->faults_n++;
     trace(POINTS, "armed", "%s", text);

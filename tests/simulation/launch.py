@@ -1,8 +1,10 @@
 """Starts a simulation, and reads its trace."""
 import os
 import re
+import signal
 import subprocess
 import tempfile
+import threading
 from typing import NamedTuple
 
 NO_NAMESPACES = 126
@@ -10,6 +12,7 @@ EVENTS, POINTS, STEPS = 1, 2, 3
 # Nothing of the caller's environment gets in, so that a run does not depend on who starts it.
 ENVIRONMENT = {'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC',
                'PYTHONDONTWRITEBYTECODE': '1'}
+running, interrupted = set(), threading.Event()
 
 
 class Line(NamedTuple):
@@ -36,11 +39,22 @@ def obstacle(simulator):
     return 'the simulator cannot create namespaces here' if done.returncode == NO_NAMESPACES else None
 
 
+def interrupt():
+    """Ends all runs, including those that begin later."""
+    interrupted.set()
+    for pid in list(running):
+        os.kill(pid, signal.SIGKILL)
+
+
 def measured(command, env, **more):
     """Returns the status, the output and the processor time of a command."""
     with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors='replace', cwd='/', **more) as process:
+        running.add(process.pid)
+        if interrupted.is_set():
+            os.kill(process.pid, signal.SIGKILL)
         output = process.stdout.read()
+        running.discard(process.pid)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
     return process.returncode, output, usage.ru_utime + usage.ru_stime

@@ -23,23 +23,24 @@ static struct binding bindings[BINDINGS_MAX + 1];
 static const char *trace_file;
 static bool is_optional;
 
+static const char usage_text[] =
+    "usage: simulate [--seed N] [--step MICROSECONDS] [--limit SECONDS] [--trace FILE]\n"
+    "                [--detail 1-4] [--bind NAME=FOLDER]... [--optional] PROGRAM [WORD]...\n"
+    "tests/simulation/README.md describes the options.\n";
+
 static _Noreturn void usage(const char *problem)
 {
-    fprintf(
-        stderr,
-        "simulate: %s\n"
-        "usage: simulate [--seed N] [--step MICROSECONDS] [--limit SECONDS] [--trace FILE]\n"
-        "                [--detail 1-4] [--bind NAME=FOLDER]... [--optional] PROGRAM [WORD]...\n",
-        problem);
+    fprintf(stderr, "simulate: %s\n%s", problem, usage_text);
     _exit(2);
 }
 
-static int64_t number(int64_t least, int64_t most)
+static int64_t number(const char *option, int64_t least, int64_t most)
 {
-    char *end = NULL;
+    char *end = NULL, problem[128];
     const int64_t value = strtoll(optarg, &end, 10);
+    snprintf(problem, sizeof(problem), "%s takes a number from %ld to %ld", option, least, most);
     if (!*optarg || *end || value < least || value > most)
-        usage("an option's value is not a number in its range");
+        usage(problem);
     return value;
 }
 
@@ -54,29 +55,31 @@ static void add_binding(char *text)
 
 static void read_options(int n, char **words)
 {
-    static const struct option options[] = {{"seed", 1, NULL, 's'},   {"step", 1, NULL, 'p'},
-                                            {"limit", 1, NULL, 'l'},  {"trace", 1, NULL, 't'},
-                                            {"bind", 1, NULL, 'b'},   {"optional", 0, NULL, 'o'},
-                                            {"detail", 1, NULL, 'd'}, {0}};
+    static const struct option options[] = {
+        {"seed", 1, NULL, 's'},   {"step", 1, NULL, 'p'}, {"limit", 1, NULL, 'l'},
+        {"trace", 1, NULL, 't'},  {"bind", 1, NULL, 'b'}, {"optional", 0, NULL, 'o'},
+        {"detail", 1, NULL, 'd'}, {"help", 0, NULL, 'h'}, {0}};
     enum detail detail = EVENTS;
     world->seed = 1;
     world->step = 50 * US;
     world->limit = 86400 * SEC;
     for (int option = 0; (option = getopt_long(n, words, "+", options, NULL)) != -1;) {
         if (option == 's')
-            world->seed = (uint64_t)number(0, INT64_MAX);
+            world->seed = (uint64_t)number("--seed", 0, INT64_MAX);
         else if (option == 'p')
-            world->step = number(1, 1000000) * US;
+            world->step = number("--step", 1, 1000000) * US;
         else if (option == 'l')
-            world->limit = number(1, 100000000) * SEC;
+            world->limit = number("--limit", 1, 100000000) * SEC;
         else if (option == 'd')
-            detail = (enum detail)number(EVENTS, CONTENTS);
+            detail = (enum detail)number("--detail", EVENTS, CONTENTS);
         else if (option == 't')
             trace_file = optarg;
         else if (option == 'b')
             add_binding(optarg);
         else if (option == 'o')
             is_optional = true;
+        else if (option == 'h')
+            exit(fputs(usage_text, stdout) < 0);
         else
             usage("an option is unknown or lacks its value");
     }

@@ -1,0 +1,34 @@
+"""The words that a history in a file may use. A mistyped one would leave a fault or a person out unnoticed."""
+import re
+
+from events import EVENTS
+from history import NODE_FIELDS
+from plans import ADMINS
+from reference import AGENTS, CUSTODIANS
+from things import THINGS
+from troubles import KINDS
+
+PEOPLE = *ADMINS, *AGENTS
+NODES = *PEOPLE, *CUSTODIANS, 'maintainer', 'app', 'elsewhere', 'peer', 'all'
+
+
+def require(word, what, choices):
+    if word not in choices:
+        raise ValueError(f'there is no {what} "{word}"; choose one of {", ".join(choices)}')
+
+
+def check_fault(fault):
+    require(fault.kind, 'fault', KINDS)
+    for node in filter(None, map(fault.fields.get, NODE_FIELDS)):
+        require(re.sub(r'^vault-[1-9]\d*$', 'vault-N', node), 'node', ['vault-N', *NODES])
+
+
+def check_step(step):
+    require(step.event, 'event', EVENTS)
+    if not EVENTS[step.event].concerns(step.thing):
+        require(step.thing, 'thing', THINGS)
+        require(step.thing, f'{step.event} of a', [kind for kind in THINGS if EVENTS[step.event].concerns(kind)])
+    if step.person:
+        require(step.person, 'person', PEOPLE)
+    for fault in step.faults:
+        check_fault(fault)
