@@ -426,7 +426,7 @@ static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl
     if (is_lost)
         return TOOL_REFUSED;
     if (!change && j->j.report.vaults)
-        tool_warn_of_expiry(t, &j->j, pl_wr_span(&j->descriptor));
+        tool_warn_of_expiry(t, &j->j);
     const int code = tool_seats_done(t, &j->j, e);
     if (change == PL_HSM_DESTROY && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
         tool_note(t, "a vault also denies this if it has already destroyed the key");

@@ -473,6 +473,14 @@ static struct pl_copy *find_target(const struct pl_plan *p)
     return best;
 }
 
+/* A vault that does not answer comes first, since the other obstacles may pass when it does. */
+static struct pl_action unusable(struct pl_action earlier, struct pl_copy *c)
+{
+    if (!pl_copy_is_known(c))
+        return unanswered(c);
+    return earlier.obstacle == PL_LEFT_SILENT ? earlier : left(PL_LEFT_INACTIVE, c);
+}
+
 static struct pl_action without_source(const struct pl_plan *p)
 {
     struct pl_action a = left(PL_LEFT_LOST, p->copy);
@@ -481,7 +489,7 @@ static struct pl_action without_source(const struct pl_plan *p)
             continue;
         if (c->state == PL_COPY_ACTIVE)
             return is_set(c->policy) ? nothing : left(PL_LEFT_HIDDEN, c);
-        a = pl_copy_exists(c) ? left(PL_LEFT_INACTIVE, c) : pl_copy_is_known(c) ? a : unanswered(c);
+        a = pl_copy_exists(c) || !pl_copy_is_known(c) ? unusable(a, c) : a;
     }
     return a;
 }
@@ -497,6 +505,8 @@ static struct pl_action without_target(const struct pl_plan *p)
         if (c->role == PL_ROLE_UNRECORDED && c->eligible && !c->accepted &&
             c->state == PL_COPY_ABSENT)
             a = left(PL_LEFT_NOT_ACCEPTED, c);
+        if (a.obstacle == PL_LEFT_NO_VAULT && !c->gone && c->state == PL_COPY_UNKNOWN)
+            a = unanswered(c);
     }
     return a;
 }
@@ -530,7 +540,7 @@ static struct pl_action release(const struct pl_plan *p, struct pl_copy *holder)
         if (pl_copy_stays(c) && pl_copy_is_live(c))
             return act(PL_DO_RELEASE, holder, NULL);
         if (pl_copy_stays(c))
-            a = pl_copy_is_known(c) ? left(PL_LEFT_INACTIVE, c) : unanswered(c);
+            a = unusable(a, c);
     }
     return a;
 }
@@ -548,10 +558,12 @@ static struct pl_action replace_shares(const struct pl_plan *p)
         possible++;
         active += c->state == PL_COPY_ACTIVE && pl_plan_is_current(p, c);
         if (c->state != PL_COPY_ACTIVE)
-            a = pl_copy_is_known(c) ? left(PL_LEFT_INACTIVE, c) : unanswered(c);
+            a = unusable(a, c);
     }
     if (active < p->needed)
         return possible < p->needed ? left(PL_LEFT_LOST, p->copy) : a;
+    if (a.obstacle == PL_LEFT_SILENT && places < count_holders(p))
+        return a;
     if (pl_plan_departing(p) && places < count_holders(p))
         return without_target(p);
     return act(PL_DO_RESHARE, p->copy, NULL);

@@ -418,6 +418,17 @@ static bool may_repeat(const struct call *call)
     return !call->is_last && !(pl_change_report() && pl_change_report()->rotated);
 }
 
+/* Unlike the other changes, a rotation has a second effect if its caller repeats it. */
+static pl_err explain_doubt(pl_err e)
+{
+    char where[PL_DETAIL_SIZE];
+    (void)snprintf(where, sizeof(where), "%s", pl_hsm_detail());
+    return pl_hsm_explain(e,
+                          "the rotation was not confirmed, but may have taken effect; see `pleiad "
+                          "key status` before you try again%s%s%s",
+                          *where ? " (" : "", where, *where ? ")" : "");
+}
+
 pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                          struct pl_hsm_result **out)
 {
@@ -431,5 +442,7 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
         if (!call.rotated.begun)
             call_end(&call);
     } while (may_repeat(&call) && pl_try_again(&attempts, key->hsm, &e));
-    return e;
+    return pl_err_outlook(e) == PL_OUTLOOK_UNKNOWN && pl_err_is_about(e, PL_TOPIC_NETWORK)
+               ? explain_doubt(e)
+               : e;
 }

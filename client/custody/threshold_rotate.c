@@ -109,7 +109,7 @@ static pl_err require_all(const struct rotation *r, const char *why)
         if (!r->view.copy[i - 1])
             return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW),
                                   "%s needs every member, and vault %s cannot take part; start it, "
-                                  "or run `pleiad repair`",
+                                  "or run `pleiad repair` if it has been replaced",
                                   why, id.text);
     }
     return PL_OK;

@@ -108,19 +108,22 @@ static const char *needed_reader(const struct pl_health_entry *e, bool lacks_cop
 }
 
 /* A repair gives a team's typed key frozen copies, unless it has been frozen ever since a restore.
- */
+ * Once its descriptor names the restored vaults, it does not show whether the freeze came later. */
 static void say_frozen(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
 {
-    bool restored = false;
-    PL_EACH_HOLDER(c, e)
-        restored |= c->at_successor && *c->holder.frozen_by;
-    if (e->key.maker && !restored && !pl_kind_is_restored(e->kind, PL_BY_RESHARING))
-        say(p, REPAIR,
-            "%s; a repair copies it as frozen, but a key that was restored frozen can get new "
-            "copies only once it is unfrozen",
-            what);
-    else
+    bool is_restored = false, may_be_restored = false;
+    PL_EACH_HOLDER(c, e) {
+        may_be_restored |= c->at_restored && *c->holder.frozen_by;
+        is_restored |= c->at_restored && *c->holder.frozen_by && c->at_successor;
+    }
+    if (!e->key.maker || is_restored || pl_kind_is_restored(e->kind, PL_BY_RESHARING))
         say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
+    else
+        say(p, REPAIR, "%s; a repair copies it as frozen%s", what,
+            may_be_restored
+                ? ", but a key that was restored frozen can get new copies only once it "
+                  "is unfrozen"
+                : "");
 }
 
 static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,

@@ -2,7 +2,9 @@
 #include "client/kinds/rebuild.h"
 #include "client/records/sync.h"
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 #include "pleiad/team.h"
+#include "policy/backup.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -173,6 +175,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         PL_TRY(pl_health_vault(&vault, h, &at.place));
         struct pl_copy_health *c = pl_entry_add_copy(e, vault);
         c->at_successor = at_successor;
+        c->at_restored = pl_roster_restored(pl_anchor_roster(h->hsm->anchor), at.place.vault_id);
         pl_hex(c->named.text, pl_span(d->m.vaults.v[i].vault_id, sizeof(c->named.text) / 2));
         memcpy(c->holder.handle, d->m.vaults.v[i].handle, sizeof(c->holder.handle));
     }

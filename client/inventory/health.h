@@ -109,6 +109,7 @@ struct pl_copy_health {
     struct pl_holder_health holder;
     struct pl_health_vault *vault;
     bool at_successor; /* of the vault that the descriptor names */
+    bool at_restored;  /* its vault has restored a backup */
     uint64_t min_version;
     int64_t expires_s;
     const char *kek_state;

@@ -20,7 +20,7 @@ struct handles {
     _Atomic uint64_t changes;
 };
 
-static _Thread_local const json_t *only;
+static _Thread_local const json_t *only, *not_awaited;
 
 static uint64_t add_stamp(uint64_t stamp, const char *path)
 {
@@ -45,12 +45,15 @@ static uint64_t folder_stamp(const struct console *c)
 
 void vaults_only(const json_t *vaults) { only = vaults; }
 
+void vaults_not_awaited(const json_t *vaults) { not_awaited = vaults; }
+
 static bool is_left_out(void *unused, const struct pl_place *vault, unsigned waited_ms)
 {
     char id[2 * PL_ID_BYTES + 1];
-    (void)unused, (void)waited_ms;
+    (void)unused;
     pl_hex(id, PL_ARR(vault->vault_id));
-    return only && !json_object_get(only, id);
+    return (only && !json_object_get(only, id)) ||
+           (waited_ms && json_object_get(not_awaited, vault->endpoint));
 }
 
 struct pl_hsm_config hsm_config(const struct console *c)

@@ -256,8 +256,11 @@ struct outcome change_apply(struct key *key, const json_t *change, pl_err planne
     /* The SDK removes the journal of a new policy only once every vault has confirmed it. */
     if (changes_state(change) || strcmp(pl_admin_planned(key->admin)->op, "update_policy") != 0)
         vaults_only(json_object_get(change, "only"));
+    json_auto_t *down = vaults_down(key->console);
+    vaults_not_awaited(down); /* the console gives them the change when they return */
     const pl_err e = changes_state(change) ? pl_admin_change(key->admin, state, &options)
                                            : pl_admin_apply(key->admin, &options);
+    vaults_not_awaited(NULL);
     vaults_only(NULL);
     const struct outcome o =
         count(key->admin, change, e, e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME);

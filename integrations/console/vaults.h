@@ -19,6 +19,9 @@ struct handle *handle_take(const struct console *c);
 void handle_release(struct handle **handle);
 /* Limits this thread's calls to the vaults whose ids are the object's names. NULL: all again. */
 void vaults_only(const json_t *vaults);
+/* Lets this thread's calls try the vaults of vaults_down() without waiting for them. NULL ends it.
+ */
+void vaults_not_awaited(const json_t *vaults);
 /* The vaults that do not answer: the name of the error, by endpoint. */
 json_t *vaults_down(const struct console *c);
 /* Changes whenever that list does, or the folder's vaults or profiles. */

@@ -110,11 +110,42 @@ def abandoned_source(team):
     ok('whoever tracks its descriptor revives it', items() == ['second', 'second-revived'], items())
 
 
+def silent_during_rotation(team):
+    control.arm('pause on=vault-2 for=600000 when=ann at=send:*/ceremony')
+    done = team.traced('key', 'rotate', '--fresh', '--key', 'signer', '--deadline', '1000')
+    ok('a rotation without an answer says that it may have taken effect',
+       done.returncode == 3 and 'may have taken effect' in done.stderr, said(done))
+    team.recover()
+    team.does('ann', 'repair', '--all')
+
+
+def silent_during_repair(team):
+    """Another host has been replaced, so both secrets lack a share."""
+    for name in 'cold', 'warm':
+        team.does('ann', 'key', 'split', '--name', name, input=name)
+    team.does('ann', 'key', 'freeze', '--key', 'cold')
+    old, new = team.hosts[0], Host(5)
+    old_id, = (vault['vault_id'] for vault in json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']
+               if vault['endpoint'] == old.endpoint)
+    old.switch_off()
+    team.does('ann', 'constellation', 'add', '--yes', new.endpoint, '--replace', old_id, '--force', *team.quorum())
+    control.arm('pause on=vault-2 for=600000')
+    for name in 'cold', 'warm':
+        done = team.traced('repair', '--key', name)
+        ok(f'the repair of the {name} secret waits for a silent vault, and advises no change',
+           done.returncode == 3 and 'unfreeze' not in said(done) and 'lower n' not in said(done), said(done))
+    team.recover()
+    team.at('ann', 'repair', '--all')
+    ok('when it returns, the frozen secret gets its share', team.states('cold') == ['frozen'] * 4, team.states('cold'))
+    done = team.at('ann', 'key', 'status', '--key', 'warm')
+    ok('and no warning names the replaced vault', old_id[:8] not in done.stderr, done.stderr)
+
+
 def test():
     team = Team()
     team.does('ann', 'key', 'create', '--name', 'signer', '--type', 'ed25519')
     for case in (final_errors, vault_stays_away, stuck_split, unrecorded_activation, abandoned_source,
-                 interrupted_unfreeze):
+                 silent_during_rotation, interrupted_unfreeze, silent_during_repair):
         case(team)
 
 

@@ -233,7 +233,8 @@ static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
     e = pl_hsm_key_forget(hsm, key);
     if (e != PL_OK)
         return tool_use_fail(t, key, e);
-    tool_note(t, "the name %s is free; its descriptor stays in keys/ with the suffix .kept-", key);
+    tool_note(t, "the name %s is free; its descriptor stays in keys/ with the suffix .kept-DIGEST",
+              key);
     return TOOL_DONE;
 }
 

@@ -46,9 +46,9 @@ static void warn_of_entry(const struct tool *t, const struct pl_registry_list *l
     }
 }
 
-void tool_warn_of_expiry(struct tool *t, const struct tool_job *job, struct pl_span descriptor)
+void tool_warn_of_expiry(struct tool *t, const struct tool_job *job)
 {
-    static struct pl_descriptor_info info;
+    const struct pl_report *asked = &job->report; /* It names the successors of replaced vaults. */
     uint8_t ids[PL_VAULTS_MAX][PL_ID_BYTES];
     struct pl_registry_list list;
     char own[128] = "";
@@ -56,19 +56,17 @@ void tool_warn_of_expiry(struct tool *t, const struct tool_job *job, struct pl_s
     warn_of_list(t, job->anchor);
     if (!given && (!job->h.dir[0] || tool_registry_read(&job->h, own) != PL_OK || !own[0]))
         return;
-    if (pl_descriptor_info(&info, NULL, descriptor.p, descriptor.n) != PL_OK)
-        return;
-    for (size_t i = 0; i < info.vaults; i++)
-        memcpy(ids[i], info.vault[i].place.vault_id, PL_ID_BYTES);
+    for (size_t i = 0; i < asked->vaults; i++)
+        memcpy(ids[i], asked->vault[i].vault_id, PL_ID_BYTES);
     const struct pl_registry_order order = {
         .url = given ? given : own,
         .vault_id = (const uint8_t(*)[PL_ID_BYTES])ids,
-        .vaults = info.vaults,
+        .vaults = asked->vaults,
         .deadline_ms = given ? (unsigned)tool_number(t, "deadline", 0) : REGISTRY_MS};
     const pl_err e = pl_registry_read(job->app, &order, &list);
     if (e != PL_OK && given)
         tool_note(t, "%s: %s; the vaults' entries were not checked", given, pl_error_text(e));
-    for (size_t i = 0; e == PL_OK && i < info.vaults; i++)
+    for (size_t i = 0; e == PL_OK && i < asked->vaults; i++)
         warn_of_entry(t, &list, ids[i]);
     pl_registry_free(&list);
 }
