@@ -1,6 +1,7 @@
 #include "client/unlock/unlock.h"
 #include "client/inventory/generations.h"
 #include "platform/net/calls.h"
+#include "platform/retry.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,8 +30,8 @@ static void answered(void *arg, size_t i, const struct pl_response *r, pl_err wh
         pl_wr_bytes(a->body, r->body);
 }
 
-pl_err pl_unlock_call(struct pl_wr *out, struct pl_app *app, const char *endpoint, const char *path,
-                      struct pl_span body)
+static pl_err call_once(struct pl_wr *out, struct pl_app *app, const char *endpoint,
+                        const char *path, struct pl_span body)
 {
     struct answer a = {out, PL_FAIL(NET_DEADLINE)};
     struct pl_calls calls PL_CLEANUP(pl_calls_close) = {
@@ -45,6 +46,18 @@ pl_err pl_unlock_call(struct pl_wr *out, struct pl_app *app, const char *endpoin
     pl_client_run(calls.client, NULL, NULL, PL_CALL_CONNECT_MS + PL_CALL_MS);
     PL_TRY(a.error);
     return pl_wr_end(out);
+}
+
+/* A vault that is down is not waited for, but one that limits this address's requests is. */
+pl_err pl_unlock_call(struct pl_wr *out, struct pl_app *app, const char *endpoint, const char *path,
+                      struct pl_span body)
+{
+    struct pl_retry retry = pl_retry_within(PL_CALL_MS, PL_REDIAL_MS);
+    pl_err e;
+    do
+        e = call_once(out, app, endpoint, path, body);
+    while (pl_err_code(e) == PL_E_PEER_BUDGET && pl_retry_pause(&retry));
+    return e;
 }
 
 pl_err pl_unlock_look(struct pl_unlock_view *out, struct pl_app *app,

@@ -54,7 +54,8 @@ def statements(dee):
 
 def absent_vault(dee, eli, fay):
     gus = Custodian('Gus', kind='rsa')
-    drill(fay).check_returncode()
+    done = drill(fay)
+    ok('a drill that follows many others succeeds', done.returncode == 0, said(done))
     desks.stop(vault(4)['vault_id'])
     done = drill(eli)
     ok('a drill names a vault that does not answer, and records the others', done.returncode == 3

@@ -104,6 +104,15 @@ def frozen(team):
     ok('it signs once it is unfrozen', signs(team, signer))
     ok('the other one decrypts', team.does('ann', 'unwrap', '--key', wrapper, input=blob) == 'a secret')
     is_well(team, 'nothing is left to do')
+    team.does('ann', 'key', 'split', '--name', 'password', input='a secret')
+    team.does('ann', 'key', 'freeze', '--key', signer)
+    replace(old := holders(signer)[0])
+    texts = [piece['text'] for piece in team.status()['advice']]
+    ok('without a restore, status speaks of none', any('copies it as frozen' in text for text in texts) and
+       not any('unfrozen' in text for text in texts), texts)
+    repairs(team, 'ben', 'a repair rebuilds a share too')
+    done = team.at('ann', 'key', 'status', '--key', 'password')
+    ok('no warning names its replaced vault', done.returncode == 0 and old[:8] not in done.stderr, said(done))
 
 
 def missed(team):

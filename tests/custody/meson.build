@@ -28,4 +28,4 @@ foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing
 endforeach
 test('converge_patience', simulated, args: files('patience.py'),
   env: reference_env + {'PYTHONPATH': reference_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/simulation'},
-  depends: reference_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 600)
+  depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)

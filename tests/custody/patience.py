@@ -3,6 +3,7 @@
 import fnmatch
 import json
 import os
+import re
 import time
 
 import control
@@ -129,16 +130,15 @@ def silent_during_repair(team):
                if vault['endpoint'] == old.endpoint)
     old.switch_off()
     team.does('ann', 'constellation', 'add', '--yes', new.endpoint, '--replace', old_id, '--force', *team.quorum())
-    control.arm('pause on=vault-2 for=600000')
-    for name in 'cold', 'warm':
-        done = team.traced('repair', '--key', name)
-        ok(f'the repair of the {name} secret waits for a silent vault, and advises no change',
-           done.returncode == 3 and 'unfreeze' not in said(done) and 'lower n' not in said(done), said(done))
-    team.recover()
+    for host in team.hosts[1:3]:
+        control.arm(f'pause on={host.node} for=600000')
+        for name in 'cold', 'warm':
+            done = team.traced('repair', '--key', name)
+            ok(f'the repair of the {name} secret advises no change while {host.node} is silent',
+               done.returncode == 3 and not re.search('unfreeze|lower n|add one', said(done)), said(done))
+        team.recover()
     team.at('ann', 'repair', '--all')
     ok('when it returns, the frozen secret gets its share', team.states('cold') == ['frozen'] * 4, team.states('cold'))
-    done = team.at('ann', 'key', 'status', '--key', 'warm')
-    ok('and no warning names the replaced vault', old_id[:8] not in done.stderr, done.stderr)
 
 
 def test():

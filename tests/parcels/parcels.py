@@ -260,10 +260,10 @@ def outages(team):
 
     await_vaults()
     hosts[hidden.target].kill()
-    for change, status, done in (('narrowing', 1, hidden.narrow()), ('retirement', 3, hidden.retire_version()),
-                                 ('freeze', 3, hidden.run('freeze'))):
+    for change, done in (('narrowing', hidden.narrow()), ('retirement', hidden.retire_version()),
+                         ('freeze', hidden.run('freeze'))):
         ok(f'a {change} fails, and names a vault that it could not search',
-           done.returncode == status and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+           done.returncode == 3 and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
     ok('the recorded copies are frozen', hidden.ann.state(hidden.source, hidden.handle) == 'frozen')
     for change, done in (('narrowing', honest.narrow()), ('retirement', honest.retire_version()),
                          ('freeze', honest.run('freeze')), ('deletion', honest.by_quorum('delete'))):
