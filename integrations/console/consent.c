@@ -6,6 +6,7 @@
  * inbox, where approvers could read or decline it and data owners could crowd out other requests.
  */
 #include "integrations/console/owners.h"
+#include "integrations/console/vaults.h"
 #include "pleiad/policy.h"
 
 #include <string.h>
@@ -92,6 +93,21 @@ static size_t count_done(const struct pl_admin *admin)
     return done;
 }
 
+/* The person can repeat the decision for a vault that the plan has found unreadable. */
+static pl_err apply(struct pl_admin *admin, struct pl_bytes approval)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    json_auto_t *unreadable = json_object();
+    for (size_t i = 0; i < report->vaults; i++)
+        if (report->vault[i].why)
+            json_object_set_new(unreadable, report->vault[i].endpoint, json_true());
+    vaults_not_awaited(unreadable);
+    const pl_err e =
+        pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.approval = &approval, .approvals = 1));
+    vaults_not_awaited(NULL);
+    return e;
+}
+
 struct reply consent_finish(const struct call *call)
 {
     struct own_key key PL_CLEANUP(own_key_close) = {0};
@@ -108,8 +124,7 @@ struct reply consent_finish(const struct call *call)
     e = plan(&key, call, decision);
     if (e != PL_OK)
         return own_key_error(&key, call, e);
-    const struct pl_bytes file = pl_approval_bytes(request);
-    e = pl_admin_apply(key.admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
+    e = apply(key.admin, pl_approval_bytes(request));
     const size_t done = count_done(key.admin);
     if (e != PL_OK && done == 0)
         return own_key_error(&key, call, e);

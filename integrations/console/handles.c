@@ -47,13 +47,17 @@ void vaults_only(const json_t *vaults) { only = vaults; }
 
 void vaults_not_awaited(const json_t *vaults) { not_awaited = vaults; }
 
+bool vault_is_overdue(const struct pl_place *vault, unsigned waited_ms)
+{
+    return waited_ms && json_object_get(not_awaited, vault->endpoint);
+}
+
 static bool is_left_out(void *unused, const struct pl_place *vault, unsigned waited_ms)
 {
     char id[2 * PL_ID_BYTES + 1];
     (void)unused;
     pl_hex(id, PL_ARR(vault->vault_id));
-    return (only && !json_object_get(only, id)) ||
-           (waited_ms && json_object_get(not_awaited, vault->endpoint));
+    return (only && !json_object_get(only, id)) || vault_is_overdue(vault, waited_ms);
 }
 
 struct pl_hsm_config hsm_config(const struct console *c)

@@ -72,8 +72,7 @@ void own_key_close(struct own_key *key)
 static bool is_silent(void *console, const struct pl_place *vault, unsigned waited_ms)
 {
     json_auto_t *down = vaults_down(console);
-    (void)waited_ms;
-    return json_object_get(down, vault->endpoint) != NULL;
+    return json_object_get(down, vault->endpoint) || vault_is_overdue(vault, waited_ms);
 }
 
 /* A person's keys may have another anchor, and are read with another client key. */

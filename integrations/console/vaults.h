@@ -19,9 +19,10 @@ struct handle *handle_take(const struct console *c);
 void handle_release(struct handle **handle);
 /* Limits this thread's calls to the vaults whose ids are the object's names. NULL: all again. */
 void vaults_only(const json_t *vaults);
-/* Lets this thread's calls try the vaults of vaults_down() without waiting for them. NULL ends it.
- */
+/* Lets this thread's calls try the vaults whose endpoints are the object's names, but not wait for
+ * them. NULL ends that. vault_is_overdue() is for a pl_hsm's give_up. */
 void vaults_not_awaited(const json_t *vaults);
+bool vault_is_overdue(const struct pl_place *vault, unsigned waited_ms);
 /* The vaults that do not answer: the name of the error, by endpoint. */
 json_t *vaults_down(const struct console *c);
 /* Changes whenever that list does, or the folder's vaults or profiles. */
