@@ -8,6 +8,6 @@ tests/policy/evaluator.py $driver $((10000 * $1))
 first=$?
 tests/policy/sequence.py $driver examples/full.json $((150 * $1 / 100))
 second=$?
-tests/policy/lockout.py $driver examples $((4 * $1)) $((10 + $1 / 2))
+tests/policy/lockout.py $driver examples $((4 * $1)) $((27 + $1 / 3))
 third=$?
 exit $((first | second | third))

@@ -128,9 +128,10 @@ def editing_proxy():
             with Proxy(vault, vault, (side, int(len(recorded[side]) * part))) as proxy:
                 move(name)
             edits += proxy.flipped
-            if move(name).returncode or copies(name) != {SOURCE: "frozen", TARGET: "active"} or \
+            again = move(name)
+            if again.returncode or copies(name) != {SOURCE: "frozen", TARGET: "active"} or \
                     c.sign(name).stdout != signature:
-                wrong.append(name)
+                wrong.append((name, again.stderr, copies(name)))
         ok(f"{edits} edits only delay the move", edits >= 8 and not wrong, wrong)
 
 
