@@ -93,6 +93,7 @@ class Thing(Promises):
 class Key(Thing):
     """Anything that `pleiad key` manages."""
     is_named = True  # in the team's records
+    deletion = None  # the options that present its approval
 
     def descriptor(self):
         return f'{self.team.folder(self.user)}/keys/{self.name}.key'
@@ -143,6 +144,12 @@ class Key(Thing):
 
     def delete(self, admin):
         self.by_quorum(admin, 'delete', self.key)
+
+    def delete_generations(self, admin):
+        """A folder of requests also covers the shares that a reshare has retired. A repetition uses the same one."""
+        command = 'key', 'delete', '--key', self.key
+        self.deletion = self.deletion or self.team.approval(admin, *command)
+        self.team.does(admin, *command, *self.deletion)
 
     def widen_alone(self, admin):
         self.team.does(admin, 'key', 'allow', *self.right(admin))
@@ -263,7 +270,7 @@ class RsaSigner(Signer):
 
 
 class Secret(Key):
-    operations, rotate = 'export', None
+    operations, rotate, delete = 'export', None, Key.delete_generations
     has_named_shares = is_rebuilt = names_its_vaults = True
 
     def create(self):
@@ -316,7 +323,7 @@ class Attested(Key):
 
 class Disk(Attested):
     operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
-    is_rebuilt, names_its_vaults, deletion = True, True, None
+    is_rebuilt = names_its_vaults = True
 
     holders, threshold = Thing.holders, Thing.threshold
 
@@ -347,11 +354,7 @@ class Disk(Attested):
     def reshare(self, admin):
         self.team.does(self.user, 'luks', 'reshare', *self.options, self.key)
 
-    def delete(self, admin):
-        """A folder of requests covers every generation. A repetition uses the same one."""
-        command = 'key', 'delete', '--key', self.key
-        self.deletion = self.deletion or self.team.approval(admin, *command)
-        self.team.does(admin, *command, *self.deletion)
+    delete = Key.delete_generations
 
     def follow_up(self, admin):
         super().follow_up(admin)
