@@ -12,6 +12,7 @@
 The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
 
     long, siege   only in the long tier
+    release       only in the release tier, in gcc's build
     plain         in gcc's build, and never under a sanitizer
     sweep         in gcc's build, and under sanitizers in the long tier
     promise       in gcc's build with the tests named compat_*, which .ci/run and the long tier run
@@ -19,7 +20,8 @@ The check tier runs each test once, under sanitizers. A test's meson suites can 
 
 Sanitizers triple the cost of starting a process, so the end-to-end suites (e2e, story, client, registry, sim) count
 as `sweep`, except those in ALWAYS_SANITIZED. So does every test that needs the `pleiad` command, which saves building
-the command and its servers twice.
+the command and its servers twice. Such a test that is also `long` counts as `scenario`. The long tier runs it in gcc's
+build, which has the simulator, and the release tier under sanitizers.
 A test that the sanitizers' build does not define runs in gcc's.
 """
 import contextlib
@@ -61,7 +63,7 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
 HUGE_PAGES = {'GLIBC_TUNABLES': 'glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216'}  # fewer page faults in compilers
-NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'siege', 'ct'}, {'plain', 'sweep'}
+NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'release', 'siege', 'ct'}, {'plain', 'sweep'}
 END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim'}
 ALWAYS_SANITIZED = {'client_combine', 'registryd', 'witnessd'}
 SANITIZED = ('sanitize', 'fuzz', 'threads')
@@ -188,7 +190,9 @@ def suites(test):
                  any(target.endswith('@@pleiad@exe') for target in test['depends']))
     if test['name'].startswith('compat_'):
         names.add('promise')
-    return names | {'sweep'} if is_costly and not names & {'siege', 'ct'} else names
+    if is_costly and not names & {'siege', 'ct'}:
+        names |= {'sweep', 'scenario'} if names & {'long', 'release'} else {'sweep'}
+    return names
 
 
 def reporting(path):
@@ -214,20 +218,28 @@ def share(config):
             and (t['name'] in sanitized) == (config == 'sanitize')]
 
 
+def spare_malloc():
+    """Filling every allocation adds a quarter to a scenario's time, so only the release tier does it."""
+    os.environ['MALLOC_PERTURB_'] = '0'
+
+
 def rest():
-    """Unless CHECK_FULL is set, a long test that can run under sanitizers runs only there, and a test that has a
+    """Unless CHECK_FULL is set, a long test that this tier runs under sanitizers runs only there, and a test that has a
     larger suite of its own in ci/suites.tsv runs only as that."""
     build('gcc')
+    spare_malloc()
     done = {t['name'] for t in share('gcc')}
     if not os.environ.get('CHECK_FULL'):
-        done |= {t['name'] for t in introspect('sanitize', 'tests') if 'long' in suites(t) and 'plain' not in suites(t)}
-        done |= {'siege_hostile', 'siege_kill', 'siege_memory'}
+        done |= {t['name'] for t in introspect('sanitize', 'tests')
+                 if 'long' in suites(t) and not suites(t) & {'plain', 'scenario'}}
+        done |= {'siege_kill', 'siege_memory'}
     return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done
-                             and not suites(t) & {'ct', 'promise'}])
+                             and not suites(t) & {'ct', 'promise', 'release'}])
 
 
 def promises():
     build_product('gcc')
+    spare_malloc()
     return test('gcc', ['promise'])
 
 
@@ -235,7 +247,7 @@ def check(config):
     """Runs the tests of the check tier that belong to `config`. Only the long tier compiles every test."""
     if config == 'gcc':
         build_product(config)
-        os.environ['MALLOC_PERTURB_'] = '0'  # filling every allocation takes time; the long tier has the sanitizers
+        spare_malloc()
     return run_tests(config, share(config))
 
 

@@ -4,7 +4,8 @@ agent_later = executable('pleiad-agent-later', 'later.c', objects: pleiad_agent.
 foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']],
                       'agent_growth': ['growth.py', ['long'], full_size ? '10000' : '3000'],
                       'agent_spreading': ['spreading.py', ['long']]}
-  test(name, find_program(more[0]), args: more.get(2, []),
+  test(name, name in ['agent', 'agent_vault_clients'] ? unsimulated : simulated,
+    args: [files(more[0]), more.get(2, [])],
     env: {'PLEIAD': pleiad.full_path(), 'LATER': agent_later.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, agent_later, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1],
     protocol: 'tap', timeout: 600)
@@ -12,11 +13,12 @@ endforeach
 foreach name, more : {
   'agent_maintenance': [['--witnesses'], ['long']],
   'agent_maintenance_long': [['--long'], ['long']],
-  'agent_maintenance_witnessed_long': [['--long', '--witnesses'], ['long']],
+  'agent_maintenance_witnessed_long': [['--long', '--witnesses'], ['release']],
 }
-  test(name, find_program('maintenance.py'), args: more[0],
+  test(name, simulated, args: [files('maintenance.py'), more[0]],
     env: {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1], protocol: 'tap',
+    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd],
+    suite: ['e2e'] + more[1], protocol: 'tap',
     timeout: 240)
 endforeach
 test('agent_threshold', find_program('threshold.py'),
@@ -24,13 +26,14 @@ test('agent_threshold', find_program('threshold.py'),
     + (get_option('b_sanitize') == 'none' ? {'MODULE': pkcs11_module.full_path()} : {}),
   depends: [pleiad, pleiad_agent, simd, vaultd_sim, vaultd_lying, registryd, pkcs11_module], suite: 'e2e',
   protocol: 'tap', timeout: 240)
-test('agent_fleet', find_program('fleet.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+test('agent_fleet', simulated, args: files('fleet.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
-test('agent_idle', find_program('idle.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
+test('agent_idle', simulated, args: files('idle.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_updating', simulated, args: files('updating.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
 test('agent_overload', find_program('overload.py'), env: reference_env, suite: ['e2e', 'plain', 'long'],
   depends: reference_programs, protocol: 'tap', timeout: 600)
-test('agent_wordless', find_program('wordless.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600,
-  env: reference_env + {'WORDLESS': vaultd_wordless.full_path()}, depends: reference_programs + [vaultd_wordless])
+test('agent_wordless', simulated, args: files('wordless.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+  timeout: 600, env: reference_env + {'WORDLESS': vaultd_wordless.full_path()},
+  depends: reference_programs + [vaultd_wordless])

@@ -106,6 +106,7 @@ def total():
     put(agent, 'db', 'unsaved')
     put(agent, 'indexed', 'unsaved')
     agent.http('POST', '/v1/transit/keys/late', '{}')
+    time.sleep(1)  # Backups are ordered by their dates, which count whole seconds.
     team.back_up('newer')
     team.does('ben', 'key', 'split', '--name', 'private', input='text')
     team.does('ben', 'key', 'freeze', '--key', 'stopped')

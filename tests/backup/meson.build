@@ -1,27 +1,31 @@
 # Backups of a team's vaults, restored by custodians with real gpg keys; see disaster.py.
-foreach name, suites : {'restore': [], 'survivor': ['long'], 'guards': ['long'], 'interrupted': ['long'],
-    'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['long']}
-  test('backup_' + name, name in ['interrupted', 'newest'] ? simulated : unsimulated, args: files(name + '.py'),
-    env: custody_env + reference_env,
-    suite: ['e2e', 'plain'] + suites, depends: custodian_programs, protocol: 'tap', timeout: 900)
+foreach name, suites : {'restore': [], 'survivor': ['release'], 'guards': ['long'], 'interrupted': ['release'],
+    'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['release']}
+  test('backup_' + name, name in ['survivor', 'guards', 'threshold'] ? unsimulated : simulated,
+    args: files(name + '.py'), env: custody_env + reference_env,
+    suite: ['e2e', 'plain'] + suites,
+    depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach
 foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
     'frozen']
-  test('backup_losses_' + story, find_program('losses.py'), args: story, env: reference_env,
+  test('backup_losses_' + story, simulated, args: [files('losses.py'), story], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
 foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', 'deleted']
-  test('backup_aftermath_' + story, find_program('aftermath.py'), args: story, env: reference_env,
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
+  test('backup_aftermath_' + story, story in ['policy', 'policy_survivor'] ? unsimulated : simulated,
+    args: [files('aftermath.py'), story], env: reference_env,
+    suite: ['e2e', 'plain', story == 'policy_survivor' ? 'release' : 'long'], depends: reference_programs,
+    protocol: 'tap', timeout: 900)
 endforeach
-test('backup_contested', find_program('contested.py'),
+test('backup_contested', simulated, args: files('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
 foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['--long']],
     'writes': ['writes.py', []], 'load': ['writes.py', ['--load']]}
-  test('backup_' + name, find_program(run[0]), args: run[1], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+  test('backup_' + name, name == 'keeping' ? unsimulated : simulated, args: [files(run[0]), run[1]],
+    suite: ['e2e', 'plain', name in ['writes', 'load'] ? 'release' : 'long'], protocol: 'tap',
     env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
 endforeach

@@ -25,12 +25,13 @@ client_env = {
   'SOURCE': meson.project_source_root(), 'PYTHONDONTWRITEBYTECODE': '1',
 }
 foreach name : ['recover', 'relay', 'restarted', 'split', 'stays', 'strangers']
-  test('client_' + name, name == 'relay' ? simulated : unsimulated, args: ['python3', files(name + '.py')],
-    env: client_env,
+  test('client_' + name, name in ['stays', 'strangers'] ? unsimulated : simulated,
+    args: ['python3', files(name + '.py')], env: client_env,
     suite: name in ['recover', 'restarted', 'stays'] ? ['client', 'long'] : 'client',
-    depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad], protocol: 'tap', timeout: 240)
+    depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad],
+    protocol: 'tap', timeout: 240)
 endforeach
-test('client_join', python, args: files('join.py'), suite: 'client', protocol: 'tap', timeout: 240,
+test('client_join', simulated, args: ['python3', files('join.py')], suite: 'client', protocol: 'tap', timeout: 240,
   env: client_env + {'VAULTD': vaultd_witness.full_path()}, depends: [client_probe, pleiad, simd, vaultd_witness])
 test('boundary', find_program('bash'), args: files('../simd/boundary.sh'), suite: 'simd', protocol: 'tap', timeout: 120,
   env: {'PLEIAD': pleiad.full_path(), 'SIMD': simd.full_path(), 'VAULTD': vaultd.full_path(),

@@ -1,10 +1,10 @@
 # A team's custodians, with real gpg keys; see people.py.
 custodian_programs = typed_programs + [pleiad_secret]
 foreach name, suites : {'recover': ['long'], 'appoint': ['long'], 'guards': ['long'], 'changes': ['long'],
-                        'interrupted': ['plain', 'long']}
-  test('custodians_' + name, name == 'interrupted' ? simulated : unsimulated, args: files(name + '.py'),
-    env: custody_env, suite: ['e2e'] + suites,
-    depends: custodian_programs, protocol: 'tap', timeout: 600)
+                        'interrupted': ['plain', 'release']}
+  test('custodians_' + name, simulated, args: files(name + '.py'), env: custody_env,
+    suite: ['e2e'] + suites, depends: custodian_programs, protocol: 'tap',
+    timeout: 600)
 endforeach
-test('custodians_signatures', find_program('signatures.py'), env: custody_env, suite: ['e2e', 'long'],
+test('custodians_signatures', simulated, args: files('signatures.py'), env: custody_env, suite: ['e2e', 'long'],
   depends: custodian_programs + [pleiad_console], protocol: 'tap', timeout: 600)

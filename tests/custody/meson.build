@@ -7,24 +7,26 @@ test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.
 custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 foreach name, run : {
   'repair': ['repair.py', [], []],
-  'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
+  'repair_long': ['repair.py', ['--long'], ['plain', 'release']],
   'custody_guards': ['guards.py', [], ['plain', 'long']],
   'custody_owners': ['owners.py', [], ['plain']],
   'custody_histories': ['histories.py', ['20'], ['plain', 'long']],
-  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'long']],
+  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'release']],
 }
-  test(name, name in ['repair_long', 'custody_owners'] ? unsimulated : simulated, args: [files(run[0]), run[1]],
-    env: custody_env, suite: ['e2e'] + run[2],
+  test(name, name == 'repair_long' ? unsimulated : simulated, args: [files(run[0]), run[1]], env: custody_env,
+    suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 900)
 endforeach
 pleiad_interrupted = executable('pleiad-interrupted', 'interrupted.c', c_args: test_args, include_directories: test_inc,
   objects: pleiad.extract_all_objects(recursive: false), link_with: core_libs + [lib_platform], dependencies: tool_deps,
   link_args: '-Wl,--wrap=pl_round_run')
-converge_simulated = ['frozen_midway', 'missed_policy', 'silent_members', 'older_vaults']
-foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing_over', 'placement', 'declarations'] + converge_simulated
-  test('converge_' + name, name in converge_simulated ? simulated : unsimulated, args: [files('converge.py'), name],
+foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing_over', 'placement', 'declarations',
+                'frozen_midway', 'missed_policy', 'silent_members', 'older_vaults']
+  test('converge_' + name, name in ['ceremonies', 'passing_over', 'placement'] ? unsimulated : simulated,
+    args: [files('converge.py'), name],
     env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path(), 'OLDER_VAULTD': vaultd_older.full_path()},
-    depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+    timeout: 600)
 endforeach
 test('converge_patience', simulated, args: files('patience.py'),
   env: reference_env + {'PYTHONPATH': reference_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/simulation'},

@@ -1,9 +1,10 @@
 # Keys that the users of an application own.
 foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable']
-  test('data_owners_' + name, find_program('owners.py'), args: name, env: reference_env, depends: reference_programs,
+  test('data_owners_' + name, name in ['leftovers', 'deletion_quota'] ? unsimulated : simulated,
+    args: [files('owners.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : ['long']), protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors']
-  test('data_owners_upkeep_' + name, find_program('upkeep.py'), args: name, env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+  test('data_owners_upkeep_' + name, name == 'destroyed' ? unsimulated : simulated, args: [files('upkeep.py'), name],
+    env: reference_env, depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach

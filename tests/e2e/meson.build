@@ -4,7 +4,7 @@ bash = find_program('bash')
 e2e_env = {'PLEIAD': pleiad.full_path()}
 test('cli', bash, args: files('cli.sh'), env: e2e_env, depends: pleiad, suite: ['e2e', 'manual'], protocol: 'tap')
 test('share_cli', bash, args: files('share.sh'), env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
-test('collateral_cli', find_program('collateral.py'), args: meson.project_source_root() / '..' / 'shared',
+test('collateral_cli', simulated, args: [files('collateral.py'), meson.project_source_root() / '..' / 'shared'],
   env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 test('attest_cli', find_program('attest.py'), args: meson.project_source_root() / '..' / 'shared',
   env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap', timeout: 120)
@@ -12,7 +12,7 @@ test('messages', simulated, args: ['bash', files('messages.sh')], env: e2e_env, 
   suite: 'e2e', protocol: 'tap', timeout: 120, priority: 1)
 foreach name, script : {'approval_files': 'approval.sh', 'dev': 'dev.sh', 'examples': 'examples.sh', 'key_cli': 'key.sh',
                         'owner': 'owner.sh'}
-  test(name, name == 'owner' ? simulated : unsimulated, args: ['bash', files(script)], env: e2e_env,
+  test(name, name == 'dev' ? unsimulated : simulated, args: ['bash', files(script)], env: e2e_env,
     depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 endforeach
 # Priority has what waits most, for vaults that are silent, begin first and the others run beside it.
@@ -21,23 +21,22 @@ test('luks', simulated, args: files('luks.py'), env: e2e_env + {'LIBPLEIAD': lib
   priority: 1)
 story_suites = {'own': ['story'], 'policy_set': ['story', 'long', 'plain'], 'profile': ['story', 'long']}
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
-  test(name, name == 'profile' ? unsimulated : simulated, args: ['bash', files(script)], env: e2e_env,
-    depends: [pleiad, simd, vaultd_sim, registryd], suite: story_suites[name],
-    protocol: 'tap', timeout: 180, priority: 1)
+  test(name, simulated, args: ['bash', files(script)], env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd],
+    suite: story_suites[name], protocol: 'tap', timeout: 180, priority: 1)
 endforeach
 # A real vault under load from a caller that is not ours.
 client_kit = executable('client_kit', 'client_kit.c', include_directories: root_inc,
   link_with: core_libs + [lib_platform], dependencies: crypto_deps)
 vaultd_env = {'PLEIAD': pleiad.full_path(), 'SIMD': simd.full_path(), 'VAULTD': vaultd_sim.full_path(),
               'KIT': client_kit.full_path()}
-test('decides', find_program('decides.py'), depends: [pleiad, simd, vaultd_sim, client_kit],
-  env: vaultd_env, suite: 'story', protocol: 'tap', timeout: 120)
+test('decides', simulated, args: files('decides.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env,
+  suite: 'story', protocol: 'tap', timeout: 120)
 test('vaultd', find_program('vaultd.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env,
   suite: ['e2e', 'threads'], protocol: 'tap', timeout: 120)
-test('log', find_program('../ledger/live.py'), depends: [pleiad, simd, vaultd_sim, client_kit], env: vaultd_env, suite: ['e2e', 'long'],
-  protocol: 'tap', timeout: 180)
+test('log', simulated, args: files('../ledger/live.py'), depends: [pleiad, simd, vaultd_sim, client_kit],
+  env: vaultd_env, suite: ['e2e', 'long'], protocol: 'tap', timeout: 180)
 foreach name : ['history', 'hostile', 'tokens']
-  test(name, find_program(name + '.py'), depends: [pleiad, simd, vaultd_sim, registryd, client_kit],
+  test(name, simulated, args: files(name + '.py'), depends: [pleiad, simd, vaultd_sim, registryd, client_kit],
     env: e2e_env + {'KIT': client_kit.full_path(), 'SOURCE': meson.project_source_root()},
     suite: name == 'tokens' ? 'story' : ['story', 'long'], protocol: 'tap', timeout: 120)
 endforeach
@@ -48,32 +47,36 @@ test('units', bash, args: [files('units.sh'), meson.project_source_root() / 'pac
   vaultd, registryd, witnessd], suite: 'e2e', protocol: 'tap')
 test('audit_cli', find_program('../ledger/audit_cli.py'), depends: [pleiad, make_log, serve_log],
   args: [make_log.full_path(), serve_log.full_path(), pleiad.full_path()], suite: 'e2e', protocol: 'tap', timeout: 120)
-test('clocks', find_program('clocks.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
+test('clocks', simulated, args: files('clocks.py'),
+  env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd_clock.full_path(), 'SERVE_LOG': serve_log.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock], suite: 'story', protocol: 'tap', timeout: 180)
-test('astray', find_program('astray.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
+test('astray', simulated, args: files('astray.py'),
+  env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd_clock.full_path(), 'SERVE_LOG': serve_log.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock, serve_log], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
-test('away', find_program('away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
+  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock, serve_log], suite: ['story', 'long'],
+  protocol: 'tap', timeout: 180)
+test('away', simulated, args: files('away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
-test('put_away', find_program('put_away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
+test('put_away', simulated, args: files('put_away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
-test('packing', find_program('packing.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
+test('packing', simulated, args: files('packing.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['e2e', 'long'], protocol: 'tap', timeout: 180)
-test('witnesses', find_program('witnesses.py'), env: vaultd_env + {'WITNESSD': witnessd.full_path(),
+test('witnesses', simulated, args: files('witnesses.py'),
+  env: vaultd_env + {'WITNESSD': witnessd.full_path(),
   'SERVE_LOG': serve_log.full_path()}, depends: [pleiad, simd, vaultd_sim, client_kit, witnessd, serve_log],
   suite: ['story', 'long'], protocol: 'tap', timeout: 180, priority: 1)
 test('tiles', find_program('tiles.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit, witnessd], suite: ['story', 'long'], protocol: 'tap', timeout: 120)
-test('succession', find_program('succession.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
-test('tamper', find_program('tamper.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
+test('succession', simulated, args: files('succession.py'), env: vaultd_env,
+  depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+test('tamper', simulated, args: files('tamper.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: ['story', 'long'], protocol: 'tap', timeout: 360)
-test('backup', find_program('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
+test('backup', simulated, args: files('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: ['story', 'long'], protocol: 'tap', timeout: 180)
-test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+test('each_other', simulated, args: files('each_other.py'), env: vaultd_env,
+  depends: [pleiad, simd, vaultd_sim, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 subdir('typed')
 subdir('replicas')
 subdir('import')
@@ -82,5 +85,5 @@ subdir('upgrade')
 subdir('constellation')
 subdir('disks')
 subdir('lifecycle')
-test('policy_new', bash, args: files('policy_new.sh'), env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd],
-  suite: 'e2e', protocol: 'tap', timeout: 120)
+test('policy_new', simulated, args: ['bash', files('policy_new.sh')], env: e2e_env,
+  depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)

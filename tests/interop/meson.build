@@ -10,7 +10,6 @@ foreach name, programs : {
   'foreign_logs': [witnessd],
   'public_witnesses': [simd, vaultd_sim, client_kit, witnessd],
 }
-  test(name, name == 'late_vaults' ? simulated : unsimulated, args: files(name + '.py'),
-    env: interop_env, depends: [pleiad] + programs, suite: 'e2e',
-    protocol: 'tap', timeout: 180)
+  test(name, name == 'foreign_shares' ? unsimulated : simulated, args: files(name + '.py'), env: interop_env,
+    depends: [pleiad] + programs, suite: 'e2e', protocol: 'tap', timeout: 180)
 endforeach

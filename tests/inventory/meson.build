@@ -2,15 +2,17 @@
 overwrite_record = executable('overwrite_record', 'overwrite_record.c', c_args: test_args,
   include_directories: test_inc, dependencies: client_sim_dep, link_with: core_libs)
 foreach name, suites : {'status': ['long'], 'records': ['long']}
-  test('inventory_' + name, find_program(name + '.py'), suite: ['e2e'] + suites, protocol: 'tap', timeout: 300,
-    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
+  test('inventory_' + name, simulated, args: files(name + '.py'), suite: ['e2e'] + suites, protocol: 'tap',
+    timeout: 300, env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     depends: reference_programs + [overwrite_record])
 endforeach
 foreach parts : [['restrictions'], ['compromised'], ['during_upgrade', 'twins'], ['vouchers'],
                  ['leftovers', 'templates'], ['races', 'overtaken', 'late'], ['interrupted_reshares', 'interrupted'],
                  ['secrets', 'unrecorded', 'false_successor', 'missed_vault']]
-  test('inventory_' + parts[0], find_program('generations.py'), args: parts, protocol: 'tap', timeout: 300,
-    suite: ['e2e', 'long'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env, depends: reference_programs)
+  test('inventory_' + parts[0], parts[0] in ['vouchers', 'races', 'interrupted_reshares'] ? unsimulated : simulated,
+    args: [files('generations.py'), parts], protocol: 'tap', timeout: 300,
+    suite: ['e2e', 'long'] + (parts[0] == 'restrictions' ? [] : ['plain']), env: reference_env,
+    depends: reference_programs)
 endforeach
 test('inventory_hosts_unit', executable('test_hosts', 'test_hosts.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap')

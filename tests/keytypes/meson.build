@@ -20,8 +20,8 @@ endif
 # Through the API of a running vault, with the HTTP/2 client of tests/siege.
 keytypes_env = client_env + {'KIT': client_kit.full_path(), 'PYTHONPATH': meson.project_source_root() / 'tests/siege'}
 keytypes_programs = [client_kit, pleiad, simd, vaultd_sim]
-test('keytypes_known_answers', python, args: files('known_answers.py'), env: keytypes_env, depends: keytypes_programs,
-  suite: 'kat', protocol: 'tap', timeout: 300)
+test('keytypes_known_answers', simulated, args: ['python3', files('known_answers.py')], env: keytypes_env,
+  depends: keytypes_programs, suite: 'kat', protocol: 'tap', timeout: 300)
 if is_variable('siege_search')
   test('keytypes_no_key_in_clear', python, args: files('no_key_in_clear.py'), depends: keytypes_programs + [siege_search],
     env: keytypes_env + {'SEARCH': siege_search.full_path()}, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
@@ -33,12 +33,13 @@ keytypes_with_programs = {
           'AGE_PLUGIN': age_plugin.full_path()},
   'depends': [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module, age_plugin],
   'protocol': 'tap', 'timeout': 600}
-test('keytypes_programs', find_program('programs.py'), args: ['p384', 'rsa2048'], suite: ['e2e', 'plain', 'long'],
+test('keytypes_programs', simulated, args: [files('programs.py'), 'p384', 'rsa2048'], suite: ['e2e', 'plain', 'long'],
   kwargs: keytypes_with_programs)
-test('keytypes_large_rsa', find_program('programs.py'), args: ['rsa3072', 'rsa4096'], suite: ['e2e', 'plain', 'long'],
+test('keytypes_large_rsa', simulated, args: [files('programs.py'), 'rsa3072', 'rsa4096'],
+  suite: ['e2e', 'plain', 'release'], kwargs: keytypes_with_programs)
+test('keytypes_generation', simulated, args: files('generation.py'), suite: ['e2e', 'long'],
   kwargs: keytypes_with_programs)
-test('keytypes_generation', find_program('generation.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
-test('keytypes_formats', find_program('formats.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
+test('keytypes_formats', simulated, args: files('formats.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
 test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain', 'long'], kwargs: keytypes_with_programs)
 test('keytypes_openpgp', find_program('openpgp.py'), suite: 'e2e', kwargs: keytypes_with_programs)
 test('keytypes_post_quantum', find_program('post_quantum.py'), args: post_quantum_units, suite: ['e2e', 'plain', 'long'],

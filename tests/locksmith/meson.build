@@ -3,8 +3,8 @@ test('locksmith_vectors', executable('test_locksmith_vectors', 'test_vectors.c',
   include_directories: test_inc, link_with: lib_test, dependencies: locksmith_dep), suite: 'kat', protocol: 'tap')
 foreach name, suites : {'unlock': ['e2e'], 'delivery': ['e2e'], 'guards': ['e2e', 'long'], 'foreign': ['e2e', 'long'],
                         'keymaker': ['e2e', 'long'], 'residue': ['e2e', 'plain']}
-  test('locksmith_' + name, find_program(name + '.py'),
+  test('locksmith_' + name, name in ['foreign', 'residue'] ? unsimulated : simulated, args: files(name + '.py'),
     env: {'BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [pleiad, pleiad_secret, simd, locksmithd, keymakerd, locksmith_oneshot],
-    suite: suites, protocol: 'tap', timeout: 240)
+    depends: [pleiad, pleiad_secret, simd, locksmithd, keymakerd, locksmith_oneshot], suite: suites, protocol: 'tap',
+    timeout: 240)
 endforeach

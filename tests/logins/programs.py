@@ -138,7 +138,8 @@ def test():
     def expect(when, wanted, file='.out'):
         for name, client, mounts in clients:
             if not mounts:
-                skip(f'{when}, {name}', 'it is not installed')
+                skip(f'{when}, {name}', 'there is no vault on PATH' if name == 'vault' else
+                     "Terraform's provider for Vault is not installed")
             for mount in mounts:
                 got = client(mount, methods[mount][0])
                 ok(f'{when}, {name} gets "{wanted}" by {mount}',

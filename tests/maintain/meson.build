@@ -1,6 +1,7 @@
 # The maintainer's rights, and its service.
 foreach name, tier : {'rights': ['long'], 'service': ['long'], 'forged_records': ['long'],
-                      'off_site': ['long', 'plain', 'manual'], 'dead_hosts': ['long', 'plain']}
-  test('maintain_' + name, find_program(name + '.py'), suite: ['e2e'] + tier, protocol: 'tap', timeout: 900,
+                      'off_site': ['release', 'plain', 'manual'], 'dead_hosts': ['release', 'plain']}
+  test('maintain_' + name, name in ['rights', 'forged_records'] ? simulated : unsimulated, args: files(name + '.py'),
+    suite: ['e2e'] + tier, protocol: 'tap', timeout: 900,
     env: reference_env + {'VAULTD': vaultd.full_path()}, depends: reference_programs + [vaultd])
 endforeach

@@ -3,12 +3,13 @@ pkcs11_api = executable('test_pkcs11_api', 'api.c', include_directories: test_in
   c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false), link_with: [lib_test, lib_key, lib_base],
   dependencies: [pkcs11_header, openssl, threads])
 foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain', 'long'], 'provider': ['plain', 'long']}
-  test('pkcs11_' + part, find_program('run.py'), args: part,
+  test('pkcs11_' + part, part == 'api' ? simulated : unsimulated, args: [files('run.py'), part],
     env: {'PLEIAD': pleiad.full_path(), 'MODULE': pkcs11_module.full_path(), 'API': pkcs11_api.full_path(),
           'MODULE_FILE': meson.project_build_root() / 'integrations/pkcs11/pleiad.module',
           'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module, pkcs11_api], suite: ['e2e'] + suites,
     protocol: 'tap', timeout: 240)
 endforeach
-test('pkcs11_threshold', find_program('threshold.py'), env: reference_env + {'MODULE': pkcs11_module.full_path()},
-  depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+test('pkcs11_threshold', simulated, args: files('threshold.py'),
+  env: reference_env + {'MODULE': pkcs11_module.full_path()}, depends: reference_programs + [pkcs11_module],
+  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)

@@ -10,7 +10,7 @@ test('policy_sequence', find_program('sequence.py'), suite: ['policy', 'long'], 
   args: [policy_driver, meson.project_source_root() / 'examples/full.json', '2'])
 test('policy_lockout', find_program('lockout.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])
-test('policy_words', find_program('snapshots.py'), suite: 'policy', protocol: 'tap',
-  args: [pleiad, meson.project_source_root()])
-test('policy_scenarios', find_program('scenarios.py'), suite: ['policy', 'manual'], protocol: 'tap',
-  args: [pleiad, meson.project_source_root()])
+test('policy_words', simulated, args: [files('snapshots.py'), pleiad, meson.project_source_root()], suite: 'policy',
+  protocol: 'tap')
+test('policy_scenarios', simulated, args: [files('scenarios.py'), pleiad, meson.project_source_root()],
+  suite: ['policy', 'manual'], protocol: 'tap')

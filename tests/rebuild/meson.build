@@ -4,8 +4,8 @@ foreach script, scenarios : {
   'repairs.py': ['in_turn', 'unprepared', 'machines', 'faulty_helper', 'faulty_parcel'],
 }
   foreach name : scenarios
-    test('rebuild_' + name, find_program(script), args: name, protocol: 'tap', timeout: 900,
+    test('rebuild_' + name, simulated, args: [files(script), name], protocol: 'tap', timeout: 900,
       env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()}, depends: reference_programs + [vaultd_lying],
-      suite: ['e2e', 'plain', 'long'])
+      suite: ['e2e', 'plain', name == 'in_turn' ? 'release' : 'long'])
   endforeach
 endforeach

@@ -13,26 +13,25 @@ test('records_guarded',
   suite: 'unit', protocol: 'tap', timeout: 120)
 by_name = executable('by_name', 'by_name.c', kwargs: records_args)
 foreach name, run : {'records': [], 'records_long': ['--long']}
-  test(name, name == 'records_long' ? simulated : unsimulated, args: [files('desks.py'), run],
-    env: custody_env + {'BY_NAME': by_name.full_path()},
-    suite: ['e2e', 'plain', 'long'],
+  test(name, simulated, args: [files('desks.py'), run], env: custody_env + {'BY_NAME': by_name.full_path()},
+    suite: ['e2e', 'plain', name == 'records_long' ? 'release' : 'long'],
     depends: typed_programs + [by_name, pleiad_agent], protocol: 'tap', timeout: 900)
 endforeach
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)
 foreach name : ['names', 'forgeries', 'lasting']
-  test('records_' + name, find_program(name + '.py'),
+  test('records_' + name, name == 'forgeries' ? unsimulated : simulated, args: files(name + '.py'),
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [overwrite_record, pleiad_console],
-    protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],
+    depends: reference_programs + [overwrite_record, pleiad_console], protocol: 'tap', timeout: 600)
 endforeach
 guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
 test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
-  suite: ['e2e', 'plain', 'long'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
+  suite: ['e2e', 'plain', 'release'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
 sdk_application = executable('sdk_application', 'sdk_application.c', kwargs: records_args)
-foreach name, run : {'records_applications': [[], []], 'records_applications_long': [['--long'], ['long']]}
+foreach name, run : {'records_applications': [[], []], 'records_applications_long': [['--long'], ['release']]}
   test(name, name == 'records_applications' ? simulated : unsimulated, args: [files('applications.py'), run[0]],
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'SDK_APPLICATION': sdk_application.full_path()},
-    suite: ['e2e', 'plain'] + run[1], depends: reference_programs + [overwrite_record, sdk_application],
-    protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'] + run[1],
+    depends: reference_programs + [overwrite_record, sdk_application], protocol: 'tap', timeout: 600)
 endforeach

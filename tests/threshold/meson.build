@@ -13,37 +13,40 @@ test('threshold_rsa', executable('threshold_rsa', 'test_rsa.c', c_args: test_arg
   link_with: [lib_test, lib_threshold, lib_key, lib_crypto, lib_base], dependencies: crypto_deps),
   suite: 'threshold', protocol: 'tap', timeout: 120)
 foreach name, long : {'rsa_keys': false, 'rsa_keys_long': true}
-  test('threshold_' + name, find_program('rsa_keys.py'), args: long ? ['--long'] : [], env: reference_env,
-    depends: reference_programs, suite: long ? ['e2e', 'long'] : 'e2e', protocol: 'tap', timeout: 600)
+  test('threshold_' + name, simulated, args: [files('rsa_keys.py'), long ? ['--long'] : []], env: reference_env,
+    depends: reference_programs, suite: long ? ['e2e', 'release'] : 'e2e',
+    protocol: 'tap', timeout: 600)
 endforeach
 # The programs, on a development constellation.
 foreach name, run : {
   'custody': ['custody.py', [], ['long']],
-  'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'long']],
+  'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'release']],
   'policies': ['policies.py', [], ['long']],
   'losses': ['losses.py', [], ['plain', 'long']],
-  'kills': ['kills.py', full_size ? ['1', 'ed25519', 'aes256_gcm'] : ['29', 'ed25519'], ['plain', 'long']],
+  'kills': ['kills.py', full_size ? ['1', 'ed25519', 'aes256_gcm'] : ['29', 'ed25519'], ['plain', 'release']],
 }
-  test('threshold_' + name, name in ['losses', 'kills'] ? simulated : unsimulated, args: [files(run[0]), run[1]],
+  test('threshold_' + name, name == 'custody_long' ? unsimulated : simulated, args: [files(run[0]), run[1]],
     env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
 endforeach
 foreach name, args : {'threshold_epochs': [], 'threshold_epochs_long': ['--long'], 'threshold_last_version': ['--last']}
-  test(name, find_program('epochs.py'), args: args, env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 900)
+  test(name, name == 'threshold_epochs' ? simulated : unsimulated, args: [files('epochs.py'), args],
+    env: reference_env, depends: reference_programs,
+    suite: ['e2e', 'plain', name == 'threshold_epochs' ? 'long' : 'release'],
+    protocol: 'tap', timeout: 900)
 endforeach
 test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs)
-test('threshold_lying', find_program('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],
-  env: e2e_env + {'SDK_TEST': test_lying.full_path(), 'LYING': vaultd_lying.full_path()},
-  suite: 'e2e', protocol: 'tap', timeout: 180)
+test('threshold_lying', simulated, args: files('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],
+  env: e2e_env + {'SDK_TEST': test_lying.full_path(), 'LYING': vaultd_lying.full_path()}, suite: 'e2e',
+  protocol: 'tap', timeout: 180)
 test('threshold_x25519', find_program('x25519.py'), env: custody_env + reference_env + keytypes_with_programs['env'],
   depends: reference_programs + [pkcs11_module, age_plugin], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
-test('threshold_attestation', bash, args: files('attestation.sh'), env: e2e_env, depends: typed_programs, suite: 'e2e',
-  protocol: 'tap', timeout: 240)
+test('threshold_attestation', simulated, args: ['bash', files('attestation.sh')], env: e2e_env,
+  depends: typed_programs, suite: 'e2e', protocol: 'tap', timeout: 240)
 if get_option('console')
-  test('threshold_health', find_program('health.py'), env: custody_env, depends: typed_programs + [pleiad_console],
-    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+  test('threshold_health', simulated, args: files('health.py'), env: custody_env,
+    depends: typed_programs + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endif
 
 # Vaults in memory, against a client that has broken one of them.
@@ -56,15 +59,15 @@ if is_variable('siege_search')
           'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, vaultd_lying, siege_search], timeout: 300)
 endif
-test('threshold_faulty', find_program('faulty.py'), env: custody_env + {'LYING': vaultd_lying.full_path()},
+test('threshold_faulty', simulated, args: files('faulty.py'), env: custody_env + {'LYING': vaultd_lying.full_path()},
   depends: typed_programs + [vaultd_lying], suite: 'e2e', protocol: 'tap', timeout: 240)
-test('threshold_faulty_long', find_program('faulty.py'), args: '--long',
+test('threshold_faulty_long', simulated, args: [files('faulty.py'), '--long'],
   env: custody_env + {'LYING': vaultd_lying.full_path()}, depends: typed_programs + [vaultd_lying, pleiad_agent],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
-test('threshold_faulty_rsa', find_program('faulty.py'), args: '--rsa',
+test('threshold_faulty_rsa', simulated, args: [files('faulty.py'), '--rsa'],
   env: custody_env + {'LYING': vaultd_lying.full_path()}, depends: typed_programs + [vaultd_lying],
   suite: ['e2e', 'long'], protocol: 'tap', timeout: 240)
 test_busy = executable('threshold_busy', 'test_busy.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs, link_args: '-Wl,--wrap=pl_link_request')
-test('threshold_busy', find_program('busy.py'), args: test_busy, env: reference_env, depends: reference_programs,
+test('threshold_busy', simulated, args: [files('busy.py'), test_busy], env: reference_env, depends: reference_programs,
   suite: 'e2e', protocol: 'tap', timeout: 240)

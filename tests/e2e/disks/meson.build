@@ -6,4 +6,4 @@ disks_depends = [pleiad, simd, vaultd_sim, registryd, luks_plugin, plugin_path, 
 test('luks_bind', find_program('bind.py'), env: disks_env, depends: disks_depends, suite: ['e2e', 'plain', 'long'],
   protocol: 'tap', timeout: 180)
 test('luks_bind_kills', simulated, args: [files('bind.py'), 'kills'], env: disks_env, depends: disks_depends,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 900)
+  suite: ['e2e', 'plain', 'release'], protocol: 'tap', timeout: 900)
