@@ -8,6 +8,7 @@ lib_test = static_library('pl_test', 'test.c', 'fixture/authenticator.c', 'fixtu
   'unit/grown_tree.c', 'unit/h2_pair.c', 'unit/tls_pair.c', 'unit/vault_world.c', 'fixture/pause.c',
   c_args: optimised_args, include_directories: test_inc)
 # Suite `sweep`: what tries every call, byte or size. gcc's build runs it in each check, the sanitizers' in the long tier.
+subdir('simulation')
 subdir('unit')
 subdir('kat')
 subdir('vendors')
@@ -19,7 +20,6 @@ subdir('passkey')
 subdir('oidc')
 subdir('ct')
 subdir('fixture')
-subdir('simulation')
 subdir('simd')
 subdir('lying')
 subdir('clock')
