@@ -213,11 +213,11 @@ def rolled_back():
         shutil.copy(f'.pleiad/vault-3/{name}', 'older')
     before = contents('older/root.parts')
     process, log = run_copy('older', 3, read('.pleiad/program-3'))
-    until(lambda: events(read(log), 'log-open'))
+    until(lambda: process.poll() is not None)
     process.terminate()
     process.wait()
-    ok('a newer root is not dealt under an older roster',
-       events(read(log), 'log-open') and contents('older/root.parts') == before, read(log))
+    ok("a newer root is not dealt under an older roster, whose log lacks that generation's snapshot",
+       'GENERATION_SNAPSHOT' in read(log) and contents('older/root.parts') == before, read(log))
 
 
 def replaced():
