@@ -207,6 +207,7 @@ def rolled_back():
     """The host keeps the log from before Cy left, and combines it with a later root."""
     copy_of(3, 'older')
     change('remove', 'cy')
+    until(lambda: contents('.pleiad/vault-3/root.sealed') != contents('older/root.sealed'))
     stop(vault(3)['vault_id'])
     pleiad('dev', 'up')
     for name in 'root.sealed', 'root.parts':
