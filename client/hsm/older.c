@@ -48,6 +48,7 @@ bool pl_older_lacks(pl_err e, enum pl_novelty novelty)
     static const enum pl_code refusal[] = {[PL_NEW_MEMBER] = PL_E_JSON_UNKNOWN,
                                            [PL_NEW_LENGTH] = PL_E_JSON_LENGTH,
                                            [PL_NEW_QUERY] = PL_E_PATH_QUERY,
-                                           [PL_NEW_ROUTE] = PL_E_NO_ROUTE};
+                                           [PL_NEW_ROUTE] = PL_E_NO_ROUTE,
+                                           [PL_NEW_CALLER] = PL_E_DENIED};
     return pl_err_code(e) == refusal[novelty];
 }

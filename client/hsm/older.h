@@ -16,6 +16,7 @@ enum pl_novelty {
     PL_NEW_LENGTH,     /* of such a member */
     PL_NEW_QUERY,
     PL_NEW_ROUTE,
+    PL_NEW_CALLER, /* an application that asks for records; newer vaults have other errors for it */
 };
 /* Whether `e`, the outcome of a request with such a novelty, says that the vault is too old. */
 bool pl_older_lacks(pl_err e, enum pl_novelty novelty);

@@ -205,10 +205,10 @@ pl_err pl_register_no_majority(const struct pl_register *reg,
 
 static pl_err no_majority(const struct votes *v, const struct pl_register *reg)
 {
-    size_t older = 0; /* newer vaults refuse an application with other errors */
+    size_t older = 0;
     for (size_t i = 0; i < reg->n; i++)
-        older +=
-            pl_err_code(v->error[i]) == PL_E_DENIED || pl_older_lacks(v->error[i], PL_NEW_MEMBER);
+        older += pl_older_lacks(v->error[i], PL_NEW_CALLER) ||
+                 pl_older_lacks(v->error[i], PL_NEW_MEMBER);
     if (reg->as && 2 * older >= reg->n) {
         reg->as->outdated = true;
         return pl_hsm_explain(PL_FAIL(DENIED),
