@@ -435,10 +435,11 @@ static pl_err explain_no_quorum(const struct reshare *r, unsigned regular)
             "the key was frozen during a reshare that cannot be finished yet; start and update its "
             "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
             "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
-    bool is_any_away = false;
+    pl_err e = PL_FAIL(RESHARE_QUORUM);
     for (unsigned i = 0; i < r->view.m.n; i++)
-        is_any_away |= r->view.copy[i] && !pl_copy_is_known(r->view.copy[i]);
-    return pl_hsm_explain(is_any_away ? PL_FAIL_FOR_NOW(RESHARE_QUORUM) : PL_FAIL(RESHARE_QUORUM),
+        if (r->view.copy[i] && !pl_copy_is_known(r->view.copy[i]))
+            e = PL_FAIL_FOR_NOW(RESHARE_QUORUM);
+    return pl_hsm_explain(e,
                           "%u members can take part, and %u are needed to rule out that the "
                           "others go on using the key; start those, and only if they are lost for "
                           "good, have the owners run `pleiad key reshare --force`",

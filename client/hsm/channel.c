@@ -2,6 +2,7 @@
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
 #include "api/api.h"
+#include "client/hsm/failover.h"
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
@@ -14,7 +15,6 @@
 enum {
     TICK_MS = 50,             /* resolution of delays, and of deadlines in a queue */
     AUDIT_MS = 1000,          /* between checks that the vaults' evidence is still acceptable */
-    BACKOFF_MS = 1000,        /* between attempts to connect to a vault that is down */
     SILENT_MS = 1000,         /* without a response, after which requests move to another replica */
     SILENT_BACKOFF_MS = 5000, /* a vault that was silent or locked is avoided for this long */
     BUSY_STREAMS = 48,        /* another connection is opened when each has this many requests */
@@ -82,38 +82,6 @@ static void mark_down(struct pl_channel *ch, int64_t backoff_ms)
     ch->backoff_until_ms = ch->failed_ms + backoff_ms;
 }
 
-/* The first replica that has not failed this exchange and, if `up`, is not down; else x->replicas.
- * Successors and those to be avoided come last. */
-static size_t next_replica(struct pl_channels *all, const struct pl_exchange *x, bool up)
-{
-    for (size_t n = 0; n < 2 * x->replicas; n++) {
-        const size_t i = n < x->replicas ? n : n - x->replicas;
-        const bool last = x->replica[i].successor || x->avoid >> i & 1;
-        if (x->failed >> i & 1 || last != (n >= x->replicas))
-            continue;
-        struct pl_channel *ch = up ? pl_channel_of(all, x, i) : NULL;
-        if (!ch || !ch->down)
-            return i;
-        ch->probe = true;
-    }
-    return x->replicas;
-}
-
-/* When every replica is down, none is avoided for longer than the shortest back-off. */
-static bool has_alternative(struct pl_channels *all, const struct pl_exchange *x)
-{
-    if (x->replicas == 1)
-        return false;
-    if (next_replica(all, x, true) < x->replicas)
-        return true;
-    for (size_t i = 0; i < x->replicas; i++) {
-        struct pl_channel *ch = pl_channel_of(all, x, i);
-        if (ch && ch->backoff_until_ms > ch->failed_ms + BACKOFF_MS)
-            ch->backoff_until_ms = ch->failed_ms + BACKOFF_MS;
-    }
-    return false;
-}
-
 /* Starts over if the key has moved to other replicas. */
 static bool follow(struct pl_exchange *x, bool now)
 {
@@ -155,8 +123,8 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
     }
     follow(x, false);
     if (x->replicas > 1) {
-        const size_t up = next_replica(all, x, true);
-        x->at = up < x->replicas ? up : next_replica(all, x, false);
+        const size_t up = pl_failover_next(all, x, true);
+        x->at = up < x->replicas ? up : pl_failover_next(all, x, false);
     }
     pl_spread_choose(all, x);
     struct pl_channel *ch = pl_channel_of(all, x, x->at);
@@ -190,7 +158,7 @@ static void fail_over(struct pl_channels *all, struct pl_exchange *x,
                       const struct pl_report_vault *seen)
 {
     pl_redial_note(x, seen);
-    if (next_replica(all, x, x->refusal != NULL) < x->replicas || follow(x, true)) {
+    if (pl_failover_next(all, x, x->refusal != NULL) < x->replicas || follow(x, true)) {
         pl_channels_route(all, x);
     } else if (x->refusal) {
         x->at = x->refused_at;
@@ -382,7 +350,7 @@ static void on_bound(struct pl_vc *vc)
 static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *seen)
 {
     ch->failed_ms = pl_now_ms();
-    ch->backoff_until_ms = ch->failed_ms + BACKOFF_MS;
+    ch->backoff_until_ms = ch->failed_ms + PL_BACKOFF_MS;
     if (usable_connections(ch) > 0)
         return;
     ch->down = true;
@@ -542,7 +510,7 @@ static bool awaits_generation(struct connection *c, struct pl_exchange *x, pl_er
     c->retired = true;
     pl_hsm_refresh_start(all->hsm, false);
     if (x->generation_waits > 0 && x->replicas > 1)
-        mark_down(c->channel, BACKOFF_MS);
+        mark_down(c->channel, PL_BACKOFF_MS);
     return x->generation_waits < (stays_behind(c->channel) ? 1 : PL_GENERATION_TRIES) &&
            delay(all, x, x->generation_waits++ ? PL_GENERATION_MS : 0, why);
 }
@@ -599,7 +567,7 @@ static void review_waiting(struct pl_channel *ch, int64_t now_ms)
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
         if (now_ms >= x->deadline_ms || x->cancelled || is_hopeless(ch, x) || is_dispensed(ch, x))
             fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
-        else if (ch->down && has_alternative(ch->all, x))
+        else if (ch->down && pl_failover_has_alternative(ch->all, x))
             pl_channels_route(ch->all, x);
         else
             pl_queue_push(&ch->waiting, x);
@@ -626,7 +594,7 @@ static void abandon(struct connection *c)
     c->retired = true;
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
-        if (!is_dispensable(x) && (!can_move(x) || !has_alternative(all, x)))
+        if (!is_dispensable(x) && (!can_move(x) || !pl_failover_has_alternative(all, x)))
             continue;
         c->stream[i].exchange = NULL;
         c->body_bytes -= x->body.n;

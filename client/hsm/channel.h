@@ -54,8 +54,8 @@ struct pl_channel {
     struct attempt *attempt;
     int64_t backoff_until_ms, failed_ms;
     int64_t stale_since_ms; /* since when it is behind the roster's administrators; 0: it is not */
-    bool down;  /* requests prefer other replicas, until a new connection is bound */
-    bool probe; /* a request could have used it: connect in the background */
+    bool down;              /* requests prefer other replicas, until a new connection is bound */
+    bool probe;             /* a request could have used it: connect in the background */
     int64_t latency_us, measured_ms; /* of uses of keys, smoothed; when the last one ended */
 };
 

@@ -304,7 +304,8 @@ void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
     const size_t n = known_bytes(key);
     if (pub.n != pl_hsm_row(key)->public_n)
         return;
-    memcpy(seen.pub, pub.p, pub.n);
+    if (pub.n) /* a symmetric key has no public part */
+        memcpy(seen.pub, pub.p, pub.n);
     pthread_mutex_lock(&key->lock);
     uint8_t *more =
         lookup(key, &seen, false) ? NULL : reallocarray(key->known, key->known_n + 1, n);

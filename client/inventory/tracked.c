@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Whoever tracks a descriptor has it from its user, so an unfinished split or an abandoned typed key
- * is in use after all. */
+/* Whoever tracks a descriptor has it from its user, so an unfinished split or an abandoned typed
+ * key is in use after all. */
 static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_tracked *next)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};

@@ -92,7 +92,8 @@ def unrecorded_activation(team):
     time.sleep(LEASE_S)
     fault = control.arm(f'pause on=peer for={(DEADLINE_S + 1) * 1000} when=ben at=send:*:GET:/v1/keys/*')
     done = team.at('ben', *create, env=control.on_node('ben'))
-    ok('a vault that does not describe a pending key frees no name', control.fired(fault) and done.returncode, said(done))
+    ok('a vault that does not describe a pending key frees no name', control.fired(fault) and done.returncode,
+       said(done))
     team.recover()
     team.does('ben', 'repair', '--all')
     ok('everybody gets the first key', team.does('cy', 'key', 'public', '--key', 'lonely') == anns)
@@ -126,8 +127,8 @@ def silent_during_repair(team):
         team.does('ann', 'key', 'split', '--name', name, input=name)
     team.does('ann', 'key', 'freeze', '--key', 'cold')
     old, new = team.hosts[0], Host(5)
-    old_id, = (vault['vault_id'] for vault in json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']
-               if vault['endpoint'] == old.endpoint)
+    vaults = json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']
+    old_id, = (vault['vault_id'] for vault in vaults if vault['endpoint'] == old.endpoint)
     old.switch_off()
     team.does('ann', 'constellation', 'add', '--yes', new.endpoint, '--replace', old_id, '--force', *team.quorum())
     for host in team.hosts[1:3]:

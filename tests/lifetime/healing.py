@@ -6,7 +6,7 @@ import advice
 import control
 import on_hosts
 from history import CHECKED, Step
-from model import ACTIVE, FROZEN, SPOILED, Violation
+from model import ACTIVE, FROZEN, Violation
 from operators import Broken
 from reference import Failed
 

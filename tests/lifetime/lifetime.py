@@ -123,7 +123,8 @@ def check_scenario(outcome):
            any(row and row.name == name for row in map(waiting.row_of, report['violations'])),
            'If the fault is fixed, remove its row from waiting.tsv, and keep the scenario.')
     elif not options.only:
-        unfired = list(Counter(str(fault) for step in history.steps for fault in step.faults) - Counter(report['fired']))
+        planned = Counter(str(fault) for step in history.steps for fault in step.faults)
+        unfired = list(planned - Counter(report['fired']))
         ok(f'{history.name} takes every step and has every fault', not report['skipped'] + unfired,
            *(f'The model found this step impossible: {step}' for step in report['skipped']),
            *(f'This fault never fired; correct its point or its count: {fault}' for fault in unfired))

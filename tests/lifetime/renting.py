@@ -68,4 +68,7 @@ def rent(life, thing, admin):
             raise Violation('status', None, f'{PROVIDER} gets {hosted} vaults without an objection: {done.stderr}')
     options += ('--force',) * (2 * hosted > len(team.hosts))
     on_hosts.exchange(life, admin, [old], [new], options)
+    for other in team.admins if hosted == 1 else ():
+        if other != admin:
+            team.join(other, admin)  # Only an invitation gives them the root of the new enrolment authority.
     on_hosts.finish_exchange(life, admin, 1)

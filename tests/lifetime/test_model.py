@@ -85,8 +85,8 @@ def test_text():
     ok('a file from Windows gives the same history',
        History.parse(saved) == History.parse(text))
     for wrong in 'seed x', 'maintainer soon', 'ann', 'ann a:b:c:d', 'kill on=ann', 'ann use:disk\nkill for=3', \
-            'checked use:disk\nkill on=ann', 'ann craete:disk', 'ann create:disc', 'ann create:disk:anne', \
-            'ann rotate:disk', 'ann use:disk\nkill on=vault2', 'ann use:disk\nkill on=ann fro=3', \
+            'checked use:disk\nkill on=ann', 'ann kreate:disk', 'ann create:disc', 'ann create:disk:anne', \
+            'ann rotate:disk', 'ann use:disk\nkill on=vault2', 'ann use:disk\nkill on=ann fur=3', \
             'ann use:disk\nkil on=ann', 'ann use:disk\nkill on=ann for=3s':
         try:
             History.parse(wrong, 'file', vocabulary.check_step)

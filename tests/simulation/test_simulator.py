@@ -78,7 +78,7 @@ def test_endings():
             ('a deadlock is named', 'sleep infinity', {'limit_s': 1000}, 124, 'simulate: '),
             ('the limit ends a run', 'while :; do sleep 1; done', {'limit_s': 20}, 124, 'has reached --limit'),
             ('a wrong SIMULATION_FAULT is refused', 'SIMULATION_FAULT=flood /bin/true', {}, 125, 'kind is unknown'),
-            ('so is a mistyped point', 'SIMULATION_FAULT="kill at=flie:*" /bin/true', {}, 125, 'a point begins with'),
+            ('so is a mistyped point', 'SIMULATION_FAULT="kill at=filee:*" /bin/true', {}, 125, 'a point begins with'),
             ('and a mistyped field', 'SIMULATION_FAULT="kill nht=2 at=file:*" /bin/true', {}, 125, 'field is unknown')]:
         run = launch.simulate(SIMULATOR, 'sh', '-c', command, **more)
         ok(name, run.status == status and text in run.output, run.status, run.output)

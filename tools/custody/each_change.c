@@ -51,8 +51,8 @@ static pl_err path_in(char out[static PATH_MAX], const char *folder, const struc
     return PL_OK;
 }
 
-/* Whether the request omits a vault that has failed in the handle's last call, either by an outage or
- * by a refusal. */
+/* Whether the request omits a vault that has failed in the handle's last call, either by an outage
+ * or by a refusal. */
 static bool omits_failed_vault(const struct pl_approval *request, const struct pl_admin *admin,
                                bool is_away)
 {
