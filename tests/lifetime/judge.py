@@ -31,6 +31,8 @@ def verdict(troubles, step, needs_every_vault, changes, thing, failure):
         return None if set(own_faults) & set(LOCAL_KINDS) else Violation('refusal', thing, failure)
     if 'DESCRIPTOR_BUSY' in failure.text and step.event not in USES and troubles.clients():
         return None  # The lease of a client that has stopped lasts for a minute.
+    if 'could not verify the one at' in failure.text and '[RATLS_EXPIRED]' in failure.text and troubles.vaults():
+        return None  # A vault with a wrong clock could not follow a change of the team, so that is not made.
     if own_faults or len(troubles.vaults()) > 1 or (needs_every_vault and troubles.vaults(but=step)):
         return None
     return Violation('available', thing, failure)
