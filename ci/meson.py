@@ -12,7 +12,7 @@
 The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
 
     long, siege   only in the long tier
-    release       only in the release tier, in gcc's build
+    release       only in the release tier
     plain         in gcc's build, and never under a sanitizer
     sweep         in gcc's build, and under sanitizers in the long tier
     promise       in gcc's build with the tests named compat_*, which .ci/run and the long tier run

@@ -2,9 +2,11 @@
 foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable']
   test('data_owners_' + name, name in ['leftovers', 'deletion_quota'] ? unsimulated : simulated,
     args: [files('owners.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : ['long']), protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : name in ['leftovers', 'deletion_quota'] ? ['release'] : ['long']),
+    protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors']
   test('data_owners_upkeep_' + name, name == 'destroyed' ? unsimulated : simulated, args: [files('upkeep.py'), name],
-    env: reference_env, depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+    env: reference_env, depends: reference_programs, suite: ['e2e', 'plain', name == 'destroyed' ? 'release' : 'long'],
+    protocol: 'tap', timeout: 600)
 endforeach

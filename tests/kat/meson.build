@@ -15,7 +15,7 @@ foreach name, deps : kat_tests
     dependencies: deps + crypto_deps)
   test('kat_' + name, exe, suite: name == 'x509' ? ['sweep', 'long'] : 'kat', protocol: 'tap', timeout: 300)
   if name == 'one_byte'
-    test('kat_intel_every_byte', exe, suite: ['kat', 'long'], protocol: 'tap', timeout: 1800,
+    test('kat_intel_every_byte', exe, suite: ['kat', 'release'], protocol: 'tap', timeout: 1800,
       env: {'PL_EVERY_BYTE': '1'})
   endif
 endforeach
