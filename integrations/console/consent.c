@@ -53,6 +53,19 @@ static pl_err plan(struct own_key *key, const struct call *call, const json_t *d
                               : pl_admin_plan_drop(key->admin, id);
 }
 
+/* The person can repeat the decision for a vault that the plan has found unreadable, so no call
+ * waits for it. */
+static json_t *pass_over_unreadable(const struct pl_admin *admin)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    json_t *unreadable = json_object();
+    for (size_t i = 0; i < report->vaults; i++)
+        if (report->vault[i].why)
+            json_object_set_new(unreadable, report->vault[i].endpoint, json_true());
+    vaults_not_awaited(unreadable);
+    return unreadable;
+}
+
 /* The whole id is required, since it is the digest of the proposal that the page has shown. */
 struct reply consent_begin(const struct call *call)
 {
@@ -63,8 +76,11 @@ struct reply consent_begin(const struct call *call)
     if (strlen(id) != ID_SIZE - 1 || (!consents(call->json) && strcmp(answer, "decline") != 0))
         return reply_refuse(400, "DECISION", "Give a build's whole id, and consent or decline.");
     pl_err e = plan(&key, call, call->json);
-    if (e == PL_OK)
+    if (e == PL_OK) {
+        json_auto_t *unreadable = pass_over_unreadable(key.admin);
         e = pl_admin_request(key.admin, &PL_REQUEST_SPEC(.op = NULL), &request);
+        vaults_not_awaited(NULL);
+    }
     if (e == PL_OK)
         e = pl_approval_describe(request, &description);
     if (e != PL_OK)
@@ -93,21 +109,6 @@ static size_t count_done(const struct pl_admin *admin)
     return done;
 }
 
-/* The person can repeat the decision for a vault that the plan has found unreadable. */
-static pl_err apply(struct pl_admin *admin, struct pl_bytes approval)
-{
-    const struct pl_report *report = pl_admin_report(admin);
-    json_auto_t *unreadable = json_object();
-    for (size_t i = 0; i < report->vaults; i++)
-        if (report->vault[i].why)
-            json_object_set_new(unreadable, report->vault[i].endpoint, json_true());
-    vaults_not_awaited(unreadable);
-    const pl_err e =
-        pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.approval = &approval, .approvals = 1));
-    vaults_not_awaited(NULL);
-    return e;
-}
-
 struct reply consent_finish(const struct call *call)
 {
     struct own_key key PL_CLEANUP(own_key_close) = {0};
@@ -124,7 +125,10 @@ struct reply consent_finish(const struct call *call)
     e = plan(&key, call, decision);
     if (e != PL_OK)
         return own_key_error(&key, call, e);
-    e = apply(key.admin, pl_approval_bytes(request));
+    const struct pl_bytes file = pl_approval_bytes(request);
+    json_auto_t *unreadable = pass_over_unreadable(key.admin);
+    e = pl_admin_apply(key.admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
+    vaults_not_awaited(NULL);
     const size_t done = count_done(key.admin);
     if (e != PL_OK && done == 0)
         return own_key_error(&key, call, e);

@@ -231,6 +231,7 @@ def status_is_true(life):
         for thing in life.model.having(ACTIVE):
             must_work('status', thing, thing.verify, thing.results[-1])
             must_work('status', thing, thing.use)
+            thing.uses += 1
     finally:
         for host in stopped:
             host.start()
