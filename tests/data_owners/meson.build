@@ -2,7 +2,7 @@
 foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable']
   test('data_owners_' + name, name in ['leftovers', 'deletion_quota'] ? unsimulated : simulated,
     args: [files('owners.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + (name == 'sealed' ? [] : name in ['leftovers', 'deletion_quota'] ? ['release'] : ['long']),
+    suite: ['e2e', 'plain'] + {'sealed': [], 'leftovers': ['release'], 'deletion_quota': ['release']}.get(name, ['long']),
     protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors']
