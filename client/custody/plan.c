@@ -505,8 +505,6 @@ static struct pl_action without_target(const struct pl_plan *p)
         if (c->role == PL_ROLE_UNRECORDED && c->eligible && !c->accepted &&
             c->state == PL_COPY_ABSENT)
             a = left(PL_LEFT_NOT_ACCEPTED, c);
-        if (a.obstacle == PL_LEFT_NO_VAULT && !c->gone && c->state == PL_COPY_UNKNOWN)
-            a = unanswered(c);
     }
     return a;
 }

@@ -74,8 +74,6 @@ struct pl_channels {
     bool stopping;
 };
 
-/* Finds or adds the channel to replica i of the exchange. NULL without memory. */
-struct pl_channel *pl_channel_of(struct pl_channels *all, const struct pl_exchange *x, size_t i);
 /* Queues an exchange for its current replica. */
 void pl_channels_route(struct pl_channels *all, struct pl_exchange *x);
 /* Connects, sends and expires whatever is due, without blocking on the network. */

@@ -1,4 +1,26 @@
 #include "client/hsm/failover.h"
+#include "client/hsm/silence.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct pl_channel *pl_channel_of(struct pl_channels *all, const struct pl_exchange *x, size_t i)
+{
+    const struct pl_place *place = &x->replica[i].place;
+    const bool two_keys = all->app->own_key && all->app->owner;
+    const enum pl_connect_as as = x->as == PL_AS_OWNER && !two_keys ? PL_AS_CALLER : x->as;
+    struct pl_channel *ch = all->first;
+    while (ch && (ch->as != as || memcmp(ch->place.vault_id, place->vault_id, PL_ID_BYTES) != 0 ||
+                  strcmp(ch->place.endpoint, place->endpoint) != 0))
+        ch = ch->next;
+    struct pl_silence *silence = ch ? NULL : pl_silence_of(all->hsm, place);
+    if (silence && (ch = calloc(1, sizeof(*ch)))) {
+        *ch = (struct pl_channel){
+            .next = all->first, .all = all, .place = *place, .as = as, .silence = silence};
+        all->first = ch;
+    }
+    return ch;
+}
 
 size_t pl_failover_next(struct pl_channels *all, const struct pl_exchange *x, bool up)
 {

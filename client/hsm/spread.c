@@ -6,6 +6,7 @@
  * one was asked for the same operation just before and allowed it the last time. Its response is
  * delivered only if it has the same mark; otherwise the preferred replica is asked after all. */
 #include "client/hsm/channel.h"
+#include "client/hsm/failover.h"
 
 enum {
     WARM_CALLS = 64,     /* before which no further connections are opened */
