@@ -55,14 +55,13 @@ static pl_err plan(struct own_key *key, const struct call *call, const json_t *d
 
 /* The person can repeat the decision for a vault that the plan has found unreadable, so no call
  * waits for it. */
-static json_t *pass_over_unreadable(const struct pl_admin *admin)
+static json_t *unreadable_vaults(const struct pl_admin *admin)
 {
     const struct pl_report *report = pl_admin_report(admin);
     json_t *unreadable = json_object();
     for (size_t i = 0; i < report->vaults; i++)
         if (report->vault[i].why)
             json_object_set_new(unreadable, report->vault[i].endpoint, json_true());
-    vaults_not_awaited(unreadable);
     return unreadable;
 }
 
@@ -77,7 +76,8 @@ struct reply consent_begin(const struct call *call)
         return reply_refuse(400, "DECISION", "Give a build's whole id, and consent or decline.");
     pl_err e = plan(&key, call, call->json);
     if (e == PL_OK) {
-        json_auto_t *unreadable = pass_over_unreadable(key.admin);
+        json_auto_t *unreadable = unreadable_vaults(key.admin);
+        vaults_not_awaited(unreadable);
         e = pl_admin_request(key.admin, &PL_REQUEST_SPEC(.op = NULL), &request);
         vaults_not_awaited(NULL);
     }
@@ -126,7 +126,8 @@ struct reply consent_finish(const struct call *call)
     if (e != PL_OK)
         return own_key_error(&key, call, e);
     const struct pl_bytes file = pl_approval_bytes(request);
-    json_auto_t *unreadable = pass_over_unreadable(key.admin);
+    json_auto_t *unreadable = unreadable_vaults(key.admin);
+    vaults_not_awaited(unreadable);
     e = pl_admin_apply(key.admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
     vaults_not_awaited(NULL);
     const size_t done = count_done(key.admin);
