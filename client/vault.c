@@ -336,8 +336,10 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, s
     snprintf(seen->detail, sizeof(seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
              p.has_pointer && p.has_detail ? ": " : "", p.has_detail ? p.detail : "");
     const pl_err e = pl_told_err(pl_api_code_of(pl_span_str(p.code)));
+    if (pl_err_code(e) == PL_E_EVIDENCE_TIME || pl_err_code(e) == PL_E_RATLS_EXPIRED)
+        out->cause = PL_API_CAUSE_CLOCK;
     /* One vault's wrong clock is an outage of that vault. */
-    return pl_err_code(e) == PL_E_EVIDENCE_TIME ? pl_for_now(e) : e;
+    return out->cause == PL_API_CAUSE_CLOCK ? pl_for_now(e) : e;
 }
 
 static pl_err take_problem(struct pl_vc *vc, struct pl_api_in *in)

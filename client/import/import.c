@@ -362,7 +362,12 @@ static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl
     const struct pl_vault_self *self = &m->vault.self;
     char expiry[PL_TIME_LEN + 1];
     PL_TRY(read_import(m, app->crypto, anchor, file));
-    PL_TRY(pl_offline_vault_verify(&m->vault, app, m->offer.certificate, profiles, 0));
+    const pl_err e = pl_offline_vault_verify(&m->vault, app, m->offer.certificate, profiles, 0);
+    if (pl_err_code(e) == PL_E_PROFILE_CONFIG_ROOT)
+        return pl_hsm_explain(e, "the vault's evidence; if the vaults have changed since the "
+                                 "offer, prepare the import again, and otherwise ask the vault's "
+                                 "operator what changed");
+    PL_TRY(e);
     PL_TRY(pl_offline_vault_admits(&m->vault, app->crypto, m->terms.policy));
     PL_TRY(read_import_key(&m->to, app->crypto, m->offer.import_key, &self->use[PL_USE_ATTESTATION],
                            self->vault_id));

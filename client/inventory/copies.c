@@ -179,8 +179,8 @@ static void check_retired(struct pl_health *h, struct pl_health_entry *e,
 static void check_undone(struct pl_health *h, struct pl_health_entry *e,
                          const struct pl_copy_health *c)
 {
-    if (!c->at_successor || !pl_state_is_live(c->holder.state, c->holder.frozen_by) ||
-        !pl_roster_restored(pl_anchor_roster(h->hsm->anchor), c->vault->place.vault_id))
+    if (!c->at_successor || !c->at_restored ||
+        !pl_state_is_live(c->holder.state, c->holder.frozen_by))
         return;
     if (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0 && !e->unfinished)
         e->undone = "a restore has undone its deletion; delete it again";

@@ -7,6 +7,7 @@
  *  4. Match copies to descriptors. If some are left, ask the vaults again. A copy that was live
  * both times had to have its record in between, so it is unaccounted. */
 #include "client/inventory/owners.h"
+#include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
 #include "client/inventory/sources.h"
 
@@ -201,6 +202,37 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
     return only_keys ? PL_OK : pl_health_summarise(h);
 }
 
+static pl_err take_anew(struct pl_health **h, struct pl_hsm *hsm,
+                        const struct pl_inventory_order *order)
+{
+    pl_health_free(*h);
+    *h = NULL;
+    PL_TRY(pl_health_new_of_folder(h, hsm, order));
+    return take(*h, order, false);
+}
+
+/* All vaults restart at once for a new configuration, which says nothing about their health. */
+static bool met_restart(const struct pl_health *h)
+{
+    bool restarting = false;
+    for (size_t i = 0; i < h->summary.members; i++)
+        restarting |= h->vault[i]->host.restarting ||
+                      pl_err_code(h->vault[i]->error) == PL_E_WITNESSES_AWAITED;
+    return restarting && h->summary.status == PL_HEALTH_UNAVAILABLE;
+}
+
+/* The first inventory is taken outside this loop, whose short deadline would apply to its reads. */
+static pl_err outlast_restart(struct pl_health **h, struct pl_hsm *hsm,
+                              const struct pl_inventory_order *order)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_attempts_begin(&attempts, PL_RESTART_MS);
+    pl_err e = PL_FAIL(WITNESSES_AWAITED);
+    while (met_restart(*h) && pl_try_again(&attempts, hsm, &e))
+        PL_TRY(take_anew(h, hsm, order));
+    return PL_OK;
+}
+
 pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
                          const struct pl_inventory_order *given)
 {
@@ -210,8 +242,8 @@ pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_hsm_copy_sized(&order, sizeof(order), given));
-    PL_TRY(pl_health_new_of_folder(&h, hsm, &order));
-    PL_TRY(take(h, &order, false));
+    PL_TRY(take_anew(&h, hsm, &order));
+    PL_TRY(outlast_restart(&h, hsm, &order));
     pl_hsm_enter();
     *out = h;
     h = NULL;

@@ -151,7 +151,8 @@ static bool learn_from(struct creation *c, pl_err e)
         c->outdated = true;
         return true;
     }
-    if (pl_is_refusal(e) && !pl_refuses_all_keys(e) && pl_err_code(e) != PL_E_DISK_FULL)
+    if (pl_is_refusal(e) && !pl_refuses_all_keys(e) &&
+        pl_failure_diagnosis(e).cause != PL_API_CAUSE_CLOCK)
         return false;
     c->run.vault[pl_run_find(&c->run, failed->party[failed->culprit].place.vault_id)].refusal = e;
     return true;

@@ -145,7 +145,7 @@ static pl_err check_pairs(struct peers *p)
         const pl_err e = p->unverified[i] ? r.answer[i]->error : PL_OK;
         if (pl_code_refuses_peer(pl_err_code(e)))
             return pl_hsm_explain(
-                pl_err_code(e) == PL_E_RATLS_EXPIRED ? pl_for_now(e) : e, /* its clock is wrong */
+                e,
                 "nothing was changed, because the vault at %s could not verify the one at %s under "
                 "the new roster: %s. Correct that on its host, or stop or replace it, and try "
                 "again",

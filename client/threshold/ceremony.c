@@ -81,10 +81,8 @@ static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
 static void find_culprit(struct pl_ceremony *c, size_t failed, pl_err e)
 {
     const struct pl_diagnosis diagnosis = pl_failure_diagnosis(e);
-    const enum pl_code code = pl_err_code(e);
-    const bool is_untimely = code == PL_E_EVIDENCE_TIME || code == PL_E_RATLS_EXPIRED;
     c->culprit = failed;
-    for (size_t i = 0; !is_untimely && i < c->parties; i++)
+    for (size_t i = 0; diagnosis.cause != PL_API_CAUSE_CLOCK && i < c->parties; i++)
         if (pl_diagnosis_blames(&diagnosis, c->party[i].place.vault_id)) {
             c->culprit = i;
             c->accused = pl_err_is_about(e, PL_TOPIC_DEALING);

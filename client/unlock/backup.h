@@ -178,9 +178,13 @@ void pl_backup_draft_fail(struct pl_backup_draft *d, size_t vault, pl_err e);
 
 /* ---- backup_rehearse.c ----------------------------------------------------------------------- */
 
-/* Rehearses the files of *vaults, reports an event for each, and leaves those that have passed. */
-PL_CHECKED pl_err pl_backup_rehearse_set(uint64_t *vaults, struct pl_hsm *hsm,
-                                         const struct pl_backup_set *set,
+/* The vaults whose files have opened, and those that have failed for a cause that may pass. */
+struct pl_rehearsed {
+    uint64_t passed, away;
+};
+/* Rehearses the files of `vaults`, and reports an event for each. */
+PL_CHECKED pl_err pl_backup_rehearse_set(struct pl_rehearsed *out, uint64_t vaults,
+                                         struct pl_hsm *hsm, const struct pl_backup_set *set,
                                          const struct pl_backup_order *order);
 
 /* ---- backup_choose.c ------------------------------------------------------------------------- */

@@ -22,7 +22,7 @@ struct rehearsing {
     const struct pl_backup_order *order;
     struct sender sender[PL_VAULTS_MAX];
     struct pl_round_request each[PL_VAULTS_MAX];
-    uint64_t passed;
+    struct pl_rehearsed outcome;
 };
 
 static void rehearsing_free(struct rehearsing **rehearsing)
@@ -66,7 +66,8 @@ static void conclude(struct rehearsing *r, size_t i, pl_err e)
     struct pl_backup_event event = {
         .path = r->set->path, .vault_id = r->vault[i].place.vault_id, .team = r->set->m.team};
     pl_backup_fail(&event, e == PL_OK ? pl_backup_reader_end(&event, &r->sender[i].file) : e);
-    r->passed |= (uint64_t)!event.error << i;
+    r->outcome.passed |= (uint64_t)!event.error << i;
+    r->outcome.away |= (uint64_t)(event.error && pl_err_may_pass(event.error)) << i;
     pl_backup_report(r->order, &event);
 }
 
@@ -115,8 +116,8 @@ static bool answered(struct pl_round *round, size_t i)
     return e == PL_OK && more;
 }
 
-pl_err pl_backup_rehearse_set(uint64_t *vaults, struct pl_hsm *hsm, const struct pl_backup_set *set,
-                              const struct pl_backup_order *order)
+pl_err pl_backup_rehearse_set(struct pl_rehearsed *out, uint64_t vaults, struct pl_hsm *hsm,
+                              const struct pl_backup_set *set, const struct pl_backup_order *order)
 {
     struct rehearsing *r PL_CLEANUP(rehearsing_free) = calloc(1, sizeof(*r));
     PL_REQUIRE(r, NO_MEMORY);
@@ -135,7 +136,7 @@ pl_err pl_backup_rehearse_set(uint64_t *vaults, struct pl_hsm *hsm, const struct
                                                        .answered = answered,
                                                        .user = r};
     for (size_t i = 0; i < set->roster->m.vaults.n; i++) {
-        if (!(*vaults >> i & 1))
+        if (!(vaults >> i & 1))
             continue;
         const pl_err e = pl_roster_vault(pl_anchor_roster(hsm->anchor), r->vault[i].place.vault_id)
                              ? start(r, i)
@@ -146,9 +147,21 @@ pl_err pl_backup_rehearse_set(uint64_t *vaults, struct pl_hsm *hsm, const struct
             conclude(r, i, e);
     }
     PL_TRY(round.vaults ? pl_round_run(&round, hsm) : PL_OK);
-    *vaults = r->passed;
+    *out = r->outcome;
     pl_hsm_enter();
     return PL_OK;
+}
+
+/* A vault that is away says nothing about its file. */
+static pl_err require_all(struct pl_rehearsed outcome, size_t vaults, const char *path)
+{
+    const pl_err e = PL_FAIL(BACKUP_REHEARSAL);
+    if (outcome.passed == pl_first_vaults(vaults))
+        return PL_OK;
+    const bool may_pass = (outcome.passed | outcome.away) == pl_first_vaults(vaults);
+    return pl_hsm_explain(may_pass ? pl_for_now(e) : e, "%d of the %zu files of %s have opened%s",
+                          __builtin_popcountll(outcome.passed), vaults, path,
+                          may_pass ? "; rehearse it again when every vault serves" : "");
 }
 
 pl_err pl_backup_rehearse(struct pl_hsm *hsm, const struct pl_backup_order *given)
@@ -158,17 +171,15 @@ pl_err pl_backup_rehearse(struct pl_hsm *hsm, const struct pl_backup_order *give
     struct pl_backup_order order;
     struct pl_index_head head;
     char path[PL_HSM_PATH_SIZE];
-    uint64_t vaults = UINT64_MAX;
+    struct pl_rehearsed outcome;
     PL_TRY(pl_backup_order_read(&order, given));
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_backup_list(&list, order.folder));
     PL_TRY(pl_backup_list_path(path, &list, 0));
     PL_TRY(pl_backup_open(&set, path));
     PL_TRY(pl_backup_require_team(&set, hsm));
-    PL_TRY(pl_backup_rehearse_set(&vaults, hsm, &set, &order));
-    if (vaults != pl_first_vaults(set.roster->m.vaults.n))
-        return pl_hsm_explain(PL_FAIL(BACKUP_REHEARSAL), "%d of the %zu files of %s have opened",
-                              __builtin_popcountll(vaults), set.roster->m.vaults.n, path);
+    PL_TRY(pl_backup_rehearse_set(&outcome, UINT64_MAX, hsm, &set, &order));
+    PL_TRY(require_all(outcome, set.roster->m.vaults.n, path));
     PL_TRY(pl_index_peek(&head, &set));
     return head.incomplete ? pl_hsm_explain(PL_FAIL(BACKUP_INCOMPLETE), "%s", path) : PL_OK;
 }

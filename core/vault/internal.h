@@ -775,7 +775,8 @@ struct pl_turn {
     uint64_t next_page;
     struct holdings holdings;
     struct pl_refusal why;
-    bool has_culprit; /* `why` blames this participant of a ceremony */
+    enum pl_api_cause cause; /* of a refusal whose code does not imply it; 0: none */
+    bool has_culprit;        /* `why` blames this participant of a ceremony */
     uint8_t culprit[32];
     char rule[64], principals[PRINCIPALS_TEXT], approvers[PRINCIPALS_TEXT], back[PRINCIPALS_TEXT],
         by[STAGED_BY];

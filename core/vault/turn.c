@@ -306,8 +306,11 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
     bool hidden = t->call.has_handle && !t->principal;
     /* Somebody changes it, or a statement fits it but for the time: so there is one. */
     bool shows = hidden && (code == PL_E_TURN_AGAIN || code == PL_E_STATEMENT_TIME);
-    struct pl_told told = {
-        .code = code, .pointer = t->why.pointer, .detail = t->why.text, .hidden = hidden};
+    struct pl_told told = {.code = code,
+                           .pointer = t->why.pointer,
+                           .detail = t->why.text,
+                           .hidden = hidden,
+                           .cause = t->cause};
     explain_date(t, code);
     if (t->principal && t->courier)
         told.pointer = told.detail = "";

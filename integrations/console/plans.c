@@ -276,10 +276,13 @@ struct reply change_ask(struct key *key, json_t *change)
     struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
     const char *op = changes_state(change) ? text_of(change, "action") : NULL;
     pl_err e = change_plan(key, change);
+    json_auto_t *down = vaults_down(key->console);
     vaults_only(op ? json_object_get(change, "only") : NULL);
+    vaults_not_awaited(down);
     if (e == PL_OK)
         e = pl_admin_request(key->admin, &PL_REQUEST_SPEC(.op = op, .life_s = REQUEST_LIFE_S),
                              &request);
+    vaults_not_awaited(NULL);
     vaults_only(NULL);
     return e == PL_OK ? inbox_add(key->console, request, "", change) : change_error(key, change, e);
 }

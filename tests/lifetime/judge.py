@@ -1,4 +1,5 @@
 """Decides whether a call was allowed to fail. The model has not predicted a refusal of any call that gets here."""
+import re
 import signal
 
 from model import Violation
@@ -15,9 +16,10 @@ def is_final(failure):
 
 
 def is_overtaken(troubles, changes, failure):
-    """An approval names its vaults, so it does not fit a copy that has moved since. And the ballots of two rosters do
-    not show whether a record was written and dropped in between."""
-    if '[STATEMENT_TARGET]' in failure.text:
+    """An approval names its vaults, so it does not fit a copy that has moved since. Nor does an import's offer fit
+    another configuration. And the ballots of two rosters do not show whether a record was written and dropped in
+    between."""
+    if re.search(r'\[STATEMENT_TARGET\]|: import seal .*\[PROFILE_CONFIG_ROOT\]', failure.text, re.S):
         return bool(troubles.changed) and not troubles.are_over
     return bool(changes) and 'the record no longer shows what became of it' in failure.text
 
@@ -27,6 +29,8 @@ def verdict(troubles, step, needs_every_vault, changes, thing, failure):
     own_faults = troubles.on(node_of(failure.who or ''))
     if is_overtaken(troubles, changes, failure):
         return None
+    if '[STATEMENT_EARLY]' in failure.text and 'clock-skew' in troubles.on(node_of(step.person)):
+        return None  # A colleague refuses to sign a request from a computer whose clock is ahead.
     if is_final(failure):
         return None if set(own_faults) & set(LOCAL_KINDS) else Violation('refusal', thing, failure)
     if 'DESCRIPTOR_BUSY' in failure.text and step.event not in USES and troubles.clients():

@@ -12,6 +12,7 @@ from reference import Failed, ok, play  # noqa: E402
 sys.path.insert(0, HERE)  # before the folders that the fixtures have added
 import judge  # noqa: E402
 import launch  # noqa: E402
+import on_hosts  # noqa: E402
 import plans  # noqa: E402
 import shrinking  # noqa: E402
 import vocabulary  # noqa: E402
@@ -67,13 +68,37 @@ def test_judge():
         ok(f'status {status} with {vaults} faulty vaults, {own or "no own fault"}, '
            f'needing every vault {needs_every_vault}: {invariant or "allowed"}',
            (found and found.invariant) == invariant)
+    for status, text, node, faults, invariant in [
+            (1, '[STATEMENT_EARLY]', 'ben', ['clock-skew'], None),
+            (1, '[STATEMENT_EARLY]', 'cy', ['clock-skew'], 'refusal'),
+            (1, '[STATEMENT_EARLY]', 'ben', ['pause'], 'refusal'),
+            (3, 'could not verify the one at [RATLS_EXPIRED]', 'vault-1', ['clock-skew'], None),
+            (3, 'could not verify the one at [RATLS_EXPIRED]', 'vault-1', [], 'available'),
+            (3, '[RATLS_EXPIRED]', 'vault-1', ['clock-skew'], 'available')]:
+        troubles = SimpleNamespace(on=lambda each: faults * (each == node),
+                                   vaults=lambda but=None: set(faults * node.startswith('vault')))
+        found = judge.verdict(troubles, SimpleNamespace(person='ben'), False, [], None, Failed(status, text, 'ann'))
+        ok(f'"{text}" in a step of ben, with {faults} on {node}: {invariant or "allowed"}',
+           (found and found.invariant) == invariant)
     for status, text, invariant in [(1, '[STATEMENT_TARGET]', 'refusal'),
+                                    (1, 'ann: import seal --offer file\n[PROFILE_CONFIG_ROOT]', 'refusal'),
                                     (503, 'the record no longer shows what became of it', 'available')]:
         for changes in [], ['replace']:
             troubles = SimpleNamespace(on=lambda node: [], vaults=set, changed=changes, are_over=False)
             found = judge.verdict(troubles, None, False, changes, None, Failed(status, text, 'ann'))
-            ok(f'"{text}" is allowed only during a change: {changes}',
+            ok(f'{text!r} is allowed only during a change: {changes}',
                (found and found.invariant) == (None if changes else invariant))
+
+
+def test_repairs_left():
+    line = {'key': 'secret-1', 'text': 'it must be repaired where it is used'}
+    for is_crowded, ends, text, is_excused in [(True, ['create'], line['text'], True), (True, [], line['text'], False),
+                                               (False, ['create'], line['text'], False),
+                                               (True, ['create'], 'it is lost', False)]:
+        life = SimpleNamespace(is_crowded=is_crowded,
+                               model=SimpleNamespace(begun=[SimpleNamespace(label='secret-1', ends=ends)]))
+        ok(f'a repair leaves "{text}" after {ends}, in a crowd {is_crowded}: excused {is_excused}',
+           on_hosts.needs_its_user(life, {**line, 'text': text}) == is_excused)
 
 
 def test_text():
@@ -129,4 +154,5 @@ def test_shrinking():
     ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
 
 
-play(lambda: [test() for test in (test_versions, test_judge, test_text, test_waiting, test_shrinking)], lambda: None)
+play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_text, test_waiting,
+                                  test_shrinking)], lambda: None)

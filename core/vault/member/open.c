@@ -310,6 +310,16 @@ static bool only_refreshes(const struct pl_turn *t)
     return same && t->record->birth.typed.versions == pl_terms_latest(&c->terms, &own->of);
 }
 
+static pl_err check_date(struct pl_turn *t, int64_t date_s, struct pl_interval now)
+{
+    if (date_s - DATE_SKEW_S <= now.latest_s && date_s + DATE_SKEW_S >= now.earliest_s)
+        return PL_OK;
+    t->cause = PL_API_CAUSE_CLOCK;
+    return pl_turn_refuse(t, PL_FAIL(CEREMONY_TERMS),
+                          "their date is far from the vault's clock; correct that clock or the "
+                          "caller's");
+}
+
 void pl_line_of(uint8_t out[static PL_LINE_BYTES], const struct pl_api_participant *member)
 {
     out[0] = (uint8_t)member->member;
@@ -379,9 +389,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     const bool deals_old = c->self->dealer && !pl_terms_are_new(&c->terms);
     const struct member before = c->member;
     t->facts.restores = t->asked == PL_OP_HAND_OVER && !only_refreshes(t);
-    PL_REQUIRE(m->date - DATE_SKEW_S <= env->now.latest_s &&
-                   m->date + DATE_SKEW_S >= env->now.earliest_s,
-               EVIDENCE_TIME);
+    PL_TRY(check_date(t, m->date, env->now));
     PL_TRY(deals_old ? check_as_dealer(t) : PL_OK);
     PL_TRY(pl_ceremony_check_policy(t, env));
     PL_TRY(m->has_policy && m->has_owner_name ? check_owner(t) : PL_OK);

@@ -101,6 +101,20 @@ TEST(a_reshare_has_the_threshold_and_members_that_were_approved)
     stop();
 }
 
+TEST(a_ceremony_is_dated_near_the_clock_of_the_vault)
+{
+    struct relay r;
+    start_with_key("ed25519");
+    for (int64_t days = -1; days <= 1; days += 2) {
+        plan_rotation(&r, 2, "0123");
+        r.m.date += days * 24 * 3600;
+        CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    }
+    plan_rotation(&r, 2, "0123");
+    CHECK_OK(run_all(&r));
+    stop();
+}
+
 TEST(a_rotation_changes_neither_threshold_nor_members)
 {
     struct relay r;
