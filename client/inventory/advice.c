@@ -223,13 +223,19 @@ static void say_partly_deleted(struct pl_problem *p)
     p->kind = PL_ADVICE_REPEAT;
 }
 
+static void say_partly_frozen(struct pl_problem *p)
+{
+    say(p, "",
+        "a freeze or unfreeze has missed a vault; repeat that command, since a repair cannot tell "
+        "which was meant");
+    p->kind = PL_ADVICE_REPEAT;
+}
+
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
     if (e->key.outside && frozen_by(e, "request") && pl_tally(e).active)
-        say(p, "",
-            "a freeze or unfreeze has missed a vault; repeat that command, since a repair "
-            "cannot tell which was meant");
+        say_partly_frozen(p);
     else if (e->key.outside && pl_tally(e).deleted)
         say_partly_deleted(p);
     else if (c)

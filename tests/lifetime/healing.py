@@ -1,4 +1,5 @@
 """After the faults, the maintainer and the advice of `pleiad status` must reach a state without problems."""
+import contextlib
 import re
 import time
 
@@ -50,6 +51,14 @@ def restart_named_vaults(life, piece):
             host.start()
 
 
+def freeze_again(life, piece):
+    """The model counts a freeze that has missed only one vault as finished, but a disk's needs a repetition."""
+    for thing in life.model.having(FROZEN):
+        if 'missed' in thing.past and thing.is_named_in(piece['text']):
+            with contextlib.suppress(Failed):  # The next status shows whether it has helped.
+                thing.freeze(life.admin())
+
+
 def follow(life, pieces):
     """Returns what each command has said. The text of a piece only tells which hosts and things it is about."""
     outputs = {}
@@ -61,6 +70,8 @@ def follow(life, pieces):
             resume(life, lambda step, thing: thing and thing not in life.model.things)
         elif kind == 'repeat':
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
+            if not command:
+                freeze_again(life, piece)
         if life.team.exchange and any(names(piece, host) for host in life.team.exchange[0]):
             resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)  # The host that was to leave is dead.
         elif command and command not in outputs and not command.startswith(NEED_A_HOST):

@@ -4,10 +4,10 @@ lifetime_programs = reference_programs + [enrold] + simulator_parts
 alias_target('lifetime', lifetime_programs)
 lifetime_runs = {
   'lifetime': [['--seeds', '1-4'], []],
-  'lifetime_tours': [['--tour', 'all'], ['release']],
-  'lifetime_scenarios': [[meson.current_source_dir() / 'scenarios'], ['long']],
-  'lifetime_sweeps': [['--sweep', 'all', '--stride', '17'], ['long']],
-  'lifetime_seeds': [['--seeds', '101-140'], ['long']],
+  'lifetime_tours': [['--tour', 'all', '--resume'], ['release']],
+  'lifetime_scenarios': [[meson.current_source_dir() / 'scenarios', '--resume'], ['long']],
+  'lifetime_sweeps': [['--sweep', 'all', '--stride', '17', '--resume'], ['long']],
+  'lifetime_seeds': [['--seeds', '101-140', '--resume'], ['long']],
 }
 foreach name, run : lifetime_runs
   test(name, find_program('lifetime.py'), args: ['--build', meson.project_build_root(), '--jobs', '1'] + run[0],

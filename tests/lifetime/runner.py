@@ -15,6 +15,7 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 PROGRAMS = 'tools/pleiad*', 'daemons/*/pleiad-*', 'client/libpleiad*', 'integrations/locksmith/pleiad-*'
 SOURCES = [f'{ROOT}/tests/{pattern}.py' for pattern in
            ('lifetime/*', 'simulation/control', 'fixture/*', 'custody/constellation', 'agent/world', 'e2e/scene')]
+SOURCES.append(HERE + '/waiting.tsv')  # A history goes on differently after a known fault.
 INSIDE = '/usr/bin/python3', HERE + '/simulated.py'
 LIMIT_S = 6 * 3600
 
