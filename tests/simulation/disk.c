@@ -106,7 +106,7 @@ ALIAS(ftruncate64, ftruncate);
 
 static bool waits_for_other_end(int folder, const char *name, int flags)
 {
-    struct stat st;
+    struct stat st = {0};
     attach();
     return !(flags & (O_NONBLOCK | O_RDWR | O_PATH | O_DIRECTORY | O_EXCL)) &&
            RAW(newfstatat, folder, name, &st, 0) == 0 && S_ISFIFO(st.st_mode) &&
