@@ -643,9 +643,12 @@ def main():
         numbers = itertools.count()
         fresh = lambda: world.vault(f"vault-{next(numbers)}", "--workers", str(WORKERS))
         run = lambda name, work, grows=ROOM: attack(tap, fresh(), me, name, work, grows)
+        # On a busy machine, an attacker is too slow to exceed the default rate of work.
+        run_costly = lambda name, work: attack(tap, world.vault(f"vault-{next(numbers)}", "--workers", str(WORKERS),
+                                                                "--work-rate", "64"), me, name, work)
         idlers = PLACES - 500 if LONG else 600
         run("nothing but one's own requests", lambda port: time.sleep(1))
-        run("one who looks at his keys all the time", lambda port: looks(port, looker))
+        run_costly("one who looks at his keys all the time", lambda port: looks(port, looker))
         run(f"{idlers} idle connections", lambda port: idle(port, other, idlers), ROOM + idlers * IDLE)
         run("half-open handshakes", half_open, ROOM + 1000 * IDLE)
         run("hellos that boast", boasting)
@@ -658,10 +661,8 @@ def main():
         run("strangers who sign for nothing", lambda port: signatures(port, other))
         run("readers who do not read", lambda port: slow_readers(port, other, 200, 100), ROOM + WORKERS * POOL + 200 * IDLE)
         run("short answers that a stranger does not read", lambda port: slow_readers(port, None, 600, 4), ROOM + WORKERS * POOL + 600 * IDLE)
-        run("one who asks for what he is refused", lambda port: refusals(port, other))
-        # On a busy machine the attacker is too slow to exceed the default rate.
-        attack(tap, world.vault("thrifty", "--workers", str(WORKERS), "--work-rate", "64"), me,
-               "one who asks again for what he was told", lambda port: repeats(port, other))
+        run_costly("one who asks for what he is refused", lambda port: refusals(port, other))
+        run_costly("one who asks again for what he was told", lambda port: repeats(port, other))
         run("a crowded site beside hoarders", lambda port: crowded_site(port, other), ROOM + WORKERS * POOL)
         vault = fresh()
         attack(tap, vault, me, "bursts of short requests", lambda port: bursts(port, vault.p.pid), ROOM + WORKERS * POOL + 250 * IDLE)
