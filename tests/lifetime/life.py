@@ -69,7 +69,7 @@ class Life:
         past = [*self.model.past, *(word for thing in things for word in thing.past), *self.troubles.words()]
         past += [f'during:{event}' for event in self.overlapping_changes(*things)]
         past += [f'unfinished:{thing.kind}' for thing in self.model.begun
-                 if thing not in self.model.things or self.start < thing.ends.get('create', 0)]
+                 if 'create:failed' in thing.past or self.start < thing.ends.get('create', 0)]
         kind = violation.thing.kind if violation.thing else self.step.thing
         self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
                                 'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})

@@ -425,8 +425,12 @@ TEST(who_holds_most_for_longest_gives_way)
     struct pl_link *first = NULL;
     struct pl_client *his, *cl; /* each has as little memory as the server */
     unsigned asked = 0;
-    NEED(serve(&(struct pl_server_config){
-        .workers = 1, .connections = 400, .connections_per_peer = 400, .body_bytes = 64 << 20}));
+    /* The first requests must still be parked when the last arrives, also on a busy machine. */
+    NEED(serve(&(struct pl_server_config){.workers = 1,
+                                          .connections = 400,
+                                          .connections_per_peer = 400,
+                                          .body_bytes = 64 << 20,
+                                          .parked_ms = 300000}));
     NEED(CHECK_OK(pl_client_new(&cl, pair_crypto)) && CHECK_OK(pl_client_new(&his, pair_crypto)));
     for (unsigned i = 0; i < LINKS; i++) {
         struct pl_link *l = dial(i ? cl : his, &a[i], client_ctx, NULL);

@@ -309,8 +309,8 @@ static int refuse(const struct survey *s, bool retiring)
     else
         tool_fail_as(c->t, NULL, e,
                      "%s, because not every copy is accounted for; name each disk and descriptor "
-                     "with `pleiad key track FILE`, and have any `pleiad key split` that is under "
-                     "way or was interrupted finished, or else %s --accept-unaccounted",
+                     "with `pleiad key track FILE`, wait for any `pleiad key split` that is under "
+                     "way, or else %s --accept-unaccounted",
                      outcome, give);
     return awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
 }
