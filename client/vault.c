@@ -338,6 +338,8 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_diagnosis *out, s
     const pl_err e = pl_told_err(pl_api_code_of(pl_span_str(p.code)));
     if (pl_err_code(e) == PL_E_EVIDENCE_TIME || pl_err_code(e) == PL_E_RATLS_EXPIRED)
         out->cause = PL_API_CAUSE_CLOCK;
+    else if (out->cause == PL_API_CAUSE_CLOCK && pl_err_code(e) != PL_E_CEREMONY_TERMS)
+        out->cause = 0;
     /* One vault's wrong clock is an outage of that vault. */
     return out->cause == PL_API_CAUSE_CLOCK ? pl_for_now(e) : e;
 }

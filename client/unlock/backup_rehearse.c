@@ -61,11 +61,25 @@ static pl_err start(struct rehearsing *r, size_t i)
     return next_page(r, i);
 }
 
+/* A vault that is away has not read its file, whose damage this computer may find by itself. */
+static pl_err prefer_damage(const struct rehearsing *r, size_t i, pl_err e)
+{
+    struct pl_backup_event local;
+    struct pl_failure failure;
+    if (!pl_err_may_pass(e))
+        return e;
+    pl_failure_keep(&failure, e);
+    pl_hsm_enter();
+    pl_backup_check(&local, r->set, r->vault[i].place.vault_id);
+    return local.error ? local.error : pl_failure_restore(&failure);
+}
+
 static void conclude(struct rehearsing *r, size_t i, pl_err e)
 {
     struct pl_backup_event event = {
         .path = r->set->path, .vault_id = r->vault[i].place.vault_id, .team = r->set->m.team};
-    pl_backup_fail(&event, e == PL_OK ? pl_backup_reader_end(&event, &r->sender[i].file) : e);
+    pl_backup_fail(&event, e == PL_OK ? pl_backup_reader_end(&event, &r->sender[i].file)
+                                      : prefer_damage(r, i, e));
     r->outcome.passed |= (uint64_t)!event.error << i;
     r->outcome.away |= (uint64_t)(event.error && pl_err_may_pass(event.error)) << i;
     pl_backup_report(r->order, &event);

@@ -128,7 +128,11 @@ def outage(dee, eli):
     holder, = constellation.holders('single')
     stop(holder)
     ok('one that lacks an item is not', 'stored' not in take().steps)
+    done = rehearse(newer)
+    ok('a rehearsal that only lacks a vault may succeed later', done.returncode == 3, said(done))
     flip(f'{newer}/{holder}.backup', -5000)
+    done = rehearse(newer)
+    ok("but not if that vault's file is damaged", done.returncode == 1 and 'BACKUP_DAMAGED' in done.stderr, said(done))
     lose([holder])
     taken = take(keep=1)
     ok('a key that the vaults have lost fails no backup, but is named', taken.error == 'OK' and

@@ -1,6 +1,7 @@
 /* Causes as data: what a vault tells to whom, and that released clients still find their words. */
 #include "api/api.h"
 #include "client/hsm/older.h"
+#include "client/internal.h"
 #include "pleiad/approval.h"
 #include "pleiad/key.h"
 #include "vault/internal.h"
@@ -134,6 +135,31 @@ TEST(a_principal_hears_that_a_copy_is_prepared_or_handed_over)
     CHECK_ERR(post(&w.owner, active, "/export"), STATE);
     CHECK(both_say(PL_API_CAUSE_HANDED_OVER));
     world_close(&w);
+}
+
+static pl_err read_with_clock(enum pl_code code)
+{
+    static uint8_t body[2048], scratch[4096];
+    struct pl_api_problem p;
+    struct pl_problem_text text;
+    struct pl_report_vault seen = {0};
+    struct pl_diagnosis d;
+    struct pl_wr out = pl_wr_fixed(body, sizeof(body));
+    struct pl_arena arena = pl_arena(scratch, sizeof(scratch));
+    pl_api_problem(&p, &text, code);
+    p.has_cause = true;
+    p.cause = PL_API_CAUSE_CLOCK;
+    CHECK_OK(pl_api_write_problem(&out, &p));
+    struct pl_api_in in = {.body = pl_wr_span(&out), .scratch = &arena};
+    return pl_problem_read(&seen, &d, &in, UINT32_MAX);
+}
+
+TEST(a_wrong_clock_makes_only_the_refusal_of_a_date_temporary)
+{
+    CHECK_ERR(read_with_clock(PL_E_CEREMONY_TERMS), CEREMONY_TERMS);
+    CHECK(pl_err_may_pass(read_with_clock(PL_E_CEREMONY_TERMS)));
+    CHECK_ERR(read_with_clock(PL_E_DENIED), DENIED);
+    CHECK(!pl_err_may_pass(read_with_clock(PL_E_DENIED)));
 }
 
 /* The details are as release 0.3.0 sends them, so a change of the table fails here. */
