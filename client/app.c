@@ -4,7 +4,7 @@
 #include "client/identity/chain.h"
 #include "platform/input/input.h"
 #include "client/internal.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "pleiad/approval.h"
 
 #include <stdio.h>

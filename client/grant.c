@@ -1,6 +1,6 @@
 /* The owner's side: grants for apps, made offline. */
 #include "client/internal.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "pleiad/key.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* Grant files and owner certificates. */
 #include "client/owner_grant.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "platform/input/input.h"
 
 #include <string.h>

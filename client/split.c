@@ -3,7 +3,7 @@
  * What is on the disk decides how an interruption ends (resume.c): a whole PATH.new leads on to
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
-#include "client/kinds/splitting.h"
+#include "client/shares/splitting.h"
 #include "client/place.h"
 #include "client/records/sync.h"
 #include "client/split.h"

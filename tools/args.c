@@ -1,5 +1,5 @@
 #include "tools/tool.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "policy/policy.h"
 #include "tools/evidence_files.h"
 #include "tools/roots.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <stdlib.h>
 #include <string.h>

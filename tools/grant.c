@@ -5,7 +5,7 @@
 #include "tools/client.h"
 #include "tools/team/team.h"
 #include "tools/policy_set.h"
-#include "tools/use/data_owner.h"
+#include "tools/grant/data_owner.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "tools/home.h"
 #include "platform/platform.h"
 #include "pleiad/import.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "pleiad/team.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "tools/client.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "tools/team/team.h"
 
 #include <stdio.h>

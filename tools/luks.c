@@ -4,7 +4,7 @@
 #include "pleiad/restore.h"
 #include "tools/cli/failures.h"
 #include "tools/boot/root.h"
-#include "tools/custody/custody.h"
+#include "tools/key/custody.h"
 #include "tools/registry.h"
 
 #include <stdio.h>

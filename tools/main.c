@@ -1,5 +1,5 @@
 #include "crypto/crypto.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "tools/job.h"
 
 #include <stdio.h>

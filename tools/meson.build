@@ -1,36 +1,18 @@
 # The `pleiad` command: its nouns are listed in nouns.def.
-tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'attest/report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'attest/evidence_files.c', 'document.c', 'fido2.c',
-  'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'luks.c', 'main.c', 'output.c',
-  'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'attest/roots.c', 'seats.c', 'share.c', 'share/text.c',
-  'sim.c', 'tee/tee.c', 'tee/tpm.c', 'tee/tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
-tool_sources += files('approval/folder.c', 'approval/names.c', 'approval/show.c', 'approval/summary.c', 'cli/keys.c', 'cli/pins.c', 'cli/retired.c')
-tool_sources += files('cli/tracked.c', 'team/templates.c')
-tool_sources += files('audit/acts.c', 'audit/copies.c', 'audit/merged.c', 'audit/positions.c', 'audit/sources.c', 'audit/verify_key.c')
-tool_sources += files('cli/failures.c', 'key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
-  'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/origin.c', 'openpgp/packets.c')
-tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
-tool_sources += files('cli/data_grant.c', 'policy/data_owner.c', 'use/data_owner.c')
-tool_sources += files('policy/new.c')
-tool_sources += files('cli/container.c', 'sim/trial.c', 'tee/launch.c')
-subdir('collateral')
-subdir('replicas')
-subdir('status')
-subdir('maintain')
-subdir('boot')
-subdir('image')
-subdir('constellation')
-subdir('dev')
-subdir('input')
-tool_sources += tool_input_parts + tool_input_sources
-subdir('custody')
-subdir('team')
-subdir('access')
-tool_sources += files('cli/launch.c', 'cli/tracking.c', 'agent/command.c', 'agent/kv_command.c', 'agent/launch.c',
-  'agent/waiting.c', 'move/command.c')
-tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
-tool_sources += files('secret/commands.c')
-subdir('custodian')
-tool_sources += files('import/attestation.c', 'import/commands.c', 'import/input.c', 'import/offline.c')
+tool_sources = files('approval.c', 'args.c', 'attest.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c',
+  'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'document.c', 'fido2.c', 'grant.c',
+  'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'luks.c', 'main.c', 'output.c', 'policy.c',
+  'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c',
+  'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'seats.c', 'share.c', 'sim.c', 'vault.c',
+  'vault_backup.c', 'vault_config.c', 'share/text.c')
+foreach folder : ['approval', 'attest', 'audit', 'boot', 'cli', 'collateral', 'constellation', 'custodian', 'dev',
+  'drill', 'grant', 'image', 'import', 'key', 'luks', 'maintain', 'openpgp', 'policy', 'profile', 'repair', 'sim',
+  'status', 'team', 'tee', 'use']
+  subdir(folder)
+endforeach
+# The nouns that are programs of their own have only their options and their launchers here.
+tool_sources += files('agent/command.c', 'agent/kv_command.c', 'agent/launch.c', 'agent/waiting.c', 'move/command.c',
+  'console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c', 'secret/commands.c')
 tool_deps = crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
   libcurl_headers, measure_dep]
 pleiad = executable('pleiad', tool_sources, collateral_tool_sources, 'secret/launch.c', include_directories: root_inc,

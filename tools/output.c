@@ -2,7 +2,7 @@
 #include "tools/tool.h"
 #include "base/message.h"
 #include "platform/platform.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "policy/change.h"
 #include "policy/statement.h"
 #include "tools/cli/keys.h"
-#include "tools/custody/each_change.h"
+#include "tools/cli/each_change.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
 #include "tools/seats.h"

@@ -2,7 +2,7 @@
  */
 #include "tools/profile.h"
 #include "tools/cli/keys.h"
-#include "tools/custody/each_change.h"
+#include "tools/cli/each_change.h"
 #include "tools/team/templates.h"
 
 #include <stdio.h>

@@ -8,30 +8,29 @@ from collections.abc import Callable, Iterator
 # A row may include and call only itself and earlier rows.
 CLIENT_ROWS = [
     'base/ text.h',
-    # Loose files include signing_key.h, so it keeps its path.
-    'identity/ store/ lifecycle/signing_key.h descriptor.c error.c internal.h journal.c owner_grant.c owner_grant.h '
-    'place.c place.h split.h use_document.c use_document.h',
+    'identity/ store/ descriptor.c error.c internal.h journal.c owner_grant.c owner_grant.h place.c place.h split.h '
+    'use_document.c use_document.h',
     'hsm/ vault_list/ anchor.c app.c approval.c approval.h ask.c ask.h change.c change.h fan.c grant.c kept.c keys.c '
     'list.c registry.c renew.c report.c token.c update.h vault.c work.c',
     'records/ approve.c update.c',
-    'kinds/ threshold/ recover.c resume.c split.c',
+    'shares/ threshold/ recover.c resume.c split.c',
     'inventory/',
     'custody/',
-    'keys/ lifecycle/ import/',
-    'team/ kv/ unlock/ inbox/ logins/',
-    'constellation/ sdk/',
+    'keys/ admin/ approvals/ import/',
+    'team/ kv/ backup/ custodians/ inbox/ logins/',
+    'repair/ sdk/',
 ]
 CYCLE_FILES_MAX = 15
 
 # A family may include itself and the first one.
 TOOL_FAMILIES = [
-    'cli/ input/ args.c client.c client.h completion.c help.c home.c home.h job.c job.h main.c nouns.def output.c '
+    'cli/ args.c client.c client.h completion.c help.c home.c home.h job.c job.h main.c nouns.def output.c '
     'policy_diff.c policy_diff.h policy_set.c policy_set.h proc.c proc.h prompt.c registry.c registry.h roots.h '
     'seats.c seats.h tool.h console/config.c console/send.c console/send.h',  # any command may send to the inbox
-    'key/ use/ access/ custody/ import/ openpgp/ replicas/ status/ maintain/ grant.c key.c key_list.c key_rows.h',
-    'policy/ approval/ approval.c approval_show.h document.c document.h fido2.c fido2.h policy.c policy_explain.c '
-    'policy_new.h policy_simulate.c policy_simulate.h policy_vaults.c policy_vaults.h policy_what_if.c profile.c '
-    'profile.h profile_review.c',
+    'key/ use/ grant/ import/ openpgp/ status/ drill/ repair/ maintain/ grant.c key.c key_list.c key_rows.h',
+    'policy/ profile/ approval/ approval.c approval_show.h document.c document.h fido2.c fido2.h policy.c '
+    'policy_explain.c policy_new.h policy_simulate.c policy_simulate.h policy_vaults.c policy_vaults.h '
+    'policy_what_if.c profile.c profile.h profile_review.c',
     'constellation/ team/ custodian/ dev/ sim/ config.c config.h identity.c sim.c vault.c '
     'vault_backup.c vault_config.c',
     'luks/ boot/ image/ tee/ luks.c luks.h',

@@ -2,7 +2,7 @@
 #include "client/change.h"
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
-#include "client/kinds/rebuild.h"
+#include "client/shares/rebuild.h"
 #include "policy/change.h"
 
 #include <inttypes.h>

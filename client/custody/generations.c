@@ -1,5 +1,5 @@
 #include "client/custody/generations.h"
-#include "client/kinds/tracking.h"
+#include "client/shares/tracking.h"
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "pleiad/changes.h"

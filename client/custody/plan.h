@@ -15,7 +15,7 @@
 #ifndef PL_CLIENT_CUSTODY_PLAN_H
 #define PL_CLIENT_CUSTODY_PLAN_H
 
-#include "client/kinds/kinds.h"
+#include "client/shares/kinds.h"
 #include "client/records/derived.h"
 #include "pleiad/key.h"
 

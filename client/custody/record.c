@@ -1,6 +1,6 @@
 /* From a descriptor and its wanted state to the copies of a plan, and back. */
 #include "client/custody/custody.h"
-#include "client/kinds/rebuild.h"
+#include "client/shares/rebuild.h"
 #include "client/place.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/list.h"

@@ -3,7 +3,7 @@
 #define PL_CLIENT_CUSTODY_RESHARE_H
 
 #include "client/custody/custody.h"
-#include "client/kinds/tracking.h"
+#include "client/shares/tracking.h"
 #include "client/records/application.h"
 #include "client/split.h"
 

@@ -1,6 +1,6 @@
 /* The constellation's folder: the owner's own anchor, and the vaults. */
 #include "client/hsm/hsm.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/place.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"

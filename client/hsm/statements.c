@@ -1,6 +1,6 @@
 /* The signed statements that accompany a request: its approvals, and the owner's own request. */
 #include "client/hsm/hsm.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Signing with a key in memory or through a reference to one that is held elsewhere. */
 #include "attest/carrier.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 
 #include <string.h>
 

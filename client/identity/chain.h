@@ -2,7 +2,7 @@
 #ifndef PL_CLIENT_IDENTITY_CHAIN_H
 #define PL_CLIENT_IDENTITY_CHAIN_H
 
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 
 /* Appends the DER of the key's certificate and then of its issuers, up to the self-signed root,
  * whatever their order in the file. Appends nothing if the file has no certificates. *out_until_s

@@ -5,7 +5,7 @@
 
 #include "client/base/material.h"
 #include "client/internal.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 
 #define PL_SSH_AGENT_PREFIX "ssh-agent:"
 #define PL_TOKEN_PREFIX     "pkcs11:"

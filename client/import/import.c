@@ -7,7 +7,7 @@
 #include "client/hsm/older.h"
 #include "client/hsm/attempts.h"
 #include "client/keys/create.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/vault_list/team.h"
 #include "crypto/hpke.h"
 #include "policy/generation.h"

@@ -1,7 +1,7 @@
 /* Estimates how many signatures a request lacks, from the policy at its first vault. The policy is
  * canonical and was validated when the request was opened, which also bounds its depth. */
 #include "client/inbox/http.h"
-#include "client/lifecycle/approval.h"
+#include "client/approvals/approval.h"
 #include "policy/transfer.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 #include "client/inventory/owners.h"
-#include "client/kinds/rebuild.h"
+#include "client/shares/rebuild.h"
 #include "client/records/sync.h"
 #include "client/vault_list/list.h"
 #include "client/vault_list/team.h"

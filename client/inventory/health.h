@@ -6,7 +6,7 @@
 
 #include "client/base/steps.h"
 #include "client/inventory/survey.h"
-#include "client/kinds/kinds.h"
+#include "client/shares/kinds.h"
 #include "client/records/lineage.h"
 #include "client/records/tracked.h"
 #include "client/records/wanted.h"

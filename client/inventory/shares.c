@@ -1,6 +1,6 @@
 /* Whether the vaults can rebuild the shares of a split secret among themselves. */
 #include "client/inventory/health.h"
-#include "client/kinds/rebuild.h"
+#include "client/shares/rebuild.h"
 #include "client/vault_list/team.h"
 #include "threshold/membership.h"
 

@@ -1,7 +1,7 @@
 /* Tracking a descriptor by hand. records/tracked.h has the format. */
 #include "client/inventory/lost.h"
 #include "client/inventory/sources.h"
-#include "client/kinds/rebuild.h"
+#include "client/shares/rebuild.h"
 #include "client/records/sync.h"
 #include "client/store/stored.h"
 #include "policy/roster.h"

@@ -6,7 +6,7 @@
 #include "client/custody/first_replicas.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
-#include "client/kinds/tracking.h"
+#include "client/shares/tracking.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Whether a new key is a threshold key, of which size, and what its creator is told about that. */
 #include "client/keys/create.h"
-#include "client/kinds/kinds.h"
+#include "client/shares/kinds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
 #include "threshold/terms.h"

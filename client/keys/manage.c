@@ -1,7 +1,7 @@
 /* Approvals and changes of state, through the functions that split keys use too. */
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
-#include "client/lifecycle/lifecycle.h"
+#include "client/admin/admin.h"
 #include "client/threshold/joint.h"
 #include "client/use_document.h"
 #include "policy/params.h"

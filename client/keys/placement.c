@@ -2,7 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/hsm/silence.h"
 #include "client/keys/create.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
 

@@ -1,5 +1,5 @@
 /* Logins documents in a roster's annex: changing them, and opening one. */
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/logins/logins.h"
 #include "client/team/documents.h"
 #include "platform/marks.h"

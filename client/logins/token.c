@@ -7,7 +7,7 @@
  *     be64  issued, be64 expires
  *     32*n  SHA-256 of the SubjectPublicKeyInfo of each other agent that signed an ancestor
  *     64    signature of a label, the team's id, vec the document's name, and all of the above */
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/logins/logins.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/records/sync.h"
 #include "client/records/wanted.h"
 #include "client/records/application.h"

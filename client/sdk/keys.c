@@ -1,6 +1,6 @@
 /* The actions on keys: their states, policies and profiles. */
 #include "client/sdk/manage.h"
-#include "client/lifecycle/profiles.h"
+#include "client/admin/profiles.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef PL_CLIENT_SDK_MANAGE_H
 #define PL_CLIENT_SDK_MANAGE_H
 
-#include "client/lifecycle/lifecycle.h"
+#include "client/admin/admin.h"
 #include "pleiad/sdk.h"
 
 enum { PL_MANAGE_LIST_MAX = 16 };

@@ -1,7 +1,7 @@
 #include "client/team/documents.h"
 #include "client/hsm/older.h"
 #include "client/hsm/round.h"
-#include "client/lifecycle/roster_request.h"
+#include "client/approvals/roster_request.h"
 #include "platform/input/input.h"
 
 #include <stdio.h>

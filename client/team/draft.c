@@ -1,7 +1,7 @@
 /* The draft of a team's next roster. */
-#include "client/lifecycle/roster_request.h"
+#include "client/approvals/roster_request.h"
 #include "client/team/documents.h"
-#include "client/unlock/custodian.h"
+#include "client/custodians/custodian.h"
 #include "pleiad/backup.h"
 #include "policy/change.h"
 #include "policy/config.h"

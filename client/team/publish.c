@@ -1,8 +1,8 @@
 /* Bringing a roster into force. A vault needs no caller for that and may run any build, so these
  * connections verify only that it has the listed id. */
 #include "client/hsm/round.h"
-#include "client/lifecycle/approval.h"
-#include "client/lifecycle/roster_request.h"
+#include "client/approvals/approval.h"
+#include "client/approvals/roster_request.h"
 #include "client/team/documents.h"
 
 #include <stdio.h>

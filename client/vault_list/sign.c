@@ -1,7 +1,7 @@
 /* Signing a vault list. */
 #include "client/text.h"
 #include "client/hsm/hsm.h"
-#include "client/lifecycle/signing_key.h"
+#include "client/identity/signing_key.h"
 #include "client/vault_list/list.h"
 
 #include <stdlib.h>

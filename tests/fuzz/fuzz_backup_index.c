@@ -1,7 +1,7 @@
 /* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items. */
 #include "fuzz.h"
 
-#include "client/unlock/backup.h"
+#include "client/backup/backup.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "client/custody/custody.h"
 #include "client/import/offline.h"
-#include "client/lifecycle/audit.h"
+#include "client/admin/audit.h"
 #include "client/records/guarded_internal.h"
 #include "client/records/sync_internal.h"
 #include "integrations/locksmith/packets.h"

@@ -3,7 +3,7 @@
 #include "readers/readers.h"
 
 #include "attest/intel/intel.h"
-#include "client/unlock/backup.h"
+#include "client/backup/backup.h"
 
 /* ---- A vault's file of a backup -------------------------------------------------------------- */
 

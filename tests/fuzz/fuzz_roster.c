@@ -3,8 +3,8 @@
  * the same one. A chain only ever grows in its serial. */
 #include "named_files.h"
 
-#include "client/lifecycle/roster_request.h"
-#include "client/unlock/backup.h"
+#include "client/approvals/roster_request.h"
+#include "client/backup/backup.h"
 #include "policy/unlock.h"
 
 #include <string.h>

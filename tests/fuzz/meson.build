@@ -47,7 +47,7 @@ fuzz_more = {
                  'sources': ['absent_tool.c', 'folder_readers.c', 'silent_tool.c', '../../tools/args.c',
                              '../../tools/audit/positions.c', '../../tools/boot/firmware.c', '../../tools/boot/images.c',
                              '../../tools/boot/opened.c', '../../tools/boot/stack.c', '../../tools/dev/members.c',
-                             '../../tools/dev/tees.c', '../../tools/input/value.c', '../../tools/share/text.c'],
+                             '../../tools/dev/tees.c', '../../tools/cli/value.c', '../../tools/share/text.c'],
                  'wraps': ['fdopen', 'pl_file_read', 'pl_input_read_bytes', 'posix_spawnp',
                            'realpath']},
   'documents': {'deps': [client_sim_dep, pkcs11_header, libcurl_headers], 'any_signature': true,

@@ -2,7 +2,7 @@
 #include "daemons/agent/kv.h"
 #include "base/message.h"
 #include "tools/agent/command.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <string.h>
 #include <unistd.h>

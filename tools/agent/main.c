@@ -5,7 +5,7 @@
 #include "tools/agent/command.h"
 #include "tools/cli/noun_main.h"
 #include "tools/console/send.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "tools/move/command.h"
 
 #include <limits.h>

@@ -3,7 +3,7 @@
 #include "pleiad/import.h"
 #include "tools/cli/noun_main.h"
 #include "tools/console/command.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <stdlib.h>
 #include <unistd.h>

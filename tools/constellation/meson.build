@@ -1,3 +1,3 @@
-tool_sources += files('adopt.c', 'apply.c', 'builds.c', 'commands.c', 'parts.c', 'update.c', 'configs.c', 'derive.c', 'lost.c', 'plan.c', 'profiles.c',
-  'losses.c', 'providers.c', 'record.c', 'roster.c', 'status.c', 'tcb.c', 'vault_list.c')
-tool_sources += files('authorities.c', 'backup.c', 'restore.c', 'terms.c')
+tool_sources += files('adopt.c', 'apply.c', 'authorities.c', 'backup.c', 'builds.c', 'commands.c', 'configs.c',
+  'derive.c', 'losses.c', 'lost.c', 'parts.c', 'plan.c', 'profiles.c', 'providers.c', 'record.c', 'restore.c',
+  'roster.c', 'status.c', 'tcb.c', 'terms.c', 'update.c', 'vault_list.c')

@@ -6,7 +6,7 @@
  *  3. Builds that no vault runs are withdrawn, now or with the next update. */
 #include "platform/platform.h"
 #include "tools/constellation/constellation.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,1 +1,1 @@
-tool_sources += files('metrics.c', 'status.c', 'track.c')
+tool_sources += files('metrics.c', 'status.c')

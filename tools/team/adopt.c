@@ -4,7 +4,7 @@
 #include "platform/failure.h"
 #include "policy/change.h"
 #include "tools/constellation/vault_list.h"
-#include "tools/custody/each_key.h"
+#include "tools/cli/each_key.h"
 #include "tools/seats.h"
 #include "tools/proc.h"
 

@@ -1,7 +1,7 @@
 /* pleiad team agents: the members, groups and policies that agents need, in one roster. */
 #include "platform/platform.h"
 #include "policy/roster.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "tools/policy_new.h"
 #include "tools/team/commands.h"
 

@@ -4,7 +4,7 @@
 #include "tools/console/send.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/custodian/custodian.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "tools/seats.h"
 #include "tools/team/commands.h"
 

@@ -1,7 +1,7 @@
 #include "tools/team/logins.h"
 #include "platform/marks.h"
 #include "pleiad/logins.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 
 #include <string.h>
 #include <time.h>

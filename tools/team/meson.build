@@ -1,2 +1,2 @@
-tool_sources += files('adopt.c', 'adopt_policy.c', 'commands.c', 'init.c', 'records.c', 'restore.c', 'session.c', 'show.c',
-  'agents.c', 'logins.c', 'upgrade.c')
+tool_sources += files('adopt.c', 'adopt_policy.c', 'agents.c', 'commands.c', 'init.c', 'logins.c', 'records.c',
+  'restore.c', 'session.c', 'show.c', 'templates.c', 'upgrade.c')

@@ -5,7 +5,7 @@
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"
-#include "tools/input/input.h"
+#include "tools/cli/input.h"
 #include "tools/team/team.h"
 
 #include <stdlib.h>

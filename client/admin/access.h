@@ -1,0 +1,46 @@
+/* What the files behind pleiad/access.h share. */
+#ifndef PL_CLIENT_ADMIN_ACCESS_H
+#define PL_CLIENT_ADMIN_ACCESS_H
+
+#include "client/admin/admin.h"
+#include "client/vault_list/team.h"
+#include "pleiad/access.h"
+#include "policy/rights.h"
+
+/* Whom a spec names, under one policy. */
+struct pl_grantee {
+    /* KEY, MEMBER or TEAM_GROUP; NONE if only the policy knows the name. */
+    enum pl_kind kind;
+    const char *name; /* in the roster */
+    uint64_t own;     /* the principal that stands for exactly them; 0 if there is none */
+    uint64_t all;     /* with the groups that they are in */
+    uint64_t jointly; /* the quorums that they count towards */
+};
+/* `roster` may be NULL. POLICY_NAME, with the app's detail. */
+PL_CHECKED pl_err pl_grantee_find(struct pl_grantee *out, struct pl_app *app,
+                                  const struct pl_policy *p, const struct pl_roster *roster,
+                                  const struct pl_access_spec *spec);
+
+/* Appends "sign, describe and list". */
+void pl_put_operations(struct pl_wr *w, uint64_t ops);
+/* Sets the app's detail, and returns `e`. */
+__attribute__((format(printf, 3, 4))) pl_err pl_access_refuse(struct pl_app *app, pl_err e,
+                                                              const char *format, ...);
+
+/* ---- access_edit.c --------------------------------------------------------------------------- */
+
+/* One change of one policy. */
+struct pl_access_edit {
+    struct pl_app *app;
+    const struct pl_roster *roster;
+    const struct pl_access_spec *spec;
+    uint64_t ops;
+    struct pl_policy *policy; /* replaced by each step */
+    struct pl_grantee who;
+    struct pl_wr summary;
+    bool remains; /* a right could not be removed */
+};
+PL_CHECKED pl_err pl_access_allow(struct pl_access_edit *e);
+PL_CHECKED pl_err pl_access_disallow(struct pl_access_edit *e);
+
+#endif

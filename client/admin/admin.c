@@ -1,0 +1,393 @@
+/* The handle of pleiad/admin.h: opening it, its requests to the vaults, and the key's state. */
+#include "client/custody/custody.h"
+#include "client/admin/admin.h"
+#include "policy/change.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static void unlock_descriptor(struct pl_admin *a)
+{
+    if (a->lock >= 0)
+        close(a->lock);
+    a->lock = -1;
+}
+
+static void forget(struct pl_admin *a)
+{
+    for (size_t i = 0; i < a->info.vaults; i++) {
+        pl_answer_free(&a->answer[i]);
+        if (a->staged)
+            pl_answer_free(&a->staged[i].answer);
+        a->view[i] = (struct pl_admin_vault){0};
+    }
+    free(a->staged);
+    a->staged = NULL;
+    pl_update_free(&a->update);
+    pl_wr_free(&a->document);
+    a->document = pl_wr_heap(PL_DOCUMENT_BYTES);
+    memset(&a->report, 0, sizeof(a->report));
+    a->plan = (struct pl_admin_plan){0};
+    a->derived = a->widens = a->remains = false;
+    a->apply = NULL;
+    unlock_descriptor(a);
+}
+
+void pl_admin_close(struct pl_admin *admin)
+{
+    if (!admin)
+        return;
+    forget(admin);
+    pl_wr_free(&admin->descriptor);
+    free(admin->path);
+    free(admin);
+}
+
+/* ---- Entering and leaving -------------------------------------------------------------------- */
+
+pl_err pl_admin_enter(struct pl_admin *a)
+{
+    pl_hsm_enter();
+    if (a->hsm) {
+        PL_REQUIRE(!pl_engine_is_current(a->hsm->engine), CALL_BLOCKING);
+        pl_hsm_lock(a->hsm);
+        a->key.anchor = a->hsm->anchor;
+        a->key.place = a->hsm->place;
+        a->key.places = a->hsm->places;
+    } else if (!a->app->locked_in && !a->app->busy) {
+        PL_TRY(pl_hsm_borrow(&a->borrowed, a->app, a->key.anchor, NULL, 0));
+        pl_hsm_lock(a->borrowed);
+    }
+    pl_app_say(a->app, "", "");
+    a->app->owner_connects = a->app->owner != NULL;
+    a->app->approvable = false;
+    return PL_OK;
+}
+
+pl_err pl_admin_begin(struct pl_admin *a)
+{
+    PL_TRY(pl_admin_enter(a));
+    forget(a);
+    return PL_OK;
+}
+
+pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c, const struct pl_policy *p)
+{
+    uint8_t common[32];
+    PL_TRY(pl_policy_common(c, common, pl_policy_text(p)));
+    pl_hex(out, PL_ARR(common));
+    return PL_OK;
+}
+
+static pl_err update_view(struct pl_admin *a, size_t i)
+{
+    const struct pl_update_seat *s = &a->update.at[i];
+    struct pl_admin_vault *v = &a->view[i];
+    v->version = s->version;
+    v->due = pl_update_due(s);
+    v->next = s->next ? pl_bytes_of(pl_policy_text(s->next)) : (struct pl_bytes){0};
+    if (!s->was || v->policy.n)
+        return PL_OK;
+    v->policy = pl_bytes_of(pl_policy_text(s->was));
+    return pl_admin_digest(v->seen, a->app->crypto, s->was);
+}
+
+static void explain_first_vault(const struct pl_admin *a, pl_err e)
+{
+    char line[PL_REPORT_LINE];
+    const enum pl_code code = pl_err_code(e);
+    for (size_t i = 0; (code == PL_E_KEYS_SOME || code == PL_E_RECOVER_FEW) && i < a->report.vaults;
+         i++)
+        if (a->report.vault[i].why) {
+            pl_report_line(line, &a->report.vault[i]);
+            pl_hsm_explain(e, "%s", line);
+            return;
+        }
+}
+
+pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
+{
+    for (size_t i = 0; i < a->update.vaults; i++) {
+        const pl_err viewed = update_view(a, i);
+        e = e == PL_OK ? viewed : e;
+    }
+    if (!a->apply)
+        unlock_descriptor(a);
+    for (size_t i = 0; i < a->report.vaults; i++)
+        a->view[i].approvable =
+            a->app->approvable && pl_err_code(a->report.vault[i].why) == PL_E_DENIED;
+    a->app->owner_connects = false;
+    explain_first_vault(a, e);
+    if (a->hsm)
+        return pl_hsm_unlock(a->hsm, e);
+    if (a->borrowed)
+        pl_hsm_unlock(a->borrowed, e);
+    pl_hsm_close(a->borrowed);
+    a->borrowed = NULL;
+    return a->app->detail[0] ? pl_hsm_explain(e, "%s", a->app->detail) : e;
+}
+
+/* ---- Opening --------------------------------------------------------------------------------- */
+
+static pl_err read_descriptor(struct pl_admin *a, const char *path)
+{
+    PL_REQUIRE(a->key.anchor, CALL_ARGUMENT);
+    a->path = path ? strdup(path) : NULL;
+    PL_REQUIRE(a->path || !path, NO_MEMORY);
+    if (!a->hsm) {
+        PL_TRY(pl_descriptor_info(&a->info, a->app, a->key.descriptor, a->key.descriptor_bytes));
+        pl_descriptor_follow(&a->info, a->key.anchor);
+        return PL_OK;
+    }
+    a->descriptor = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_REQUIRE(a->key.descriptor_bytes <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
+    pl_wr_bytes(&a->descriptor, pl_span(a->key.descriptor, a->key.descriptor_bytes));
+    PL_TRY(pl_wr_end(&a->descriptor));
+    a->key.descriptor = a->descriptor.p;
+    PL_TRY(pl_descriptor_verify(&a->info, a->app, &a->key));
+    pl_descriptor_follow(&a->info, a->key.anchor);
+    a->key.name = a->info.name;
+    return PL_OK;
+}
+
+static pl_err open_admin(struct pl_admin **out, struct pl_hsm *hsm, struct pl_app *app,
+                         const struct pl_recover_order *key, const char *path)
+{
+    struct pl_admin *a = calloc(1, sizeof(*a));
+    *out = NULL;
+    PL_REQUIRE(a, NO_MEMORY);
+    a->hsm = hsm;
+    a->app = app;
+    a->key = *key;
+    a->lock = -1;
+    pl_err e = pl_admin_enter(a);
+    if (e == PL_OK)
+        e = pl_admin_leave(a, read_descriptor(a, path));
+    if (e == PL_OK)
+        *out = a;
+    else
+        pl_admin_close(a);
+    return e;
+}
+
+pl_err pl_admin_attach(struct pl_admin **out, struct pl_app *app,
+                       const struct pl_recover_order *key, const char *path)
+{
+    return open_admin(out, NULL, app, key, path);
+}
+
+pl_err pl_admin_open_as(struct pl_admin **out, struct pl_hsm *hsm,
+                        const struct pl_recover_order *key, const char *path)
+{
+    return open_admin(out, hsm, hsm->app, key, path);
+}
+
+static pl_err open_in(struct pl_admin **out, struct pl_hsm *hsm, struct pl_span descriptor,
+                      const char *name, const char *path)
+{
+    const struct pl_recover_order key = {.descriptor = descriptor.p,
+                                         .descriptor_bytes = descriptor.n,
+                                         .anchor = hsm->anchor,
+                                         .name = name,
+                                         .place = hsm->place,
+                                         .places = hsm->places,
+                                         .deadline_ms = hsm->deadline_ms};
+    return open_admin(out, hsm, hsm->app, &key, path);
+}
+
+pl_err pl_admin_load(struct pl_admin **out, struct pl_hsm *hsm, const void *descriptor, size_t n,
+                     const char *name)
+{
+    return open_in(out, hsm, pl_span(descriptor, n), name, NULL);
+}
+
+pl_err pl_admin_open(struct pl_admin **out, struct pl_hsm *hsm, const char *name_or_path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    bool named;
+    *out = NULL;
+    PL_TRY(pl_hsm_key_find(path, &named, hsm, name_or_path));
+    pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
+    if (e == PL_OK)
+        e = open_in(out, hsm, pl_wr_span(&text), named ? name_or_path : NULL, path);
+    return pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail());
+}
+
+const struct pl_descriptor_info *pl_admin_key(const struct pl_admin *admin) { return &admin->info; }
+
+const struct pl_report *pl_admin_report(const struct pl_admin *admin) { return &admin->report; }
+
+const struct pl_admin_vault *pl_admin_vault_at(const struct pl_admin *admin, size_t i)
+{
+    return i < admin->info.vaults ? &admin->view[i] : NULL;
+}
+
+/* ---- Requests -------------------------------------------------------------------------------- */
+
+struct pl_recover_order pl_admin_order(struct pl_admin *a, const struct pl_admin_options *o)
+{
+    struct pl_recover_order order = a->key;
+    order.approval = o ? o->approval : NULL;
+    order.approvals = o ? o->approvals : 0;
+    a->app->owner_connects = a->app->owner && !order.approvals && !(o && o->client_key);
+    return order;
+}
+
+pl_err pl_admin_read(struct pl_admin *a)
+{
+    const struct pl_recover_order order = pl_admin_order(a, NULL);
+    PL_TRY(pl_update_read(&a->update, a->app, &order, false, &a->report));
+    pl_admin_mark_vacant(a);
+    return PL_OK;
+}
+
+pl_err pl_admin_ask(struct pl_admin *a, const struct pl_ask *ask, const struct pl_admin_options *o)
+{
+    const struct pl_recover_order order = pl_admin_order(a, o);
+    for (size_t i = 0; i < a->info.vaults; i++)
+        pl_answer_free(&a->answer[i]);
+    const pl_err e = pl_ask_each(a->app, &order, ask, a->answer, &a->step);
+    if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME)
+        return PL_OK;
+    pl_admin_merge(a);
+    return e;
+}
+
+void pl_admin_merge(struct pl_admin *a)
+{
+    if (a->step.vaults > a->report.vaults)
+        a->report.vaults = a->step.vaults;
+    for (size_t i = 0; i < a->step.vaults; i++)
+        if (!a->report.vault[i].why)
+            a->report.vault[i] = a->step.vault[i];
+}
+
+pl_err pl_admin_all_done(const struct pl_admin *a)
+{
+    for (size_t i = 0; i < a->report.vaults; i++)
+        PL_REQUIRE(!a->report.vault[i].why, KEYS_SOME);
+    return PL_OK;
+}
+
+pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op)
+{
+    struct pl_refusal why = {.pointer = ""};
+    char place[PL_JSON_POINTER_MAX + 16];
+    const pl_err e = pl_update_plan(&a->update, a->app->crypto, op, pl_wr_span(&a->document), &why);
+    if (e != PL_OK && why.text[0]) {
+        (void)snprintf(place, sizeof(place), "at %s",
+                       why.pointer[0] ? why.pointer : "the document");
+        pl_app_say(a->app, place, why.text);
+    }
+    return e;
+}
+
+/* ---- State ----------------------------------------------------------------------------------- */
+
+pl_err pl_admin_status(struct pl_admin *admin)
+{
+    PL_TRY(pl_admin_begin(admin));
+    const struct pl_recover_order order = pl_admin_order(admin, NULL);
+    return pl_admin_leave(admin, pl_keys_status(admin->app, &order, &admin->report));
+}
+
+struct change {
+    struct pl_admin *admin;
+    enum pl_hsm_change change;
+    struct pl_admin_options options;
+};
+
+/* A vault denies every request for a copy that it has destroyed. That is taken as the cause only
+ * if another vault has allowed this caller the destruction. */
+static bool has_made(enum pl_hsm_change change, pl_err refusal, const struct pl_report_vault *now,
+                     bool allowed)
+{
+    static const char *const result[] = {[PL_HSM_FREEZE] = "frozen",
+                                         [PL_HSM_UNFREEZE] = "active",
+                                         [PL_HSM_DELETE] = "deleted",
+                                         [PL_HSM_RESTORE] = "frozen"};
+    const enum pl_code code = pl_err_code(refusal);
+    if (change == PL_HSM_DESTROY)
+        return allowed && code == PL_E_DENIED && now->why && pl_err_code(now->why) == PL_E_DENIED;
+    return (code == PL_E_STATE || code == PL_E_STATEMENT_SPENT) && !now->why && !now->pending &&
+           strcmp(now->state, result[change]) == 0;
+}
+
+static pl_err excuse_repetition(struct pl_admin *a, enum pl_hsm_change change)
+{
+    const struct pl_recover_order order = pl_admin_order(a, NULL);
+    bool allowed = false;
+    a->step.vaults = 0;
+    (void)!pl_keys_status(a->app, &order, &a->step); /* the rows have its errors */
+    for (size_t i = 0; i < a->report.vaults; i++)
+        allowed |= !a->report.vault[i].why;
+    for (size_t i = 0; i < a->step.vaults; i++) {
+        struct pl_report_vault *v = &a->report.vault[i];
+        if (!v->why || !has_made(change, v->why, &a->step.vault[i], allowed))
+            continue;
+        *v = a->step.vault[i];
+        v->why = NULL;
+    }
+    return pl_admin_all_done(a);
+}
+
+static pl_err send_change(void *arg)
+{
+    static pl_err (*const act[])(struct pl_app *, const struct pl_recover_order *,
+                                 struct pl_report *) = {
+        [PL_HSM_FREEZE] = pl_keys_freeze,   [PL_HSM_UNFREEZE] = pl_keys_unfreeze,
+        [PL_HSM_DELETE] = pl_keys_delete,   [PL_HSM_RESTORE] = pl_keys_restore,
+        [PL_HSM_DESTROY] = pl_keys_destroy,
+    };
+    const struct change *c = arg;
+    PL_TRY(pl_admin_begin(c->admin));
+    const struct pl_recover_order order = pl_admin_order(c->admin, &c->options);
+    pl_err e = act[c->change](c->admin->app, &order, &c->admin->report);
+    if (c->options.resume && pl_err_code(e) == PL_E_KEYS_SOME)
+        e = excuse_repetition(c->admin, c->change);
+    return pl_admin_leave(c->admin, e);
+}
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+
+pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
+                       const struct pl_admin_options *options)
+{
+    struct pl_hsm *borrowed PL_CLEANUP(close_hsm) = NULL;
+    struct change c = {.admin = admin, .change = change};
+    const struct pl_recover_order *key = &admin->key;
+    pl_hsm_enter();
+    PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
+    PL_TRY(pl_hsm_copy_sized(&c.options, sizeof(c.options), options));
+    PL_TRY(pl_admin_begin(admin));
+    PL_TRY(pl_admin_leave(admin, PL_OK));
+    if (!admin->hsm)
+        PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
+                             key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
+    struct pl_recover_order approved = *key;
+    approved.approval = c.options.approval;
+    approved.approvals = c.options.approvals;
+    const struct pl_state_order order = {.key = &approved,
+                                         .path = admin->path,
+                                         .change = change,
+                                         .as = c.options.client_key ? PL_AS_CALLER : PL_AS_OWNER,
+                                         .send = send_change,
+                                         .arg = &c,
+                                         .report = &admin->report};
+    return pl_custody_change_state(borrowed ? borrowed : admin->hsm, &order);
+}
+
+pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *options,
+                        struct pl_secret *out)
+{
+    struct pl_admin_options o;
+    *out = (struct pl_secret){0};
+    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
+    PL_TRY(pl_admin_begin(admin));
+    struct pl_recover_order order = pl_admin_order(admin, &o);
+    order.bound = o.bound ? o.bound : order.bound;
+    return pl_admin_leave(admin, pl_recover(admin->app, &order, out, &admin->report));
+}

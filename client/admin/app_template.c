@@ -1,0 +1,297 @@
+/* The template of the application that created a key: what a promotion or retirement would make of
+ * it, and whether it still admits a retired build. */
+#include "client/inventory/builds.h"
+#include "client/inventory/origin.h"
+#include "client/admin/admin.h"
+#include "client/records/retirement.h"
+#include "client/records/template.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+#include "vault/retired.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct approved {
+    struct pl_hsm *borrowed;
+    struct pl_register reg;
+    struct pl_cell cell;
+    const struct pl_update_seat *seat; /* a vault for which a change is planned */
+    const char *name;                  /* NULL: the key has no template */
+    const uint8_t *digest;             /* of the template */
+    struct pl_template_memo memo;
+    struct pl_policy *policy, *next; /* NULL: the text is not known */
+};
+
+static void approved_free(struct approved *t)
+{
+    pl_policy_free(t->policy);
+    pl_policy_free(t->next);
+    pl_cell_free(&t->cell);
+    pl_register_close(&t->reg);
+    pl_hsm_close(t->borrowed);
+}
+
+static bool has_digest(struct pl_crypto *c, struct pl_span policy, const uint8_t wanted[static 32])
+{
+    uint8_t digest[32];
+    return pl_policy_common(c, digest, policy) == PL_OK && memcmp(digest, wanted, 32) == 0;
+}
+
+/* Leaves the memo empty unless it has the policy of this digest. */
+static pl_err read_memo(struct approved *t, const uint8_t digest[static 32])
+{
+    pl_cell_free(&t->cell);
+    t->cell = (struct pl_cell){0};
+    pl_template_memo_name(t->cell.name, digest);
+    PL_TRY(pl_register_read(&t->reg, &t->cell));
+    const bool is_memo = pl_template_memo_parse(&t->memo, t->cell.value.payload);
+    PL_REQUIRE(is_memo || t->cell.value.removed || !t->cell.value.payload.n, NAME_TAKEN);
+    if (!is_memo || !has_digest(t->reg.crypto, t->memo.policy, digest))
+        t->memo = (struct pl_template_memo){0};
+    return PL_OK;
+}
+
+static pl_err load(struct approved *t)
+{
+    const uint8_t *digest = t->digest;
+    if (!digest)
+        return PL_OK;
+    PL_TRY(read_memo(t, digest));
+    if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest))
+        t->memo.policy = pl_policy_text(t->seat->was);
+    if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->next), digest))
+        t->memo.policy = pl_policy_text(t->seat->next);
+    return t->memo.policy.n ? pl_policy_load(&t->policy, t->reg.crypto, t->memo.policy, NULL)
+                            : PL_OK;
+}
+
+static bool is_changing(const struct pl_update_seat *s)
+{
+    return s->next && (s->changed || pl_update_due(s));
+}
+
+static pl_err find(struct approved *t, struct pl_admin *a)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_roster *roster = pl_anchor_roster(a->key.anchor);
+    struct pl_origin origin;
+    for (size_t i = 0; i < a->update.vaults; i++)
+        t->seat = is_changing(&a->update.at[i]) ? &a->update.at[i] : t->seat;
+    if (!t->seat ||
+        (!pl_policy_group(t->seat->was, PL_GROUP_APPS) && a->update.op != PL_OP_RETIRE) ||
+        !pl_roster_has_annex(roster) || !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
+        return PL_OK;
+    PL_TRY(a->hsm ? PL_OK : pl_hsm_borrow(&t->borrowed, a->app, a->key.anchor, NULL, 0));
+    struct pl_hsm *hsm = a->hsm ? a->hsm : t->borrowed;
+    PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
+    PL_TRY(pl_origin_of(&origin, hsm, &d));
+    PL_TRY(pl_register_open(&t->reg, hsm, 0));
+    if (!pl_policy_group(t->seat->was, PL_GROUP_APPS))
+        return PL_OK;
+    PL_REQUIRE(origin.described || origin.refused, RECOVER_FEW);
+    for (size_t i = 0; i < roster->m.policies.n; i++) {
+        const uint8_t *digest = roster->m.policies.v[i].sha256;
+        if (origin.before_annex ? !has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest)
+                                : strcmp(roster->m.policies.v[i].name, origin.approved_policy) != 0)
+            continue;
+        t->name = roster->m.policies.v[i].name;
+        t->digest = digest;
+        break;
+    }
+    return PL_OK;
+}
+
+static struct pl_span profile_of(const struct pl_policy *p, size_t i)
+{
+    return pl_json_member(pl_json_member(pl_policy_text(p), "profiles"),
+                          pl_policy_profile_name(p, i));
+}
+
+static bool admits(const struct pl_policy *p, struct pl_span profile)
+{
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        if (pl_span_eq(profile_of(p, i), profile))
+            return true;
+    return false;
+}
+
+/* The name in `p` of a build that `with` admits and `without` does not; NULL if there is none. */
+static const char *differing_build(const struct pl_policy *p, const struct pl_policy *with,
+                                   const struct pl_policy *without)
+{
+    for (size_t i = 0; i < pl_policy_profiles(p); i++) {
+        const struct pl_span profile = profile_of(p, i);
+        if (profile.n && admits(with, profile) && !admits(without, profile))
+            return pl_policy_profile_name(p, i);
+    }
+    return NULL;
+}
+
+/* Whether this change or an earlier one has retired a build of the template. A promotion undoes
+ * that. */
+static bool is_retired(const struct approved *t, size_t build)
+{
+    char list[PL_TRACKED_LABEL_MAX + 3], name[PL_POLICY_NAME + 3];
+    const struct pl_span profile = profile_of(t->policy, build);
+    const bool admitted = admits(t->seat->was, profile);
+    if (profile.n && admitted != admits(t->seat->next, profile))
+        return admitted;
+    if (!t->memo.retired.n)
+        return false;
+    (void)snprintf(list, sizeof(list), ",%.*s,", (int)t->memo.retired.n,
+                   (const char *)t->memo.retired.p);
+    (void)snprintf(name, sizeof(name), ",%s,", pl_policy_profile_name(t->policy, build));
+    return strstr(list, name) != NULL;
+}
+
+static pl_err set_retired(struct approved *t, struct pl_span build,
+                          const uint8_t profile[static 32], bool retired)
+{
+    struct pl_retirement r;
+    (void)snprintf(r.application, sizeof(r.application), "%s",
+                   t->name ? t->name : PL_UNNAMED_APPLICATION);
+    (void)snprintf(r.build, sizeof(r.build), "%.*s", (int)build.n, (const char *)build.p);
+    memcpy(r.profile, profile, sizeof(r.profile));
+    return pl_retirement_set(&t->reg, &r, retired);
+}
+
+/* For each build that `with` admits and `without` does not. */
+static pl_err set_each_retired(struct approved *t, const struct pl_policy *with,
+                               const struct pl_policy *without, bool retired)
+{
+    for (size_t i = 0; i < pl_policy_profiles(with); i++)
+        if (!admits(without, profile_of(with, i)))
+            PL_TRY(set_retired(t, pl_span_str(pl_policy_profile_name(with, i)),
+                               pl_policy_profile_sha256(with, i), retired));
+    return PL_OK;
+}
+
+/* A vault profile's memo has the digest of its name, and so bars nobody. It only tells a repeated
+ * retirement from a mistyped one. */
+static pl_err record_retirements(struct approved *t, const struct pl_update *u)
+{
+    char name[PL_POLICY_NAME + 1];
+    uint8_t digest[PL_SHA256_BYTES];
+    struct pl_json j;
+    if (u->op != PL_OP_RETIRE || differing_build(t->seat->was, t->seat->was, t->seat->next)) {
+        PL_TRY(set_each_retired(t, t->seat->was, t->seat->next, true));
+        return set_each_retired(t, t->seat->next, t->seat->was, false);
+    }
+    pl_json_init(&j, pl_json_member(u->document, "profile"));
+    PL_REQUIRE(pl_json_str(&j, name, sizeof(name), 1, NULL), POLICY_NAME);
+    PL_TRY(pl_sha256_one(t->reg.crypto, digest, pl_span_str(name)));
+    return set_retired(t, pl_span_str(name), digest, true);
+}
+
+bool pl_admin_removes_build(const struct pl_admin *a)
+{
+    for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
+        if (is_changing(s) && differing_build(s->was, s->was, s->next))
+            return true;
+    return a->update.op == PL_OP_RETIRE;
+}
+
+pl_err pl_admin_note_template(struct pl_admin *a)
+{
+    struct approved t PL_CLEANUP(approved_free) = {0};
+    PL_TRY(find(&t, a));
+    PL_TRY(t.reg.by.admin ? record_retirements(&t, &a->update) : PL_OK);
+    PL_TRY(load(&t));
+    if (!t.policy)
+        return PL_OK;
+    char names[PL_TRACKED_LABEL_MAX];
+    struct pl_wr retired = pl_wr_fixed(names, sizeof(names));
+    for (size_t i = 0; i < pl_policy_profiles(t.policy); i++)
+        if (is_retired(&t, i)) {
+            pl_wr_str(&retired, retired.n ? "," : "");
+            pl_wr_str(&retired, pl_policy_profile_name(t.policy, i));
+        }
+    PL_TRY(pl_wr_end(&retired));
+    t.memo.retired = pl_wr_span(&retired);
+    return pl_template_memo_write(&t.reg, &t.cell, t.memo);
+}
+
+static bool lacks_change(const struct pl_policy *p, const struct pl_update_seat *s)
+{
+    return differing_build(p, s->was, s->next) ||
+           (differing_build(s->next, s->next, s->was) && !differing_build(p, s->next, s->was));
+}
+
+/* The quorum may not have approved the draft of an earlier retirement yet. */
+static pl_err omit_retired(struct approved *t)
+{
+    for (size_t i = 0; i < pl_policy_profiles(t->policy); i++) {
+        char document[sizeof("{\"profile\":\"\"}") + PL_POLICY_NAME];
+        struct pl_act act = {.op = PL_OP_RETIRE};
+        struct pl_policy *without = NULL;
+        struct pl_refusal why;
+        if (!is_retired(t, i) || !admits(t->next, profile_of(t->policy, i)))
+            continue;
+        (void)snprintf(document, sizeof(document), "{\"profile\":\"%s\"}",
+                       pl_policy_profile_name(t->policy, i));
+        PL_TRY(pl_change_next(&without, t->reg.crypto, &act, pl_span_str(document), t->next, &why));
+        pl_policy_free(t->next);
+        t->next = without;
+    }
+    return PL_OK;
+}
+
+/* Rights that only this key has are not to spread to new keys. Its own policy serves only if the
+ * change does not fit the template, for example because that has missed a promotion. */
+static const struct pl_policy *changed(struct approved *t, const struct pl_admin *a)
+{
+    struct pl_refusal why;
+    struct pl_act act = t->seat->act;
+    if (t->policy &&
+        pl_change_next(&t->next, t->reg.crypto, &act, a->update.document, t->policy, &why) ==
+            PL_OK &&
+        omit_retired(t) == PL_OK && pl_policy_profiles(t->next) && !lacks_change(t->next, t->seat))
+        return t->next;
+    return t->seat->next;
+}
+
+static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct pl_admin *a)
+{
+    struct approved t PL_CLEANUP(approved_free) = {0};
+    uint8_t digest[32];
+    PL_TRY(find(&t, a));
+    PL_TRY(load(&t));
+    if (!t.name || !lacks_change(t.policy ? t.policy : t.seat->was, t.seat))
+        return PL_OK;
+    const struct pl_span text = pl_policy_text(changed(&t, a));
+    PL_TRY(pl_policy_common(t.reg.crypto, digest, text));
+    PL_TRY(read_memo(&t, digest));
+    if (!t.memo.policy.n)
+        PL_TRY(pl_template_memo_write(&t.reg, &t.cell, (struct pl_template_memo){.policy = text}));
+    memcpy(out_name, t.name, strlen(t.name) + 1);
+    return pl_result_deliver(out, pl_result_new(text, 0));
+}
+
+pl_err pl_admin_next_template(struct pl_admin *admin, char out_name[32], struct pl_hsm_result **out)
+{
+    *out = NULL;
+    *out_name = '\0';
+    pl_hsm_enter();
+    PL_REQUIRE(!admin->hsm || !pl_engine_is_current(admin->hsm->engine), CALL_BLOCKING);
+    return draft(out, out_name, admin);
+}
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+
+pl_err pl_admin_check_retired(struct pl_admin *admin, const char *name)
+{
+    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_anchor *anchor = admin->key.anchor;
+    const struct pl_roster_member *caller = pl_anchor_member(anchor, admin->app);
+    struct pl_place place[PL_VAULTS_MAX];
+    pl_hsm_enter();
+    if (!pl_roster_has_annex(pl_anchor_roster(anchor)) || !caller || !caller->admin_bit)
+        return PL_OK;
+    if (!admin->hsm)
+        PL_TRY(pl_hsm_borrow(&hsm, admin->app, anchor, place, pl_anchor_places(anchor, place)));
+    PL_TRY(pl_inventory_of_keys(&h, hsm ? hsm : admin->hsm, 0));
+    PL_REQUIRE(pl_builds_knows_retired(h, name), POLICY_NAME);
+    return PL_OK;
+}

@@ -1,0 +1,55 @@
+/* Requesting an approval for an operation on a handle's key. */
+#include "client/admin/admin.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void free_text(char **text) { free(*text); }
+
+static pl_err own_requester(uint8_t out[static 32], struct pl_admin *a)
+{
+    if (a->app->own_key) {
+        memcpy(out, a->app->spki_sha256, 32);
+        return PL_OK;
+    }
+    if (a->app->owner && a->info.vaults == 1)
+        return pl_owner_sha256_at(out, a->app, a->info.vault[0].place.vault_id);
+    pl_app_say(a->app, "", "an approval names a client key, and this caller has none");
+    return PL_FAIL(CALL_ARGUMENT);
+}
+
+static pl_err request(char **out_json, struct pl_admin *a, const struct pl_request_spec *spec)
+{
+    const struct pl_recover_order key = pl_admin_order(a, NULL);
+    struct pl_approval_order order = {
+        .key = &key, .op = spec->op, .requester = spec->requester, .life_s = spec->life_s};
+    uint8_t requester[32];
+    if (!order.op && !a->apply) {
+        pl_app_say(a->app, "", "name an operation, or make a plan first");
+        return PL_FAIL(CALL_ARGUMENT);
+    }
+    if (!order.op) {
+        order.op = a->plan.op;
+        order.document = a->plan.document.p;
+        order.document_bytes = a->plan.document.n;
+    }
+    if (!order.requester) {
+        PL_TRY(own_requester(requester, a));
+        order.requester = requester;
+    }
+    /* A plan relies on the report of the call that made it. */
+    return pl_approval_request(out_json, a->app, &order, a->apply ? &a->step : &a->report);
+}
+
+pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
+                        struct pl_approval **out)
+{
+    char *json PL_CLEANUP(free_text) = NULL;
+    struct pl_request_spec s;
+    *out = NULL;
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    PL_TRY(pl_admin_enter(admin));
+    PL_TRY(pl_admin_leave(admin, request(&json, admin, &s)));
+    PL_ASSERT(json);
+    return pl_approval_open_claimed(out, json, s.reason, s.file_name);
+}

@@ -1,0 +1,147 @@
+/* One administrator can move a key's copies without pinning its name at the new holders. The former
+ * holders keep their pins until the quorum removes them or deletes their copies. Vaults cannot read
+ * a pin, so it is the signers of those requests who check that the new holders have one. */
+#include "client/inventory/health.h"
+#include "client/approvals/approval.h"
+#include "pleiad/access.h"
+
+#include <string.h>
+
+static bool is_declared_lost(const struct pl_roster *roster, const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < roster->m.lost.n; i++)
+        if (pl_span_eq(roster->m.lost.v[i], pl_span(vault_id, PL_ID_BYTES)))
+            return true;
+    return false;
+}
+
+/* Vaults that are declared lost have no pins left to lose. */
+bool pl_approval_ends_pins(const struct pl_approval *a)
+{
+    const struct pl_roster_request *r = &a->content->roster;
+    if (!r->next)
+        return strcmp(pl_approval_about(a)->op, "delete") == 0 &&
+               (!a->team || pl_roster_has_annex(a->team));
+    for (size_t i = 0; pl_roster_has_annex(r->current) && i < r->current->m.vaults.n; i++) {
+        const uint8_t *id = r->current->m.vaults.v[i].vault_id;
+        if (!pl_roster_vault(r->next, id) && !is_declared_lost(r->next, id))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the request names this copy's handle, and with `at_vault` also its vault. */
+static bool names_copy(const struct pl_approval *a, const struct pl_copy_health *c, bool at_vault)
+{
+    const struct pl_approval_target *target;
+    for (size_t i = 0; (target = pl_approval_target_at(a, i)); i++)
+        if (memcmp(c->holder.handle, target->handle, sizeof(target->handle)) == 0 &&
+            (!at_vault || memcmp(c->vault->place.vault_id, target->vault_id, PL_ID_BYTES) == 0))
+            return true;
+    return false;
+}
+
+/* Whether the request acts on copies of this key, but not on exactly its present holders. */
+static bool deletes_part(const struct pl_approval *a, const struct pl_health_entry *e)
+{
+    bool concerned = false, whole = true;
+    PL_EACH_HOLDER(c, e) {
+        concerned |= names_copy(a, c, false);
+        whole &= names_copy(a, c, true) && c->presence == PL_HELD;
+    }
+    return concerned && !whole;
+}
+
+/* Whether all recorded holders leave, and a copy that the record does not name stays. */
+static pl_err strands_copy(bool *out, const struct pl_roster *next, const struct pl_health *h,
+                           const struct pl_health_entry *e)
+{
+    bool leaves = false;
+    *out = false;
+    PL_EACH_HOLDER(c, e) {
+        if (c->presence != PL_HELD && c->presence != PL_SILENT)
+            continue;
+        if (pl_roster_vault(next, c->vault->place.vault_id))
+            return PL_OK;
+        leaves = !e->key.outside;
+    }
+    for (size_t i = 0; leaves && i < h->vaults; i++)
+        PL_EACH_HOLDER(c, e) {
+            struct pl_held *held;
+            PL_TRY(pl_held_find(&held, h, h->vault[i], c->holder.handle));
+            *out |= held && held->live && pl_roster_vault(next, h->vault[i]->place.vault_id);
+        }
+    return PL_OK;
+}
+
+/* Whether the request ends a pin, and leaves the name to a holder whose pin could not be read. */
+static bool relies_on_silent(const struct pl_approval *a, const struct pl_health_entry *e)
+{
+    const struct pl_roster_request *r = &a->content->roster;
+    bool stays = false, ends = !r->next && deletes_part(a, e);
+    PL_EACH_HOLDER(c, e)
+        stays |=
+            c->pin_unknown && (r->next ? pl_roster_vault(r->next, c->vault->place.vault_id) != NULL
+                                       : !names_copy(a, c, true));
+    for (size_t i = 0; r->next && i < r->current->m.vaults.n; i++)
+        ends |=
+            (e->pinned >> i & 1) && !pl_roster_vault(r->next, r->current->m.vaults.v[i].vault_id);
+    return stays && ends;
+}
+
+static pl_err refuse(const struct pl_health_entry *e, const char *remedy)
+{
+    return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
+                          "after this change, the name `%s` would not be pinned, so one "
+                          "administrator could give it to another key; first %s",
+                          e->key.name, remedy);
+}
+
+static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
+                         const struct pl_health_entry *e)
+{
+    const struct pl_roster *next = a ? a->content->roster.next : NULL;
+    const bool wrong = e->contest || e->forged_pin;
+    bool stranded = false;
+    if ((wrong || e->partly_pinned) && (!a || next || deletes_part(a, e)))
+        return refuse(e, wrong ? "do what `pleiad status` advises"
+                               : "run `pleiad repair --all`, which pins it");
+    PL_TRY(next ? strands_copy(&stranded, next, h, e) : PL_OK);
+    if (stranded)
+        return refuse(e, "hand that key over to a vault that stays");
+    if (a && relies_on_silent(a, e))
+        return pl_for_now(refuse(e, "start or replace its holder that does not answer"));
+    return PL_OK;
+}
+
+/* Nor can vaults see which secrets need a KV key, and a command of release 0.2.0 does not look. */
+static pl_err check_secret(const struct pl_approval *a, const struct pl_health_entry *item)
+{
+    PL_EACH_PART(e, item) {
+        unsigned named = 0, left = 0;
+        if (!e->kv_key)
+            continue;
+        PL_EACH_HOLDER(c, e->kv_key) {
+            named += names_copy(a, c, true);
+            left += !names_copy(a, c, true) && c->presence == PL_HELD;
+        }
+        if (named && left < e->kv_key->need.to_use)
+            return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
+                                  "the secret %.200s still needs the key %s; first remove it, or "
+                                  "have a writer run `pleiad kv migrate`",
+                                  item->key.name, e->kv_key->key.name);
+    }
+    return PL_OK;
+}
+
+pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_health *inventory)
+{
+    pl_hsm_enter();
+    if (a && !pl_approval_ends_pins(a))
+        return PL_OK;
+    for (size_t i = 0; i < inventory->entries; i++)
+        PL_TRY(check_name(a, inventory, inventory->entry[i]));
+    for (size_t i = 0; a && !a->content->roster.next && i < inventory->entries; i++)
+        PL_TRY(check_secret(a, inventory->entry[i]));
+    return PL_OK;
+}

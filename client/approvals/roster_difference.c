@@ -1,0 +1,553 @@
+/* What a roster changes, as its signers read it. Sentences explain the paths in `explained`, and
+ * every other difference between the two documents is printed as it is. */
+#include "client/approvals/roster_display.h"
+#include "client/approvals/roster_request.h"
+#include "client/vault_list/team.h"
+#include "policy/annex.h"
+#include "policy/backup.h"
+#include "policy/change.h"
+#include "policy/extraction.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct page {
+    struct pl_wr *w;
+    struct pl_crypto *c;
+    const struct pl_roster_request *request;
+    const struct pl_roster *was, *is;
+};
+
+struct hex {
+    char text[65];
+};
+
+static struct hex hex(const uint8_t bytes[static 32])
+{
+    struct hex h;
+    pl_hex(h.text, pl_span(bytes, 32));
+    return h;
+}
+
+static struct hex digest_of(const struct page *p, struct pl_span bytes)
+{
+    uint8_t digest[32] = {0};
+    p->w->bad |= pl_sha256_one(p->c, digest, bytes) != PL_OK;
+    return hex(digest);
+}
+
+static struct hex digest_of_entry(const struct page *p, enum pl_api_msg kind, const void *entry)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    p->w->bad |= pl_api_write(kind, &text, entry) != PL_OK;
+    return digest_of(p, pl_wr_span(&text));
+}
+
+/* An id is abbreviated only if a roster lists that vault, whose whole id its signers then see. */
+static struct hex vault_name(const struct page *p, const uint8_t id[static 32])
+{
+    struct hex h = hex(id);
+    if (pl_roster_vault(p->was, id) || pl_roster_vault(p->is, id))
+        h.text[16] = '\0';
+    return h;
+}
+
+/* ---- People ---------------------------------------------------------------------------------- */
+
+static const char *role_text(const struct pl_roster *r, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
+    const enum pl_api_role role = who->role;
+    if (who->maintains)
+        return "a maintainer, who repairs, backs up and inspects all keys but uses none";
+    return role == PL_API_ROLE_ADMIN     ? "an ADMINISTRATOR"
+           : role == PL_API_ROLE_CREATOR ? "a creator of keys"
+                                         : "a user";
+}
+
+static const struct pl_api_team_member *member_in(const struct pl_roster *r, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(name));
+    return who ? &r->m.members.v[who - r->member] : NULL;
+}
+
+static void tell_member(const struct page *p, const struct pl_api_team_member *is)
+{
+    const struct pl_api_team_member *was = member_in(p->was, is->name);
+    if (!was && pl_member_maintains(pl_roster_named(p->is, pl_span_str(is->name))))
+        pl_display_line(p->w, "Add %s as %s.", is->name, role_text(p->is, is->name));
+    else if (!was)
+        pl_display_line(p->w, "Add %s as %s, with any rights that a policy gives that name.",
+                        is->name, role_text(p->is, is->name));
+    else if (strcmp(role_text(p->was, is->name), role_text(p->is, is->name)) != 0)
+        pl_display_line(p->w, "Make %s %s instead of %s.", is->name, role_text(p->is, is->name),
+                        role_text(p->was, is->name));
+    if (was && was->has_key && !pl_span_eq(was->key, is->key))
+        pl_display_line(p->w, "Withdraw %s's key %s.", is->name, digest_of(p, was->key).text);
+    if (is->has_key && (!was || !pl_span_eq(was->key, is->key)))
+        pl_display_line(p->w, "Accept the key %s as %s.", digest_of(p, is->key).text, is->name);
+}
+
+static void tell_passkeys(const struct page *p, const struct pl_roster *of,
+                          const struct pl_roster *other, const char *verb)
+{
+    for (size_t i = 0; i < of->m.passkeys.n; i++) {
+        const struct pl_api_team_passkey *k = &of->m.passkeys.v[i];
+        if (pl_roster_has_passkey(other, k))
+            continue;
+        pl_display_line(p->w, "%s %s's passkey %.16s for %s, at", verb, k->member,
+                        digest_of(p, k->public_key).text, k->rp_id);
+        for (size_t n = 0; n < k->origins.n; n++) {
+            pl_wr_u8(p->w, ' ');
+            pl_display_text(p->w, k->origins.v[n]);
+        }
+        pl_wr_u8(p->w, '.');
+        pl_display_line(p->w, "    Its credential id has the digest %.16s.",
+                        digest_of(p, k->credential_id).text);
+    }
+}
+
+static void tell_groups(const struct page *p, const struct pl_roster *of,
+                        const struct pl_roster *other, bool adds)
+{
+    for (size_t g = 0; g < of->m.groups.n; g++) {
+        const struct pl_api_team_group *group = &of->m.groups.v[g];
+        const struct pl_span name = pl_span_str(group->name);
+        if (!pl_roster_has_group(other, name) && pl_span_is(name, PL_GROUP_AWAITING))
+            pl_display_line(
+                p->w,
+                adds ? "Have agents and creators WAIT until the quorum confirms a restore."
+                     : "End the wait for a restore, so that every missing name counts as unused.");
+        else if (!pl_roster_has_group(other, name))
+            pl_display_line(p->w, "%s the group %s.", adds ? "Add" : "Remove", group->name);
+        for (size_t i = 0; i < group->members.n; i++) {
+            const struct pl_span who = group->members.v[i];
+            if (!pl_roster_in_group(other, pl_roster_named(other, who), name))
+                pl_display_line(p->w, "%s %.*s %s the group %s.", adds ? "Add" : "Remove",
+                                (int)who.n, (const char *)who.p, adds ? "to" : "from", group->name);
+        }
+    }
+}
+
+static void tell_people(const struct page *p)
+{
+    for (size_t i = 0; i < p->was->m.members.n; i++)
+        if (!member_in(p->is, p->was->member[i].name))
+            pl_display_line(p->w, "Remove %s, %s.", p->was->member[i].name,
+                            role_text(p->was, p->was->member[i].name));
+    for (size_t i = 0; i < p->is->m.members.n; i++)
+        tell_member(p, &p->is->m.members.v[i]);
+    tell_passkeys(p, p->was, p->is, "Withdraw");
+    tell_passkeys(p, p->is, p->was, "Accept");
+    tell_groups(p, p->was, p->is, false);
+    tell_groups(p, p->is, p->was, true);
+    if (!p->was->m.quorum)
+        pl_display_line(p->w, "Require a QUORUM of %u of the administrators.",
+                        (unsigned)p->is->m.quorum);
+    else if (p->was->m.quorum != p->is->m.quorum)
+        pl_display_line(p->w, "Change the QUORUM of administrators from %u to %u.",
+                        (unsigned)p->was->m.quorum, (unsigned)p->is->m.quorum);
+}
+
+/* ---- Custodians ------------------------------------------------------------------------------ */
+
+bool pl_roster_has_custodian(const struct pl_roster *r, const struct pl_api_team_custodian *entry)
+{
+    const struct pl_api_team_custodian *a = pl_roster_custodian(&r->m, entry->fingerprint),
+                                       *b = entry;
+    return a && strcmp(a->name, b->name) == 0 && memcmp(a->key, b->key, sizeof(a->key)) == 0 &&
+           memcmp(a->signing_key, b->signing_key, sizeof(a->signing_key)) == 0 &&
+           pl_span_eq(a->hybrid_key, b->hybrid_key) && pl_span_eq(a->sealed, b->sealed) &&
+           pl_span_eq(a->signature, b->signature);
+}
+
+static const char *key_origin(const struct page *p, const struct pl_api_team_custodian *is)
+{
+    if (pl_roster_has_custodian(p->request->current, is))
+        return is->has_signature ? "It is marked as signed by that custodian. To verify that, give "
+                                   "`pleiad approval "
+                                   "sign` their certificate with --custodians."
+                                 : "An administrator generated it, and could have kept it.";
+    return is->has_signature
+               ? "It is marked as generated and signed by that custodian. The console and `pleiad "
+                 "approval "
+                 "sign` refuse it unless that signature verifies."
+               : "It was generated at the requester's desk, so the requester could have kept "
+                 "it and act as this custodian.";
+}
+
+static void tell_custodian(const struct page *p, const struct pl_api_team_custodian *is)
+{
+    if (pl_roster_has_custodian(p->was, is))
+        return;
+    pl_display_line(p->w,
+                    pl_roster_custodian(&p->was->m, is->fingerprint)
+                        ? "Give the CUSTODIAN %s (%s) the new recovery key %.32s."
+                        : "Add %s (%s) as a CUSTODIAN, with the recovery key %.32s.",
+                    is->name, is->fingerprint, digest_of_entry(p, PL_API_team_custodian, is).text);
+    pl_display_line(p->w, "    %s", key_origin(p, is));
+}
+
+static void tell_custodians(const struct page *p)
+{
+    const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
+    for (size_t i = 0; i < was->custodians.n; i++)
+        if (!pl_roster_custodian(is, was->custodians.v[i].fingerprint))
+            pl_display_line(
+                p->w, "Remove the custodian %s (%s), who keeps their part of earlier backups.",
+                was->custodians.v[i].name, was->custodians.v[i].fingerprint);
+    for (size_t i = 0; i < is->custodians.n; i++)
+        tell_custodian(p, &is->custodians.v[i]);
+    if (is->custodians.n &&
+        (was->custodian_quorum != is->custodian_quorum || was->custodians.n != is->custodians.n))
+        pl_display_line(
+            p->w,
+            "Let any %u of the %zu custodians together open the vaults and read the team's keys.",
+            (unsigned)is->custodian_quorum, is->custodians.n);
+}
+
+/* ---- Vaults ---------------------------------------------------------------------------------- */
+
+static void tell_vaults(const struct page *p)
+{
+    for (size_t i = 0; i < p->was->m.vaults.n; i++) {
+        const struct pl_api_team_vault *v = &p->was->m.vaults.v[i];
+        if (!pl_roster_vault(p->is, v->vault_id))
+            pl_display_line(p->w, "Remove the vault %.16s at %s.", hex(v->vault_id).text,
+                            v->endpoint);
+    }
+    for (size_t i = 0; i < p->is->m.vaults.n; i++) {
+        const struct pl_api_team_vault *v = &p->is->m.vaults.v[i];
+        const struct pl_api_team_vault *was = pl_roster_vault(p->was, v->vault_id);
+        if (!was)
+            pl_display_line(p->w, "Add the vault %s at %s.", hex(v->vault_id).text, v->endpoint);
+        else if (strcmp(was->endpoint, v->endpoint) != 0)
+            pl_display_line(p->w, "Move the vault %.16s to %s.", hex(v->vault_id).text,
+                            v->endpoint);
+    }
+}
+
+static void tell_lost(const struct page *p)
+{
+    for (size_t i = 0; i < p->is->m.lost.n; i++)
+        if (!pl_roster_has_lost(p->was, p->is->m.lost.v[i].p))
+            pl_display_line(p->w,
+                            "Declare the vault %s LOST, with any change that only it knows of.",
+                            vault_name(p, p->is->m.lost.v[i].p).text);
+}
+
+static void tell_successors(const struct page *p, const struct pl_roster *of,
+                            const struct pl_roster *other, const char *verb)
+{
+    for (size_t i = 0; i < of->m.successors.n; i++) {
+        const struct pl_api_succession *s = &of->m.successors.v[i];
+        if (!pl_roster_succeeds(other, s->from, s->to))
+            pl_display_line(p->w, "%s the vault %s take the place of %s.", verb,
+                            vault_name(p, s->to).text, vault_name(p, s->from).text);
+    }
+}
+
+/* A vault acts only on the date of the backup that it has restored, so a false one has no effect.
+ */
+static void tell_restored(const struct page *p)
+{
+    char date[PL_TIME_LEN + 1];
+    bool any = false;
+    for (size_t i = 0; i < p->is->m.restored.n; i++) {
+        const struct pl_api_team_restore *is = &p->is->m.restored.v[i];
+        const struct pl_api_team_restore *was = pl_roster_restored(p->was, is->vault_id);
+        if (was && was->date == is->date && was->log_size == is->log_size)
+            continue;
+        pl_time_format(date, is->date);
+        pl_display_line(p->w,
+                        "UNFREEZE the team's keys that the vault %s has restored from a backup of "
+                        "%s, at entry %llu.",
+                        vault_name(p, is->vault_id).text, date, (unsigned long long)is->log_size);
+        any = true;
+    }
+    if (any)
+        pl_display_line(p->w,
+                        "    This undoes each later freeze, deletion and change of policy that the "
+                        "requester has not found.");
+}
+
+static pl_err tell_losses(const struct page *p)
+{
+    const struct pl_span report = pl_losses_among(p->request->m.policies);
+    if (!report.n) {
+        if (pl_roster_awaits_restore(p->was) && !pl_roster_awaits_restore(p->is))
+            pl_display_line(p->w, "The request has NO REPORT of what was lost.");
+        return PL_OK;
+    }
+    pl_display_line(p->w, "The requester reports:");
+    PL_REQUIRE(pl_display_losses(p->w, report, SIZE_MAX) == PL_OK, APPROVAL_FILE);
+    return PL_OK;
+}
+
+/* ---- Documents ------------------------------------------------------------------------------- */
+
+static bool same_config(const struct pl_roster *a, const struct pl_roster *b)
+{
+    return a->m.has_config == b->m.has_config && memcmp(a->m.config, b->m.config, 32) == 0;
+}
+
+static pl_err tell_config(const struct page *p)
+{
+    if (same_config(p->was, p->is))
+        return PL_OK;
+    const struct pl_span was = pl_roster_request_config(p->request, p->c, p->was);
+    const struct pl_span is = pl_roster_request_config(p->request, p->c, p->is);
+    if (!is.n && !same_config(p->request->current, p->is))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
+                              "it lacks the configuration that it authorises");
+    pl_display_line(p->w, "Give the vaults the configuration %s, %s", hex(p->is->m.config).text,
+                    was.n  ? "which differs in:"
+                    : is.n ? "with:"
+                           : "which this request LACKS.");
+    pl_display_paths(p->w, was, is, NULL);
+    const struct pl_span survivors = pl_json_member(is, "survivors");
+    if (survivors.n > strlen("[]") && !pl_span_eq(survivors, pl_json_member(was, "survivors")))
+        pl_display_line(
+            p->w,
+            "Let those survivors go on WITHOUT THEIR WITNESSES, from the listed checkpoints. If "
+            "they run from older copies, freezes and deletions since then are undone.");
+    return PL_OK;
+}
+
+static bool has_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
+{
+    for (size_t i = 0; i < r->m.policies.n; i++)
+        if (memcmp(r->m.policies.v[i].sha256, one->sha256, sizeof(one->sha256)) == 0 &&
+            strcmp(r->m.policies.v[i].name, one->name) == 0)
+            return true;
+    return false;
+}
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy *one,
+                          struct pl_spans given)
+{
+    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    uint8_t digest[32];
+    for (size_t i = 0; i < given.n; i++) {
+        PL_TRY(pl_policy_common(p->c, digest, given.v[i]));
+        if (memcmp(digest, one->sha256, sizeof(digest)) != 0)
+            continue;
+        PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
+        pl_display_line(
+            p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
+        pl_wr_u8(p->w, '\n');
+        PL_TRY(pl_policy_render(p->w, policy));
+        p->w->n--;
+        if (pl_policy_exporters(policy) && pl_policy_group(policy, PL_GROUP_CLIENTS))
+            pl_display_line(
+                p->w, "If KV secrets use this policy, `export` reads them, and the creators among "
+                      "its clients write and destroy them. Their KV key is an exception to the "
+                      "rules above: nobody exports it, and only its owner deletes it.");
+        return PL_OK;
+    }
+    if (!has_policy(p->request->current, one))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it lacks the policy %s, which it approves",
+                              one->name);
+    pl_display_line(
+        p->w,
+        "Let keys be created under the policy %s, of which the roster keeps only the digest %s.",
+        one->name, hex(one->sha256).text);
+    return PL_OK;
+}
+
+static bool is_changed_policy(const struct pl_api_team_policy *one, const struct pl_roster *other)
+{
+    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(other, one);
+}
+
+static pl_err tell_policies(const struct page *p)
+{
+    for (size_t i = 0; i < p->was->m.policies.n; i++)
+        if (is_changed_policy(&p->was->m.policies.v[i], p->is))
+            pl_display_line(p->w, "Withdraw the approval of the policy %s.",
+                            p->was->m.policies.v[i].name);
+    for (size_t i = 0; i < p->is->m.policies.n; i++)
+        if (is_changed_policy(&p->is->m.policies.v[i], p->was))
+            PL_TRY(tell_policy(p, &p->is->m.policies.v[i], p->request->m.policies));
+    return PL_OK;
+}
+
+static bool issues_tokens(const struct pl_roster *r, const char *logins, const char *member)
+{
+    const struct pl_span document = pl_json_member(pl_json_member(r->annex, "logins"), logins);
+    const struct pl_span quoted = pl_json_member(document, "agents"); /* a name needs no escapes */
+    const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(member));
+    return who && !who->admin_bit && quoted.n > 2 &&
+           pl_roster_in_group(r, who, pl_span_sub(quoted, 1, quoted.n - 2));
+}
+
+static void tell_token_issuers(const struct page *p)
+{
+    const struct pl_span all = pl_json_member(p->is->annex, "logins");
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, document;
+    struct pl_json j;
+    pl_json_init(&j, all.n ? all : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&j, &document) || !pl_is_policy_name(pl_span_str(name)))
+            continue;
+        for (size_t i = 0; i < p->is->m.members.n; i++) {
+            const struct pl_api_team_member *is = &p->is->m.members.v[i];
+            if (issues_tokens(p->is, name, is->name) &&
+                !(issues_tokens(p->was, name, is->name) &&
+                  pl_span_eq(member_in(p->was, is->name)->key, is->key)))
+                pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.",
+                                is->name, name);
+        }
+    }
+}
+
+static void tell_annex(const struct page *p)
+{
+    if (pl_span_eq(p->was->annex, p->is->annex))
+        return;
+    pl_display_line(
+        p->w,
+        pl_roster_has_annex(p->was)
+            ? "Change the roster's annex:"
+            : "Have the vaults renew their secrets whenever the administrators change, keep each "
+              "name "
+              "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
+    pl_display_paths(p->w, p->was->annex, p->is->annex, NULL);
+    const struct pl_span logins = pl_json_member(p->is->annex, "logins");
+    if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
+        pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
+                              "mount's keys or jwks_url has all of its roles.");
+}
+
+/* ---- The page -------------------------------------------------------------------------------- */
+
+static void tell_settings(const struct page *p)
+{
+    const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
+    if (strcmp(was->name, is->name) != 0)
+        pl_display_line(p->w, *was->name ? "Rename the team to %s." : "Name the team %s.",
+                        is->name);
+    if (!was->replicas)
+        pl_display_line(p->w, "Give new keys %u replicas.", (unsigned)is->replicas);
+    else if (was->replicas != is->replicas)
+        pl_display_line(p->w, "Give new keys %u replicas instead of %u.", (unsigned)is->replicas,
+                        (unsigned)was->replicas);
+    if (is->has_threshold && was->threshold != is->threshold)
+        pl_display_line(
+            p->w, "Make new ed25519 and aes256_gcm keys threshold keys that %u vaults can use.",
+            (unsigned)is->threshold);
+    if (was->has_threshold && !is->has_threshold)
+        pl_display_line(p->w,
+                        "Keep new ed25519 and aes256_gcm keys WHOLE in each of their vaults.");
+    if (was->has_adopted && !pl_span_eq(was->adopted, is->adopted))
+        pl_display_line(p->w, "Stop accepting the descriptors of the owner %s.",
+                        digest_of(p, was->adopted).text);
+    if (is->has_adopted && !pl_span_eq(was->adopted, is->adopted))
+        pl_display_line(p->w, "Accept the descriptors of the owner %s.",
+                        digest_of(p, is->adopted).text);
+}
+
+static void tell_descent(const struct page *p)
+{
+    const struct pl_api_roster *is = &p->is->m;
+    for (size_t i = 0; i < is->previous.n; i++)
+        if (!pl_span_eq(is->previous.v[i], PL_ARR(p->was->sha256)))
+            pl_display_line(p->w, "Discard the rival roster %s, and whatever it changed.",
+                            hex(is->previous.v[i].p).text);
+    if (is->new_basis && pl_roster_same_admins(p->was, p->is))
+        pl_display_line(
+            p->w, "Have the vaults renew their secrets now, as after a change of administrators.");
+}
+
+/* A path belongs here only if each change of it alters the sentences. */
+static const char *const explained[] = {
+    /* pl_roster_request_read() allows only one value of these, and the title has the date. */
+    "/basis", "/serial", "/team", "/typ", "-/nonce", "/date",
+    /* tell_descent() */
+    "/new_basis", "/previous[]",
+    /* tell_people() */
+    "/members[]/key", "/members[]/name", "/members[]/role", "/groups[]/name", "/groups[]/members",
+    "/passkeys[]", "/quorum",
+    /* tell_custodians() */
+    "/custodians[]", "/custodian_quorum",
+    /* tell_vaults(), tell_lost(), tell_successors() and tell_restored() */
+    "/vaults[]/endpoint", "/vaults[]/vault_id", "+/lost[]", "/successors[]/from",
+    "/successors[]/to", "+/restored[]",
+    /* These are compared path by path, or shown in full. */
+    "/vault_profiles", "/config", "/policies[]/name", "/policies[]/sha256",
+    /* tell_settings() */
+    "/name", "/replicas", "/threshold", "/adopted", NULL};
+
+static void tell_rest(const struct page *p)
+{
+    const size_t before = p->w->n;
+    pl_display_line(p->w, "Also change the roster at these paths:");
+    const size_t headed = p->w->n;
+    pl_display_paths(p->w, p->was->statement, p->is->statement, explained);
+    if (p->w->n == headed)
+        p->w->n = before;
+}
+
+static pl_err tell_all(const struct page *p)
+{
+    tell_people(p);
+    tell_custodians(p);
+    tell_vaults(p);
+    tell_lost(p);
+    tell_successors(p, p->was, p->is, "No longer let");
+    tell_successors(p, p->is, p->was, "Let");
+    tell_restored(p);
+    pl_display_builds(p->w, p->was->m.vault_profiles, p->is->m.vault_profiles);
+    PL_TRY(tell_config(p));
+    PL_TRY(tell_policies(p));
+    tell_annex(p);
+    tell_token_issuers(p);
+    tell_settings(p);
+    tell_rest(p);
+    return PL_OK;
+}
+
+/* Nobody has signed the first roster, so its other administrators have not seen it yet. */
+static bool is_founding(const struct pl_roster *now, const struct pl_roster *next)
+{
+    return now->m.quorum > 1 && now->m.vaults.n == 0 && next->m.vaults.n > 0;
+}
+
+bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roster *next)
+{
+    for (size_t i = 0; i < next->m.members.n; i++) {
+        const struct pl_api_team_member *is = &next->m.members.v[i],
+                                        *was = member_in(now, is->name);
+        if (is->role == PL_API_ROLE_ADMIN &&
+            (!was || was->role != is->role || !pl_span_eq(was->key, is->key)))
+            return true;
+    }
+    return next->m.quorum > now->m.quorum || is_founding(now, next);
+}
+
+pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
+                            const struct pl_roster_request *r)
+{
+    static const struct pl_roster nothing = {.m.name = ""};
+    const struct page change = {out, c, r, r->current, r->next};
+    const struct page whole = {out, c, r, &nothing, r->next};
+    char date[PL_TIME_LEN + 1];
+    pl_time_format(date, r->next->m.date);
+    pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
+                    (unsigned long long)r->current->m.serial, r->current->m.name,
+                    hex(r->current->team).text, date);
+    PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
+    tell_descent(&change);
+    PL_TRY(tell_losses(&change));
+    if (pl_roster_is_shown_whole(r->current, r->next)) {
+        pl_display_line(
+            out, "Your signature also accepts all that was decided before. This is the WHOLE "
+                 "new roster, as if the team were founded now:");
+        PL_TRY(tell_all(&whole));
+    }
+    return pl_wr_end(out);
+}

@@ -1,0 +1,40 @@
+/* The parts of pl_roster_difference(). Errors show in the writer. */
+#ifndef PL_CLIENT_APPROVALS_ROSTER_DISPLAY_H
+#define PL_CLIENT_APPROVALS_ROSTER_DISPLAY_H
+
+#include "api/api.h"
+
+/* ---- roster_paths.c -------------------------------------------------------------------------- */
+
+/* Appends text with every byte but printable ASCII escaped, so that it can neither begin a line nor
+ * steer a terminal. */
+void pl_display_text(struct pl_wr *w, struct pl_span text);
+/* Starts a line, which is escaped likewise. */
+__attribute__((format(printf, 2, 3))) void pl_display_line(struct pl_wr *w, const char *format,
+                                                           ...);
+
+/* Writes a line for each path at which two JSON documents differ. Either may be empty.
+ *
+ * An element of an array is identified by a member such as its name, or else by its whole value. If
+ * two have the same identity, their order may matter, so that array is always printed whole.
+ *
+ * `explained` lists the paths that the caller has put into words, and ends with NULL; it may be
+ * NULL. "[]" stands for any element, as in "/members[]/role". A path that starts with "+" or "-"
+ * applies only where the value is added or removed. A path covers everything below it. */
+void pl_display_paths(struct pl_wr *w, struct pl_span was, struct pl_span is,
+                      const char *const *explained);
+
+/* ---- roster_losses.c ------------------------------------------------------------------------- */
+
+/* The loss report among a request's documents; empty if there is none. */
+struct pl_span pl_losses_among(struct pl_spans documents);
+/* Writes a report with at most so many items. JSON_*. */
+PL_CHECKED pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items);
+void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item);
+
+/* ---- roster_builds.c ------------------------------------------------------------------------- */
+
+/* Writes every difference between two rosters' vault profiles. Their order has no effect. */
+void pl_display_builds(struct pl_wr *w, struct pl_spans was, struct pl_spans is);
+
+#endif

@@ -1,0 +1,216 @@
+/* The structural difference of two JSON documents, path by path. */
+#include "client/approvals/roster_display.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { CHILDREN_MAX = 512, PATH_BYTES = 1 << 20 };
+
+void pl_display_text(struct pl_wr *w, struct pl_span text)
+{
+    char escaped[8];
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] >= ' ' && text.p[i] <= '~') {
+            pl_wr_u8(w, text.p[i]);
+            continue;
+        }
+        (void)snprintf(escaped, sizeof(escaped), "\\x%02x", text.p[i]);
+        pl_wr_str(w, escaped);
+    }
+}
+
+void pl_display_line(struct pl_wr *w, const char *format, ...)
+{
+    char *line;
+    va_list args;
+    va_start(args, format);
+    const int n = vasprintf(&line, format, args);
+    va_end(args);
+    w->bad |= n < 0;
+    if (n < 0)
+        return;
+    pl_wr_str(w, w->n ? "\n" : "");
+    pl_display_text(w, pl_span(line, (size_t)n));
+    free(line);
+}
+
+/* ---- The members of an object, or the elements of an array ----------------------------------- */
+
+struct children {
+    struct pl_span id[CHILDREN_MAX], value[CHILDREN_MAX];
+    size_t n;
+};
+
+static void free_children(struct children **c) { free(*c); }
+
+static uint8_t first_byte(struct pl_span value) { return value.n ? value.p[0] : 0; }
+
+static struct pl_span identity(struct pl_span element)
+{
+    static const char *const names[] = {"fingerprint", "vault_id", "public_key", "from", "name"};
+    for (size_t i = 0; first_byte(element) == '{' && i < sizeof(names) / sizeof(*names); i++) {
+        const struct pl_span id = pl_json_member(element, names[i]);
+        if (id.n)
+            return id;
+    }
+    return element;
+}
+
+/* A member's name as it is written, from the text between the previous value and its own. */
+static struct pl_span name_between(const uint8_t *from, const uint8_t *to)
+{
+    const uint8_t *opening = memchr(from, '"', (size_t)(to - from));
+    const uint8_t *closing = memrchr(from, '"', (size_t)(to - from));
+    PL_ASSERT(opening && closing);
+    return pl_span(opening + 1, (size_t)(closing - opening - 1));
+}
+
+/* Returns c->n if there is none. */
+static size_t find(const struct children *c, struct pl_span id)
+{
+    size_t i = 0;
+    while (i < c->n && !pl_span_eq(c->id[i], id))
+        i++;
+    return i;
+}
+
+/* False unless the value is absent, or is such a container and its children can be told apart. */
+static bool split(struct children *out, struct pl_span text, bool is_object)
+{
+    const uint8_t *end = text.p;
+    struct pl_span key, value;
+    struct pl_json j;
+    if (!text.n)
+        return true;
+    pl_json_init(&j, text);
+    (is_object ? pl_json_object : pl_json_array)(&j);
+    while ((is_object ? pl_json_key(&j, &key) : pl_json_item(&j)) && pl_json_raw(&j, &value)) {
+        const struct pl_span id = is_object ? name_between(end, value.p) : identity(value);
+        if (out->n == CHILDREN_MAX || find(out, id) < out->n)
+            return false;
+        out->id[out->n] = id;
+        out->value[out->n++] = value;
+        end = value.p + value.n;
+    }
+    return pl_json_end(&j) == PL_OK;
+}
+
+/* ---- Comparing ------------------------------------------------------------------------------- */
+
+struct walk {
+    struct pl_wr *w;
+    const char *const *explained;
+    struct pl_wr path, pattern; /* with the identities of elements, and with "[]" for them */
+};
+
+enum coverage { UNEXPLAINED, PARTLY_EXPLAINED, EXPLAINED };
+
+static enum coverage coverage(const struct walk *k, struct pl_span was, struct pl_span is)
+{
+    const struct pl_span here = pl_wr_span(&k->pattern);
+    enum coverage found = UNEXPLAINED;
+    for (const char *const *each = k->explained; each && *each; each++) {
+        const char sign = **each, *path = *each + (sign != '/');
+        if ((sign == '+' && was.n) || (sign == '-' && is.n) || strlen(path) < here.n ||
+            !pl_span_eq(here, pl_span(path, here.n)))
+            continue;
+        if (!path[here.n])
+            return EXPLAINED;
+        found = strchr("/[", path[here.n]) ? PARTLY_EXPLAINED : found;
+    }
+    return found;
+}
+
+static void print(const struct walk *k, char sign, struct pl_span value)
+{
+    if (!value.n)
+        return;
+    pl_display_line(k->w, "    %c ", sign);
+    pl_display_text(k->w, pl_wr_span(&k->path));
+    pl_wr_u8(k->w, ' ');
+    pl_display_text(k->w, value);
+}
+
+static void compare_order(const struct walk *k, const struct children *was,
+                          const struct children *is)
+{
+    bool moved = false;
+    for (size_t i = 0, last = 0; i < is->n; i++) {
+        const size_t at = find(was, is->id[i]);
+        moved |= at < last;
+        last = at < was->n ? at : last;
+    }
+    if (!moved)
+        return;
+    print(k, '~', PL_LIT("is now in the order"));
+    for (size_t i = 0; i < is->n; i++) {
+        pl_wr_u8(k->w, ' ');
+        pl_display_text(k->w, is->id[i]);
+    }
+}
+
+/* NOLINTBEGIN(misc-no-recursion): the parser limits a document to PL_JSON_DEPTH_MAX levels */
+static void compare(struct walk *k, struct pl_span was, struct pl_span is);
+
+static void compare_child(struct walk *k, bool is_member, struct pl_span id, struct pl_span was,
+                          struct pl_span is)
+{
+    const size_t path = k->path.n, pattern = k->pattern.n;
+    pl_wr_str(&k->pattern, is_member ? "/" : "[]");
+    if (is_member)
+        pl_wr_bytes(&k->pattern, id);
+    pl_wr_str(&k->path, is_member ? "/" : "[");
+    if (is_member || !pl_span_eq(id, is.n ? is : was))
+        pl_wr_bytes(&k->path, id);
+    pl_wr_str(&k->path, is_member ? "" : "]");
+    compare(k, was, is);
+    k->path.n = path;
+    k->pattern.n = pattern;
+}
+
+/* False if the two can only be compared as wholes. */
+static bool compare_children(struct walk *k, struct pl_span before, struct pl_span after)
+{
+    const bool is_object = first_byte(after.n ? after : before) == '{';
+    struct children *was PL_CLEANUP(free_children) = calloc(1, sizeof(*was));
+    struct children *is PL_CLEANUP(free_children) = calloc(1, sizeof(*is));
+    const struct pl_span none = {0};
+    if (!was || !is || !split(was, before, is_object) || !split(is, after, is_object) ||
+        was->n + is->n == 0)
+        return false;
+    for (size_t i = 0; i < was->n; i++)
+        if (find(is, was->id[i]) == is->n)
+            compare_child(k, is_object, was->id[i], was->value[i], none);
+    for (size_t i = 0; i < is->n; i++) {
+        const size_t at = find(was, is->id[i]);
+        compare_child(k, is_object, is->id[i], at < was->n ? was->value[at] : none, is->value[i]);
+    }
+    compare_order(k, was, is);
+    return true;
+}
+
+static void compare(struct walk *k, struct pl_span was, struct pl_span is)
+{
+    const enum coverage covered = coverage(k, was, is);
+    if (pl_span_eq(was, is) || covered == EXPLAINED ||
+        (covered == PARTLY_EXPLAINED && !was.n && pl_span_is(is, "[]")))
+        return;
+    const bool descends = (was.n && is.n) || covered == PARTLY_EXPLAINED || k->path.n == 0;
+    if (descends && compare_children(k, was, is))
+        return;
+    print(k, '-', was);
+    print(k, '+', is);
+}
+/* NOLINTEND(misc-no-recursion) */
+
+void pl_display_paths(struct pl_wr *w, struct pl_span was, struct pl_span is,
+                      const char *const *explained)
+{
+    struct walk k = {w, explained, pl_wr_heap(PATH_BYTES), pl_wr_heap(PATH_BYTES)};
+    compare(&k, was, is);
+    w->bad |= k.path.bad || k.pattern.bad;
+    pl_wr_free(&k.path);
+    pl_wr_free(&k.pattern);
+}

@@ -1,0 +1,203 @@
+/* A backup's folder, which pleiad/backup.h describes:
+ *
+ *     backup.json          a backup_manifest, whose digest each vault has signed
+ *     rosters.TEAM.json, configs/ROOT.json and the roots of trust, as in a member's folder
+ *     VAULT_ID.backup      a line with the signed_parts, and a line for each backup_page
+ *     index                see index.c; older backups have none
+ */
+#ifndef PL_CLIENT_BACKUP_BACKUP_H
+#define PL_CLIENT_BACKUP_BACKUP_H
+
+#include "client/team/team.h"
+#include "pleiad/backup.h"
+#include "policy/backup.h"
+
+#include <dirent.h>
+#include <stdio.h>
+
+#define PL_MANIFEST_FILE "/backup.json"
+#define PL_INDEX_FILE    "/index"
+#define PL_UNFINISHED    "/.unfinished" /* a backup that is being written or removed */
+enum { PL_MANIFEST_BYTES = 256 * 1024, PL_MANIFEST_FILES = 260, PL_BACKUP_REQUEST_MS = 20000 };
+
+/* ---- file.c ---------------------------------------------------------------------------------- */
+
+/* One backup, whose files apart from the vaults' were verified. */
+struct pl_backup_set {
+    struct pl_crypto *crypto;
+    char path[PL_HSM_PATH_SIZE];
+    struct pl_api_backup_manifest m;
+    uint8_t sha256[32];
+    const struct pl_roster
+        *roster; /* the newest, which lists the vaults; see pl_backup_salvage() */
+
+    struct pl_wr text;
+    struct pl_parsed memory;
+    struct pl_vault_list *list;
+};
+/* Close a zeroed *out in any case. BACKUP_DAMAGED, BACKUP_PARTIAL, FILE_*. */
+PL_CHECKED pl_err pl_backup_open(struct pl_backup_set *out, const char *path);
+/* After pl_backup_open() has failed: lets the vaults' files be read by themselves. `roster` becomes
+ * NULL, and files of several backups may then be mixed. */
+void pl_backup_salvage(struct pl_backup_set *set, const uint8_t team[static 32]);
+void pl_backup_close(struct pl_backup_set *set);
+PL_CHECKED pl_err pl_backup_vault_path(char out[static PL_HSM_PATH_SIZE], const char *backup,
+                                       const uint8_t vault_id[static 32]);
+/* Whether this is the configuration that the roster names. */
+bool pl_backup_is_config(struct pl_crypto *c, const struct pl_roster *roster, struct pl_span text);
+bool pl_backup_has_vault(const char *backup, const uint8_t vault_id[static 32]);
+
+/* One vault's file. Each page is verified when it is read. */
+struct pl_backup_reader {
+    const struct pl_backup_set *set;
+    struct pl_parts parts;
+    struct pl_page_chain chain;
+    struct pl_page page;
+    struct pl_span line; /* that of the page */
+
+    char path[PL_HSM_PATH_SIZE], *buffer;
+    FILE *file;
+    size_t lines;
+};
+/* Reads the parts. Close a zeroed *out in any case. */
+PL_CHECKED pl_err pl_backup_reader_open(struct pl_backup_reader *out,
+                                        const struct pl_backup_set *set,
+                                        const uint8_t vault_id[static 32]);
+/* Reads the next page, while r->chain is not complete. */
+PL_CHECKED pl_err pl_backup_reader_next(struct pl_backup_reader *r);
+/* Reads the rest of the file, and sets the event's date and numbers. */
+PL_CHECKED pl_err pl_backup_reader_end(struct pl_backup_event *out, struct pl_backup_reader *r);
+void pl_backup_reader_close(struct pl_backup_reader *r);
+/* Reads a whole file. *out borrows from `set` and `vault_id`, and has the thread's detail. */
+void pl_backup_check(struct pl_backup_event *out, const struct pl_backup_set *set,
+                     const uint8_t vault_id[static 32]);
+
+/* The backups in a folder, newest first; or the folder, if it is one itself. */
+struct pl_backup_list {
+    const char *folder;
+    struct dirent **entry;
+    size_t n;
+};
+PL_CHECKED pl_err pl_backup_list(struct pl_backup_list *out, const char *folder);
+PL_CHECKED pl_err pl_backup_list_path(char out[static PL_HSM_PATH_SIZE],
+                                      const struct pl_backup_list *list, size_t i);
+void pl_backup_list_free(struct pl_backup_list *list);
+
+/* Copies the caller's order. CALL_ARGUMENT. */
+PL_CHECKED pl_err pl_backup_order_read(struct pl_backup_order *out,
+                                       const struct pl_backup_order *given);
+/* Returns event->error, or PL_OK if that is NULL. */
+pl_err pl_backup_report(const struct pl_backup_order *order, const struct pl_backup_event *event);
+/* Makes *event one with this error and the thread's detail, unless `e` is success. */
+void pl_backup_fail(struct pl_backup_event *event, pl_err e);
+
+/* ---- index.c: vaults are numbered as in the backup's roster ---------------------------------- */
+
+/* Adds the digest of a batch's backup_contents to a chain that starts as zeros. An empty batch
+ * changes nothing. */
+PL_CHECKED pl_err pl_backup_chain_contents(uint8_t chain[static 32], struct pl_crypto *c,
+                                           const uint8_t batch[static 32]);
+
+struct pl_index_draft {
+    uint64_t vaults; /* whose files were judged; 0: there is no index */
+    uint8_t contents[PL_VAULTS_MAX][32];
+    size_t lacking, changing;     /* the items that make it incomplete; those that may yet settle */
+    char example[PL_DETAIL_SIZE]; /* the first that is lacking */
+    struct pl_wr plain;           /* the caller frees it */
+};
+void pl_index_clear(struct pl_index_draft *index); /* before the first item */
+void pl_index_add(struct pl_index_draft *index, const struct pl_backup_item *item);
+PL_CHECKED pl_err pl_index_write(struct pl_index_draft *index, const struct pl_backup_set *set,
+                                 const struct pl_hsm *hsm);
+
+/* What anybody can read, and so also forge. Zeroed: there is no index. */
+struct pl_index_head {
+    uint64_t vaults;
+    bool incomplete;
+};
+/* Each returns BACKUP_DAMAGED, BACKUP_MIXED or FILE_*. Only the last reads the whole file. */
+PL_CHECKED pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl_backup_set *set,
+                                      struct pl_span file);
+PL_CHECKED pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set);
+PL_CHECKED pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set);
+
+struct pl_index {
+    struct pl_backup_index shown; /* first */
+    uint8_t contents[PL_VAULTS_MAX][32];
+    char path[PL_HSM_PATH_SIZE];
+    struct pl_wr plain;
+    struct pl_backup_item *item;
+    const struct pl_backup_item **pointers; /* behind shown.item */
+};
+/* TEAM_FOLDER or ROSTER_TEAM unless `hsm` is from a folder of the backup's team. */
+PL_CHECKED pl_err pl_backup_require_team(const struct pl_backup_set *set, const struct pl_hsm *hsm);
+/* Free *out in any case. The errors are those of pl_backup_index_read(). */
+PL_CHECKED pl_err pl_index_open(struct pl_index **out, const struct pl_backup_set *set,
+                                const struct pl_hsm *hsm);
+/* Sets the contents and the items from index->plain. BACKUP_DAMAGED. */
+PL_CHECKED pl_err pl_index_parse(struct pl_index *index);
+void pl_index_free(struct pl_index **index);
+
+/* ---- folder.c: the caller has locked the folder ---------------------------------------------- */
+
+PL_CHECKED pl_err pl_backup_append(const char *path, struct pl_span bytes, bool line);
+PL_CHECKED pl_err pl_backup_remove(const char *path); /* a file or a tree, if it exists */
+/* The path for a new backup, which the following functions take as `backup`. */
+PL_CHECKED pl_err pl_backup_name(char out[static PL_HSM_PATH_SIZE], const char *folder,
+                                 int64_t date_s);
+/* Makes PL_UNFINISHED that backup, durably. Only a confirmed one can be good. */
+PL_CHECKED pl_err pl_backup_publish(const char *folder, const char *backup, bool confirmed);
+PL_CHECKED pl_err pl_backup_confirm(const char *folder, const char *backup, bool confirmed);
+/* Removes the backups that this new and verified one makes unnecessary. */
+PL_CHECKED pl_err pl_backup_prune(const struct pl_backup_order *order,
+                                  const struct pl_roster *roster, const char *backup);
+
+/* ---- fetch.c --------------------------------------------------------------------------------- */
+
+/* A backup that is being written. The caller sets the first members, and frees the writers. */
+struct pl_backup_draft {
+    struct pl_hsm *hsm;
+    struct pl_crypto *crypto;
+    const struct pl_roster *roster;
+    struct pl_replica *vault;
+    char path[PL_HSM_PATH_SIZE];
+    uint8_t manifest[32]; /* its digest */
+
+    uint64_t vaults; /* those whose event has no error */
+    struct pl_backup_file {
+        struct pl_wr parts, header; /* the last header */
+        struct pl_backup_event event;
+        char detail[PL_DETAIL_SIZE];
+    } file[PL_VAULTS_MAX];
+    struct pl_index_draft index;
+};
+/* Writes the vaults' files, and drafts the index. The failure of a vault is no error. */
+PL_CHECKED pl_err pl_backup_fetch(struct pl_backup_draft *d);
+/* Gives the vault's event this error and the thread's detail. */
+void pl_backup_draft_fail(struct pl_backup_draft *d, size_t vault, pl_err e);
+
+/* ---- rehearse.c ------------------------------------------------------------------------------ */
+
+/* The vaults whose files have opened, and those that have failed for a cause that may pass. */
+struct pl_rehearsed {
+    uint64_t passed, away;
+};
+/* Rehearses the files of `vaults`, and reports an event for each. */
+PL_CHECKED pl_err pl_backup_rehearse_set(struct pl_rehearsed *out, uint64_t vaults,
+                                         struct pl_hsm *hsm, const struct pl_backup_set *set,
+                                         const struct pl_backup_order *order);
+
+/* ---- choose.c -------------------------------------------------------------------------------- */
+
+/* The path of the backup in `folder` that the successors of the team's lost vaults are to restore.
+ * CALL_ARGUMENT if a person must choose between two, BACKUP_SUCCESSOR if none has a lost vault, and
+ * FILE_*. */
+PL_CHECKED pl_err pl_backup_choose(char out[static PL_HSM_PATH_SIZE], const struct pl_team *team,
+                                   const char *folder);
+
+/* ---- take.c ---------------------------------------------------------------------------------- */
+
+/* The roster's vaults in its order, or NULL without memory. The caller frees the result. */
+struct pl_replica *pl_backup_vaults(const struct pl_hsm *hsm, const struct pl_roster *roster);
+
+#endif

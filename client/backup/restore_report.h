@@ -1,0 +1,50 @@
+/* The parts of pl_backup_review() that find what a restore has lost. */
+#ifndef PL_CLIENT_BACKUP_RESTORE_REPORT_H
+#define PL_CLIENT_BACKUP_RESTORE_REPORT_H
+
+#include "client/inventory/health.h"
+#include "client/records/losses.h"
+#include "pleiad/backup.h"
+
+/* ---- restore_report.c ------------------------------------------------------------------------ */
+
+/* Zeroed: empty. It owns the names, and borrows the kinds. */
+struct pl_loss_list {
+    struct pl_api_loss_item *item;
+    size_t n;
+    int64_t renumber_s; /* of the previous report; 0: none */
+};
+void pl_loss_list_free(struct pl_loss_list *list);
+PL_CHECKED pl_err pl_loss_list_add(struct pl_loss_list *list, struct pl_api_loss_item item);
+/* Takes what must outlast the stored report, such as the secrets that an earlier attempt at this
+ * confirmation has reverted. */
+PL_CHECKED pl_err pl_loss_list_resume(struct pl_loss_list *list, struct pl_hsm *hsm);
+/* Adds what an inventory and the index show, and writes the report. order->report must be set, and
+ * hears of each loss for which the report has no room. */
+PL_CHECKED pl_err pl_loss_list_finish(struct pl_wr *out, struct pl_loss_list *list,
+                                      struct pl_hsm *hsm, const struct pl_review_order *order);
+/* The item of an inventory with this name, or NULL. */
+const struct pl_health_entry *pl_inventory_find(const struct pl_health *h, const char *name,
+                                                bool is_path);
+/* Whether a KV secret has lost all its values. */
+bool pl_secret_is_all_lost(const struct pl_health_entry *secret);
+
+/* ---- restore_entries.c ----------------------------------------------------------------------- */
+
+/* Gives a KV secret of the old format the backup's entry again, if the survivors' entry is older or
+ * names only lost values. The latter are added to the list, and so are the secrets that stay
+ * removed. order->report must be set. */
+PL_CHECKED pl_err pl_review_entries(struct pl_loss_list *list, struct pl_hsm *hsm,
+                                    const struct pl_health *h, const struct pl_review_order *order);
+
+/* ---- restore_folder.c ------------------------------------------------------------------------ */
+
+struct pl_run;
+
+/* Both keep restored copies frozen for which the folder has a later change: the first those of
+ * disks, and the second also those of named keys, in all vaults that await a confirmation. The
+ * order's `report` must be set, and hears of each such key and each failure that concerns one. */
+PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_review_order *order);
+PL_CHECKED pl_err pl_review_folder(struct pl_hsm *hsm, struct pl_review_order order);
+
+#endif

@@ -1,0 +1,587 @@
+/* What precedes the confirmation of a restore: the team's records, and the keys that have changed
+ * since the backup. */
+#include "client/custody/custody.h"
+#include "client/custody/owners_repair.h"
+#include "client/hsm/round.h"
+#include "client/records/sync_internal.h"
+#include "client/store/kv_names.h"
+#include "client/text.h"
+#include "client/backup/unrecorded.h"
+#include "client/backup/restore_report.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { RECORDED_BYTES = 1 << 28 };
+
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+/* ---- The vaults ------------------------------------------------------------------------------ */
+
+static pl_err take_status(struct pl_restored *out, size_t *n, const struct pl_place *place,
+                          const struct pl_hsm_result *a)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_restore_status m;
+    PL_TRY(pl_hsm_explain(a->error, "the vault at %s may know of later changes", place->endpoint));
+    PL_REQUIRE(pl_parse(&memory, PL_API_restore_status, &m, pl_span(a->bytes, a->n)) == PL_OK,
+               VAULT_ANSWER);
+    if (m.has_parts && !m.complete)
+        return pl_hsm_explain(PL_FAIL(BACKUP_UNRESTORED), "the vault at %s waits for %s",
+                              place->endpoint, m.opened ? "pages" : "further custodians");
+    if (!m.complete)
+        return PL_OK;
+    out[*n] = (struct pl_restored){
+        .date_s = m.date, .log_size = m.log_size, .keys = m.keys, .confirmed = m.confirmed};
+    memcpy(out[(*n)++].vault_id, place->vault_id, PL_ID_BYTES);
+    return PL_OK;
+}
+
+pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out[PL_VAULTS_MAX],
+                          size_t *out_n)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    *out_n = 0;
+    pl_hsm_enter();
+    PL_REQUIRE(anchor && anchor->team, TEAM_FOLDER);
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    struct pl_replica *vault PL_CLEANUP(free_replicas) = pl_backup_vaults(hsm, roster);
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault,
+                                                   .vaults = pl_first_vaults(roster->m.vaults.n),
+                                                   .method = "GET",
+                                                   .path = "/v1/restore"};
+    PL_REQUIRE(vault, NO_MEMORY);
+    if (!r.vaults)
+        return PL_OK;
+    PL_TRY(pl_round_run(&r, hsm));
+    for (size_t i = 0; i < roster->m.vaults.n; i++) {
+        const pl_err e = take_status(out, out_n, &vault[i].place, r.answer[i]);
+        PL_TRY(force ? PL_OK : e);
+    }
+    pl_hsm_enter();
+    return PL_OK;
+}
+
+/* ---- One key --------------------------------------------------------------------------------- */
+
+struct review {
+    struct pl_run run;
+    struct pl_review_order order;
+    bool is_signed;       /* by the quorum, so that the vaults are only still unfreezing keys */
+    pthread_mutex_t lock; /* guards the members below, and calls of order.report */
+    size_t failed;
+    struct pl_wr recorded;       /* the handles of the copies that a descriptor names */
+    struct pl_health *inventory; /* from before the review changed anything */
+    struct pl_loss_list losses;
+    struct pl_wr reverted; /* the record names of the reverted secrets among those */
+};
+
+static void review_free(struct review *r)
+{
+    pl_wr_free(&r->recorded);
+    pl_wr_free(&r->reverted);
+    pl_health_free(r->inventory);
+    pl_loss_list_free(&r->losses);
+    pl_run_end(&r->run);
+}
+
+static void report(void *review, const char *key, const char *text, pl_err e)
+{
+    struct review *r = review;
+    const bool failed = e && e != PL_OK;
+    pthread_mutex_lock(&r->lock);
+    r->failed += failed;
+    if (r->order.report)
+        r->order.report(r->order.arg, key, text, failed ? e : NULL);
+    pthread_mutex_unlock(&r->lock);
+}
+
+static bool is_restored(const struct review *r, const struct pl_copy *copy)
+{
+    return pl_review_is_restored(&r->order, copy->vault_id);
+}
+
+bool pl_review_has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
+{
+    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
+           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
+}
+
+/* Whether the survivor has deleted a KV value only for a later one, which is lost. */
+static bool is_reinstated(const struct review *r, const char *name, const struct pl_copy *survivor)
+{
+    return (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT) &&
+           r->reverted.n && pl_kv_name_kind(pl_span_str(name)) == PL_KV_PART &&
+           memmem(r->reverted.p, r->reverted.n, name, PL_KV_ENTRY_NAME);
+}
+
+/* The next three return why a restored copy stays frozen, or NULL. */
+
+static const char *by_survivor(const struct pl_copy *survivor, const struct pl_copy *copy)
+{
+    if (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT)
+        return "stays frozen, because a surviving vault has deleted it; delete it again";
+    if (pl_review_has_other_policy(copy, survivor->policy))
+        return "stays frozen, because a surviving vault has another policy; repeat that change";
+    if (copy->min_version && survivor->min_version > copy->min_version)
+        return "stays frozen, because a surviving vault has retired versions that it allows";
+    return survivor->state == PL_COPY_FROZEN ? "stays frozen, as it is in a surviving vault" : NULL;
+}
+
+/* The plan would give way to two restored copies that agree, so this reads the file itself. */
+static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const enum pl_hsm_change state = c->plan.state;
+    if (pl_is_removal(state))
+        return "stays frozen, because the team's record says that it was deleted; delete it again";
+    if (pl_review_has_other_policy(copy, c->wanted.m.policy))
+        return "stays frozen, because the team's record has another policy; repeat that change";
+    if (copy->min_version && c->wanted.m.min_version > copy->min_version)
+        return "stays frozen, because the team's record retires versions that it allows";
+    return state && state != PL_HSM_UNFREEZE ? "stays frozen, as the team's record says" : NULL;
+}
+
+/* When a confirmation is repeated, the vaults that have already carried it out are no survivors. */
+static bool has_confirmed(const struct review *r, const struct pl_copy *other)
+{
+    return r->is_signed &&
+           pl_roster_restored(pl_anchor_roster(r->run.hsm->anchor), other->vault_id);
+}
+
+static const char *judge(const struct review *r, const struct pl_custody *c,
+                         const struct pl_copy *copy)
+{
+    bool stopped_elsewhere = false;
+    PL_EACH_COPY(other, &c->plan) {
+        if (other->role != PL_ROLE_HOLDER || is_restored(r, other) ||
+            is_reinstated(r, c->name, other))
+            continue;
+        const char *why = by_survivor(other, copy);
+        if (why && !has_confirmed(r, other))
+            return why;
+        stopped_elsewhere |= why != NULL;
+    }
+    const char *why = by_wanted(c, copy);
+    return why || !stopped_elsewhere ? why
+                                     : "stays frozen, because it is frozen, deleted or changed in "
+                                       "a vault whose restore is already confirmed";
+}
+
+static bool awaits(const struct review *r, const struct pl_copy *copy)
+{
+    return is_restored(r, copy) && (copy->state == PL_COPY_FROZEN || copy->state == PL_COPY_HIDDEN);
+}
+
+static pl_err survey(struct pl_custody *c, struct review *r, const char *name, struct pl_span text)
+{
+    const struct pl_custody_order order = {.key = text.n ? NULL : name,
+                                           .text = text,
+                                           .name = name,
+                                           .mode = PL_CUSTODY_READING,
+                                           .searches = true,
+                                           .insists = true,
+                                           .as = PL_AS_OWNER};
+    PL_TRY(pl_custody_open(c, &r->run, &order));
+    PL_TRY(pl_custody_survey(c));
+    pthread_mutex_lock(&r->lock);
+    PL_EACH_COPY(copy, &c->plan)
+        pl_wr_bytes(&r->recorded, PL_ARR(copy->handle));
+    pthread_mutex_unlock(&r->lock);
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_location *at = pl_location_of(c, copy);
+        const bool matters = copy->role == PL_ROLE_HOLDER || is_restored(r, copy);
+        if (matters && copy->state == PL_COPY_UNKNOWN && !copy->gone)
+            return pl_hsm_explain(at->seen.error, "vault %s", pl_short_id(&at->replica.place).text);
+    }
+    return PL_OK;
+}
+
+static const char *verdict(const struct review *r, const struct pl_custody *c)
+{
+    const char *why = NULL;
+    PL_EACH_COPY(copy, &c->plan)
+        why = why || !awaits(r, copy) ? why : judge(r, c, copy);
+    return why;
+}
+
+static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const char *why)
+{
+    bool any = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (!why || !awaits(r, copy))
+            continue;
+        PL_TRY(pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica));
+        any = true;
+    }
+    if (any)
+        report(r, c->name, why, PL_OK);
+    return PL_OK;
+}
+
+static pl_err review_key(struct pl_each_key *each, const char *name)
+{
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct review *r = each->arg;
+    pl_hsm_enter();
+    pl_err e = survey(&c, r, name, (struct pl_span){0});
+    if (e == PL_OK)
+        e = keep_frozen(r, &c, verdict(r, &c));
+    if (e != PL_OK)
+        report(r, name, pl_hsm_detail(), e);
+    return PL_OK;
+}
+
+static pl_err review_descriptor(struct review *r, struct pl_span text)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    PL_TRY(pl_descriptor_read(&d, NULL, text));
+    PL_TRY(survey(&c, r, d.m.name, text));
+    return keep_frozen(r, &c, verdict(r, &c));
+}
+
+/* Only a tracked item has a descriptor in the inventory. */
+static void review_tracked(struct review *r, const struct pl_key_health *item)
+{
+    pl_hsm_enter();
+    const pl_err e =
+        item->descriptor.n ? review_descriptor(r, pl_span_of(item->descriptor)) : PL_OK;
+    if (e != PL_OK)
+        report(r, item->name, pl_hsm_detail(), e);
+}
+
+/* ---- Descriptors that only the backup has ---------------------------------------------------- */
+
+static bool is_usable(const struct pl_custody *c)
+{
+    unsigned live = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        live += copy->role == PL_ROLE_HOLDER && pl_copy_is_live(copy);
+    return live >= c->plan.needed;
+}
+
+/* Leaves the backup's descriptor beside the key's, for a person. */
+static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span text,
+                              const char *why)
+{
+    char path[PL_HSM_PATH_SIZE], note[PL_HSM_PATH_SIZE + 160];
+    PL_TRY(pl_store_path(path, r->run.hsm->folder, name, PL_STORE_RESTORED));
+    PL_TRY(pl_hsm_explain(pl_file_write(path, text, 0600, PL_FILE_REPLACE), "%s", path));
+    snprintf(note, sizeof(note), "%s; the descriptor of the restored copies is %s", why, path);
+    report(r, name, note, PL_OK);
+    return PL_OK;
+}
+
+/* The backup's record is dropped after the confirmation, and one folder is no safe place for the
+ * last descriptor of a key. */
+static pl_err track_displaced(struct review *r, const char *name, struct pl_span text)
+{
+    char label[PL_HSM_NAME_MAX + sizeof(PL_RENAMED_SUFFIX)];
+    (void)snprintf(label, sizeof(label), "%s" PL_RENAMED_SUFFIX, name);
+    PL_TRY(pl_inventory_track(r->run.hsm, (struct pl_bytes){text.p, text.n}, label));
+    return pl_loss_list_add(&r->losses,
+                            (struct pl_api_loss_item){.kind = PL_LOSS_RENAMED, .name = name});
+}
+
+static pl_err list_removed(struct review *r, const char *name)
+{
+    const struct pl_api_loss_item item = {.kind = PL_LOSS_REMOVED, .name = name};
+    return pl_kv_name_kind(pl_span_str(name)) == PL_KV_OTHER ? pl_loss_list_add(&r->losses, item)
+                                                             : PL_OK;
+}
+
+/* Other desks follow, since no vault has the key that their descriptor names. */
+static pl_err reinstate(struct review *r, const char *name, const struct pl_bundle *backup)
+{
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    char key[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_path(key, r->run.hsm->folder, name, PL_STORE_KEY));
+    PL_TRY(pl_sync_open(&record, r->run.hsm, key, 0));
+    PL_TRY(pl_sync_take(record, 0));
+    PL_TRY(pl_files_read(&local, record));
+    PL_TRY(pl_files_replace(record, &local, backup, true));
+    PL_TRY(pl_sync_keep(record));
+    report(r, name, "has the backup's shares again, because its newer ones are lost", PL_OK);
+    return PL_OK;
+}
+
+static bool is_all_known(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_HOLDER && !copy->gone && !pl_copy_is_known(copy))
+            return false;
+    return true;
+}
+
+/* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
+static pl_err review_earlier(struct review *r, const char *name, struct pl_span known,
+                             const struct pl_bundle *backup)
+{
+    const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
+    struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
+    PL_TRY(survey(&then, r, name, text));
+    if (!known.n || !pl_kin_continues(pl_kinship_of(text, known))) {
+        PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
+        PL_TRY(
+            keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name"));
+        return known.n ? track_displaced(r, name, text) : list_removed(r, name);
+    }
+    if (!pl_plan_has_own_handles(&then.plan))
+        return PL_OK;
+    PL_TRY(survey(&now, r, name, (struct pl_span){0}));
+    const bool reshared = pl_kin_is_reshared(pl_kinship_of(text, known));
+    const char *why = reshared && is_usable(&now) ? "has newer shares, so the restored ones stay "
+                                                    "frozen"
+                      : reshared                  ? verdict(r, &then)
+                                                  : NULL;
+    PL_EACH_COPY(copy, &then.plan)
+        why = why || !awaits(r, copy) ? why : judge(r, &now, copy);
+    PL_TRY(keep_frozen(r, &then, why));
+    if (!reshared || is_usable(&now))
+        return PL_OK;
+    if (!why && is_all_known(&now))
+        return reinstate(r, name, backup);
+    return keep_descriptor(r, name, text, "got new shares after the backup, and too few remain");
+}
+
+/* The desk that replaced the lost vaults gave their successors its own files, however old. */
+static pl_err is_outdated(bool *out, const struct pl_register *reg, const char *name,
+                          const struct pl_bundle *backup, struct pl_span known)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
+    *out = false;
+    if (!known.n || !pl_kin_continues(pl_kinship_of(known, text)))
+        return PL_OK;
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_read(reg, &cell));
+    struct pl_rd payload = pl_rd(cell.value.payload);
+    *out = pl_rd_be64(&payload) <= backup->version;
+    return PL_OK;
+}
+
+/* A survivor that missed a freeze or deletion has given the team its record, which lacks that too.
+ */
+static pl_err deliver_freeze(struct review *r, const char *name, const struct pl_bundled *wanted)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_api_wanted m;
+    if (!wanted ||
+        pl_parse(&memory, PL_API_wanted, &m,
+                 pl_json_member(pl_wr_span(&wanted->bytes), "wanted")) != PL_OK ||
+        !m.state_due.n)
+        return PL_OK;
+    PL_TRY(survey(&c, r, name, (struct pl_span){0}));
+    if (c.plan.state) /* it may be the later one, so a repair leaves any conflict to a person */
+        return PL_OK;
+    pl_custody_take_state(&c, &m);
+    PL_EACH_COPY(copy, &c.plan) {
+        if (!pl_is_narrowing(c.plan.state) || !copy->state_due || copy->state != PL_COPY_ACTIVE)
+            continue;
+        PL_TRY(pl_review_freeze(r->run.hsm, &pl_location_of(&c, copy)->replica));
+        report(r, name, "is now frozen in a surviving vault that missed its freeze or deletion",
+               PL_OK);
+    }
+    return PL_OK;
+}
+
+static pl_err review_record(struct review *r, const struct pl_register *reg,
+                            const struct pl_inherited *record, const struct pl_listed *listed)
+{
+    struct pl_value value PL_CLEANUP(pl_value_free) = {0};
+    struct pl_bundle bundle PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_wr known PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_inherited_read(&value, reg, record));
+    PL_TRY(pl_bundle_parse(&bundle, reg->crypto, value.payload));
+    const struct pl_bundled *key = pl_bundle_file(&bundle, PL_STORE_KEY);
+    PL_TRY(pl_store_path(path, r->run.hsm->folder, record->name, PL_STORE_KEY));
+    const pl_err e = pl_file_read(&known, path, PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : pl_hsm_explain(e, "%s", path));
+    if (!key)
+        return PL_OK;
+    if (pl_span_eq(pl_wr_span(&known), pl_wr_span(&key->bytes)))
+        return deliver_freeze(r, record->name, pl_bundle_file(&bundle, PL_STORE_WANTED));
+    bool outdated;
+    PL_TRY(is_outdated(&outdated, reg, record->name, &bundle, pl_wr_span(&known)));
+    r->run.synced &= !outdated;
+    if (outdated)
+        return pl_inherited_write(reg, record, listed);
+    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&bundle, reg->crypto, NULL));
+    return review_earlier(r, record->name, pl_wr_span(&known), &bundle);
+}
+
+/* Only a record that was written again since the backup can have another descriptor. */
+static pl_err review_records(struct review *r)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_listing l PL_CLEANUP(pl_listing_free) = {0};
+    PL_TRY(pl_register_open(&reg, r->run.hsm, 0));
+    PL_TRY(pl_register_list(&reg, &l));
+    if (l.failure)
+        return pl_hsm_explain(l.failure, "%s", l.detail);
+    for (size_t at = 0; at < l.inheritances;) {
+        const struct pl_inherited *record = pl_inherited_next(&l, &at);
+        const struct pl_listed *listed = pl_listing_find(&l, record->name);
+        const bool is_current = listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0;
+        if (((record->removed || is_current) && !record->doubted) ||
+            pl_kv_name_kind(pl_span_str(record->name)) == PL_KV_ENTRY)
+            continue;
+        pl_hsm_enter();
+        const pl_err e = review_record(r, &reg, record, listed);
+        if (e != PL_OK)
+            report(r, record->name, pl_hsm_detail(), e);
+    }
+    return PL_OK;
+}
+
+/* ---- All keys -------------------------------------------------------------------------------- */
+
+static bool is_admin(const struct pl_hsm *hsm)
+{
+    const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
+    return who && who->admin_bit;
+}
+
+/* A pin is final, so this waits until the review has chosen each descriptor. */
+static void pin_names(struct review *r)
+{
+    if (!pl_roster_has_annex(pl_anchor_roster(r->run.hsm->anchor)))
+        return;
+    if (r->failed || pl_sync_all(r->run.hsm, &(struct pl_sync_order){.fills = true}) != PL_OK)
+        report(r, "(records)", "may lack their pins until `pleiad repair --all` has run", PL_OK);
+}
+
+static void note_failure(struct review *r, const char *subject, pl_err e)
+{
+    if (e != PL_OK)
+        report(r, subject, pl_hsm_detail(), e);
+}
+
+/* Makes the restored records the team's, and chooses the entry of each KV secret. Without
+ * restored vaults, guarded records stay as they are, since the team may yet restore a backup. */
+static pl_err adopt_records(struct review *r, const struct pl_review_order *counted)
+{
+    struct pl_hsm *hsm = r->run.hsm;
+    struct pl_sync_order sync = {
+        .fills = true, .accept_loss = true, .confirms_restore = r->order.vaults > 0};
+    char name[PL_HSM_NAME_MAX + 1];
+    note_failure(r, "(records)", pl_sync_all(hsm, &sync));
+    note_failure(r, "(the loss report)", pl_loss_list_resume(&r->losses, hsm));
+    PL_TRY(pl_inventory_take(&r->inventory, hsm, NULL));
+    PL_TRY(pl_review_entries(&r->losses, hsm, r->inventory, counted));
+    for (size_t i = 0; i < r->losses.n; i++) {
+        if (strcmp(r->losses.item[i].kind, PL_LOSS_REVERTED) != 0)
+            continue;
+        PL_TRY(pl_kv_entry_name(name, r->inventory->crypto, pl_span_str(r->losses.item[i].name)));
+        pl_wr_str(&r->reverted, name);
+    }
+    sync = (struct pl_sync_order){.accept_loss = true, .values = true};
+    note_failure(r, "(records)", pl_sync_all(hsm, &sync));
+    r->run.synced = !r->failed;
+    return pl_wr_end(&r->reverted);
+}
+
+/* A tracked item's record has no wanted state. */
+static void warn_of_tracked(struct review *r)
+{
+    for (size_t i = 0; i < r->inventory->entries; i++) {
+        const struct pl_health_entry *e = r->inventory->entry[i];
+        bool survives = false;
+        PL_EACH_HOLDER(c, e)
+            survives |= c->presence != PL_ABSENT &&
+                        !pl_review_is_restored(&r->order, c->vault->place.vault_id);
+        if (!e->key.outside || survives || e->key.verdict == PL_VERDICT_LOST)
+            continue;
+        report(r, "(tracked items)",
+               "that no survivor holds lose each later change that was made through a descriptor "
+               "file or by a member who does not sign; freeze those again",
+               PL_OK);
+        return;
+    }
+}
+
+/* The confirmation gives a data owner's key the state of its grant, so that must be the newest. */
+static void review_owners(struct review *r)
+{
+    uint64_t survivors = 0;
+    for (size_t i = 0; i < r->inventory->summary.members; i++)
+        if (!pl_review_is_restored(&r->order, r->inventory->vault[i]->place.vault_id))
+            survivors |= UINT64_C(1) << i;
+    for (size_t i = 0; i < r->inventory->entries; i++) {
+        const struct pl_health_entry *e = r->inventory->entry[i];
+        struct pl_owners_repair order = {.only_grants = true, .survivors = survivors};
+        if (e->cohort)
+            note_failure(r, e->key.name, pl_owners_repair(&order, r->inventory, e));
+    }
+}
+
+static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
+{
+    struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
+    PL_TRY(review_records(r));
+    PL_TRY(pl_each_key_run(&each));
+    for (size_t i = 0; i < r->inventory->entries; i++)
+        review_tracked(r, &r->inventory->entry[i]->key);
+    for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next)
+        review_tracked(r, &e->key);
+    PL_TRY(pl_review_disks(&r->run, counted));
+    warn_of_tracked(r);
+    review_owners(r);
+    return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
+}
+
+/* Whether the quorum has signed already, and the vaults are only still unfreezing keys. */
+static bool is_signed(const struct review *r)
+{
+    const struct pl_roster *roster = pl_anchor_roster(r->run.hsm->anchor);
+    for (size_t i = 0; i < r->order.vaults; i++) {
+        const struct pl_restored *vault = &r->order.vault[i];
+        const struct pl_api_team_restore *named = pl_roster_restored(roster, vault->vault_id);
+        if (!named || named->date != vault->date_s || named->log_size != vault->log_size)
+            return false;
+    }
+    return !pl_roster_awaits_restore(roster);
+}
+
+static pl_err report_losses(struct review *r, const struct pl_review_order *counted)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_loss_list_finish(&text, &r->losses, r->run.hsm, counted));
+    note_failure(r, "(the loss report)", pl_losses_store(r->run.hsm, pl_wr_span(&text)));
+    if (r->order.losses) {
+        *r->order.losses = pl_text_copy(pl_wr_span(&text));
+        PL_REQUIRE(*r->order.losses, NO_MEMORY);
+    }
+    return PL_OK;
+}
+
+pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
+{
+    struct review r PL_CLEANUP(review_free) = {.lock = PTHREAD_MUTEX_INITIALIZER,
+                                               .recorded = pl_wr_heap(RECORDED_BYTES),
+                                               .reverted = pl_wr_heap(RECORDED_BYTES)};
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    pl_run_begin(&r.run, hsm);
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    if (r.order.losses)
+        *r.order.losses = NULL;
+    PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
+    if (!is_admin(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator confirms a restore");
+    struct pl_review_order counted = r.order; /* its failures count in r.failed */
+    counted.report = report;
+    counted.arg = &r;
+    PL_TRY(adopt_records(&r, &counted));
+    r.is_signed = is_signed(&r);
+    PL_TRY(r.order.vaults ? review_copies(&r, &counted) : PL_OK);
+    pin_names(&r);
+    PL_TRY(is_signed(&r) ? PL_OK : report_losses(&r, &counted));
+    pl_hsm_enter();
+    return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
+                          "a confirmation could unfreeze keys that must stay frozen");
+}

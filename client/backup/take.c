@@ -1,0 +1,349 @@
+/* Taking a backup. It is written under a temporary name, verified, rehearsed, renamed and uploaded.
+ * Only then are the vaults given receipts, and older good backups removed. */
+#include "client/hsm/round.h"
+#include "client/hsm/older.h"
+#include "client/store/stored.h"
+#include "client/team/documents.h"
+#include "client/backup/backup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+struct taking {
+    struct pl_backup_draft d;
+    struct pl_backup_order order;
+    const struct pl_vault_list *list;
+    int lock;
+    char path[PL_HSM_PATH_SIZE]; /* its final one */
+    bool published;
+    char unrehearsed[PL_DETAIL_SIZE]; /* why its rehearsal has failed, if it has */
+
+    struct pl_api_backup_manifest manifest;
+    struct pl_api_backup_file file[PL_MANIFEST_FILES];
+    char file_path[PL_MANIFEST_FILES][256];
+};
+
+static void taking_free(struct taking **taking)
+{
+    struct taking *t = *taking;
+    if (!t)
+        return;
+    if (*t->d.path)
+        (void)!pl_backup_remove(t->d.path);
+    if (t->lock >= 0)
+        close(t->lock);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
+        pl_wr_free(&t->d.file[i].header);
+        pl_wr_free(&t->d.file[i].parts);
+    }
+    pl_wr_free(&t->d.index.plain);
+    pl_crypto_free(t->d.crypto);
+    free(t->d.vault);
+    free(t);
+}
+
+struct pl_replica *pl_backup_vaults(const struct pl_hsm *hsm, const struct pl_roster *roster)
+{
+    struct pl_replica *vault = calloc(roster->m.vaults.n + 1, sizeof(*vault));
+    for (size_t i = 0; vault && i < roster->m.vaults.n; i++) {
+        struct pl_place listed = {0};
+        memcpy(listed.vault_id, roster->m.vaults.v[i].vault_id, PL_ID_BYTES);
+        snprintf(listed.endpoint, sizeof(listed.endpoint), "%s", roster->m.vaults.v[i].endpoint);
+        vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
+    }
+    return vault;
+}
+
+static pl_err lock_folder(struct taking *t)
+{
+    const char *folder = t->order.folder;
+    if (mkdir(folder, 0777) != 0 && errno != EEXIST)
+        return pl_hsm_explain(pl_file_err(errno), "%s", folder);
+    t->lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (t->lock < 0)
+        return pl_hsm_explain(pl_file_err(errno), "%s", folder);
+    if (flock(t->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "another backup is being written to %s",
+                              folder);
+    if (pl_hsm_has_file(folder, PL_MANIFEST_FILE))
+        return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "%s is a backup; name the folder above it",
+                              folder);
+    PL_TRY(pl_hsm_join(t->d.path, folder, PL_UNFINISHED));
+    PL_TRY(pl_backup_remove(t->d.path));
+    return mkdir(t->d.path, 0777) == 0 ? PL_OK
+                                       : pl_hsm_explain(pl_file_err(errno), "%s", t->d.path);
+}
+
+/* ---- The public files ------------------------------------------------------------------------ */
+
+static pl_err add_file(void *arg, const char *relative, struct pl_span content)
+{
+    struct taking *t = arg;
+    const size_t i = t->manifest.files.n;
+    char path[PL_HSM_PATH_SIZE];
+    if (i == PL_MANIFEST_FILES || strlen(relative) >= sizeof(t->file_path[i]))
+        return pl_hsm_explain(PL_FAIL(LIST_LONG), "a backup has at most 256 files of trust");
+    PL_TRY(pl_hsm_join(path, t->d.path, relative));
+    for (char *slash = path + strlen(t->d.path); (slash = strchr(slash + 1, '/'));) {
+        *slash = '\0';
+        if (mkdir(path, 0777) != 0 && errno != EEXIST)
+            return pl_hsm_explain(pl_file_err(errno), "%s", path);
+        *slash = '/';
+    }
+    snprintf(t->file_path[i], sizeof(t->file_path[i]), "%s", relative);
+    t->file[i].path = t->file_path[i];
+    t->manifest.files.n++;
+    PL_TRY(pl_sha256_one(t->d.crypto, t->file[i].sha256, content));
+    return pl_backup_append(path, content, false);
+}
+
+/* In the middle of a change, neither the folder nor a vault may have the roster's yet. */
+static pl_err add_config(struct taking *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_CONFIG_BYTES);
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = t->d.vault,
+                                                   .vaults =
+                                                       pl_first_vaults(t->d.roster->m.vaults.n),
+                                                   .method = "GET",
+                                                   .path = "/v1/config"};
+    char root[65], name[96], path[PL_HSM_PATH_SIZE];
+    pl_hex(root, PL_ARR(t->d.roster->m.config));
+    snprintf(name, sizeof(name), "/configs/%s.json", root);
+    PL_TRY(pl_hsm_join(path, t->d.hsm->folder, name));
+    if (pl_file_read(&text, path, PL_LIMIT_CONFIG_BYTES) == PL_OK &&
+        pl_backup_is_config(t->d.crypto, t->d.roster, pl_wr_span(&text)))
+        return add_file(t, name, pl_wr_span(&text));
+    PL_TRY(pl_round_run(&r, t->d.hsm));
+    for (size_t i = 0; i < t->d.roster->m.vaults.n; i++) {
+        const struct pl_span answer = pl_span(r.answer[i]->bytes, r.answer[i]->n);
+        if (r.answer[i]->error == PL_OK && pl_backup_is_config(t->d.crypto, t->d.roster, answer))
+            return add_file(t, name, answer);
+    }
+    return PL_OK;
+}
+
+/* A new vault needs the annex of each roster in the chain. */
+static pl_err add_annex(struct taking *t, const struct pl_roster *r)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char name[PL_DOCUMENT_NAME_SIZE];
+    if (!pl_roster_has_annex(r))
+        return PL_OK;
+    pl_annex_file_name(name, r->annex_sha256);
+    if (pl_hsm_has_file(t->d.path, name))
+        return PL_OK;
+    const struct pl_document_sources from = {pl_hsm_lock(t->d.hsm), t->d.hsm->folder,
+                                             &t->d.roster->m};
+    PL_TRY(pl_hsm_unlock(t->d.hsm, pl_annex_obtain(&text, from, r)));
+    PL_REQUIRE(text.n > 0, ROSTER_ANNEX);
+    return add_file(t, name, pl_wr_span(&text));
+}
+
+static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_MANIFEST_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    t->manifest.files.v = t->file;
+    memcpy(t->manifest.team, t->d.roster->team, sizeof(t->manifest.team));
+    PL_TRY(pl_clock_wall(&t->manifest.date));
+    PL_TRY(pl_entropy(t->manifest.nonce, sizeof(t->manifest.nonce)));
+    PL_TRY(pl_team_chain_path(path, "", t->d.roster->team));
+    PL_TRY(add_file(t, path, pl_wr_span(&t->list->text)));
+    for (size_t i = 0; i < t->list->chain.n; i++)
+        PL_TRY(add_annex(t, t->list->chain.roster[i]));
+    PL_TRY(add_config(t));
+    PL_TRY(pl_folder_each_trusted(t->d.hsm->folder, add_file, t));
+    PL_TRY(pl_api_write_backup_manifest(&text, &t->manifest));
+    PL_TRY(pl_sha256_one(t->d.crypto, out_sha256, pl_wr_span(&text)));
+    PL_TRY(pl_hsm_join(path, t->d.path, PL_MANIFEST_FILE));
+    return pl_backup_append(path, pl_wr_span(&text), true);
+}
+
+/* ---- Checking -------------------------------------------------------------------------------- */
+
+static bool is_indexed(const struct pl_backup_draft *d)
+{
+    return d->vaults && d->vaults == d->index.vaults;
+}
+
+static void on_rehearsed(void *arg, const struct pl_backup_event *event)
+{
+    struct taking *t = arg;
+    const struct pl_roster *roster = t->d.roster;
+    const size_t i = (size_t)(pl_roster_vault(roster, event->vault_id) - roster->m.vaults.v);
+    if (!event->error || (pl_older_lacks(event->error, PL_NEW_ROUTE) && !t->d.index.vaults))
+        return;
+    snprintf(t->unrehearsed, sizeof(t->unrehearsed), "the vault at %.80s: %.120s [%s]",
+             t->d.vault[i].place.endpoint,
+             *event->detail ? event->detail : pl_error_text(event->error),
+             pl_error_name(event->error));
+    if (pl_err_class(event->error) == PL_C_CORRUPT)
+        pl_backup_draft_fail(&t->d, i, event->error);
+}
+
+/* Removes the files that are not whole, and an index that counts on them. */
+static pl_err remove_faulty(struct taking *t)
+{
+    struct pl_backup_draft *d = &t->d;
+    char path[PL_HSM_PATH_SIZE];
+    for (size_t i = 0; i < d->roster->m.vaults.n; i++) {
+        struct pl_backup_event *event = &d->file[i].event;
+        event->path = t->path;
+        event->vault_id = d->vault[i].place.vault_id;
+        event->team = d->roster->team;
+        event->unchecked = !is_indexed(d);
+        PL_TRY(pl_backup_vault_path(path, d->path, event->vault_id));
+        PL_TRY(event->error ? pl_backup_remove(path) : PL_OK);
+    }
+    PL_TRY(pl_hsm_join(path, d->path, PL_INDEX_FILE));
+    return is_indexed(d) ? PL_OK : pl_backup_remove(path);
+}
+
+static pl_err check(struct taking *t)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_backup_draft *d = &t->d;
+    PL_TRY(pl_backup_open(&set, d->path));
+    for (size_t i = 0; i < d->roster->m.vaults.n; i++) {
+        struct pl_backup_event *event = &d->file[i].event;
+        if (event->error)
+            continue;
+        pl_backup_check(event, &set, d->vault[i].place.vault_id);
+        if (event->error)
+            pl_backup_draft_fail(d, i, event->error);
+    }
+    PL_TRY(is_indexed(d) ? pl_index_write(&d->index, &set, d->hsm) : PL_OK);
+    if (t->order.rehearse)
+        PL_TRY(pl_backup_rehearse_set(&(struct pl_rehearsed){0}, d->vaults, d->hsm, &set,
+                                      &PL_BACKUP_ORDER(.report = on_rehearsed, .arg = t)));
+    return remove_faulty(t);
+}
+
+/* ---- Receipts -------------------------------------------------------------------------------- */
+
+/* The backup is valid whatever happens here. Vaults of release 0.2.0 take no receipts. */
+static void send_receipts(struct pl_backup_draft *d)
+{
+    const size_t n = d->roster->m.vaults.n;
+    struct pl_round_request each[PL_VAULTS_MAX] = {0};
+    struct pl_wr body[PL_VAULTS_MAX] = {0};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = d->vault,
+                                                   .vaults = d->vaults,
+                                                   .method = "POST",
+                                                   .path = "/v1/backup/receipt",
+                                                   .each = each,
+                                                   .deadline_ms = PL_BACKUP_REQUEST_MS,
+                                                   .as = PL_AS_OWNER,
+                                                   .repeatable = true};
+    pl_err e = PL_OK;
+    for (size_t i = 0; e == PL_OK && i < n; i++) {
+        const struct pl_api_backup_receipt m = {.header = pl_wr_span(&d->file[i].header),
+                                                .parts = pl_wr_span(&d->file[i].parts)};
+        body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+        e = pl_api_write_backup_receipt(&body[i], &m);
+        each[i].body = pl_wr_span(&body[i]);
+    }
+    if (e == PL_OK)
+        e = pl_round_run(&r, d->hsm);
+    for (size_t i = 0; i < n; i++) {
+        const pl_err outcome = e == PL_OK ? r.answer[i]->error : e;
+        if (outcome != PL_OK && !pl_older_lacks(outcome, PL_NEW_ROUTE))
+            d->file[i].event.receipt_error = outcome;
+        pl_wr_free(&body[i]);
+    }
+}
+
+/* ---- The whole ------------------------------------------------------------------------------- */
+
+static pl_err begin(struct taking *t)
+{
+    const struct pl_anchor *anchor = t->d.hsm->anchor;
+    if (!anchor || !anchor->team || !t->d.hsm->folder)
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "only a team's vaults have such backups; a sole owner has `pleiad "
+                              "vault backup`");
+    t->list = anchor->list;
+    t->d.roster = pl_anchor_roster(anchor);
+    PL_REQUIRE(t->d.roster->m.custodians.n > 0, BACKUP_CUSTODIANS);
+    if (t->d.roster->m.vaults.n == 0)
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "the team's roster lists no vault");
+    t->d.vault = pl_backup_vaults(t->d.hsm, t->d.roster);
+    PL_REQUIRE(t->d.vault, NO_MEMORY);
+    PL_TRY(pl_crypto_new(&t->d.crypto));
+    return lock_folder(t);
+}
+
+static pl_err explain_faults(const struct taking *t)
+{
+    const struct pl_backup_draft *d = &t->d;
+    const size_t n = d->roster->m.vaults.n;
+    pl_hsm_enter();
+    if (*t->unrehearsed)
+        return pl_hsm_explain(PL_FAIL(BACKUP_REHEARSAL), "%s", t->unrehearsed);
+    if (!d->vaults)
+        return pl_hsm_explain(d->file[0].event.error, "no backup was made");
+    if (d->vaults != pl_first_vaults(n))
+        return pl_hsm_explain(
+            PL_FAIL(BACKUP_PARTIAL),
+            "%s has only %d of %zu vaults; take another backup once the others serve", t->path,
+            __builtin_popcountll(d->vaults), n);
+    if (d->index.lacking)
+        return pl_hsm_explain(PL_FAIL(BACKUP_INCOMPLETE), "%s lacks %s%s, which kept changing",
+                              t->path, d->index.example,
+                              d->index.lacking > 1 ? " and other items" : "");
+    return PL_OK;
+}
+
+static pl_err store(struct taking *t)
+{
+    const struct pl_backup_order *order = &t->order;
+    const bool faultless = explain_faults(t) == PL_OK;
+    const bool suffices = is_indexed(&t->d) && !t->d.index.lacking && !*t->unrehearsed;
+    PL_TRY(pl_backup_name(t->path, order->folder, t->manifest.date));
+    PL_TRY(pl_backup_publish(order->folder, t->path, !order->stored && !*t->unrehearsed));
+    t->published = true;
+    if (order->stored && (faultless || suffices)) {
+        /* Failed or killed uploads must not pile up. A fault here is reported by the next call. */
+        (void)!pl_backup_prune(order, t->d.roster, t->path);
+        pl_hsm_enter();
+        PL_TRY(order->stored(order->arg, t->path));
+        PL_TRY(pl_backup_confirm(order->folder, t->path, true));
+    }
+    if (faultless)
+        send_receipts(&t->d);
+    return pl_backup_prune(order, t->d.roster, t->path);
+}
+
+static pl_err conclude(struct taking *t)
+{
+    const struct pl_backup_draft *d = &t->d;
+    char detail[PL_DETAIL_SIZE];
+    if (!d->vaults && pl_err_code(d->file[0].event.error) == PL_E_DENIED)
+        return PL_FAIL(TEAM_MEMBER);
+    const pl_err e = d->vaults ? store(t) : PL_OK;
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    for (size_t i = 0; i < d->roster->m.vaults.n; i++)
+        if (t->published || d->file[i].event.error)
+            pl_backup_report(&t->order, &d->file[i].event);
+    return e == PL_OK ? explain_faults(t) : pl_hsm_explain(e, "%s", detail);
+}
+
+pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order)
+{
+    struct taking *t PL_CLEANUP(taking_free) = calloc(1, sizeof(*t));
+    PL_REQUIRE(t, NO_MEMORY);
+    t->d.hsm = hsm;
+    t->lock = -1;
+    PL_TRY(pl_backup_order_read(&t->order, order));
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_TRY(begin(t));
+    PL_TRY(write_manifest(t->d.manifest, t));
+    PL_TRY(pl_backup_fetch(&t->d));
+    PL_TRY(check(t));
+    pl_hsm_enter();
+    return conclude(t);
+}

@@ -1,1 +1,0 @@
-client_sources += files('changes.c', 'drill.c', 'repair.c', 'trial.c')

@@ -1,2 +1,0 @@
-client_sources += files('first_cards.c', 'kinds.c', 'rebuild.c')
-client_sources += files('tracking.c')

@@ -1,0 +1,764 @@
+/* Repair: the custody loop with every goal, and no new intent. The inventory says whose each item
+ * is, what the loop cannot reach, and afterwards whether anything is still missing. */
+#include "client/custody/generations.h"
+#include "client/custody/owners_repair.h"
+#include "client/keys/create.h"
+#include "client/inventory/lost.h"
+#include "client/shares/rebuild.h"
+#include "client/kv/kv.h"
+#include "client/split.h"
+#include "client/vault_list/team.h"
+#include "pleiad/custody.h"
+#include "pleiad/repair.h"
+#include "pleiad/team.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COPIES_RECORDS "give the team's records to the vaults that lack them"
+
+struct repair {
+    struct pl_run run;
+    struct pl_repair_order order;
+    pthread_mutex_t lock;                /* guards `left`, and calls of order.report */
+    size_t left;                         /* keys with something left */
+    struct pl_health *inventory;         /* its items are sorted by_source; NULL for one key */
+    struct pl_kv_slots abandoned;        /* the interrupted writes of secrets */
+    _Atomic int64_t troubled_ms;         /* when a vault first failed an action; 0: none has */
+    bool is_member, is_admin, maintains; /* the caller; an administrator also maintains */
+};
+
+struct job {
+    struct repair *repair;
+    struct pl_repair_event event;
+    struct pl_custody custody;          /* of its key */
+    struct pl_run renewed;              /* the vaults as a further attempt sees them */
+    const struct pl_health_entry *item; /* that the key is, or is a value of; may be NULL */
+};
+
+static void repair_free(struct repair *r)
+{
+    pl_run_end(&r->run);
+    pl_health_free(r->inventory);
+    free(r->abandoned.at);
+}
+
+static int by_source(const void *a, const void *b)
+{
+    return strcmp((*(struct pl_health_entry *const *)a)->source,
+                  (*(struct pl_health_entry *const *)b)->source);
+}
+
+static const struct pl_health_entry *find_item(const struct pl_health *h, const char *key,
+                                               bool is_value)
+{
+    char source[PL_HSM_NAME_MAX + 1];
+    const struct pl_health_entry wanted = {.source = source}, *e = &wanted;
+    if (!h || !h->entries)
+        return NULL;
+    (void)snprintf(source, sizeof(source), "%.*s", is_value ? PL_KV_ENTRY_NAME : PL_HSM_NAME_MAX,
+                   key);
+    struct pl_health_entry **found =
+        (struct pl_health_entry **)bsearch((const void *)&e, (void *)h->entry, h->entries,
+                                           sizeof(struct pl_health_entry *), by_source);
+    return found ? *found : NULL;
+}
+
+/* The other member who made the item's record; NULL if it is the caller's, or has no record. */
+static const char *other_maker(const struct pl_health *h, const struct pl_health_entry *item)
+{
+    const char *maker = item ? item->key.maker : NULL;
+    return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
+}
+
+static void read_role(struct repair *r)
+{
+    const struct pl_anchor *anchor = r->run.hsm->anchor;
+    const struct pl_roster_member *member =
+        anchor->team ? pl_anchor_member(anchor, r->run.hsm->app) : NULL;
+    r->is_member = member != NULL;
+    r->is_admin = member && member->admin_bit;
+    r->maintains = r->is_admin || (member && pl_member_maintains(member));
+}
+
+/* Only an administrator or maintainer may write another member's record. What a former member has
+ * left is everybody's concern. */
+static bool is_out_of_reach(const struct repair *r, const struct pl_health_entry *item)
+{
+    return other_maker(r->inventory, item) && *item->key.maker && !r->maintains &&
+           (item->hidden || item->key.is_path || item->key.outside);
+}
+
+static void report(struct job *j, enum pl_repair_news news, const char *action,
+                   const struct pl_copy *at, const char *text, pl_err e)
+{
+    struct repair *r = j->repair;
+    struct pl_repair_event *event = &j->event;
+    event->news = news;
+    event->action = action;
+    event->vault_id = at ? at->vault_id : NULL;
+    event->text = text;
+    event->error = e;
+    event->actions += news == PL_REPAIR_ACTION;
+    event->left += news == PL_REPAIR_LEFT;
+    pthread_mutex_lock(&r->lock);
+    r->left += news == PL_REPAIR_FINISHED && event->left;
+    if (r->order.report)
+        r->order.report(r->order.arg, event);
+    pthread_mutex_unlock(&r->lock);
+    event->text = "";
+}
+
+static void on_action(void *arg, struct pl_action a)
+{
+    char text[PL_DETAIL_SIZE];
+    const bool at_vault = a.kind != PL_DO_RESHARE && a.kind != PL_DO_UPDATE_PROFILES;
+    struct job *j = arg;
+    const char *absent = j->custody.absent;
+    pl_action_text(text, a);
+    const size_t n = strlen(text);
+    if (a.kind == PL_DO_RESHARE && *absent)
+        snprintf(text + n, sizeof(text) - n,
+                 "; the lost vaults %s could still use it together, so erase their disks", absent);
+    if (a.kind == PL_DO_REBUILD && *pl_hsm_detail())
+        snprintf(text + n, sizeof(text) - n, "; before that, %s", pl_hsm_detail());
+    j->event.replaces_shares = a.kind == PL_DO_RESHARE && !pl_plan_has_members(&j->custody.plan);
+    report(j, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
+    j->event.replaces_shares = false;
+}
+
+static void report_error(struct job *j, const char *what, const struct pl_left *left)
+{
+    char text[2 * PL_DETAIL_SIZE];
+    const char *maker = other_maker(j->repair->inventory, j->item);
+    const bool denied =
+        j->item && left->failed == PL_DO_RESHARE && pl_err_code(left->error) == PL_E_DENIED;
+    if (denied && j->item->key.threshold && j->repair->is_member && !j->repair->is_admin)
+        snprintf(text, sizeof(text), "%sask an administrator to run `pleiad repair --all`", what);
+    else if (denied && maker && !j->item->key.threshold && strcmp(maker, PL_MAKER_APPLICATION) == 0)
+        snprintf(text, sizeof(text), "%sits application must run `pleiad key reshare`", what);
+    else if (denied && maker && !j->item->key.threshold)
+        snprintf(text, sizeof(text),
+                 "%sthat needs the right to read it; run `pleiad repair --all` as %s", what,
+                 *maker ? maker : "a new member with the name of its writer, who has left");
+    else
+        snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
+    report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
+}
+
+/* The custody loop takes a successor's denial for an absence, which only the vaults' lists of
+ * copies prove. A repair of all keys has them in its inventory. */
+static void name_loss(struct pl_left *left, const struct job *j, const struct pl_custody *c)
+{
+    char hosts[PL_LOST_HOSTS_SIZE];
+    struct pl_hsm *hsm = j->repair->run.hsm;
+    if (left->obstacle != PL_LEFT_LOST || !c->record || !pl_lost_hosts(hosts, hsm, &c->stored.d))
+        return;
+    const bool lost =
+        j->repair->order.key
+            ? pl_err_code(pl_lost_explain_secret(left->error, hsm, pl_wr_span(&c->stored.text),
+                                                 NULL)) == PL_E_RESTORE_LOST
+            : j->item && !j->item->parts && pl_entry_is_proven_lost(hsm, j->item, true);
+    if (lost)
+        snprintf(left->text, sizeof(left->text), "it was lost with %s; a backup may have it%s",
+                 hosts,
+                 j->item ? pl_lost_remedy(hsm, j->item)
+                         : ", and otherwise `pleiad repair --key KEY --give-up` gives it up");
+}
+
+/* A vault that is silent is an obstacle in several parts of the plan. */
+static void report_left(struct job *j, struct pl_custody *c)
+{
+    struct pl_left left[PL_PLAN_PARTS];
+    char what[64];
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++) {
+        bool fresh = pl_custody_left(&left[part], c, part);
+        name_loss(&left[part], j, c);
+        for (unsigned earlier = 0; earlier < part; earlier++)
+            fresh &= !left[earlier].error || strcmp(left[earlier].text, left[part].text) != 0;
+        snprintf(what, sizeof(what), "cannot %s: ", pl_action_verb(left[part].failed));
+        if (fresh && left[part].failed)
+            report_error(j, what, &left[part]);
+        else if (fresh)
+            report(j, PL_REPAIR_LEFT, "", left[part].at, left[part].text, left[part].error);
+    }
+}
+
+/* Only the split itself can go on, since nobody else has its secret. */
+static pl_err report_split(struct job *j, const char *path)
+{
+    char journal[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_beside(journal, path, PL_STORE_JOURNAL));
+    PL_REQUIRE(pl_file_there(journal), NAME_UNKNOWN);
+    if (!j->repair->order.changes_only)
+        report(j, PL_REPAIR_LEFT, "", NULL,
+               "its split has not finished, and vaults may hold shares of it; unless the split is "
+               "still running, repeat `pleiad key split`",
+               PL_FAIL(KEYS_SOME));
+    return PL_OK;
+}
+
+static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
+{
+    struct pl_hsm *hsm = j->repair->run.hsm;
+    char path[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
+    bool named;
+    const pl_err found = pl_hsm_key_find(path, &named, hsm, name);
+    PL_TRY(pl_err_code(found) == PL_E_NAME_UNKNOWN ? PL_OK : found);
+    *out_exists = found == PL_OK;
+    if (*out_exists && (named || j->repair->order.key))
+        return PL_OK;
+    PL_REQUIRE(hsm->folder && pl_hsm_folder_new_key(path, hsm->folder, name) == PL_OK,
+               NAME_UNKNOWN);
+    PL_TRY(pl_store_beside(pending, path, PL_STORE_PENDING));
+    if (!pl_file_there(pending))
+        return report_split(j, path);
+    if (!pl_hsm_manages(hsm)) /* a refusal would be taken for a creation that has lapsed */
+        return pl_hsm_explain(PL_FAIL(DENIED), "only the owner finishes an interrupted creation");
+    const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);
+    *out_exists = pl_file_there(path);
+    PL_TRY(*out_exists ? PL_OK : e);
+    report(j, PL_REPAIR_ACTION, "create", NULL, "finish or discard an interrupted creation", NULL);
+    return PL_OK;
+}
+
+static pl_err spread_record(struct job *j, struct pl_custody *c)
+{
+    bool written;
+    PL_TRY(pl_sync_spread(&written, c->record));
+    if (written)
+        report(j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+    return PL_OK;
+}
+
+static pl_err report_claimed(void *arg, const char *path, bool temporary)
+{
+    char text[2 * PL_HSM_PATH_SIZE];
+    if (temporary || pl_store_former_kind(path) != PL_STORE_CLAIMED ||
+        pl_custody_has_set_aside(&((struct job *)arg)->custody, path))
+        return PL_OK;
+    snprintf(text, sizeof(text),
+             "no administrator recorded these former copies; check them, delete them with `pleiad "
+             "key delete --descriptor %s`, and remove that file",
+             path);
+    report(arg, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(KEYS_SOME));
+    return PL_OK;
+}
+
+/* Nothing is garbage until the confirmation has chosen between the survivors and the backup.
+ * Nor is anything copied, because a survivor's stale copy would take the place of the backup's. */
+static bool awaits_restore(const struct repair *r)
+{
+    return pl_roster_awaits_restore(pl_anchor_roster(r->run.hsm->anchor));
+}
+
+/* The part of the job's item that has this descriptor, or NULL. */
+static const struct pl_health_entry *find_part(const struct job *j, const struct pl_descriptor *d)
+{
+    if (j->item)
+        PL_EACH_PART(e, j->item)
+            if (e->key.holders && memcmp(e->copy->holder.handle, d->m.vaults.v->handle, 16) == 0)
+                return e;
+    return NULL;
+}
+
+static void report_failure(struct job *j, const char *what, pl_err e)
+{
+    struct pl_left failure = {.error = e};
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
+    report_error(j, what, &failure);
+}
+
+/* A repair of one key has no inventory, and so cannot tell whether this is needed or possible. */
+static void exchange_cards(struct job *j, const struct pl_descriptor *d)
+{
+    const struct repair *r = j->repair;
+    const struct pl_health_entry *part = find_part(j, d);
+    if (r->order.changes_only || !(r->order.key || (part && pl_entry_wants_cards(part))))
+        return;
+    const pl_err e = r->order.dry_run ? PL_OK : pl_shares_exchange_cards(r->run.hsm, d);
+    if (part && e == PL_OK)
+        report(j, PL_REPAIR_ACTION, "cards", NULL, "prepare the vaults to rebuild a lost share",
+               NULL);
+    else if (part && part->copy->cards.rebuildable && r->maintains)
+        report_failure(j, "cannot prepare the vaults to rebuild a lost share: ", e);
+    pl_hsm_enter();
+}
+
+/* An application of an earlier release makes one copy, whatever its template says. A repair adds
+ * none, because the application would not find them without the new descriptor. */
+static void report_single_copy(struct job *j, const struct pl_custody *c)
+{
+    const struct pl_plan *p = &c->plan;
+    char text[PL_DETAIL_SIZE];
+    if (!p->of_team || pl_store_is_named(c->path, c->name) || j->repair->order.changes_only ||
+        pl_is_removal(p->state) || p->kind != PL_KIND_REPLICAS || p->copies != 1 || p->limit <= 1 ||
+        j->event.left)
+        return;
+    snprintf(text, sizeof(text),
+             "it has 1 of the %u replicas in its policy; run `pleiad key replicate`, and give its "
+             "user the new descriptor",
+             p->limit);
+    report(j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(REPLICA_LAGS));
+}
+
+static pl_err settle_key(struct job *j, struct pl_run *run, const struct pl_custody_order *order)
+{
+    struct pl_custody *c = &j->custody;
+    const pl_err e = pl_custody_open(c, run, order);
+    if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
+        return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
+    PL_TRY(e);
+    PL_TRY(spread_record(j, c));
+    PL_TRY(pl_custody_survey_current(c));
+    PL_EACH_COPY(copy, &c->plan)
+        copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
+                            pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
+    return pl_custody_settle(c);
+}
+
+/* The failure of an action, or of a vault that was asked, unless that is final. */
+static pl_err find_setback(struct pl_custody *c)
+{
+    struct pl_left left;
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++)
+        if (pl_custody_left(&left, c, part) && pl_err_outlook(left.error) != PL_OUTLOOK_FINAL &&
+            (left.failed || left.obstacle == PL_LEFT_PENDING || left.error->for_now))
+            return left.error;
+    return PL_OK;
+}
+
+static void close_key(void *job) { pl_custody_close(&((struct job *)job)->custody); }
+
+/* All keys together wait for the vaults only once, but each waits for its own lease. */
+static int64_t start_of_waiting(struct repair *r, pl_err e, int64_t own_ms)
+{
+    int64_t first_ms = 0;
+    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
+        return own_ms;
+    return atomic_compare_exchange_strong(&r->troubled_ms, &first_ms, own_ms) ? own_ms : first_ms;
+}
+
+/* Leaves the key open, with whatever the last attempt has left. */
+static pl_err settle_patiently(struct job *j, const struct pl_custody_order *order)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct pl_hsm *hsm = j->repair->run.hsm;
+    pl_attempts_begin(&attempts, 0);
+    attempts.let_go = (struct pl_meanwhile){close_key, j};
+    const int64_t own_ms = attempts.start_ms;
+    for (struct pl_run *run = &j->repair->run;; run = &j->renewed) {
+        const pl_err settled = settle_key(j, run, order);
+        pl_err e = settled == PL_OK ? find_setback(&j->custody) : settled;
+        attempts.start_ms = start_of_waiting(j->repair, e, own_ms);
+        if (order->dry_run || !pl_try_again(&attempts, hsm, &e))
+            return settled == PL_OK ? PL_OK : e;
+        close_key(j);
+        pl_run_end(&j->renewed);
+        pl_run_begin(&j->renewed, hsm);
+    }
+}
+
+static pl_err repair_key(struct job *j, const char *key)
+{
+    static const uint8_t unbound[32];
+    struct pl_custody *c = &j->custody;
+    const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
+    const unsigned goals =
+        awaits_restore(j->repair) ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
+    const struct pl_custody_order order = {.key = key,
+                                           .bound = all ? unbound : NULL,
+                                           .mode =
+                                               dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
+                                           .goals = all ? goals : PL_GOAL_POLICY,
+                                           .lazy = true,
+                                           .searches = all,
+                                           .rebuilds = j->repair->maintains,
+                                           .as = PL_AS_OWNER,
+                                           .acted = on_action,
+                                           .arg = j,
+                                           .dry_run = dry_run};
+    bool exists, removed;
+    PL_TRY(finish_creation(&exists, j, key));
+    if (!exists)
+        return PL_OK;
+    PL_TRY(settle_patiently(j, &order));
+    if (!pl_is_removal(c->plan.state))
+        exchange_cards(j, &c->stored.d);
+    /* Any other descriptor may be outdated, and the further copy the only one in use. */
+    PL_TRY(c->record ? pl_custody_freeze_further(c) : PL_OK);
+    if (awaits_restore(j->repair)) {
+        report_left(j, c);
+        return PL_OK;
+    }
+    PL_TRY(pl_custody_remove_files(c, all));
+    PL_TRY(pl_custody_forget(&removed, c));
+    if (removed)
+        report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key", NULL);
+    else
+        report_left(j, c);
+    report_single_copy(j, c);
+    return removed ? PL_OK : pl_store_leftovers(&c->run->files, c->path, report_claimed, j);
+}
+
+static void report_unlisted(struct job *j, const char *name)
+{
+    char text[PL_DETAIL_SIZE];
+    snprintf(text, sizeof(text),
+             "keep a value that its secret no longer lists; a client of its policy can remove it "
+             "with `pleiad key delete --key %s`",
+             name);
+    report(j, PL_REPAIR_ACTION, "keep", NULL, text, NULL);
+}
+
+static pl_err reshare_value(struct job *j)
+{
+    struct pl_run *run = &j->repair->run;
+    struct pl_reshare_outcome outcome = PL_RESHARE_OUTCOME();
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, j->custody.path, ""));
+    pl_custody_close(&j->custody);
+    const struct pl_reshare_order order =
+        PL_RESHARE_ORDER(.descriptor = path, .anchor = run->anchor, .place = run->place,
+                         .places = run->places);
+    struct pl_app *app = pl_hsm_lock(run->hsm);
+    return pl_hsm_unlock(run->hsm, pl_reshare(app, &order, &outcome, NULL));
+}
+
+/* The vaults cannot rebuild a share that was never active, so only a reader can replace it. Others
+ * leave a value that has a spare share, as they do one that was written while a vault was down. */
+static void fill_gap(struct job *j)
+{
+    struct pl_custody *c = &j->custody;
+    unsigned live = 0;
+    bool reads = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        live += pl_copy_stays(copy) && pl_copy_is_live(copy);
+        reads |= pl_observed_allows(&pl_location_of(c, copy)->seen, "export");
+    }
+    if (!reads && live > c->plan.needed) {
+        report(
+            j, PL_REPAIR_ACTION, "keep", NULL,
+            "keep a value that lacks a share but has a spare one; its writer's repair or `pleiad "
+            "kv migrate` completes it",
+            NULL);
+        return;
+    }
+    pl_hsm_enter();
+    struct pl_left left = {.failed = PL_DO_RESHARE, .error = reads ? PL_OK : PL_FAIL(DENIED)};
+    if (reads && !j->repair->order.dry_run)
+        left.error = reshare_value(j);
+    snprintf(left.text, sizeof(left.text), "%s", pl_hsm_detail());
+    if (left.error == PL_OK)
+        report(j, PL_REPAIR_ACTION, pl_action_word(PL_DO_RESHARE), NULL,
+               "reshare a value that lacks a share", NULL);
+    else
+        report_error(j, "cannot replace a missing share: ", &left);
+}
+
+static pl_err repair_used_value(struct job *j, const char *name)
+{
+    PL_TRY(repair_key(j, name));
+    const struct pl_plan *p = &j->custody.plan;
+    if (pl_plan_has_gap(p) && !pl_plan_is_stopped(p) && !j->event.left &&
+        !j->repair->order.changes_only)
+        fill_gap(j);
+    return PL_OK;
+}
+
+/* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
+static pl_err repair_value(struct job *j, const char *name)
+{
+    enum pl_kv_part part;
+    if (awaits_restore(j->repair))
+        return PL_OK;
+    if (j->repair->order.accept_loss)
+        return repair_key(j, name);
+    PL_TRY(pl_kv_collect_part(&part, &j->repair->run, name, &j->repair->abandoned,
+                              j->repair->order.dry_run));
+    if (part == PL_KV_UNLISTED)
+        report_unlisted(j, name);
+    if (part == PL_KV_GARBAGE)
+        report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has", NULL);
+    return part == PL_KV_IN_USE ? repair_used_value(j, name) : PL_OK;
+}
+
+static pl_err run_job(struct pl_each_key *each, const char *key)
+{
+    char shown[PL_HSM_NAME_MAX + 1];
+    struct job j = {.repair = each->arg,
+                    .event = {.key = pl_team_key_name(shown, key), .keys = each->total}};
+    const bool is_value = pl_kv_name_kind(pl_span_str(key)) == PL_KV_PART;
+    j.item = find_item(j.repair->inventory, key, is_value);
+    if (is_out_of_reach(j.repair, j.item))
+        return PL_OK;
+    if (j.item && is_value)
+        j.event.key = j.item->key.name;
+    struct pl_left failure = {.error = is_value ? repair_value(&j, key) : repair_key(&j, key)};
+    pl_custody_close(&j.custody);
+    pl_run_end(&j.renewed);
+    if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
+        return failure.error;
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
+    if (failure.error != PL_OK)
+        report_error(&j, "", &failure);
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    return PL_OK;
+}
+
+/* A write in the meantime, or the next repair, does what fails here. */
+static void collect_entry(void *arg, const struct pl_cell *cell)
+{
+    struct job *j = arg;
+    struct pl_kv_slots *abandoned = &j->repair->abandoned;
+    const size_t before = abandoned->n;
+    if (pl_kv_collect_entry(abandoned, j->repair->run.hsm, cell, j->repair->order.dry_run) ==
+            PL_OK &&
+        abandoned->n > before)
+        report(j, PL_REPAIR_ACTION, "record", NULL, "discard an interrupted write of a secret",
+               NULL);
+}
+
+/* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
+static bool repair_records(struct repair *r)
+{
+    struct job j = {.repair = r, .event.key = "(records)"};
+    struct pl_steps steps = {.progress = r->order.progress, .arg = r->order.arg};
+    struct pl_sync_order order = {
+        .fills = true,
+        .before_repair = !awaits_restore(r),
+        .steps = &steps,
+        .accept_loss = r->order.accept_loss,
+        .dry_run = r->order.dry_run,
+        .values = !r->order.records_only,
+        .entry = r->order.records_only || awaits_restore(r) ? NULL : collect_entry,
+        .arg = &j};
+    struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
+    r->run.synced = failure.error == PL_OK;
+    if (order.pinned)
+        report(&j, PL_REPAIR_ACTION, "record", NULL, "pin names to their keys", NULL);
+    if (order.filled.copied)
+        report(&j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+    if (failure.error != PL_OK)
+        report_error(&j, "", &failure);
+    if (order.filled.unreadable)
+        report(&j, PL_REPAIR_LEFT, "", NULL,
+               "a vault has values that are no records of this team; --accept-loss removes them",
+               PL_FAIL(RECORD_ALTERED));
+    return j.event.left > 0;
+}
+
+static bool needs_repair(const struct pl_health_entry *e)
+{
+    return !e->ended && !e->superseded &&
+           (e->damaged || e->lacks_copy || e->key.verdict == PL_VERDICT_LOST);
+}
+
+/* Counts the items, outside or not, that still need a repair. With `reports` it says why. */
+static size_t review(struct repair *r, bool outside, bool reports)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < r->inventory->entries; i++) {
+        const struct pl_health_entry *item = r->inventory->entry[i], *worst = NULL;
+        struct job j = {.repair = r, .event.key = item->key.name};
+        struct pl_problem p;
+        char text[sizeof(p.text) + sizeof(p.command) + sizeof("; run ``")];
+        PL_EACH_PART(e, item)
+            worst = needs_repair(e) ? e : worst;
+        if (!worst || item->key.outside != outside || is_out_of_reach(r, item))
+            continue;
+        found++;
+        if (!reports || !pl_problem_of(&p, worst))
+            continue;
+        (void)snprintf(text, sizeof(text), *p.command ? "%s; run `%s`" : "%s%s", p.text, p.command);
+        report(&j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(RECOVER_FEW));
+        report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    }
+    return found;
+}
+
+/* The descriptor stays as it is, so its user need not take part. */
+static void repair_tracked(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_descriptor_read(&d, NULL, pl_span_of(e->key.descriptor)) != PL_OK)
+        return;
+    exchange_cards(&j, &d);
+    bool lacks_copy = false;
+    PL_EACH_HOLDER(c, e) {
+        struct pl_copy at = {0};
+        lacks_copy |= c->presence == PL_ABSENT && !pl_entry_rebuilds(e, c);
+        if (!pl_entry_rebuilds(e, c))
+            continue;
+        memcpy(at.vault_id, c->vault->place.vault_id, PL_ID_BYTES);
+        pl_hsm_enter();
+        const pl_err result =
+            r->order.dry_run ? PL_OK : pl_share_rebuild(r->run.hsm, &d, c->holder.handle);
+        if (result == PL_OK)
+            on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
+        else
+            report_failure(&j, "cannot rebuild a share: ", result);
+    }
+    e->lacks_copy &= lacks_copy; /* review() reports only what was not tried here */
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
+    if (result == PL_OK)
+        report(&j, PL_REPAIR_ACTION, "freeze", NULL,
+               !e->replaced
+                   ? "finish a freeze that has missed a vault"
+                   : "freeze the shares from before a reshare; after the next backup, "
+                     "`pleiad key delete --key '*@*' --out FOLDER` requests their deletion",
+               NULL);
+    else
+        report_failure(&j, "", result);
+    e->superseded = true; /* nothing else is repaired or reported */
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
+/* Returns how many needed it. */
+static size_t repair_all_tracked(struct repair *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; r->maintains && i < r->inventory->entries; i++) {
+        struct pl_health_entry *e = r->inventory->entry[i];
+        if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
+            freeze_tracked(r, e);
+        else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
+            repair_tracked(r, e);
+        else
+            continue;
+        n++;
+    }
+    return n;
+}
+
+/* An entry that this caller cannot remove is left for an administrator's repair. */
+static void untrack_deleted(struct repair *r)
+{
+    for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {
+        struct job j = {.repair = r, .event.key = e->key.name};
+        if ((e->ended || !pl_tally(e).possible) && !pl_entry_may_be_prepared(e) &&
+            (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
+            report(&j, PL_REPAIR_ACTION, "record", NULL, "stop tracking copies that are deleted",
+                   NULL);
+    }
+}
+
+static void report_keys(struct job *j, const char *action, const char *doing, size_t keys)
+{
+    char text[PL_DETAIL_SIZE];
+    (void)snprintf(text, sizeof(text), "%s %zu %s", doing, keys, keys == 1 ? "key" : "keys");
+    if (keys)
+        report(j, PL_REPAIR_ACTION, action, NULL, text, NULL);
+}
+
+/* Returns whether the item stands for data owners' keys, which are reported together. */
+static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
+{
+    struct job j = {.repair = r, .event.key = item->key.name};
+    struct pl_owners_repair order = {.dry_run = r->order.dry_run,
+                                     .jobs = r->order.jobs,
+                                     .progress = r->order.progress,
+                                     .arg = r->order.arg};
+    struct pl_problem p;
+    bool silent = false, awaits_owners = false;
+    if (!item->cohort)
+        return false;
+    const pl_err e = pl_owners_repair(&order, r->inventory, item);
+    if (e != PL_OK)
+        report_failure(&j, "", e);
+    report_keys(&j, "grant", "relay the owner's newest grant for", order.relayed);
+    report_keys(&j, pl_action_word(PL_DO_TRANSFER), "make the missing replicas of", order.copied);
+    PL_EACH_PART(part, item) {
+        silent |= part->cohort->unseen != 0;
+        awaits_owners |= pl_cohort_awaits_owners(&p, part->cohort);
+    }
+    if (silent)
+        report(&j, PL_REPAIR_LEFT, "", NULL,
+               "a vault that may have some of their copies does not serve; repair again when it "
+               "does, and run `pleiad status` for the cause if that lasts",
+               PL_FAIL(REPLICA_FEW));
+    if (awaits_owners)
+        report(&j, PL_REPAIR_LEFT, "", NULL, p.text, PL_FAIL(GRANT_VAULT));
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    return true;
+}
+
+static pl_err take_inventory(struct repair *r)
+{
+    pl_health_free(r->inventory);
+    PL_TRY(
+        pl_inventory_take(&r->inventory, r->run.hsm,
+                          &PL_INVENTORY_ORDER(.progress = r->order.progress, .arg = r->order.arg)));
+    if (r->inventory->entries)
+        qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
+              by_source);
+    return PL_OK;
+}
+
+static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
+{
+    if (r->order.records_only)
+        return PL_OK;
+    PL_TRY(r->order.changes_only ? PL_OK : take_inventory(r));
+    PL_TRY(pl_each_key_run(each));
+    if (!r->order.dry_run)
+        pl_store_remove_temporary(&r->run.files);
+    if (!r->inventory || awaits_restore(r))
+        return PL_OK;
+    if (!r->left && !r->order.dry_run && review(r, false, false)) {
+        PL_TRY(take_inventory(r));
+        (void)review(r, false, true);
+    }
+    each->total += repair_all_tracked(r);
+    each->total += review(r, true, true);
+    untrack_deleted(r);
+    for (size_t i = 0; i < r->inventory->entries; i++)
+        each->total += repair_owners(r, r->inventory->entry[i]);
+    return PL_OK;
+}
+
+static pl_err refuse_copies(struct repair *r)
+{
+    struct job j = {.repair = r, .event.key = "(copies)"};
+    report(&j, PL_REPAIR_LEFT, "", NULL,
+           "no lost copy is replaced while a restore is awaited; repair again after `pleiad "
+           "constellation confirm`, with --no-restore if there is no backup",
+           PL_FAIL(RESTORE_AWAITED));
+    return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team awaits a restore");
+}
+
+pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
+{
+    struct repair r PL_CLEANUP(repair_free) = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    struct pl_each_key each = {.run = &r.run, .with_pending = true, .job = run_job, .arg = &r};
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    pl_run_begin(&r.run, hsm);
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    each.jobs = r.order.jobs;
+    each.total = r.order.key != NULL;
+    if (r.order.accept_loss && (r.order.key || r.order.dry_run))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a loss is accepted for all keys, and for real");
+    const bool records_left = !r.order.key && repair_records(&r);
+    read_role(&r);
+    PL_TRY(r.order.key ? run_job(&each, r.order.key) : repair_keys(&r, &each));
+    pl_hsm_enter();
+    if (awaits_restore(&r) && !r.order.records_only && !r.order.changes_only)
+        return refuse_copies(&r);
+    if (records_left && !r.left)
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team's records are not as wanted");
+    return r.left ? pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu of %zu keys are not as wanted", r.left,
+                                   each.total)
+                  : PL_OK;
+}

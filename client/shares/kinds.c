@@ -1,0 +1,57 @@
+#include "client/shares/kinds.h"
+
+#include <string.h>
+
+static struct pl_need threshold(unsigned k, unsigned n)
+{
+    (void)n;
+    return (struct pl_need){k, k};
+}
+
+static struct pl_need one_more_to_wrap(unsigned k, unsigned n)
+{
+    (void)n;
+    return (struct pl_need){k, k + 1};
+}
+
+static struct pl_need majority(unsigned k, unsigned n) { return (struct pl_need){k, n / 2 + 1}; }
+
+/* Shares of a split and records have no versions, so each one that exists is current. */
+static bool has_version(struct pl_material copy, struct pl_material newest)
+{
+    return !copy.version || copy.version >= newest.version;
+}
+
+static bool has_sharing(struct pl_material copy, struct pl_material newest)
+{
+    return copy.membership && newest.membership &&
+           memcmp(copy.membership, newest.membership, 32) == 0;
+}
+
+static const struct pl_kind_row rows[PL_CUSTODY_KINDS] = {
+    [PL_KIND_REPLICAS] = {threshold, has_version, PL_BY_REPLICATION, false, "replicas",
+                          PL_API_CUSTODY_REPLICATED},
+    [PL_KIND_THRESHOLD_SIGNING] = {threshold, has_sharing, PL_BY_CEREMONY, false, "shares",
+                                   PL_API_CUSTODY_THRESHOLD},
+    [PL_KIND_THRESHOLD_ENCRYPTION] = {one_more_to_wrap, has_sharing, PL_BY_CEREMONY, false,
+                                      "shares", PL_API_CUSTODY_THRESHOLD},
+    [PL_KIND_SPLIT] = {threshold, has_version, PL_BY_RESHARING, true, "shares",
+                       PL_API_CUSTODY_SPLIT},
+    [PL_KIND_RECORD] = {majority, has_version, PL_BY_REWRITING, false, "copies of its record",
+                        PL_API_CUSTODY_REPLICATED},
+};
+
+const struct pl_kind_row *pl_kind_row(enum pl_custody_kind kind)
+{
+    PL_ASSERT(kind < PL_CUSTODY_KINDS);
+    return &rows[kind];
+}
+
+enum pl_custody_kind pl_kind_of(enum pl_key_type type, uint64_t k)
+{
+    if (type == PL_KEY_RAW_SHARE)
+        return PL_KIND_SPLIT;
+    if (k <= 1)
+        return PL_KIND_REPLICAS;
+    return type == PL_KEY_AES256_GCM ? PL_KIND_THRESHOLD_ENCRYPTION : PL_KIND_THRESHOLD_SIGNING;
+}

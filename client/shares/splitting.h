@@ -1,0 +1,52 @@
+/* A split in progress, shared by client/split.c and first_cards.c. */
+#ifndef PL_CLIENT_SHARES_SPLITTING_H
+#define PL_CLIENT_SHARES_SPLITTING_H
+
+#include "client/shares/rebuild.h"
+#include "client/place.h"
+#include "client/split.h"
+
+enum phase { FIND = 0, CREATE, ACTIVATE, UNDO, CARDS };
+
+/* A vault that could take a share. */
+struct candidate {
+    const struct pl_grant_candidate *grant;
+    uint8_t rank[1 + 32]; /* its class of preference, then an HMAC; the smallest is best */
+    bool chosen, prepared;
+    unsigned share; /* which one */
+    uint8_t handle[16], policy_sha256[32];
+    struct pl_locked body; /* of the request with the share, which may be repeated */
+    struct pl_wr request;  /* in there */
+    struct pl_wr statement, certificate;
+};
+
+struct split {
+    struct pl_work w; /* first */
+    struct pl_split_order o;
+    struct pl_resplit resplit;
+    struct pl_split_files files;
+    struct pl_grant_file *grant;
+    char *own_grant; /* made by the owner for himself: never sent */
+    struct candidate c[PL_VAULTS_MAX];
+    struct pl_shareholders chosen;
+    enum phase phase;
+    struct pl_journal journal;
+    uint8_t link_secret[32], key_id[32], bound[32], members[32];
+    struct pl_split s;
+    struct pl_locked locked;
+    uint8_t *mac_key, *y; /* in it */
+    size_t y_bytes;
+    pl_err undo_why;
+    struct pl_share_relay cards;
+    unsigned card_rounds;    /* that have begun */
+    struct pl_report stored; /* the report before the exchange of cards */
+};
+
+/* A team's split ends with the exchange of cards, over its own connections. The secret is stored by
+ * then, so a failure only leaves the exchange to a repair. */
+void pl_first_cards_begin(struct split *s);
+/* Once all vaults have answered: sends the next requests. False if there are none. */
+bool pl_first_cards_ask(struct split *s);
+PL_CHECKED pl_err pl_first_cards_take(struct split *s, unsigned position, struct pl_span answer);
+
+#endif

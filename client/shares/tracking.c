@@ -1,0 +1,256 @@
+#include "client/shares/tracking.h"
+#include "client/hsm/attempts.h"
+#include "client/place.h"
+#include "client/records/application.h"
+#include "client/records/sync.h"
+#include "client/split.h"
+#include "client/vault_list/team.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct record {
+    struct pl_descriptor d;
+    struct pl_register reg;
+    struct pl_cell cell;
+    struct pl_tracked tracked; /* zeros: there is none */
+    char label[PL_TRACKED_LABEL_MAX + 1];
+};
+
+static void record_free(struct record *r)
+{
+    pl_cell_free(&r->cell);
+    pl_register_close(&r->reg);
+    pl_descriptor_free(&r->d);
+}
+
+static pl_err read_record(struct record *r, struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    PL_TRY(pl_descriptor_read(&r->d, NULL, descriptor));
+    pl_tracked_name(r->cell.name, &r->d);
+    PL_TRY(pl_register_open(&r->reg, hsm, 0));
+    return pl_tracked_read(&r->tracked, &r->reg, &r->cell);
+}
+
+/* An application gives many disks the same name, so a label ends with the first split's id. */
+static void start_record(struct record *r, const struct pl_tracking *t)
+{
+    char id[9];
+    pl_hex(id, pl_span(r->d.m.split_id, 4));
+    (void)snprintf(r->label, sizeof(r->label), "%s/%s-%s", r->reg.as ? r->reg.as->application : "",
+                   r->d.m.name, id);
+    r->tracked = (struct pl_tracked){pl_span_str(*t->label ? t->label : r->label),
+                                     pl_wr_span(&r->d.copy), t->history};
+    r->tracked.history.recorded_s = pl_app_now().latest_s;
+}
+
+static bool keeps_records(const struct pl_anchor *anchor)
+{
+    return anchor && anchor->has_instance && pl_roster_has_annex(pl_anchor_roster(anchor));
+}
+
+bool pl_app_tracks_splits(const struct pl_app *app, const struct pl_anchor *anchor)
+{
+    return keeps_records(anchor) && pl_is_application(app, anchor);
+}
+
+pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm, struct pl_span present)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    *out = (struct pl_tracking){0};
+    if (!keeps_records(hsm->anchor) ||
+        !(pl_acting_now() || pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app))))
+        return PL_OK;
+    PL_TRY(read_record(&r, hsm, present));
+    const bool is_new = !r.tracked.label.n;
+    if (is_new && !r.reg.as)
+        return PL_OK;
+    if (is_new)
+        start_record(&r, out);
+    out->hsm = hsm;
+    memcpy(out->label, r.tracked.label.p, r.tracked.label.n);
+    memcpy(out->history.replaces, r.d.m.split_id, PL_TRACKED_ID);
+    memcpy(out->history.origin, r.d.m.generation ? r.tracked.history.origin : r.d.m.split_id,
+           PL_TRACKED_ID);
+    if (!is_new && !(r.tracked.history.stage == PL_SPLIT_UNFINISHED &&
+                     pl_register_is_maker(&r.reg.by, r.cell.value.maker)))
+        return PL_OK;
+    r.tracked.history.stage = PL_SPLIT_IN_USE;
+    return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
+}
+
+pl_err pl_tracking_record(const struct pl_tracking *t, struct pl_span descriptor,
+                          enum pl_split_stage stage)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    if (!t->hsm)
+        return PL_OK;
+    PL_TRY(read_record(&r, t->hsm, descriptor));
+    if (!r.tracked.label.n)
+        start_record(&r, t);
+    else if (r.tracked.history.stage != PL_SPLIT_UNFINISHED)
+        return PL_OK;
+    r.tracked.history.stage = stage;
+    return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
+}
+
+pl_err pl_tracking_record_file(const struct pl_tracking *t, const char *path,
+                               enum pl_split_stage stage)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(t->hsm ? pl_file_read(&text, path, PL_DESCRIPTOR_MAX) : PL_OK);
+    return pl_tracking_record(t, pl_wr_span(&text), stage);
+}
+
+pl_err pl_tracking_end(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    PL_TRY(read_record(&r, hsm, descriptor));
+    return r.tracked.label.n ? pl_tracked_write(&r.reg, &r.cell, NULL) : PL_OK;
+}
+
+bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor)
+{
+    struct record r PL_CLEANUP(record_free) = {0};
+    return read_record(&r, hsm, descriptor) == PL_OK && !r.tracked.label.n;
+}
+
+static pl_err announce(void *tracking, struct pl_span descriptor)
+{
+    const struct pl_tracking *t = tracking;
+    const pl_err e = pl_tracking_record(t, descriptor, PL_SPLIT_UNFINISHED);
+    if (e != PL_OK)
+        pl_app_say(t->hsm->app, "the new key could not be recorded for the team", pl_hsm_detail());
+    return e;
+}
+
+static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *order,
+                            struct pl_report *report)
+{
+    struct pl_tracking t = {0};
+    char warning[sizeof(app->detail)];
+    PL_TRY(pl_hsm_borrow(&t.hsm, app, order->anchor, order->place,
+                         order->places < PL_VAULTS_MAX ? order->places : PL_VAULTS_MAX));
+    const pl_err e =
+        pl_split_again(app, order, &(struct pl_resplit){.announce = announce, .arg = &t}, report);
+    memcpy(warning, app->detail, sizeof(warning));
+    /* A first split that stays recorded as unfinished is an ordinary item too. */
+    if (e == PL_OK)
+        (void)!pl_tracking_record_file(&t, order->descriptor, PL_SPLIT_IN_USE);
+    pl_hsm_close(t.hsm);
+    if (e == PL_OK && !order->bound)
+        (void)snprintf(
+            warning + strlen(warning), sizeof(warning) - strlen(warning),
+            "%sthis secret belongs to its descriptor file, so another machine that splits this "
+            "name gets another one; to share one, keep it in the folder, without --descriptor",
+            *warning ? "; " : "");
+    pl_app_say(app, warning, "");
+    return e;
+}
+
+static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
+                         struct pl_report *report)
+{
+    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
+    struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
+    struct pl_split_order named = *order;
+    memset(report, 0, sizeof(*report));
+    PL_TRY(pl_acting_split(&as, &named, app));
+    PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
+    if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
+        return split_tracked(app, order, report);
+    if (sync.record && *as.name)
+        return pl_split_again(
+            app, &named, &(struct pl_resplit){.commit = pl_split_commit_recorded, .arg = &sync},
+            report);
+    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
+    return pl_app_sync_publish(&sync, app);
+}
+
+struct splitting {
+    struct pl_split_order order;
+    struct pl_report report;
+    struct pl_place place[PL_VAULTS_MAX]; /* of a newer roster */
+    struct pl_wr stuck;                   /* the descriptor of shares that are not all active */
+};
+
+static void splitting_free(struct splitting **s)
+{
+    if (*s)
+        pl_wr_free(&(*s)->stuck);
+    free(*s);
+}
+
+static pl_err read_unfinished(struct pl_wr *out, const struct pl_split_order *order)
+{
+    struct pl_split_files f;
+    *out = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_split_paths(&f, order->descriptor));
+    return pl_file_read(out, f.fresh, PL_DESCRIPTOR_MAX);
+}
+
+/* Some of the shares may be active, so the secret is never split a second time. Another process may
+ * have replaced the files, which were not locked during the pause. */
+static pl_err finish_split(struct pl_app *app, const struct splitting *s, struct pl_report *report)
+{
+    struct pl_wr now PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_split_order order = s->order;
+    enum pl_resumed how;
+    order.anew = false;
+    PL_REQUIRE(read_unfinished(&now, &order) == PL_OK &&
+                   pl_span_eq(pl_wr_span(&now), pl_wr_span(&s->stuck)),
+               SPLIT_OTHER);
+    PL_TRY(pl_split_resume(app, &order, &how, report));
+    if (how == PL_RESUMED_DONE)
+        return pl_descriptor_sync(app, order.anchor, order.descriptor);
+    pl_app_say(app, "", "vaults have dropped their shares before the split was finished");
+    return PL_FAIL(SPLIT_FEW);
+}
+
+/* A caller who has chosen some of the vaults keeps those. */
+static void follow_roster(struct splitting *s, const struct pl_split_order *given)
+{
+    if (s->order.anchor == given->anchor || !given->anchor->team)
+        return;
+    const size_t listed = pl_anchor_places(given->anchor, s->place);
+    bool has_all = true;
+    for (size_t i = 0; i < listed; i++)
+        has_all &= pl_place_find(given->place, given->places, s->place[i].vault_id) != NULL;
+    s->order.place = has_all ? s->place : given->place;
+    s->order.places = has_all ? pl_anchor_places(s->order.anchor, s->place) : given->places;
+}
+
+/* Any other files may be another call's, or need the caller's attention. */
+static bool can_repeat(const struct pl_split_order *o, pl_err e)
+{
+    struct pl_split_files f;
+    if (e == PL_OK || !o->descriptor || pl_split_paths(&f, o->descriptor) != PL_OK ||
+        pl_file_there(f.final))
+        return false;
+    return pl_err_code(e) == PL_E_SPLIT_STUCK ||
+           (!pl_file_there(f.journal) && !pl_file_there(f.fresh));
+}
+
+pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct splitting *s PL_CLEANUP(splitting_free) = calloc(1, sizeof(*s));
+    pl_attempts_begin(&attempts, order->deadline_ms ? order->deadline_ms : PL_SPLIT_MS);
+    PL_REQUIRE(s, NO_MEMORY);
+    s->order = *order;
+    report = report ? report : &s->report;
+    pl_err e = split_once(app, order, report);
+    while (can_repeat(order, e)) {
+        const bool is_stuck = pl_err_code(e) == PL_E_SPLIT_STUCK;
+        pl_err cause = pl_report_cause(e, report, pl_split_least(order, order->n));
+        if (is_stuck && !s->stuck.n && read_unfinished(&s->stuck, order) != PL_OK)
+            break;
+        if ((s->stuck.n && !is_stuck) ||
+            !pl_app_try_again(&attempts, app, &s->order.anchor, &cause))
+            break;
+        follow_roster(s, order);
+        e = is_stuck ? finish_split(app, s, report) : split_once(app, &s->order, report);
+    }
+    return e;
+}

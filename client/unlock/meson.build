@@ -1,5 +1,0 @@
-client_sources += files('restore_entries.c', 'restore_folder.c', 'restore_report.c', 'status.c')
-client_sources += files('backup_fetch.c', 'backup_folder.c', 'backup_index.c', 'backup_rehearse.c')
-client_sources += files('custodian.c', 'drill.c', 'recover.c')
-client_sources += files('backup_choose.c', 'backup_file.c', 'backup_restore.c', 'backup_review.c', 'backup_take.c')
-client_sources += files('backup_unrecorded.c')

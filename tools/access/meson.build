@@ -1,1 +1,0 @@
-tool_sources += files('allow.c', 'view.c')

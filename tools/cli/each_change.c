@@ -1,0 +1,431 @@
+#include "tools/cli/each_change.h"
+#include "base/message.h"
+#include "platform/platform.h"
+#include "pleiad/policy.h"
+#include "pleiad/team.h"
+#include "tools/cli/keys.h"
+#include "tools/console/send.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+enum { MINUTES = 55 };
+
+struct run {
+    const struct tool_change *change;
+    bool one_file;           /* the only request is written as a file */
+    unsigned approvals;      /* the most that any key needs; 0: not known */
+    size_t partial;          /* requests that omit a vault because it did not answer */
+    char requests[PATH_MAX]; /* the file or folder that they were written to */
+};
+
+static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
+static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
+static void close_team(struct pl_team **team) { pl_team_close(*team); }
+static void changing_end(struct tool_changing *k) { tool_approvals_end(&k->approvals); }
+
+bool tool_plan_is_due(const struct pl_admin *admin)
+{
+    const struct pl_admin_vault *v;
+    bool due = false;
+    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
+        due |= v->due;
+    return due;
+}
+
+/* A key's file in a folder of requests. Names in descriptors are not always fit for that. The
+ * descriptors of former copies, such as NAME.key.retired-ID, have the id of their key, and many
+ * disks have the same id. */
+static pl_err path_in(char out[static PATH_MAX], const char *folder, const struct tool_changing *k)
+{
+    const char *base = strrchr(k->path, '/');
+    const char *former = strstr(base ? base : k->path, ".key.");
+    char id[17];
+    const struct pl_descriptor_info *key = pl_admin_key(k->admin);
+    pl_hex(id, pl_span(k->key->descriptor ? key->vault[0].handle : key->key_id, 8));
+    PL_REQUIRE(snprintf(out, PATH_MAX, "%s/%s%s.json", folder, id, former ? former : "") < PATH_MAX,
+               FILE_KIND);
+    return PL_OK;
+}
+
+/* Whether the request omits a vault that has failed in the handle's last call, either by an outage
+ * or by a refusal. */
+static bool omits_failed_vault(const struct pl_approval *request, const struct pl_admin *admin,
+                               bool is_away)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
+        const struct pl_approval_target *target;
+        bool named = false;
+        for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
+            named |= memcmp(target->vault_id, v->vault_id, PL_ID_BYTES) == 0;
+        if (!named && v->why && pl_err_is_outage(v->why) == is_away)
+            return true;
+    }
+    return false;
+}
+
+/* ---- Requesting ------------------------------------------------------------------------------ */
+
+/* An owner has another key at each vault, so a request names a client key of the folder. */
+pl_err tool_change_request(struct pl_approval **out, const struct tool_changing *k, const char *op)
+{
+    const struct tool *t = k->each->t;
+    uint8_t requester[32];
+    const bool own = tool_text(t, "identity") || pl_team_is_folder(tool_home_name(t));
+    if (!own && !tool_exists(tool_owner_requester(t)))
+        PL_TRY(tool_key_new(tool_owner_requester(t)));
+    PL_TRY(own ? PL_OK : tool_key_digest(requester, tool_owner_requester(t)));
+    return pl_admin_request(k->admin,
+                            &PL_REQUEST_SPEC(.op = op, .requester = own ? NULL : requester,
+                                             .life_s = k->life_s, .reason = tool_text(t, "reason"),
+                                             .file_name = tool_text(t, "file-name")),
+                            out);
+}
+
+static pl_err write_request(struct run *r, const struct tool_changing *k,
+                            const struct pl_approval *request)
+{
+    const struct pl_bytes text = pl_approval_bytes(request);
+    char path[PATH_MAX];
+    if (!*r->requests)
+        (void)snprintf(r->requests, sizeof(r->requests), "%s-%.4s%s", k->each->t->cmd->verb,
+                       pl_approval_about(request)->code, r->one_file ? ".json" : "");
+    if (!r->one_file && mkdir(r->requests, 0700) != 0 && errno != EEXIST)
+        return pl_file_err(errno);
+    PL_TRY(r->one_file ? PL_OK : path_in(path, r->requests, k));
+    return pl_file_write(r->one_file ? r->requests : path, pl_span(text.p, text.n), 0600,
+                         PL_FILE_NEW);
+}
+
+static pl_err fail_at_file(const struct tool_changing *k, const char *path, pl_err why)
+{
+    char text[PATH_MAX + 512];
+    (void)snprintf(text, sizeof(text), "%s: %s [%s]", path, pl_error_text(why), pl_error_name(why));
+    return tool_each_set(k->each, k->key, TOOL_KEY_FAILED, text);
+}
+
+static pl_err request(struct run *r, const struct tool_changing *k)
+{
+    struct pl_approval *made PL_CLEANUP(close_approval) = NULL;
+    struct pl_hsm_result *text PL_CLEANUP(free_result) = NULL;
+    PL_TRY(r->change->request ? r->change->request(&text, k) : PL_OK);
+    if (k->key->outcome != TOOL_KEY_PLANNED)
+        return PL_OK;
+    PL_TRY(text ? tool_open_request(&made, k->each->t, pl_hsm_result_bytes(text, NULL))
+                : tool_change_request(&made, k, r->change->op));
+    const pl_err why = write_request(r, k, made);
+    if (why != PL_OK)
+        return fail_at_file(k, r->requests, why);
+    r->partial += !k->key->retired && omits_failed_vault(made, k->admin, true);
+    r->approvals = k->key->approvals > r->approvals ? k->key->approvals : r->approvals;
+    k->key->outcome = TOOL_KEY_REQUESTED;
+    return PL_OK;
+}
+
+static void say_next(const struct run *r, const struct tool *t)
+{
+    char others[32] = "the others";
+    if (r->approvals)
+        (void)snprintf(others, sizeof(others), "%u other%s", r->approvals,
+                       r->approvals == 1 ? "" : "s");
+    tool_note(t, "%s must approve, within %u minutes; the request%s %s", others,
+              (unsigned)tool_number(t, "minutes", MINUTES), r->one_file ? " is" : "s are in",
+              r->requests);
+    tool_note(t, "each approver runs: pleiad approval sign %s%s", r->requests,
+              r->one_file ? " --out SIGNED.json" : "");
+    tool_note(t, "then repeat this command with --approval %s",
+              r->one_file ? "SIGNED.json, once for each" : r->requests);
+    if (r->partial)
+        tool_note(
+            t,
+            "warning: a vault did not answer, so %zu of the requests cannot change its copies; "
+            "when it is back, those keys need new requests and signatures",
+            r->partial);
+}
+
+/* ---- Applying -------------------------------------------------------------------------------- */
+
+struct pl_admin_options tool_change_options(const struct tool_changing *k)
+{
+    return PL_ADMIN_OPTIONS(.approval = k->approvals.file, .approvals = k->approvals.n,
+                            .client_key = tool_text(k->each->t, "identity") != NULL,
+                            .resume = true);
+}
+
+/* What the files of --approval hold for one key. */
+struct found {
+    size_t signatures;
+    char mark[PATH_MAX]; /* the file that says that this request was applied; "" without a folder */
+};
+
+static pl_err read_approval(struct found *found, struct tool_approvals *all, const char *path,
+                            const char *folder)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_wr *text = &all->text[all->n];
+    PL_TRY(tool_read(text, path, PL_APPROVAL_BYTES_MAX));
+    PL_TRY(pl_approval_open(&a, text->p, text->n));
+    all->file[all->n++] = (struct pl_bytes){text->p, text->n};
+    found->signatures += pl_approval_about(a)->signatures;
+    if (folder && !*found->mark)
+        (void)snprintf(found->mark, sizeof(found->mark), "%s/%s.applied", folder,
+                       pl_approval_about(a)->code);
+    return PL_OK;
+}
+
+/* The key fails if one of its files is damaged. */
+static pl_err read_approvals(struct found *found, struct tool_changing *k)
+{
+    const char *given;
+    for (unsigned i = 0; i < TOOL_APPROVALS && (given = tool_nth(k->each->t, "approval", i)); i++) {
+        const char *folder = tool_is_folder(given) ? given : NULL;
+        char path[PATH_MAX];
+        PL_TRY(folder ? path_in(path, folder, k) : PL_OK);
+        if (folder && !tool_exists(path))
+            continue;
+        const pl_err why = read_approval(found, &k->approvals, folder ? path : given, folder);
+        if (why != PL_OK)
+            return fail_at_file(k, folder ? path : given, why);
+    }
+    return PL_OK;
+}
+
+/* An agent on the folder describes a key again once its descriptor has a new time. */
+static void touch_descriptor(const struct tool_changing *k)
+{
+    char path[PL_HSM_PATH_SIZE];
+    bool named;
+    if (pl_hsm_folder_find(path, &named, tool_home_name(k->each->t), k->path) == PL_OK)
+        utimensat(AT_FDCWD, path, NULL, 0);
+}
+
+static pl_err send_change(const struct tool_change *c, const struct tool_changing *k)
+{
+    if (c->apply)
+        return c->apply(k);
+    const struct pl_admin_options options = tool_change_options(k);
+    return tool_note_unsearched(k->each->t, pl_admin_apply(k->admin, &options));
+}
+
+static bool has_unknown_signer(struct pl_approval *request, const struct tool *t)
+{
+    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
+    struct pl_team *team PL_CLEANUP(close_team) = NULL;
+    const struct pl_approval_signature *by;
+    struct tool_home home;
+    if (tool_home(&home, t, false) != PL_OK || tool_app(&app, &home, false) != PL_OK ||
+        pl_team_open(&team, app, tool_home_name(t)) != PL_OK ||
+        pl_team_check(team, request) != PL_OK)
+        return false;
+    for (size_t i = 0; (by = pl_approval_signature_at(request, i)); i++)
+        if (!*by->principal && !*by->iss)
+            return true;
+    return false;
+}
+
+static bool was_refused(const struct pl_admin *admin, pl_err why, enum pl_code code)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    for (size_t i = 0; i < report->vaults; i++)
+        if (report->vault[i].why && pl_err_code(report->vault[i].why) == code)
+            return true;
+    return pl_err_code(why) == code;
+}
+
+static bool is_signed_by_requester(const struct pl_approval *request)
+{
+    const struct pl_approval_signature *by;
+    for (size_t i = 0; (by = pl_approval_signature_at(request, i)); i++)
+        if (memcmp(by->authenticator, pl_approval_about(request)->requester, 32) == 0)
+            return true;
+    return false;
+}
+
+/* Vaults give no cause for a denial, but the request may show one. NULL: the error says enough. */
+static const char *cause_of(const struct tool_change *c, const struct tool_changing *k, pl_err why)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    if (!k->approvals.n || k->key->retired ||
+        pl_approval_open(&a, k->approvals.file[0].p, k->approvals.file[0].n) != PL_OK)
+        return NULL;
+    if (c->leaves_no_state && was_refused(k->admin, why, PL_E_STATEMENT_SPENT))
+        return "an earlier run has used this approval, so the key probably has the change; run "
+               "`pleiad repair`, and check the key before you request it again [STATEMENT_SPENT]";
+    if (was_refused(k->admin, why, PL_E_STATEMENT_TARGET) && omits_failed_vault(a, k->admin, false))
+        return "the request omits a vault, which may have been down when it was written; write a "
+               "new one with --out [STATEMENT_TARGET]";
+    if (!was_refused(k->admin, why, PL_E_DENIED))
+        return NULL;
+    if (has_unknown_signer(a, k->each->t))
+        return "a signer has left the team, or is unknown to the key's policy; have a present "
+               "approver sign [DENIED]";
+    return is_signed_by_requester(a)
+               ? "the requester's own signature adds nothing; have another approver sign [DENIED]"
+               : "the request may need more signatures; `pleiad audit read` shows the vault's "
+                 "reason [DENIED]";
+}
+
+static pl_err explain_refusal(const struct tool_change *c, const struct tool_changing *k,
+                              pl_err why)
+{
+    tool_each_fail(k->each, k->key, k->admin, why);
+    const char *cause = cause_of(c, k, why);
+    return cause ? tool_each_set(k->each, k->key, TOOL_KEY_FAILED, cause) : PL_OK;
+}
+
+static pl_err apply(const struct tool_change *c, struct tool_changing *k, bool needs_others)
+{
+    struct found found = {0};
+    PL_TRY(read_approvals(&found, k));
+    if (k->key->outcome != TOOL_KEY_PLANNED)
+        return PL_OK;
+    if (needs_others && tool_text(k->each->t, "approval") && !found.signatures)
+        return tool_each_set(k->each, k->key, TOOL_KEY_FAILED,
+                             k->approvals.n
+                                 ? "nobody has signed the request; use `pleiad approval sign`"
+                                 : "the folder has no request for the key; write one with --out");
+    const bool marks = (c->leaves_no_state || c->removes) && *found.mark;
+    if (marks && (c->leaves_no_state || k->key->has_it) && tool_exists(found.mark))
+        return tool_each_set(k->each, k->key, TOOL_KEY_ALREADY, "");
+    const pl_err why = send_change(c, k);
+    if (why != PL_OK)
+        return explain_refusal(c, k, why);
+    if (k->key->outcome != TOOL_KEY_PLANNED)
+        return PL_OK;
+    k->key->outcome = TOOL_KEY_CHANGED;
+    touch_descriptor(k);
+    if (marks) /* without the mark, a repetition is refused because its approval is spent */
+        (void)!pl_file_write(found.mark, PL_LIT(""), 0600, PL_FILE_NEW);
+    return PL_OK;
+}
+
+/* ---- The command ----------------------------------------------------------------------------- */
+
+static bool is_approved(const struct tool *t)
+{
+    return tool_text(t, "approval") || tool_use_option(t, "console");
+}
+
+static bool only_requests(const struct tool *t, const struct tool_change *c)
+{
+    return tool_text(t, "out") && !is_approved(t) && !c->counts_approvals;
+}
+
+static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                        void *arg)
+{
+    struct run *r = arg;
+    const struct tool_change *c = r->change;
+    const char *shown = key->text;
+    struct tool_changing k PL_CLEANUP(changing_end) = {
+        .each = e,
+        .key = key,
+        .admin = admin,
+        .path = tool_each_path(key),
+        .life_s = 60 * (int64_t)tool_number(e->t, "minutes", MINUTES),
+        .arg = c->arg};
+    PL_TRY(c->prepare ? c->prepare(e, key, admin, c->arg) : PL_OK);
+    if (key->outcome != TOOL_KEY_PLANNED)
+        return PL_OK;
+    if (key->text != shown)
+        return tool_each_set(e, key, TOOL_KEY_FAILED,
+                             "the key has changed since its plan was shown; repeat the command");
+    if (only_requests(e->t, c) || (key->approvals && !is_approved(e->t)))
+        return request(r, &k);
+    return apply(c, &k, key->approvals || !(c->counts_approvals || key->has_it));
+}
+
+/* Approvers would sign an earlier command's requests together with the new ones. */
+static bool has_requests(const char *folder)
+{
+    DIR *dir = opendir(folder);
+    bool found = false;
+    for (const struct dirent *file; dir && !found && (file = readdir(dir));)
+        found = tool_is_request_file(file);
+    if (dir)
+        closedir(dir);
+    return found;
+}
+
+static int check_files(const struct tool *t, const struct tool_change *c)
+{
+    const char *path;
+    for (unsigned i = 0; (path = tool_nth(t, "approval", i)); i++) {
+        if (i == TOOL_APPROVALS)
+            return tool_usage(t, "at most %d times --approval", (int)TOOL_APPROVALS);
+        if (!tool_exists(path))
+            return tool_fail(t, path, PL_FAIL(FILE_MISSING));
+    }
+    if (only_requests(t, c) && has_requests(tool_text(t, "out")))
+        return tool_fail_with(t, tool_text(t, "out"), PL_FAIL(FILE_EXISTS),
+                              "the folder has requests already; name a new one");
+    return -1;
+}
+
+static int confirm(struct tool_each *e, const struct tool_change *c)
+{
+    const bool unnamed = !e->items.n || e->items.has_pattern;
+    const bool asks = c->always_asks || (unnamed && !is_approved(e->t));
+    if (!asks || c->never_asks || only_requests(e->t, c)) {
+        tool_each_show(e, TOOL_KEY_PLANNED);
+        (void)fflush(stdout);
+        return -1;
+    }
+    const int code = tool_each_ask(e, c->question);
+    if (code >= 0 || !c->answered || tool_flag(e->t, "yes"))
+        return code;
+    const pl_err why = c->answered(e);
+    return why == PL_OK ? -1 : tool_use_fail(e->t, tool_home_name(e->t), why);
+}
+
+int tool_change_planned(struct tool_each *e, const struct tool_change *change)
+{
+    const struct tool *t = e->t;
+    struct run r = {.change = change,
+                    .one_file = !e->items.has_pattern && tool_each_to_request(e) == 1};
+    if (tool_text(t, "out"))
+        (void)snprintf(r.requests, sizeof(r.requests), "%s", tool_text(t, "out"));
+    int code = check_files(t, change);
+    if (code < 0)
+        code = confirm(e, change);
+    if (code >= 0)
+        return code;
+    tool_each_run(e, only_requests(t, change) ? "writing requests" : "changing keys",
+                  TOOL_KEY_PLANNED, carry_out, &r);
+    code = tool_each_finish(e, change->done);
+    (void)fflush(stdout);
+    if (tool_each_count(e, TOOL_KEY_REQUESTED))
+        say_next(&r, t);
+    else if (e->denied && !change->counts_approvals && !is_approved(t) && !tool_text(t, "out"))
+        tool_note(t, "if others must approve this, write the requests with --out FOLDER");
+    else if (e->items.n && code == TOOL_UNREACHABLE && tool_text(t, "approval"))
+        tool_note(t, "when the vaults answer, the same command does what is left, until the "
+                     "requests expire");
+    return code;
+}
+
+int tool_change_keys(struct tool *t, tool_each_step *plan, const struct tool_change *change)
+{
+    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
+    if (tool_use_option(t, "request"))
+        return tool_usage(t, "--request is for one key; give --out FOLDER instead");
+    const int code = tool_each_begin(&e, t);
+    if (code >= 0)
+        return code;
+    for (size_t i = 0; change->with_deleted && i < e.keys; i++)
+        if (e.key[i].deleted)
+            e.key[i].outcome = TOOL_KEY_OPEN;
+    tool_each_run(&e, "reading keys", TOOL_KEY_OPEN, plan, change->arg);
+    if (change->removes && pl_team_is_folder(tool_home_name(t)) &&
+        (tool_text(t, "out") || is_approved(t))) {
+        const pl_err why = tool_each_add_retired(&e);
+        if (why != PL_OK)
+            return tool_fail(t, tool_home_name(t), why);
+        tool_each_run(&e, "reading retired copies", TOOL_KEY_OPEN, plan, change->arg);
+    }
+    return tool_change_planned(&e, change);
+}

@@ -1,0 +1,1 @@
+tool_sources += files('attestation.c', 'commands.c', 'input.c', 'offline.c')

@@ -1,0 +1,121 @@
+/* pleiad key allow and disallow. */
+#include "tools/key/access.h"
+#include "tools/cli/keys.h"
+#include "tools/console/send.h"
+#include "tools/cli/each_change.h"
+#include "tools/team/team.h"
+
+struct change {
+    struct tool_grantee who;
+    pl_err (*plan)(struct pl_admin *admin, const struct pl_access_spec *spec);
+};
+
+static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
+
+/* Applying a plan without changes confirms that every vault has the policy. */
+static pl_err plan(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                   void *arg)
+{
+    struct change *c = arg;
+    pl_err why = c->plan(admin, &c->who.spec);
+    if (why == PL_OK && !tool_plan_is_due(admin))
+        why = pl_admin_apply(admin, NULL);
+    if (why != PL_OK)
+        return tool_access_failed(e, key, why);
+    key->approvals = pl_admin_planned(admin)->approvals;
+    return tool_each_set(e, key, tool_plan_is_due(admin) ? TOOL_KEY_PLANNED : TOOL_KEY_ALREADY,
+                         pl_admin_planned(admin)->summary);
+}
+
+static pl_err apply_by_console(const struct tool_changing *k)
+{
+    struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
+    PL_TRY(tool_change_request(&request, k, NULL));
+    PL_TRY(tool_team_check(k->each->t, request));
+    struct pl_inbox *inbox = NULL;
+    const pl_err e = tool_console_ask(&inbox, k->each->t, request);
+    pl_inbox_close(inbox, e == PL_OK ? PL_INBOX_COLLECTED : PL_INBOX_WITHDRAWN);
+    PL_TRY(e);
+    const struct pl_bytes file = pl_approval_bytes(request);
+    return pl_admin_apply(k->admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
+}
+
+static pl_err apply(const struct tool_changing *k)
+{
+    const struct pl_admin_options options =
+        PL_ADMIN_OPTIONS(.approval = k->approvals.file, .approvals = k->approvals.n);
+    const bool by_console = k->key->approvals && tool_text(k->each->t, "console");
+    const pl_err e = by_console ? apply_by_console(k) : pl_admin_apply(k->admin, &options);
+    return tool_access_failed(k->each, k->key, tool_note_unsearched(k->each->t, e));
+}
+
+static int run(struct tool *t, struct change *c, const char *done)
+{
+    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
+    const bool approved = tool_text(t, "approval") || tool_text(t, "console");
+    if (tool_text(t, "approval") && tool_text(t, "console"))
+        return tool_usage(t, "give either --approval or --console");
+    int code = tool_grantee_read(&c->who, t, "to");
+    if (code < 0)
+        code = tool_access_begin(&e, t, approved);
+    if (code >= 0)
+        return code;
+    c->who.spec.operations = tool_text(t, "op");
+    tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, plan, c);
+    if (tool_each_to_request(&e) > 1 && tool_text(t, "console"))
+        return tool_usage(t, "a console takes one key at a time; without --console, the requests "
+                             "go into one folder that each approver signs at once");
+    code = tool_access_check_skipped(&e);
+    if (code >= 0)
+        return code;
+    return tool_change_planned(&e, &(struct tool_change){.question = "Change these keys?",
+                                                         .done = done,
+                                                         .counts_approvals = true,
+                                                         .prepare = plan,
+                                                         .apply = apply,
+                                                         .arg = c});
+}
+
+int tool_key_allow(struct tool *t)
+{
+    return run(t, &(struct change){.plan = pl_admin_plan_allow}, "allowed");
+}
+
+int tool_key_disallow(struct tool *t)
+{
+    return run(t, &(struct change){.plan = pl_admin_plan_disallow}, "disallowed");
+}
+
+const struct tool_opt tool_key_allow_opts[] = {
+    TOOL_ACCESS_KEYS_OPTS,
+    {.name = "to",
+     .arg = TOOL_TEXT,
+     .meta = "WHO",
+     .required = true,
+     .help = "a member or group of the team, a principal of the policy, or a public key file"},
+    {.name = "op",
+     .arg = TOOL_TEXT,
+     .meta = "OP[,OP...]",
+     .required = true,
+     .help = "the operations, such as sign or wrap,unwrap"},
+    TOOL_YES_OPT,
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "PATH",
+     .help = "where to write the request if others must approve; a folder for several keys"},
+    {.name = "minutes",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = 55,
+     .help = "how long that request is valid (default 55)"},
+    TOOL_CLAIM_OPTS,
+    {.name = "approval",
+     .arg = TOOL_FILE,
+     .meta = "PATH",
+     .repeats = true,
+     .help = "that request or folder, signed with `pleiad approval sign`"},
+    TOOL_CONSOLE_OPTS_AS("console"),
+    TOOL_CALLER_OPTS,
+    {0},
+};

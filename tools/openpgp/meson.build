@@ -1,0 +1,1 @@
+tool_sources += files('commands.c', 'origin.c', 'packets.c')

@@ -1,1 +1,0 @@
-tool_sources += files('drill.c', 'expiry.c', 'replicate.c')

@@ -1,0 +1,1 @@
+tool_sources += files('launch.c', 'tee.c', 'tpm.c', 'tpm_ca.c')

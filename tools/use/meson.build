@@ -1,0 +1,1 @@
+tool_sources += files('commands.c', 'input.c', 'session.c', 'types.c')
