@@ -28,8 +28,7 @@ static bool read_ssh(struct pl_sshsig *out, struct pl_span *out_hash, struct pl_
 static pl_err write_lines(struct pl_jw *j, struct pl_crypto *c, const struct pl_api_use *items,
                           size_t n)
 {
-    pl_jw_key(j, "items");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "items", '[');
     for (size_t i = 0; i < n; i++) {
         char line[PL_BATCH_LINE];
         PL_TRY(pl_batch_line(c, line, &items[i]));
@@ -50,14 +49,10 @@ pl_err pl_use_document_write(struct pl_wr *out, struct pl_crypto *c, enum pl_op 
     pl_jw_open(&j, '{');
     if (n > 1)
         PL_TRY(write_lines(&j, c, items, n));
-    if (read_ssh(&ssh, &hash, message)) {
-        pl_jw_key(&j, "message");
-        pl_jw_b64u(&j, message);
-    }
-    pl_jw_key(&j, "parameters_sha256");
-    pl_jw_hex(&j, PL_ARR(params->document_sha256));
-    pl_jw_key(&j, "summary");
-    pl_jw_text(&j, params->summary);
+    if (read_ssh(&ssh, &hash, message))
+        pl_jw_put_b64u(&j, "message", message);
+    pl_jw_put_hex(&j, "parameters_sha256", PL_ARR(params->document_sha256));
+    pl_jw_put_text(&j, "summary", params->summary);
     pl_jw_close(&j, '}');
     return pl_wr_end(out);
 }
@@ -66,10 +61,8 @@ pl_err pl_target_document_write(struct pl_wr *out, const struct pl_params *param
 {
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "owner");
-    pl_jw_hex(&j, PL_ARR(params->to_owner));
-    pl_jw_key(&j, "vault_id");
-    pl_jw_hex(&j, PL_ARR(params->to_vault));
+    pl_jw_put_hex(&j, "owner", PL_ARR(params->to_owner));
+    pl_jw_put_hex(&j, "vault_id", PL_ARR(params->to_vault));
     pl_jw_close(&j, '}');
     return pl_wr_end(out);
 }

@@ -222,3 +222,15 @@ pl_err pl_file_write(const char *path, struct pl_span bytes, unsigned mode, enum
     pl_err e = pl_folder_sync(path);
     return e != PL_OK && how == PL_FILE_NEW ? drop(path, e) : e;
 }
+
+void pl_fd_cleanup(const int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+}
+
+void pl_dir_cleanup(DIR **dir)
+{
+    if (*dir)
+        closedir(*dir);
+}

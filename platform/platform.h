@@ -7,6 +7,8 @@
 
 #include "base/base.h"
 
+#include <dirent.h>
+
 /* Memory for secrets: its own mapping between two guard pages, never swapped (mlock), left out of
  * core dumps, empty in a forked child. The core gets it as an arena. */
 struct pl_locked {
@@ -66,6 +68,10 @@ PL_CHECKED pl_err pl_file_write(const char *path, struct pl_span bytes, unsigned
 PL_CHECKED pl_err pl_folder_sync(const char *path); /* of the folder that a path is in */
 /* Renames within a folder, durably; FILE_EXISTS, without a gap, when there is a `to`. */
 PL_CHECKED pl_err pl_file_move(const char *from, const char *to);
+
+/* For PL_CLEANUP. They do nothing for a negative descriptor, or for NULL. */
+void pl_fd_cleanup(const int *fd);
+void pl_dir_cleanup(DIR **dir);
 
 /* What this CPU offers and the kernel lets us use (cpuid and xgetbv); 0 on other machines. */
 enum pl_cpu {

@@ -114,6 +114,8 @@ def own_include(file, name):
     there = folder(path)
     if here == there or SEES[here] is None:
         return None
+    if here == 'examples' and path.startswith('include/private/'):
+        return f'an example must not include "{name}", which is not installed'
     if there not in SEES[here]:
         return f'{here} must not include {there}: "{name}"'
     return None if public(path) else f'"{name}" is internal to {there}, include its public header'

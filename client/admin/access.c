@@ -133,8 +133,7 @@ static void view_free(struct view *v) { pl_wr_free(&v->text); }
 
 static void put_text(struct view *v, const char *member)
 {
-    pl_jw_key(&v->j, member);
-    pl_jw_str(&v->j, pl_wr_span(&v->text));
+    pl_jw_put_str(&v->j, member, pl_wr_span(&v->text));
     v->text.n = 0;
 }
 
@@ -142,8 +141,7 @@ static void put_members(struct view *v, size_t principal)
 {
     const struct pl_roster *r = v->roster;
     const bool quorum = pl_policy_principal(v->p, principal)->kind == PL_KIND_TEAM;
-    pl_jw_key(&v->j, "members");
-    pl_jw_open(&v->j, '[');
+    pl_jw_put_open(&v->j, "members", '[');
     for (const struct pl_roster_member *m = r->member; m < r->member + r->m.members.n; m++)
         if (quorum ? m->admin_bit != 0 : (pl_member_principals(v->p, r, m) >> principal & 1) != 0)
             pl_jw_text(&v->j, m->name);
@@ -152,8 +150,7 @@ static void put_members(struct view *v, size_t principal)
 
 static void put_builds(struct view *v, uint32_t profiles)
 {
-    pl_jw_key(&v->j, "builds");
-    pl_jw_open(&v->j, '[');
+    pl_jw_put_open(&v->j, "builds", '[');
     for (; profiles; profiles &= profiles - 1)
         pl_jw_text(&v->j, pl_policy_profile_name(v->p, (size_t)__builtin_ctz(profiles)));
     pl_jw_close(&v->j, ']');
@@ -180,8 +177,7 @@ static void put_rule(struct view *v, size_t i)
 {
     const struct pl_rule_info rule = pl_policy_rule(v->p, i);
     const uint64_t ops = rule.deny ? rule.ops : rule.ops & ~pl_policy_never(v->p);
-    pl_jw_key(&v->j, rule.deny ? "cannot" : "can");
-    pl_jw_open(&v->j, '[');
+    pl_jw_put_open(&v->j, rule.deny ? "cannot" : "can", '[');
     for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++)
         if (ops & PL_OP_BIT(op))
             pl_jw_text(&v->j, pl_op_row(op)->word);
@@ -197,8 +193,7 @@ static void put_rule(struct view *v, size_t i)
 static void put_act(struct view *v, size_t principal, const char *act, enum pl_guard guard)
 {
     begin_right(v, principal);
-    pl_jw_key(&v->j, "can");
-    pl_jw_open(&v->j, '[');
+    pl_jw_put_open(&v->j, "can", '[');
     pl_jw_text(&v->j, act);
     pl_jw_close(&v->j, ']');
     if (guard && pl_policy_guard_is_joint(v->p, guard, UINT64_C(1) << principal)) {

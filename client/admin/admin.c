@@ -351,12 +351,10 @@ static pl_err send_change(void *arg)
     return pl_admin_leave(c->admin, e);
 }
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                        const struct pl_admin_options *options)
 {
-    struct pl_hsm *borrowed PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct change c = {.admin = admin, .change = change};
     const struct pl_recover_order *key = &admin->key;
     pl_hsm_enter();

@@ -277,11 +277,9 @@ pl_err pl_admin_next_template(struct pl_admin *admin, char out_name[32], struct 
     return draft(out, out_name, admin);
 }
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 pl_err pl_admin_check_retired(struct pl_admin *admin, const char *name)
 {
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_anchor *anchor = admin->key.anchor;
     const struct pl_roster_member *caller = pl_anchor_member(anchor, admin->app);

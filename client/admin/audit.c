@@ -324,15 +324,13 @@ pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault)
     return visit(reader, vault, verify, NULL, NULL);
 }
 
-static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
-static void close_reader(struct pl_audit_reader **r) { pl_audit_close(*r); }
-
 pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
                            const struct pl_place *vault, const struct pl_audit_options *options,
                            pl_audit_callback *each, void *arg)
 {
-    struct pl_audit_reader *r PL_CLEANUP(close_reader) = calloc(1, sizeof(*r) + sizeof(*r->vault));
-    struct pl_admin *admin PL_CLEANUP(close_admin) = r ? calloc(1, sizeof(*admin)) : NULL;
+    struct pl_audit_reader *r PL_CLEANUP(pl_audit_cleanup) =
+        calloc(1, sizeof(*r) + sizeof(*r->vault));
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = r ? calloc(1, sizeof(*admin)) : NULL;
     *out_archived_s = 0;
     PL_REQUIRE(admin, NO_MEMORY);
     admin->hsm = hsm;

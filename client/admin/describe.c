@@ -12,16 +12,14 @@ void pl_put_json(struct pl_jw *j, const char *name, struct pl_bytes value)
 {
     if (!value.n)
         return;
-    pl_jw_key(j, name);
-    pl_jw_raw(j, pl_span_of(value));
+    pl_jw_put_raw(j, name, pl_span_of(value));
 }
 
 void pl_put_text(struct pl_jw *j, const char *name, const char *text)
 {
     if (!text)
         return;
-    pl_jw_key(j, name);
-    pl_jw_text(j, pl_utf8_ok(pl_span_str(text)) ? text : "");
+    pl_jw_put_text(j, name, pl_utf8_ok(pl_span_str(text)) ? text : "");
 }
 
 struct pl_span pl_principal_json(const struct pl_policy *p, const struct pl_principal *who)
@@ -38,20 +36,17 @@ static void put_difference(void *arg, const struct pl_difference *d)
     pl_jw_open(j, '{');
     pl_put_json(j, "is", pl_bytes_of(d->is.n ? d->is : PL_LIT("null")));
     pl_put_text(j, "pointer", d->pointer);
-    pl_jw_key(j, "takes_away");
-    pl_jw_bool(j, d->narrows);
+    pl_jw_put_bool(j, "takes_away", d->narrows);
     pl_put_json(j, "was", pl_bytes_of(d->was.n ? d->was : PL_LIT("null")));
     pl_jw_close(j, '}');
 }
 
 static void put_differences(struct pl_jw *j, const struct pl_transition *t)
 {
-    pl_jw_key(j, "differences");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "differences", '[');
     const struct pl_policy_change change = pl_policy_change(t->was, t->next, put_difference, j);
     pl_jw_close(j, ']');
-    pl_jw_key(j, "takes_away");
-    pl_jw_bool(j, change.narrows);
+    pl_jw_put_bool(j, "takes_away", change.narrows);
 }
 
 static bool changes(const struct pl_transition *t)
@@ -71,15 +66,13 @@ static bool same_change(const struct pl_transition *a, const struct pl_transitio
 void pl_put_changes(struct pl_jw *j, const struct pl_transition *at, size_t n)
 {
     bool listed[PL_VAULTS_MAX] = {false};
-    pl_jw_key(j, "changes");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "changes", '[');
     for (size_t i = 0; i < n; i++) {
         if (listed[i] || !changes(&at[i]))
             continue;
         pl_jw_open(j, '{');
         put_differences(j, &at[i]);
-        pl_jw_key(j, "vaults");
-        pl_jw_open(j, '[');
+        pl_jw_put_open(j, "vaults", '[');
         for (size_t k = i; k < n; k++)
             if (changes(&at[k]) && same_change(&at[i], &at[k])) {
                 listed[k] = true;
@@ -104,8 +97,7 @@ void pl_put_current(struct pl_jw *j, struct pl_span policy, struct pl_span stage
         pl_put_json(j, "current", pl_bytes_of(vaults.n ? vaults : PL_LIT("{}")));
         return;
     }
-    pl_jw_key(j, "current");
-    pl_jw_open(j, '{');
+    pl_jw_put_open(j, "current", '{');
     pl_json_init(&in, pl_json_member(pl_json_member(apps, app), "profiles"));
     for (pl_json_array(&in); pl_json_item(&in);)
         if (pl_json_str(&in, name, sizeof(name), 1, NULL))
@@ -125,8 +117,7 @@ static void put_plan(struct pl_jw *j, const struct pl_admin *a)
         if (changes(&at[i]))
             planned = s->was;
     }
-    pl_jw_key(j, "plan");
-    pl_jw_open(j, '{');
+    pl_jw_put_open(j, "plan", '{');
     pl_put_text(j, "becomes", a->plan.becomes[0] ? a->plan.becomes : NULL);
     pl_put_changes(j, at, a->update.vaults);
     if (planned && a->plan.id[0])
@@ -158,10 +149,8 @@ static void put_vault(struct pl_jw *j, const struct pl_admin *a, size_t i)
     pl_put_text(j, "seen", v->seen[0] ? v->seen : NULL);
     pl_put_json(j, "staged", v->staged);
     pl_put_text(j, "state", r->state[0] ? r->state : NULL);
-    pl_jw_key(j, "vault_id");
-    pl_jw_hex(j, PL_ARR(place->vault_id));
-    pl_jw_key(j, "version");
-    pl_jw_u64(j, v->version ? v->version : r->policy_version);
+    pl_jw_put_hex(j, "vault_id", PL_ARR(place->vault_id));
+    pl_jw_put_u64(j, "version", v->version ? v->version : r->policy_version);
     pl_jw_close(j, '}');
 }
 
@@ -171,13 +160,11 @@ pl_err pl_admin_describe(const struct pl_admin *admin, struct pl_hsm_result **ou
     struct pl_jw j = pl_jw(&w);
     *out = NULL;
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "k");
-    pl_jw_u64(&j, admin->info.k);
+    pl_jw_put_u64(&j, "k", admin->info.k);
     pl_put_text(&j, "name", admin->info.name);
     if (admin->plan.op)
         put_plan(&j, admin);
-    pl_jw_key(&j, "vaults");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "vaults", '[');
     for (size_t i = 0; i < admin->info.vaults; i++)
         put_vault(&j, admin, i);
     pl_jw_close(&j, ']');

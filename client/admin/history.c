@@ -18,8 +18,6 @@ static void ring_free(struct ring *r)
     free(r->entry);
 }
 
-static void close_reader(struct pl_audit_reader **r) { pl_audit_close(*r); }
-
 static bool keep(void *arg, const struct pl_audit_entry *e)
 {
     struct ring *r = arg;
@@ -28,21 +26,17 @@ static bool keep(void *arg, const struct pl_audit_entry *e)
     pl_jw_open(&j, '{');
     pl_put_text(&j, "approvers", e->approvers);
     pl_put_text(&j, "error", e->error);
-    pl_jw_key(&j, "index");
-    pl_jw_u64(&j, e->index);
+    pl_jw_put_u64(&j, "index", e->index);
     pl_put_text(&j, "kind", e->kind);
     pl_put_text(&j, "member", e->member);
     pl_put_text(&j, "op", e->op);
     pl_put_text(&j, "principals", e->principals);
-    pl_jw_key(&j, "proved");
-    pl_jw_bool(&j, e->receipt != NULL);
+    pl_jw_put_bool(&j, "proved", e->receipt != NULL);
     pl_put_text(&j, "reason", e->reason);
     pl_put_text(&j, "rule", e->rule);
     pl_put_text(&j, "text", e->text);
-    if (e->when_s) {
-        pl_jw_key(&j, "when");
-        pl_jw_time(&j, e->when_s);
-    }
+    if (e->when_s)
+        pl_jw_put_time(&j, "when", e->when_s);
     pl_jw_close(&j, '}');
     if (pl_wr_end(&w) != PL_OK) {
         pl_wr_free(&w);
@@ -62,23 +56,20 @@ static pl_err put_vault(struct pl_jw *j, struct pl_audit_reader *reader, size_t 
     const size_t omitted = r->seen > r->size ? r->seen - r->size : 0;
     pl_jw_open(j, '{');
     pl_put_text(j, "endpoint", reader->vault[i].place.endpoint);
-    pl_jw_key(j, "entries");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "entries", '[');
     for (size_t k = omitted; k < r->seen; k++)
         pl_jw_raw(j, pl_wr_span(&r->entry[k % r->size]));
     pl_jw_close(j, ']');
     pl_put_text(j, "error", e == PL_OK ? "" : pl_error_name(e));
-    pl_jw_key(j, "omitted");
-    pl_jw_u64(j, omitted);
-    pl_jw_key(j, "vault_id");
-    pl_jw_hex(j, PL_ARR(reader->vault[i].place.vault_id));
+    pl_jw_put_u64(j, "omitted", omitted);
+    pl_jw_put_hex(j, "vault_id", PL_ARR(reader->vault[i].place.vault_id));
     pl_jw_close(j, '}');
     return e;
 }
 
 pl_err pl_admin_history(struct pl_admin *admin, size_t limit, struct pl_hsm_result **out)
 {
-    struct pl_audit_reader *reader PL_CLEANUP(close_reader) = NULL;
+    struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
     struct ring ring PL_CLEANUP(ring_free) = {.size = limit ? limit : LIMIT_DEFAULT};
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     struct pl_jw j = pl_jw(&w);

@@ -145,21 +145,16 @@ static pl_err compose(struct pl_wr *out, const struct pl_stage_spec *spec)
     pl_json_raw(&j, &profile);
     PL_TRY(pl_json_end(&j));
     pl_jw_open(&w, '{');
-    pl_jw_key(&w, "app");
-    pl_jw_text(&w, spec->app ? spec->app : PL_STAGED_VAULT);
+    pl_jw_put_text(&w, "app", spec->app ? spec->app : PL_STAGED_VAULT);
     if (spec->claims) {
-        pl_jw_key(&w, "claims");
-        pl_jw_open(&w, '[');
+        pl_jw_put_open(&w, "claims", '[');
         for (size_t i = 0; i < spec->claims; i++)
             pl_jw_text(&w, spec->claim[i]);
         pl_jw_close(&w, ']');
     }
-    pl_jw_key(&w, "name");
-    pl_jw_text(&w, spec->name);
-    if (spec->note) {
-        pl_jw_key(&w, "note");
-        pl_jw_text(&w, spec->note);
-    }
+    pl_jw_put_text(&w, "name", spec->name);
+    if (spec->note)
+        pl_jw_put_text(&w, "note", spec->note);
     pl_put_json(&w, "profile", pl_bytes_of(profile));
     pl_put_text(&w, "typ", "pleiad-staged-1");
     pl_jw_close(&w, '}');
@@ -447,8 +442,7 @@ static pl_err plan_retire(struct pl_admin *a, const char *name)
     struct pl_jw j = pl_jw(&a->document);
     PL_REQUIRE(name, CALL_ARGUMENT);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "profile");
-    pl_jw_text(&j, name);
+    pl_jw_put_text(&j, "profile", name);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&a->document));
     PL_TRY(pl_admin_read(a));

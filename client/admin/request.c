@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_text(char **text) { free(*text); }
-
 static pl_err own_requester(uint8_t out[static 32], struct pl_admin *a)
 {
     if (a->app->own_key) {
@@ -44,7 +42,7 @@ static pl_err request(char **out_json, struct pl_admin *a, const struct pl_reque
 pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
                         struct pl_approval **out)
 {
-    char *json PL_CLEANUP(free_text) = NULL;
+    char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
     struct pl_request_spec s;
     *out = NULL;
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));

@@ -21,34 +21,25 @@ static void write_grant(struct pl_jw *j, const struct pl_grant_file *g)
 {
     pl_jw_open(j, '{');
     pl_put_text(j, "name", g->name);
-    pl_jw_key(j, "owner_spki_sha256");
-    pl_jw_hex(j, PL_ARR(g->owner_sha256));
-    pl_jw_key(j, "instance_id");
-    pl_jw_hex(j, PL_ARR(g->instance_id));
-    pl_jw_key(j, "vaults");
-    pl_jw_open(j, '[');
+    pl_jw_put_hex(j, "owner_spki_sha256", PL_ARR(g->owner_sha256));
+    pl_jw_put_hex(j, "instance_id", PL_ARR(g->instance_id));
+    pl_jw_put_open(j, "vaults", '[');
     for (size_t i = 0; i < g->candidates; i++) {
         pl_jw_open(j, '{');
-        pl_jw_key(j, "vault_id");
-        pl_jw_hex(j, PL_ARR(g->candidate[i].vault_id));
-        pl_jw_key(j, "expires");
-        pl_jw_time(j, g->candidate[i].exp_s);
-        pl_jw_key(j, "owner_spki_sha256");
-        pl_jw_hex(j, PL_ARR(g->candidate[i].owner_sha256));
+        pl_jw_put_hex(j, "vault_id", PL_ARR(g->candidate[i].vault_id));
+        pl_jw_put_time(j, "expires", g->candidate[i].exp_s);
+        pl_jw_put_hex(j, "owner_spki_sha256", PL_ARR(g->candidate[i].owner_sha256));
         pl_jw_close(j, '}');
     }
     pl_jw_close(j, ']');
     pl_jw_close(j, '}');
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-static void free_grant(struct pl_grant_file **g) { free(*g); }
-
 pl_err pl_grant_describe(struct pl_hsm_result **out, const void *grant, size_t n)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
-    struct pl_grant_file *g PL_CLEANUP(free_grant) = malloc(sizeof(*g));
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_grant_file *g PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*g));
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_jw j = pl_jw(&w);
     *out = NULL;
     pl_hsm_enter();

@@ -3,8 +3,6 @@
 
 #include <stdlib.h>
 
-static void free_text(char **text) { free(*text); }
-
 const struct pl_place *pl_hsm_vault_at(const struct pl_hsm *hsm, size_t i)
 {
     return i < hsm->places ? &hsm->place[i] : NULL;
@@ -12,7 +10,7 @@ const struct pl_place *pl_hsm_vault_at(const struct pl_hsm *hsm, size_t i)
 
 static pl_err read_status(struct pl_wr *out, struct pl_hsm *hsm, const struct pl_place *vault)
 {
-    char *health PL_CLEANUP(free_text) = NULL;
+    char *health PL_CLEANUP(pl_heap_cleanup) = NULL;
     struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
     const struct pl_call_order call = {
         .place = vault, .anchor = hsm->anchor, .method = "GET", .path = "/v1/status"};
@@ -23,8 +21,7 @@ static pl_err read_status(struct pl_wr *out, struct pl_hsm *hsm, const struct pl
     pl_put_text(&j, "error", trusted == PL_OK ? "" : pl_error_name(trusted));
     pl_put_json(&j, "evidence", pl_bytes_of(pl_json_member(pl_span_str(health), "evidence")));
     pl_put_json(&j, "status", pl_bytes_of(pl_json_member(pl_span_str(health), "status")));
-    pl_jw_key(&j, "trusted");
-    pl_jw_bool(&j, trusted == PL_OK);
+    pl_jw_put_bool(&j, "trusted", trusted == PL_OK);
     pl_jw_close(&j, '}');
     return PL_OK;
 }

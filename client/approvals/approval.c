@@ -408,8 +408,7 @@ static void find_team_passkey(struct pl_wr *out, const struct pl_roster *r,
 
 static void put_base64(struct pl_jw *j, const char *name, struct pl_bytes value)
 {
-    pl_jw_key(j, name);
-    pl_jw_b64u(j, pl_span_of(value));
+    pl_jw_put_b64u(j, name, pl_span_of(value));
 }
 
 pl_err pl_passkey_envelope(struct pl_wr *out, const struct pl_passkey_assertion *assertion,
@@ -417,10 +416,8 @@ pl_err pl_passkey_envelope(struct pl_wr *out, const struct pl_passkey_assertion 
 {
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "proof");
-    pl_jw_open(&j, '{');
-    pl_jw_key(&j, "passkey");
-    pl_jw_open(&j, '{');
+    pl_jw_put_open(&j, "proof", '{');
+    pl_jw_put_open(&j, "passkey", '{');
     put_base64(&j, "authenticator_data", assertion->authenticator_data);
     put_base64(&j, "client_data", assertion->client_data);
     put_base64(&j, "credential_id", assertion->credential_id);

@@ -61,8 +61,7 @@ static pl_err write_owner(struct pl_wr *out, const struct pl_data_grant_spec *s)
         return pl_hsm_explain(pl_jcs(out, pl_without_bom(pl_span_of(s->owner))), "the owner");
     pl_jw_open(&j, '{');
     pl_put_text(&j, "kind", "key");
-    pl_jw_key(&j, "spki_sha256");
-    pl_jw_hex(&j, PL_ARR(s->key->sha256));
+    pl_jw_put_hex(&j, "spki_sha256", PL_ARR(s->key->sha256));
     pl_jw_close(&j, '}');
     return pl_wr_end(out);
 }
@@ -209,8 +208,7 @@ static void put_reader(void *json, const struct pl_extraction *way)
 
 static void put_hex(struct pl_jw *j, const char *name, const uint8_t digest[static 32])
 {
-    pl_jw_key(j, name);
-    pl_jw_hex(j, pl_span(digest, 32));
+    pl_jw_put_hex(j, name, pl_span(digest, 32));
 }
 
 static void put_field(struct pl_jw *j, const struct pl_policy *p, const char *name)
@@ -226,12 +224,10 @@ static pl_err describe_policy(struct pl_jw *j, const struct pl_data_grant *g)
     pl_put_text(j, "app", g->terms->app);
     put_hex(j, "team", g->terms->team);
     put_hex(j, "template_sha256", template);
-    pl_jw_key(j, "sealed");
-    pl_jw_bool(j, g->terms->sealed);
+    pl_jw_put_bool(j, "sealed", g->terms->sealed);
     put_field(j, g->policy, "profiles");
     put_field(j, g->policy, "vault_profiles");
-    pl_jw_key(j, "readers");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "readers", '[');
     PL_TRY(pl_data_owner_exposures(g->policy, put_reader, j));
     pl_jw_close(j, ']');
     return PL_OK;
@@ -251,13 +247,10 @@ static pl_err describe_terms(struct pl_jw *j, const struct pl_data_grant *g)
     pl_put_text(j, "state", pl_state_word(g->terms->state));
     pl_put_json(j, "owner", pl_bytes_of(pl_data_owner_principal(g->policy)));
     put_hex(j, "key_id", g->terms->key_id);
-    pl_jw_key(j, "serial");
-    pl_jw_u64(j, g->terms->serial);
-    pl_jw_key(j, "create_until");
-    pl_jw_time(j, g->terms->create_until_s);
+    pl_jw_put_u64(j, "serial", g->terms->serial);
+    pl_jw_put_time(j, "create_until", g->terms->create_until_s);
     put_hex(j, "statement_sha256", statement.sha256);
-    pl_jw_key(j, "challenge");
-    pl_jw_b64u(j, PL_ARR(statement.sha256));
+    pl_jw_put_b64u(j, "challenge", PL_ARR(statement.sha256));
     return PL_OK;
 }
 
@@ -291,8 +284,8 @@ static pl_err describe_changes(struct pl_jw *j, const struct pl_data_grant *g, s
                    pl_data_owner_principal(g->terms->serial ? g->policy : was.policy),
                    pl_data_owner_proof(was.policy)));
     PL_TRY(pl_policy_say_change(&words, was.policy, same_terms.policy));
-    pl_jw_key(j, "changes");
-    pl_jw_str(j, words.n ? pl_span_sub(pl_wr_span(&words), 1, words.n - 1) : PL_LIT(""));
+    pl_jw_put_str(j, "changes",
+                  words.n ? pl_span_sub(pl_wr_span(&words), 1, words.n - 1) : PL_LIT(""));
     return PL_OK;
 }
 

@@ -7,14 +7,12 @@ enum { JSON_MAX = 16 << 20 };
 
 static void put_hex(struct pl_jw *j, const char *name, const uint8_t value[static 32])
 {
-    pl_jw_key(j, name);
-    pl_jw_hex(j, pl_span(value, 32));
+    pl_jw_put_hex(j, name, pl_span(value, 32));
 }
 
 static void put_signatures(struct pl_jw *j, const struct pl_approval_content *c)
 {
-    pl_jw_key(j, "approvals");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "approvals", '[');
     for (size_t i = 0; i < c->info.signatures; i++) {
         const struct pl_approval_signature *s = &c->signature[i];
         pl_jw_open(j, '{');
@@ -40,10 +38,8 @@ static void put_team_passkeys(struct pl_jw *j, const struct pl_roster *r,
             continue;
         (void)snprintf(name, sizeof(name), "team/%s", k->member);
         pl_jw_open(j, '{');
-        pl_jw_key(j, "credential_id");
-        pl_jw_b64u(j, k->credential_id);
-        pl_jw_key(j, "origins");
-        pl_jw_open(j, '[');
+        pl_jw_put_b64u(j, "credential_id", k->credential_id);
+        pl_jw_put_open(j, "origins", '[');
         for (size_t n = 0; n < k->origins.n; n++)
             pl_jw_str(j, k->origins.v[n]);
         pl_jw_close(j, ']');
@@ -58,8 +54,7 @@ static void put_passkeys(struct pl_jw *j, const struct pl_approval *a)
 {
     const struct pl_policy *p = a->content->file.at[0].policy;
     char name[2 * PL_POLICY_NAME + 2];
-    pl_jw_key(j, "passkeys");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "passkeys", '[');
     if (!p || pl_policy_names_team(p))
         put_team_passkeys(j, a->team, NULL);
     put_team_passkeys(j, a->content->roster.next, a->team);
@@ -81,16 +76,13 @@ static void put_passkeys(struct pl_jw *j, const struct pl_approval *a)
 
 static void put_targets(struct pl_jw *j, const struct pl_approval_content *c)
 {
-    pl_jw_key(j, "vaults");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "vaults", '[');
     for (size_t i = 0; i < c->info.targets; i++) {
         const struct pl_approval_target *t = &c->target[i];
         pl_jw_open(j, '{');
-        pl_jw_key(j, "handle");
-        pl_jw_b64u(j, PL_ARR(t->handle));
+        pl_jw_put_b64u(j, "handle", PL_ARR(t->handle));
         put_hex(j, "policy_sha256", t->policy_sha256);
-        pl_jw_key(j, "policy_version");
-        pl_jw_u64(j, t->policy_version);
+        pl_jw_put_u64(j, "policy_version", t->policy_version);
         put_hex(j, "vault_id", t->vault_id);
         pl_jw_close(j, '}');
     }
@@ -121,8 +113,7 @@ pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **
     pl_put_text(&j, "code", info->code);
     pl_put_text(&j, "display", info->display);
     pl_put_json(&j, "document", info->document);
-    pl_jw_key(&j, "exp");
-    pl_jw_time(&j, info->expires_s);
+    pl_jw_put_time(&j, "exp", info->expires_s);
     pl_put_text(&j, "known_key", *a->known_key ? a->known_key : NULL);
     pl_put_text(&j, "name", info->key);
     pl_put_text(&j, "op", info->op);

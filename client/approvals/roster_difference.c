@@ -323,12 +323,10 @@ static bool has_policy(const struct pl_roster *r, const struct pl_api_team_polic
     return false;
 }
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy *one,
                           struct pl_spans given)
 {
-    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
     uint8_t digest[32];
     for (size_t i = 0; i < given.n; i++) {
         PL_TRY(pl_policy_common(p->c, digest, given.v[i]));

@@ -43,8 +43,6 @@ struct children {
     size_t n;
 };
 
-static void free_children(struct children **c) { free(*c); }
-
 static uint8_t first_byte(struct pl_span value) { return value.n ? value.p[0] : 0; }
 
 static struct pl_span identity(struct pl_span element)
@@ -174,8 +172,8 @@ static void compare_child(struct walk *k, bool is_member, struct pl_span id, str
 static bool compare_children(struct walk *k, struct pl_span before, struct pl_span after)
 {
     const bool is_object = first_byte(after.n ? after : before) == '{';
-    struct children *was PL_CLEANUP(free_children) = calloc(1, sizeof(*was));
-    struct children *is PL_CLEANUP(free_children) = calloc(1, sizeof(*is));
+    struct children *was PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*was));
+    struct children *is PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*is));
     const struct pl_span none = {0};
     if (!was || !is || !split(was, before, is_object) || !split(is, after, is_object) ||
         was->n + is->n == 0)

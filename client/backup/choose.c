@@ -14,8 +14,6 @@ struct worth {
     uint64_t keys_for[PL_VAULTS_MAX];
 };
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 static bool is_newest_file(const struct pl_backup_list *list, size_t at, const uint8_t *vault_id)
 {
     char path[PL_HSM_PATH_SIZE];
@@ -89,7 +87,7 @@ static bool follows_loss(const struct pl_roster *r)
 static pl_err read_index(struct pl_index **out, const struct pl_team *team,
                          const struct pl_backup_set *set)
 {
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     PL_TRY(pl_hsm_borrow(&hsm, team->app, team->anchor, NULL, 0));
     return pl_index_open(out, set, hsm);
 }

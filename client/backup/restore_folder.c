@@ -13,12 +13,6 @@
 
 enum { CLOCK_SKEW_S = 120 };
 
-static void close_directory(DIR **d)
-{
-    if (*d)
-        (void)closedir(*d);
-}
-
 /* An earlier wanted state is in the backup, or was replaced at another desk. */
 static bool is_after_backup(const struct pl_review_order *order, const char *descriptor)
 {
@@ -94,7 +88,7 @@ pl_err pl_review_disks(struct pl_run *run, const struct pl_review_order *order)
 {
     char directory[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(directory, run->hsm->folder, "/disks/"));
-    DIR *d PL_CLEANUP(close_directory) = opendir(directory);
+    DIR *d PL_CLEANUP(pl_dir_cleanup) = opendir(directory);
     if (!d)
         return errno == ENOENT ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", directory);
     for (const struct dirent *file; (file = readdir(d));) {

@@ -14,8 +14,6 @@
 
 enum { RECORDED_BYTES = 1 << 28 };
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 /* ---- The vaults ------------------------------------------------------------------------------ */
 
 static pl_err take_status(struct pl_restored *out, size_t *n, const struct pl_place *place,
@@ -45,7 +43,7 @@ pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out
     pl_hsm_enter();
     PL_REQUIRE(anchor && anchor->team, TEAM_FOLDER);
     const struct pl_roster *roster = pl_anchor_roster(anchor);
-    struct pl_replica *vault PL_CLEANUP(free_replicas) = pl_backup_vaults(hsm, roster);
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = pl_backup_vaults(hsm, roster);
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault,
                                                    .vaults = pl_first_vaults(roster->m.vaults.n),
                                                    .method = "GET",

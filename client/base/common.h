@@ -7,6 +7,7 @@
 #include "platform/failure.h"
 #include "platform/platform.h"
 #include "pleiad/key.h"
+#include "private/cleanup.h"
 
 _Static_assert((int)PL_DETAIL_SIZE == (int)PL_REPORT_LINE, "a detail holds a line of a report");
 
@@ -35,7 +36,6 @@ struct pl_hsm_result *pl_result_list(size_t items); /* the caller sets each item
 PL_CHECKED pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_result *r);
 /* Delivers the contents of a writer. */
 PL_CHECKED pl_err pl_result_of(struct pl_hsm_result **out, const struct pl_wr *w, uint32_t version);
-void pl_result_cleanup(struct pl_hsm_result **r); /* for PL_CLEANUP */
 
 /* Returns the result's error, which becomes the thread's failure. */
 pl_err pl_result_check(const struct pl_hsm_result *r);

@@ -27,8 +27,6 @@ void pl_import_key_free(struct pl_import_key *key)
     pl_locked_unmap(&locked);
 }
 
-void pl_material_cleanup(struct pl_import_key **key) { pl_import_key_free(*key); }
-
 const char *pl_import_key_source(const struct pl_import_key *key) { return key->source; }
 
 static bool size_fits(const struct pl_type_row *row, size_t n)
@@ -409,7 +407,7 @@ static pl_err read_file(struct pl_import_key *key, struct pl_span file,
 pl_err pl_import_key_read(struct pl_import_key **out, const char *type, struct pl_bytes file,
                           const struct pl_import_options *options)
 {
-    struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
     struct pl_import_options o;
     *out = NULL;
     pl_hsm_enter();

@@ -27,7 +27,6 @@ struct pl_import_key {
 
 /* An empty key of a type that can be imported. */
 PL_CHECKED pl_err pl_material_new(struct pl_import_key **out, const char *type);
-void pl_material_cleanup(struct pl_import_key **key); /* for PL_CLEANUP */
 /* Stores raw private bytes. KEY_SIZE when the type does not take that many. */
 PL_CHECKED pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw,
                                     const char *source);

@@ -111,8 +111,6 @@ void pl_hsm_result_free(struct pl_hsm_result *r)
     free_one(r);
 }
 
-void pl_result_cleanup(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-
 pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_result *r)
 {
     const pl_err e = pl_result_check(r);

@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 bool pl_refuses_all_keys(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
@@ -61,8 +59,7 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     char path[16];
     PL_TRY(pl_custody_statements(&s, c, a.at, a.kind));
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "statements");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "statements", '[');
     for (size_t i = 0; i < s.n; i++)
         pl_jw_raw(&j, s.carrier[i]);
     pl_jw_close(&j, ']');
@@ -139,7 +136,7 @@ static pl_err change_versions(struct pl_custody *c, struct pl_action a)
 static pl_err set_policy(struct pl_custody *c, struct pl_action a)
 {
     struct pl_observed *seen = &pl_location_of(c, a.at)->seen;
-    struct pl_policy *next PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *next PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_act act = {.op = PL_OP_UPDATE_POLICY};
     struct pl_api_updated updated;
     char version[24];
@@ -423,8 +420,6 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 /* Appends what all replicas must have in common: the number, the seed and any public key. */
 static pl_err read_rotated(struct pl_wr *out, const struct pl_hsm_result *answer)
 {
@@ -463,7 +458,7 @@ static void take_rotations(struct pl_custody *c, struct pl_copy *const *copy, si
 pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, size_t n,
                           uint32_t version)
 {
-    struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
+    struct pl_replica *replica PL_CLEANUP(pl_heap_cleanup) = calloc(n + 1, sizeof(*replica));
     struct reply r PL_CLEANUP(reply_free) = {.round = {.replica = replica,
                                                        .method = "POST",
                                                        .path = "/rotate",

@@ -8,8 +8,6 @@
 
 #include <stdio.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 static bool was_due(const struct pl_custody *c, const struct pl_copy *copy)
 {
     for (size_t i = 0; i < c->wanted.m.versions_due.n; i++)
@@ -71,7 +69,7 @@ static pl_err update_copies(uint32_t *out_oldest, struct pl_hsm_key *key)
 
 pl_err pl_hsm_key_catch_up(struct pl_hsm_key *key, uint32_t *out_oldest)
 {
-    struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *crypto PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     *out_oldest = 0;
     pl_hsm_enter();

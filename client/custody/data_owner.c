@@ -66,12 +66,10 @@ pl_err pl_owned_first_error(const struct pl_round *r, uint64_t vaults)
 
 /* ---- Copying --------------------------------------------------------------------------------- */
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 pl_err pl_owned_vaults_ask(struct pl_owned_vaults *out, struct pl_hsm *hsm,
                            const struct pl_policy *grant)
 {
-    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
     *out = (struct pl_owned_vaults){
         .hsm = hsm, .grant = grant, .place = hsm->place, .places = hsm->places};
     PL_REQUIRE(vault, NO_MEMORY);

@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 void pl_first_replicas_free(struct pl_first_replicas *f)
 {
     pl_round_free(&f->offers);
@@ -129,7 +127,7 @@ static bool seals_prepared(const struct pl_first_replicas *f)
 pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_hsm_key *key,
                               struct pl_span policy, size_t copies, struct pl_meanwhile meanwhile)
 {
-    struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *crypto PL_CLEANUP(pl_crypto_cleanup) = NULL;
     f->key = key;
     PL_TRY(pl_crypto_new(&crypto));
     PL_TRY(pl_policy_common(crypto, f->policy, policy));

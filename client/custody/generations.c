@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 static bool has_generations(const struct pl_custody *c)
 {
     return pl_plan_has_own_handles(&c->plan) && pl_custody_binds_all(c) &&
@@ -31,7 +29,7 @@ static bool may_list(const struct pl_run *run)
 /* A caller that has only a descriptor may have named no vaults. */
 static pl_err take_inventory(struct pl_health **out, const struct pl_run *run)
 {
-    struct pl_hsm *listed PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *listed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_place place[PL_VAULTS_MAX];
     if (!run->places)
         PL_TRY(pl_hsm_borrow(&listed, run->hsm->app, run->anchor, place,

@@ -72,8 +72,6 @@ pl_err pl_policy_permits_replicas(struct pl_span text, const struct pl_policy *p
 
 /* ---- Following the constellation ------------------------------------------------------------- */
 
-static void free_profile(struct pl_profile **p) { free(*p); }
-
 /* Appends the JSON array of the configurations that the anchor lists. */
 static pl_err list_configurations(struct pl_wr *out, const struct pl_anchor *anchor)
 {
@@ -93,7 +91,7 @@ static pl_err list_configurations(struct pl_wr *out, const struct pl_anchor *anc
 /* A build counts as gone only if every listed vault has shown another, and the anchor lacks it. */
 static pl_err is_gone(bool *out, struct pl_crypto *c, struct pl_span text, const struct pl_run *run)
 {
-    struct pl_profile *profile PL_CLEANUP(free_profile) = malloc(sizeof(*profile));
+    struct pl_profile *profile PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*profile));
     const struct pl_span build = pl_json_member(text, "measurements");
     struct pl_refusal why;
     PL_REQUIRE(profile, NO_MEMORY);

@@ -409,8 +409,6 @@ struct lists {
     struct pl_span state_due[PL_VAULTS_MAX + 1], versions_due[PL_VAULTS_MAX + 1];
 };
 
-static void free_lists(struct lists **l) { free(*l); }
-
 /* A holder that is about to be replaced is listed first, so that the descriptor can drop it. */
 static bool is_recorded_former(const struct pl_copy *copy)
 {
@@ -513,7 +511,7 @@ pl_err pl_custody_record(struct pl_custody *c)
 {
     if (!c->records)
         return PL_OK;
-    struct lists *l PL_CLEANUP(free_lists) = malloc(sizeof(*l));
+    struct lists *l PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*l));
     PL_REQUIRE(l, NO_MEMORY);
     return write_record(c, l);
 }

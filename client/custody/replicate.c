@@ -8,8 +8,6 @@
 
 enum { RETRY_MS = 1000 };
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 size_t pl_hsm_key_replicas(const struct pl_hsm_key *key) { return key->replicas; }
 
 const struct pl_place *pl_hsm_key_replica(const struct pl_hsm_key *key, size_t i)
@@ -272,7 +270,7 @@ static pl_err read_wanted(struct pl_wanted *out, struct pl_crypto **crypto,
 pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record, const char *path,
                            size_t copies)
 {
-    struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *crypto PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     PL_TRY(read_wanted(&w, &crypto, key, path));
     w.m.copies = copies;
@@ -355,7 +353,7 @@ pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, 
 /* A record that cannot be read is for the commands that change the key to report. */
 void pl_custody_inform(struct pl_hsm_key *key)
 {
-    struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *crypto PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     if (!key->path)
         return;

@@ -38,13 +38,11 @@ size_t pl_run_find(const struct pl_run *run, const uint8_t vault_id[static PL_ID
     return i;
 }
 
-static void free_selves(struct pl_vault_self **s) { free(*s); }
-
 static pl_err probe(struct pl_run *run)
 {
     if (!run->claims)
         run->claims = calloc(run->places + 1, sizeof(*run->claims));
-    struct pl_vault_self *self PL_CLEANUP(free_selves) = calloc(run->places + 1, sizeof(*self));
+    struct pl_vault_self *self PL_CLEANUP(pl_heap_cleanup) = calloc(run->places + 1, sizeof(*self));
     struct pl_round status PL_CLEANUP(pl_round_free) = {.vaults = pl_first_vaults(run->places),
                                                         .path = "/v1/status",
                                                         .as = PL_AS_OWNER,

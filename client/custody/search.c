@@ -142,8 +142,6 @@ pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)
     return PL_OK;
 }
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 static bool is_silent(const struct pl_copy *copy)
 {
     return copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_UNKNOWN && !copy->gone;
@@ -177,7 +175,8 @@ static bool names_silent_vault(const struct pl_copy **out, const struct pl_custo
 /* Whether a vault counts a silent one among the holders of a replica, which is then *out. */
 static bool find_suspect(const struct pl_copy **out, const struct pl_custody *c)
 {
-    struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*replica));
+    struct pl_replica *replica PL_CLEANUP(pl_heap_cleanup) =
+        calloc(PL_VAULTS_MAX, sizeof(*replica));
     struct pl_survey s PL_CLEANUP(pl_survey_free) = {
         .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER, .joint = true};
     size_t n = 0;
@@ -211,13 +210,11 @@ pl_err pl_custody_require_searched(const struct pl_custody *c, enum pl_action_ki
     return fails ? e : PL_OK;
 }
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
                                  const struct pl_recover_order *key, const char *path,
                                  bool only_widens)
 {
-    struct pl_hsm *borrowed PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const struct pl_roster *roster = pl_anchor_roster(key->anchor);

@@ -9,9 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 static bool is_listed(const struct pl_custody *c, const struct pl_copy *copy)
 {
     return c->run->places == 0 || pl_run_find(c->run, copy->vault_id) < c->run->places;
@@ -100,7 +97,7 @@ static bool only_adds_version(const struct pl_custody *c)
 
 static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t n)
 {
-    struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
+    struct pl_replica *replica PL_CLEANUP(pl_heap_cleanup) = calloc(n + 1, sizeof(*replica));
     struct pl_survey s PL_CLEANUP(pl_survey_free) = {.hsm = c->run->hsm,
                                                      .replica = replica,
                                                      .as = PL_AS_OWNER,
@@ -293,7 +290,7 @@ static bool follows_vaults(const struct pl_policy *policy)
 
 pl_err pl_custody_assess(struct pl_custody *c)
 {
-    struct pl_policy *updated PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *updated PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_policy *policy = policy_of(c);
     const struct pl_run *run = c->run;
     if (!(c->plan.goals & PL_GOAL_COPIES))

@@ -213,12 +213,10 @@ static bool is_unfinished(const struct pl_custody *c, bool voted_only)
     return false;
 }
 
-static void free_places(struct pl_place **p) { free(*p); }
-
 static pl_err send_proofs(struct pl_custody *c, bool votes)
 {
     struct states *s PL_CLEANUP(states_free) = NULL;
-    struct pl_place *live PL_CLEANUP(free_places) = calloc(c->capacity, sizeof(*live));
+    struct pl_place *live PL_CLEANUP(pl_heap_cleanup) = calloc(c->capacity, sizeof(*live));
     struct pl_span proof[PL_VAULTS_MAX] = {{0}};
     struct pl_finishing f = {.hsm = c->run->hsm,
                              .crypto = c->crypto,

@@ -17,8 +17,6 @@ struct suspicion {
     bool found;          /* in that vault */
 };
 
-static void free_suspicion(struct suspicion **s) { free(*s); }
-
 static bool is_unrecorded_share(const struct pl_custody *c, const struct pl_held *held)
 {
     if (held->explained || !held->live || !held->item ||
@@ -79,7 +77,7 @@ static pl_err search_vault(struct suspicion *s, const struct pl_health_vault *v)
 pl_err pl_generations_require_recorded(const struct pl_custody *c, const struct pl_health *h,
                                        bool knows_first)
 {
-    struct suspicion *s PL_CLEANUP(free_suspicion) = calloc(1, sizeof(*s));
+    struct suspicion *s PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*s));
     const struct pl_health_vault *first = NULL;
     PL_REQUIRE(s, NO_MEMORY);
     s->c = c;

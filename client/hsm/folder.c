@@ -276,12 +276,10 @@ static pl_err merge_list(struct pl_place *place, size_t *n, const struct pl_vaul
     return PL_OK;
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, const char *folder)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     char path[PL_HSM_PATH_SIZE];
     *out_n = 0;
     pl_hsm_enter();

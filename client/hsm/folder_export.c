@@ -56,12 +56,6 @@ bool pl_folder_is_trusted_path(const char *relative)
     return is_among(relative, TRUSTED_PATHS) && !strstr(relative, "/.");
 }
 
-static void close_dir(DIR **dir)
-{
-    if (*dir)
-        closedir(*dir);
-}
-
 static pl_err file_error(const char *path)
 {
     return pl_hsm_explain(pl_file_err(errno), "%s", path);
@@ -75,7 +69,7 @@ static pl_err walk(const struct copy *c, const char *root, const char *relative,
     PL_TRY(pl_hsm_join(path, root, relative));
     if (depth > DEPTH_MAX)
         return pl_hsm_explain(PL_FAIL(FILE_KIND), "%s is nested too deeply", path);
-    DIR *dir PL_CLEANUP(close_dir) = opendir(path);
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(path);
     if (!dir)
         return file_error(path);
     for (const struct dirent *entry; (entry = readdir(dir));) {
@@ -161,7 +155,7 @@ static pl_err prune_entry(const struct copy *c, const char *relative, unsigned d
 
 static bool is_empty(const char *path)
 {
-    DIR *dir PL_CLEANUP(close_dir) = opendir(path);
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(path);
     for (const struct dirent *entry; dir && (entry = readdir(dir));)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             return false;

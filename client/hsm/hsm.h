@@ -186,7 +186,6 @@ bool pl_hsm_recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by
 bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
 /* The key as it is now, for the functions of pleiad.h. */
 struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
-void pl_hsm_key_cleanup(struct pl_hsm_key **key); /* for PL_CLEANUP */
 
 /* ---- wire.c ---------------------------------------------------------------------------------- */
 

@@ -35,8 +35,6 @@ void pl_hsm_key_close(struct pl_hsm_key *key)
     key_free(key);
 }
 
-void pl_hsm_key_cleanup(struct pl_hsm_key **key) { pl_hsm_key_close(*key); }
-
 const char *pl_hsm_key_name(const struct pl_hsm_key *key)
 {
     const char *own = pl_app_name_split(NULL, key->name);

@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 /* The owner's own request at this vault, signed with the owner's key for that vault. It names
  * the connection's key, as the approvals do. */
 static pl_err sign_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
@@ -99,7 +97,7 @@ pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *ke
 pl_err pl_statements_for(struct pl_statements *out, const struct pl_hsm *hsm,
                          const struct pl_replica *replica, size_t n, const struct pl_hsm_options *o)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     const struct pl_app *app = hsm->app; /* only its constant keys are read */
     if (o->approvals == 0)
         return PL_OK;

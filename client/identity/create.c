@@ -11,10 +11,6 @@ struct secrets {
     uint8_t seed[PL_P256_SEED_BYTES], der[PL_PRIVATE_KEY_PKCS8_MAX], pem[FILE_MAX];
 };
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
-static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
-
 static pl_err generate(struct pl_wr *out_pem, struct secrets *s, struct pl_crypto *c,
                        struct pl_span passphrase)
 {
@@ -71,8 +67,8 @@ static pl_err write_files(const char *path, struct pl_span pem, const struct pl_
 pl_err pl_signing_key_create(struct pl_signing_key **out, const char *path,
                              const struct pl_key_file_options *options)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
     struct pl_key_file_options o;
     if (out)

@@ -74,7 +74,7 @@ static pl_err decode(struct pl_import_key **out, struct pl_span file, const char
 
 static pl_err read_other_forms(struct pl_priv *out, struct pl_span file, const char *path)
 {
-    struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
     PL_TRY(decode(&key, file, path));
     if (key->n != sizeof(out->raw))
         return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path,

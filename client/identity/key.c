@@ -15,10 +15,6 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct pl_signing_key *open_keys;
 static bool keeping;
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
-static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
-
 static struct pl_priv *priv_of(const struct pl_signing_key *key)
 {
     return (struct pl_priv *)(void *)key->locked.base;
@@ -103,7 +99,7 @@ void pl_signing_keys_keep(bool keep)
 static pl_err sign_at_holder(void *arg, uint8_t out[static 64], struct pl_span message)
 {
     struct pl_signing_key *key = arg;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     uint8_t digest[PL_SHA256_BYTES];
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_sha256_one(c, digest, message));
@@ -117,7 +113,7 @@ static pl_err sign_at_holder(void *arg, uint8_t out[static 64], struct pl_span m
 pl_err pl_signing_key_sign(const struct pl_signing_key *key, struct pl_bytes message,
                            uint8_t signature[64])
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     pl_hsm_enter();
     PL_REQUIRE(key, CALL_ARGUMENT);
     PL_TRY(pl_crypto_new(&c));
@@ -245,7 +241,7 @@ static pl_err open_named(struct pl_signing_key **out, struct pl_crypto *c, const
     if (need == PRIVATE_BYTES && !pl_signing_key_names_file(name))
         return refuse_holder(name);
     PL_TRY(identify(source, &file, c, name));
-    struct pl_signing_key *key PL_CLEANUP(close_key) = find_open(source);
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = find_open(source);
     if (!key) {
         PL_TRY(new_key(&key));
         memcpy(key->source, source, sizeof(source));
@@ -269,7 +265,7 @@ pl_err pl_identity_open(struct pl_signing_key **out, struct pl_crypto *c, const 
 
 static pl_err enter_and_open(struct pl_signing_key **out, const char *name, enum need need)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_crypto_new(&c));
@@ -285,7 +281,7 @@ pl_err pl_signing_key_open(struct pl_signing_key **out, const char *path)
 
 pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n, const char *name)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
     _Static_assert(sizeof(key->spki) <= PL_PUBLIC_KEY_SPKI_MAX, "room for every type");
     *out_n = 0;
     PL_TRY(enter_and_open(&key, name, PUBLIC_HALF));
@@ -297,7 +293,7 @@ pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n, co
 pl_err pl_private_key_read(unsigned char out[PL_PRIVATE_KEY_PKCS8_MAX], size_t *out_n,
                            const char *path)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
     struct pl_wr der = pl_wr_fixed(out, PL_PRIVATE_KEY_PKCS8_MAX);
     *out_n = 0;
     PL_TRY(enter_and_open(&key, path, PRIVATE_BYTES));
@@ -309,7 +305,7 @@ pl_err pl_private_key_read(unsigned char out[PL_PRIVATE_KEY_PKCS8_MAX], size_t *
 pl_err pl_identity_adopt(struct pl_signing_key **out, struct pl_crypto *c,
                          const struct pl_priv *priv, struct pl_span text)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
     PL_TRY(new_key(&key));
     *priv_of(key) = *priv;
     PL_TRY(pl_sha256(c, key->source, (struct pl_span[]){PL_LIT("f"), text}, 2));
@@ -332,8 +328,8 @@ static pl_err sign_by_callback(void *state, uint8_t out[static 64], struct pl_sp
 pl_err pl_signing_key_wrap(struct pl_signing_key **out, struct pl_bytes spki,
                            pl_sign_callback *sign, void *arg)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(sign, CALL_ARGUMENT);

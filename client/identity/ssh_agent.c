@@ -27,14 +27,6 @@ struct agent_key {
     struct pl_pub pub;
 };
 
-static void close_fd(const int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-}
-
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 static bool send_all(int fd, struct pl_span bytes)
 {
     for (size_t done = 0; done < bytes.n;) {
@@ -60,7 +52,7 @@ static bool receive_all(int fd, uint8_t *out, size_t size)
 static pl_err exchange(struct pl_wr *out, const struct sockaddr_un *address, struct pl_span request,
                        unsigned wait_s)
 {
-    const int fd PL_CLEANUP(close_fd) = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd PL_CLEANUP(pl_fd_cleanup) = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const struct timeval wait = {.tv_sec = wait_s};
     uint8_t length[4];
     struct pl_wr w = pl_wr_fixed(length, sizeof(length));
@@ -115,7 +107,7 @@ static bool has_fingerprint(struct pl_crypto *c, struct pl_span blob, const char
 
 static pl_err find_key(struct agent_key *key, const char *fingerprint)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wr answer PL_CLEANUP(pl_wr_free) = pl_wr_heap(MESSAGE_MAX);
     uint8_t mem[KEY_BLOB_MAX], request[] = {REQUEST_IDENTITIES};
     struct pl_wr wanted = pl_wr_fixed(mem, sizeof(mem));

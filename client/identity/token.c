@@ -251,7 +251,7 @@ static pl_err take(struct pl_import_key *key, const char *module, struct pl_toke
 pl_err pl_import_key_pkcs11(struct pl_import_key **out, const char *type, const char *module,
                             const char *uri, struct pl_bytes pin)
 {
-    struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
     struct pl_token_uri parsed;
     *out = NULL;
     pl_hsm_enter();

@@ -394,7 +394,7 @@ static pl_err unmet(const char *what, const char *word)
 
 static pl_err require_public_key(const struct attestation *a, struct pl_bytes file)
 {
-    struct pl_import_key *given PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_import_key *given PL_CLEANUP(pl_import_key_cleanup) = NULL;
     const char *type = a->statement.type;
     if (!a->spki.n)
         return unmet("it has no public key, since its type is ", type);
@@ -469,56 +469,36 @@ static void report_key(struct pl_jw *j, const struct attestation *a)
     const struct pl_api_key_statement *s = &a->statement;
     uint8_t mem[PEM_BYTES];
     struct pl_wr pem = pl_wr_fixed(mem, sizeof(mem));
-    pl_jw_key(j, "type");
-    pl_jw_text(j, s->type);
-    pl_jw_key(j, "version");
-    pl_jw_u64(j, s->version);
-    pl_jw_key(j, "origin");
-    pl_jw_text(j, was_dealt(s) ? "dealt" : pl_api_origin_word(s->origin));
-    if (s->has_dealer) {
-        pl_jw_key(j, "dealer");
-        pl_jw_hex(j, PL_ARR(s->dealer));
-    }
-    pl_jw_key(j, "exportable");
-    pl_jw_bool(j, s->exportable);
-    pl_jw_key(j, "custody");
-    pl_jw_text(j, pl_api_custody_word(s->custody));
-    if (can_derive(s)) {
-        pl_jw_key(j, "children_kept");
-        pl_jw_text(j, pl_api_so_word(children_kept(s)));
-    }
-    pl_jw_key(j, "handle");
-    pl_jw_b64u(j, PL_ARR(s->handle));
-    pl_jw_key(j, "policy_version");
-    pl_jw_u64(j, s->policy_version);
-    if (s->has_created_latest) {
-        pl_jw_key(j, "created_latest");
-        pl_jw_time(j, s->created_latest);
-    }
+    pl_jw_put_text(j, "type", s->type);
+    pl_jw_put_u64(j, "version", s->version);
+    pl_jw_put_text(j, "origin", was_dealt(s) ? "dealt" : pl_api_origin_word(s->origin));
+    if (s->has_dealer)
+        pl_jw_put_hex(j, "dealer", PL_ARR(s->dealer));
+    pl_jw_put_bool(j, "exportable", s->exportable);
+    pl_jw_put_text(j, "custody", pl_api_custody_word(s->custody));
+    if (can_derive(s))
+        pl_jw_put_text(j, "children_kept", pl_api_so_word(children_kept(s)));
+    pl_jw_put_b64u(j, "handle", PL_ARR(s->handle));
+    pl_jw_put_u64(j, "policy_version", s->policy_version);
+    if (s->has_created_latest)
+        pl_jw_put_time(j, "created_latest", s->created_latest);
     if (a->spki.n) {
         pl_wr_pem(&pem, pl_wr_span(&a->spki), "PUBLIC KEY");
-        pl_jw_key(j, "public_key");
-        pl_jw_str(j, pl_wr_span(&pem));
+        pl_jw_put_str(j, "public_key", pl_wr_span(&pem));
     }
 }
 
 static void report_members(struct pl_jw *j, const struct attestations *all)
 {
     const struct pl_api_key_statement *s = &all->of->statement;
-    pl_jw_key(j, "threshold");
-    pl_jw_u64(j, s->threshold);
-    pl_jw_key(j, "generation");
-    pl_jw_u64(j, s->generation);
-    pl_jw_key(j, "membership");
-    pl_jw_hex(j, PL_ARR(s->membership));
-    pl_jw_key(j, "members");
-    pl_jw_open(j, '[');
+    pl_jw_put_u64(j, "threshold", s->threshold);
+    pl_jw_put_u64(j, "generation", s->generation);
+    pl_jw_put_hex(j, "membership", PL_ARR(s->membership));
+    pl_jw_put_open(j, "members", '[');
     for (const struct attestation *a = all->of; a < all->of + all->n; a++) {
         pl_jw_open(j, '{');
-        pl_jw_key(j, "member");
-        pl_jw_u64(j, a->statement.member);
-        pl_jw_key(j, "policy_sha256");
-        pl_jw_hex(j, PL_ARR(a->statement.policy_sha256));
+        pl_jw_put_u64(j, "member", a->statement.member);
+        pl_jw_put_hex(j, "policy_sha256", PL_ARR(a->statement.policy_sha256));
         pl_report_offline_vault(j, &a->vault);
         pl_jw_close(j, '}');
     }
@@ -539,8 +519,7 @@ static void report_vendors(struct pl_jw *j, const struct attestations *all, stru
     for (size_t i = 0; i < all->n; i++)
         v.member[i] = v.vault[i] = pl_claims_vendor(&all->of[i].vault.claims);
     pl_vendors_describe(text, &v);
-    pl_jw_key(j, "vendors");
-    pl_jw_text(j, text);
+    pl_jw_put_text(j, "vendors", text);
 }
 
 static pl_err report(struct pl_hsm_result **out, const struct attestations *all,
@@ -551,10 +530,8 @@ static pl_err report(struct pl_hsm_result **out, const struct attestations *all,
     struct pl_jw j = pl_jw(&text);
     pl_jw_open(&j, '{');
     if (anchor) {
-        pl_jw_key(&j, "name");
-        pl_jw_text(&j, a->file.name);
-        pl_jw_key(&j, "owner_sha256");
-        pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
+        pl_jw_put_text(&j, "name", a->file.name);
+        pl_jw_put_hex(&j, "owner_sha256", PL_ARR(anchor->owner_sha256));
     }
     report_key(&j, a);
     if (all->joint) {

@@ -19,8 +19,6 @@
 enum { SEALED_BYTES = 5120, CONSENT_BYTES = 2048, REPORT_MAX = 1024 * 1024 };
 static const char consent_typ[] = "pleiad-import-consent-1";
 
-static void free_places(struct pl_place **p) { free(*p); }
-
 /* ---- Sealing --------------------------------------------------------------------------------- */
 
 /* `key` points into `memory`. */
@@ -137,7 +135,7 @@ static pl_err fetch_offer(struct target *t, struct pl_hsm *hsm, const struct pl_
 
 static pl_err find_target(struct target *t, struct pl_hsm *hsm)
 {
-    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    struct pl_place *place PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
     PL_REQUIRE(place, NO_MEMORY);
     if (pl_key_type_of(pl_span_str(t->spec.type)) == PL_KEY_WRAPPED_BLOB)
@@ -196,14 +194,12 @@ static pl_err deliver_file(struct pl_hsm_result **out, const struct pl_api_impor
     return pl_result_of(out, &text, 0);
 }
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 /* Finds, before the offline ceremony, a policy under which the vaults will refuse this member's
  * import. Only a vault can tell whether a token or certificate makes them a client. */
 static pl_err check_importer(struct pl_app *app, const struct pl_anchor *anchor,
                              struct pl_span policy)
 {
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_roster *roster = pl_anchor_roster(anchor);
     struct pl_facts facts;
     if (!anchor->team)
@@ -398,24 +394,15 @@ pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
     pl_hsm_enter();
     PL_TRY(verify_offer(&m, app, anchor, offer));
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "name");
-    pl_jw_text(&j, m.terms.name);
-    pl_jw_key(&j, "type");
-    pl_jw_text(&j, m.terms.type);
-    pl_jw_key(&j, "exportable");
-    pl_jw_bool(&j, m.terms.exportable);
-    pl_jw_key(&j, "owner_sha256");
-    pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
-    if (m.preparer) {
-        pl_jw_key(&j, "prepared_by");
-        pl_jw_text(&j, m.preparer->name);
-    }
-    pl_jw_key(&j, "not_after");
-    pl_jw_time(&j, m.to.key.not_after);
-    pl_jw_key(&j, "sealed");
-    pl_jw_bool(&j, m.file.has_sealed);
-    pl_jw_key(&j, "hybrid");
-    pl_jw_bool(&j, is_hybrid(&m, app->crypto));
+    pl_jw_put_text(&j, "name", m.terms.name);
+    pl_jw_put_text(&j, "type", m.terms.type);
+    pl_jw_put_bool(&j, "exportable", m.terms.exportable);
+    pl_jw_put_hex(&j, "owner_sha256", PL_ARR(anchor->owner_sha256));
+    if (m.preparer)
+        pl_jw_put_text(&j, "prepared_by", m.preparer->name);
+    pl_jw_put_time(&j, "not_after", m.to.key.not_after);
+    pl_jw_put_bool(&j, "sealed", m.file.has_sealed);
+    pl_jw_put_bool(&j, "hybrid", is_hybrid(&m, app->crypto));
     pl_report_offline_vault(&j, &m.vault);
     PL_TRY(pl_report_policy(&j, app->crypto, m.terms.policy, m.terms.exportable,
                             pl_anchor_roster(anchor)));
@@ -470,7 +457,7 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
 {
     struct import m PL_CLEANUP(free_import) = {0};
     struct pl_placement placement PL_CLEANUP(pl_placement_free) = {0};
-    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    struct pl_place *place PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*place));
     char vault[2 * PL_ID_BYTES + 1];
     size_t n;
     *out = NULL;

@@ -60,12 +60,10 @@ pl_err pl_offline_vault_verify(struct pl_offline_vault *out, struct pl_app *app,
     return read_keys(out, app->crypto, &cert);
 }
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 pl_err pl_offline_vault_admits(const struct pl_offline_vault *v, struct pl_crypto *c,
                                struct pl_span policy)
 {
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_refusal why = {0};
     if (pl_span_zero(PL_ARR(v->claims.pleiad.unlock)))
         return PL_OK;
@@ -100,32 +98,20 @@ void pl_document_free(struct pl_document *d)
 
 void pl_report_offline_vault(struct pl_jw *j, const struct pl_offline_vault *v)
 {
-    pl_jw_key(j, "vault");
-    pl_jw_open(j, '{');
-    pl_jw_key(j, "vault_id");
-    pl_jw_hex(j, PL_ARR(v->self.vault_id));
-    pl_jw_key(j, "tee");
-    pl_jw_text(j, v->claims.name);
-    pl_jw_key(j, "simulated");
-    pl_jw_bool(j, v->claims.trust == PL_TRUST_DEV);
-    pl_jw_key(j, "root_spki_sha256");
-    pl_jw_hex(j, PL_ARR(v->claims.root_spki_sha256));
-    pl_jw_key(j, "measurement");
-    pl_jw_hex(j, pl_claims_measurement(&v->claims));
-    pl_jw_key(j, "config_root");
-    pl_jw_hex(j, PL_ARR(v->claims.pleiad.config_root));
-    pl_jw_key(j, "tcb");
-    pl_jw_text(j, pl_tcb_text(v->claims.tcb.status));
-    pl_jw_key(j, "debug");
-    pl_jw_bool(j, v->claims.debug);
-    pl_jw_key(j, "memory");
-    pl_jw_text(j, v->claims.memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
-    pl_jw_key(j, "certificate_not_before");
-    pl_jw_time(j, v->leaf.from_s);
-    pl_jw_key(j, "certificate_not_after");
-    pl_jw_time(j, v->leaf.to_s);
-    pl_jw_key(j, "verified_at");
-    pl_jw_time(j, v->verified_at_s);
+    pl_jw_put_open(j, "vault", '{');
+    pl_jw_put_hex(j, "vault_id", PL_ARR(v->self.vault_id));
+    pl_jw_put_text(j, "tee", v->claims.name);
+    pl_jw_put_bool(j, "simulated", v->claims.trust == PL_TRUST_DEV);
+    pl_jw_put_hex(j, "root_spki_sha256", PL_ARR(v->claims.root_spki_sha256));
+    pl_jw_put_hex(j, "measurement", pl_claims_measurement(&v->claims));
+    pl_jw_put_hex(j, "config_root", PL_ARR(v->claims.pleiad.config_root));
+    pl_jw_put_text(j, "tcb", pl_tcb_text(v->claims.tcb.status));
+    pl_jw_put_bool(j, "debug", v->claims.debug);
+    pl_jw_put_text(j, "memory",
+                   v->claims.memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
+    pl_jw_put_time(j, "certificate_not_before", v->leaf.from_s);
+    pl_jw_put_time(j, "certificate_not_after", v->leaf.to_s);
+    pl_jw_put_time(j, "verified_at", v->verified_at_s);
     pl_jw_close(j, '}');
 }
 
@@ -139,12 +125,9 @@ static void put_extraction(void *writer, const struct pl_extraction *way)
 {
     struct pl_jw *j = writer;
     pl_jw_open(j, '{');
-    pl_jw_key(j, "act");
-    pl_jw_text(j, way->act);
-    pl_jw_key(j, "how");
-    pl_jw_str(j, way->how);
-    pl_jw_key(j, "who");
-    pl_jw_str(j, way->who);
+    pl_jw_put_text(j, "act", way->act);
+    pl_jw_put_str(j, "how", way->how);
+    pl_jw_put_str(j, "who", way->who);
     pl_jw_close(j, '}');
 }
 
@@ -154,32 +137,23 @@ pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span pol
     static const char *const moves[] = {[PL_MOVES_NEVER] = "never",
                                         [PL_MOVES_AFTER_CHANGE] = "after_change",
                                         [PL_MOVES_NOW] = "now"};
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(RENDERED_MAX);
     struct pl_refusal why = {0};
     const pl_err e = pl_policy_load(&p, c, policy, &why);
     PL_TRY(pl_hsm_explain(e, "the key's policy at %s: %s", why.pointer, why.text));
     PL_TRY(pl_policy_render(&text, p));
-    pl_jw_key(j, "mobility");
-    pl_jw_open(j, '{');
-    pl_jw_key(j, "other_vaults");
-    pl_jw_bool(j, lists_vaults(pl_policy_text(p)));
-    pl_jw_key(j, "backups");
-    pl_jw_bool(j, pl_policy_lifecycle(p)->recoverable);
-    pl_jw_key(j, "policy_sealed");
-    pl_jw_bool(j, pl_policy_lifecycle(p)->sealed);
-    pl_jw_key(j, "transfer");
-    pl_jw_text(j, moves[pl_policy_mobility(p)]);
+    pl_jw_put_open(j, "mobility", '{');
+    pl_jw_put_bool(j, "other_vaults", lists_vaults(pl_policy_text(p)));
+    pl_jw_put_bool(j, "backups", pl_policy_lifecycle(p)->recoverable);
+    pl_jw_put_bool(j, "policy_sealed", pl_policy_lifecycle(p)->sealed);
+    pl_jw_put_text(j, "transfer", moves[pl_policy_mobility(p)]);
     pl_jw_close(j, '}');
-    pl_jw_key(j, "extraction");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "extraction", '[');
     PL_TRY(pl_policy_extractions(p, exportable, roster, put_extraction, j));
     pl_jw_close(j, ']');
-    pl_jw_key(j, "policy");
-    pl_jw_raw(j, pl_policy_text(p));
-    pl_jw_key(j, "policy_sha256");
-    pl_jw_hex(j, pl_span(pl_policy_sha256(p), 32));
-    pl_jw_key(j, "policy_text");
-    pl_jw_str(j, pl_wr_span(&text));
+    pl_jw_put_raw(j, "policy", pl_policy_text(p));
+    pl_jw_put_hex(j, "policy_sha256", pl_span(pl_policy_sha256(p), 32));
+    pl_jw_put_str(j, "policy_text", pl_wr_span(&text));
     return PL_OK;
 }

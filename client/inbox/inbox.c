@@ -16,8 +16,6 @@ struct pl_inbox {
     int64_t next_poll_ms;
 };
 
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
-
 /* Copies a string member, and replaces all but printable ASCII, since it may reach a terminal. */
 static bool member_text(char *out, size_t cap, struct pl_span object, const char *name)
 {
@@ -108,7 +106,7 @@ static bool has_envelope(const struct pl_approval *a, struct pl_bytes envelope)
 static pl_err collect(struct pl_inbox *inbox, struct pl_approval *request, size_t *added)
 {
     struct pl_wr answer PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_approval *copy PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *copy PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct pl_approval_signature *s;
     const pl_err e = call(&answer, inbox, inbox->path, pl_span(NULL, 0));
     if (e != PL_OK)

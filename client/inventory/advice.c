@@ -363,8 +363,6 @@ struct advisor {
     } group[GROUPS_MAX];
 };
 
-static void free_advisor(struct advisor **a) { free(*a); }
-
 static struct group *find_group(struct advisor *a, const struct pl_problem *p)
 {
     for (struct group *g = a->group; g < a->group + a->groups; g++)
@@ -692,7 +690,7 @@ static pl_err publish(const struct pl_advice **out, struct pl_health *h, const s
 
 pl_err pl_health_advise(struct pl_health *h)
 {
-    struct advisor *a PL_CLEANUP(free_advisor) = calloc(1, sizeof(*a));
+    struct advisor *a PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*a));
     const struct pl_advice **advice =
         (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
     PL_REQUIRE(a && advice, NO_MEMORY);

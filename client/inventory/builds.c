@@ -92,8 +92,6 @@ struct finding {
     const char *missing; /* a build of the template that it lacks; NULL: none */
 };
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 static pl_err load_policy(struct pl_policy **out, const struct pl_health *h, struct pl_span text,
                           const uint8_t wanted[static 32])
 {
@@ -115,7 +113,7 @@ static bool admits(const struct pl_policy *p, const uint8_t *profile)
 static struct finding compare(struct pl_health *h, const struct pl_policy *p,
                               const struct pl_api_team_policy *approved)
 {
-    struct pl_policy *template PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *template PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_template_memo memo = template_of(h, approved->sha256);
     struct finding f = {0};
     for (size_t i = 0; i < pl_policy_profiles(p); i++)
@@ -134,7 +132,7 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p,
 static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
 {
     const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_replica copy = {.place = c->vault->place};
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = &copy,
                                                    .vaults = 1,

@@ -110,8 +110,6 @@ void pl_health_free(struct pl_health *h)
     free(h);
 }
 
-void pl_health_cleanup(struct pl_health **h) { pl_health_free(*h); }
-
 /* ---- Entries --------------------------------------------------------------------------------- */
 
 pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const char *name)

@@ -233,7 +233,6 @@ PL_CHECKED pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, unsi
 /* The same after the folder has fetched its team's records. */
 PL_CHECKED pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm,
                                           const struct pl_inventory_order *order);
-void pl_health_cleanup(struct pl_health **h); /* for PL_CLEANUP */
 /* Zeroed memory that lives as long as the report; NULL without memory. */
 void *pl_health_alloc(struct pl_health *h, size_t bytes);
 void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes);

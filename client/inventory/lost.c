@@ -217,12 +217,10 @@ static pl_err check(const struct suspect *s)
                           s->name, s->hosts);
 }
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 pl_err pl_descriptor_check_lost(struct pl_app *app, const struct pl_anchor *anchor,
                                 const char *folder, struct pl_bytes descriptor, const char *name)
 {
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct suspect s PL_CLEANUP(suspect_free) = {0};
     pl_hsm_enter();
     if (!anchor->team || pl_hsm_borrow(&hsm, app, anchor, NULL, 0) != PL_OK)

@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 static struct pl_origin origin_in(const struct pl_hsm_result *answer)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
@@ -42,7 +40,7 @@ pl_err pl_origins_read(struct pl_origin *out, struct pl_hsm *hsm, const struct p
 pl_err pl_origin_of(struct pl_origin *out, struct pl_hsm *hsm, const struct pl_descriptor *d)
 {
     const size_t n = d->m.vaults.n;
-    struct pl_replica *copy PL_CLEANUP(free_replicas) = calloc(n, sizeof(*copy));
+    struct pl_replica *copy PL_CLEANUP(pl_heap_cleanup) = calloc(n, sizeof(*copy));
     struct pl_origin each[PL_VAULTS_MAX] = {0};
     PL_REQUIRE(copy, NO_MEMORY);
     for (size_t i = 0; i < n; i++)

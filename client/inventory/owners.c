@@ -197,13 +197,11 @@ static pl_err keep_profiles(struct pl_agreement *a, struct pl_health *h, struct 
     return PL_OK;
 }
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 /* The round sends nothing: it checks each connection's evidence against the grant. */
 static pl_err find_accepted(struct pl_agreement *a, const struct pl_health *h,
                             const struct pl_policy *grant)
 {
-    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault, .deadline_ms = h->deadline_ms};
     PL_REQUIRE(vault, NO_MEMORY);
     for (size_t i = 0; i < h->summary.members; i++) {

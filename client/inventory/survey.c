@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
 /* What a round tells besides its answers. */
@@ -13,8 +11,6 @@ struct heard {
     struct pl_report report;
     struct pl_vault_self self[];
 };
-
-static void free_heard(struct heard **h) { free(*h); }
 
 static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
 {
@@ -33,7 +29,7 @@ static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
 
 pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms)
 {
-    struct heard *h PL_CLEANUP(free_heard) = calloc(1, sizeof(*h) + n * sizeof(*h->self));
+    struct heard *h PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*h) + n * sizeof(*h->self));
     s->deadline_ms = pl_round_ms(s->hsm, deadline_ms);
     s->at = calloc(n + 1, sizeof(*s->at));
     PL_REQUIRE(h && s->at, NO_MEMORY);
@@ -85,7 +81,7 @@ pl_err pl_survey_policies(struct pl_survey *s)
 
 pl_err pl_survey_policies_of(struct pl_survey *s, uint64_t vaults)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = s->replica,
                                                    .vaults = vaults,
                                                    .method = "GET",

@@ -15,8 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 /* ---- Items ----------------------------------------------------------------------------------- */
 
 static pl_err add_item(struct pl_health *h, const struct pl_named *named, struct pl_health_entry *e)
@@ -185,7 +183,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
 {
     struct pl_sources s PL_CLEANUP(pl_sources_free) = {
         .report = h, .only_keys = only_keys, .is_live = !only_keys && !order->places};
-    struct pl_hsm *as_operator PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *as_operator PL_CLEANUP(pl_hsm_cleanup) = NULL;
     PL_TRY(add_vaults(h, order));
     PL_TRY(pl_sources_read(&s));
     PL_TRY(pl_health_check_vaults(h));

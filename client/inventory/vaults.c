@@ -68,14 +68,12 @@ static bool answered(struct pl_round *r, size_t i)
     return v->error == PL_OK && v->path[0];
 }
 
-static void free_claims(struct pl_claims **c) { free(*c); }
-
 pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
 {
     struct pl_replica *replica = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*replica));
     struct pl_round_request each[PL_VAULTS_MAX] = {0};
     struct pl_vault_self *self = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*self));
-    struct pl_claims *claims PL_CLEANUP(free_claims) = calloc(h->vaults + 1, sizeof(*claims));
+    struct pl_claims *claims PL_CLEANUP(pl_heap_cleanup) = calloc(h->vaults + 1, sizeof(*claims));
     PL_REQUIRE(replica && self && claims, NO_MEMORY);
     for (size_t first = 0; first < h->vaults; first += PL_VAULTS_MAX) {
         struct asking a = {.report = h, .vault = &h->vault[first], .take = take, .arg = arg};

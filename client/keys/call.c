@@ -101,8 +101,7 @@ static pl_err narrow_batch(struct call *c)
     pl_json_init(&in, pl_json_member(pl_wr_span(&c->body), "items"));
     pl_json_array(&in);
     pl_jw_open(&out, '{');
-    pl_jw_key(&out, "items");
-    pl_jw_open(&out, '[');
+    pl_jw_put_open(&out, "items", '[');
     for (size_t i = 0; pl_json_item(&in) && pl_json_raw(&in, &text); i++)
         if (c->item[i].again) {
             pl_jw_raw(&out, text);

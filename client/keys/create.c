@@ -16,8 +16,6 @@ struct files {
     char final[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
 };
 
-static void free_places(struct pl_place **p) { free(*p); }
-
 /* Opens a team's record of the new key's name, if it is to have one, and waits for other desks. */
 static pl_err open_record(struct pl_sync **out, struct pl_hsm *hsm,
                           const struct pl_hsm_key_spec *spec)
@@ -490,7 +488,7 @@ static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct attemp
 static pl_err generate_once(struct pl_hsm_key **out, struct pl_hsm *hsm,
                             const struct pl_hsm_key_spec *spec, struct pl_sync *unread)
 {
-    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    struct pl_place *place PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
     if (spec->threshold)
         return pl_threshold_create(out, hsm, spec, (struct pl_span){0}, unread);

@@ -15,7 +15,6 @@ enum {
 
 static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 static size_t most(size_t a, size_t b) { return a > b ? a : b; }
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
 
 static enum pl_key_type type_of(const struct pl_hsm_key_spec *spec)
 {
@@ -39,7 +38,7 @@ static bool lacks_vaults(const struct pl_hsm *hsm)
 /* A policy that does not load is reported when the key is placed. */
 static bool has_approved_uses(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
-    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_span text = pl_without_bom(pl_span_of(spec->policy.n ? spec->policy : spec->grant));
     if (!text.n)
         return false;

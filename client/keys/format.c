@@ -9,18 +9,11 @@ pl_err pl_hsm_no_format(const struct pl_hsm_key *key)
     return pl_hsm_explain(PL_FAIL(FORMAT_TYPE), "the key has type %s", pl_hsm_key_type(key));
 }
 
-static void put_member(struct pl_jw *j, const char *name, struct pl_span bytes)
-{
-    pl_jw_key(j, name);
-    pl_jw_b64u(j, bytes);
-}
-
 static void put_text(struct pl_jw *j, const char *name, const char *text)
 {
     if (!text)
         return;
-    pl_jw_key(j, name);
-    pl_jw_text(j, text);
+    pl_jw_put_text(j, name, text);
 }
 
 /* RFC 7518 section 6, RFC 8037, RFC 8812 and, for ML-DSA, the key type AKP. Without `kid`, it is
@@ -40,15 +33,15 @@ static void write_jwk(struct pl_wr *w, const struct pl_type_row *row, const uint
     put_text(&j, "alg", akp ? row->jws : NULL);
     put_text(&j, "crv", row->curve);
     if (rsa)
-        put_member(&j, "e", pl_public_to_rsa(row, pub).e);
+        pl_jw_put_b64u(&j, "e", pl_public_to_rsa(row, pub).e);
     put_text(&j, "kid", kid);
     put_text(&j, "kty", kty[row->family]);
     if (rsa)
-        put_member(&j, "n", pl_public_to_rsa(row, pub).n);
+        pl_jw_put_b64u(&j, "n", pl_public_to_rsa(row, pub).n);
     else
-        put_member(&j, akp ? "pub" : "x", pl_span(pub, n));
+        pl_jw_put_b64u(&j, akp ? "pub" : "x", pl_span(pub, n));
     if (ec)
-        put_member(&j, "y", pl_span(pub + n, n));
+        pl_jw_put_b64u(&j, "y", pl_span(pub + n, n));
     pl_jw_close(&j, '}');
 }
 

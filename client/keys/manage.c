@@ -9,9 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_report(struct pl_report **r) { free(*r); }
-static void free_text(char **text) { free(*text); }
-
 /* ---- Asking for approvals -------------------------------------------------------------------- */
 
 /* Replaces a summary error by the first vault's own, and names that vault. */
@@ -74,7 +71,7 @@ static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_k
 {
     uint8_t digests[PL_HSM_BATCH_MAX * PL_SHA256_BYTES];
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_USE_DOCUMENT_BYTES);
-    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_recover_order key_order =
         pl_hsm_order(key, &PL_HSM_OPTIONS(.deadline_ms = e->options.deadline_ms));
@@ -109,7 +106,7 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
                                const uint8_t *requester, int64_t life_s, struct pl_hsm_result **out)
 {
     struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
-    char *json PL_CLEANUP(free_text) = NULL;
+    char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
     const struct pl_approval_order order = {.requester = requester, .life_s = life_s};
     *out = NULL;
     pl_hsm_enter();
@@ -133,12 +130,10 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
 
 /* ---- State ----------------------------------------------------------------------------------- */
 
-static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
-
 pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
                          const struct pl_hsm_options *options)
 {
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     struct pl_hsm_options o;
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);

@@ -10,9 +10,6 @@
 #include <string.h>
 #include <strings.h>
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-static void free_grant(struct pl_grant_file **g) { free(*g); }
-
 void pl_placement_free(struct pl_placement *p)
 {
     pl_wr_free(&p->policy);
@@ -108,7 +105,7 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
 {
     struct pl_wr fallback PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     struct pl_wr replicated PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_span template = pl_without_bom(pl_span_of(spec->policy));
     const char *owner_name = spec->policy.n && spec->owner_name ? spec->owner_name : "me";
     struct pl_refusal why = {0};
@@ -175,7 +172,7 @@ static pl_err check_granted_type(struct pl_crypto *c, struct pl_span carrier, co
 static pl_err place_by_grant(struct pl_placement *p, struct pl_app *app,
                              const struct pl_anchor *anchor, const struct pl_hsm_key_spec *spec)
 {
-    struct pl_grant_file *g PL_CLEANUP(free_grant) = NULL;
+    struct pl_grant_file *g PL_CLEANUP(pl_heap_cleanup) = NULL;
     if (spec->policy.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant brings its own policy");
     if (anchor->team) { /* a policy that the roster approves takes the place of a grant */
@@ -244,7 +241,7 @@ static void put_silent_last(struct pl_place *place, size_t n, const struct pl_hs
 pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                              struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
-    struct pl_grant_file *g PL_CLEANUP(free_grant) = NULL;
+    struct pl_grant_file *g PL_CLEANUP(pl_heap_cleanup) = NULL;
     uint32_t first;
     *out_n = 0;
     if (spec->grant.n && !hsm->anchor->team) {

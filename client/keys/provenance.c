@@ -83,8 +83,6 @@ static bool predates_upgrade(const struct inquiry *q, const struct pl_hsm_key *k
     return false;
 }
 
-static void free_selves(struct pl_vault_self **self) { free(*self); }
-
 /* A round that stops early closes the other vaults' connections, and each new one costs a handshake
  * and two quotes. One vault's answer usually suffices. */
 static bool is_accepted_by_one(struct inquiry *q, const struct pl_hsm_key *key)
@@ -104,7 +102,7 @@ static bool is_accepted_by_one(struct inquiry *q, const struct pl_hsm_key *key)
 
 static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
 {
-    struct pl_vault_self *self PL_CLEANUP(free_selves) = calloc(key->replicas, sizeof(*self));
+    struct pl_vault_self *self PL_CLEANUP(pl_heap_cleanup) = calloc(key->replicas, sizeof(*self));
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
                                                        .vaults = pl_first_vaults(key->replicas),
                                                        .method = "GET",

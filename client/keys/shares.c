@@ -6,8 +6,6 @@
 
 enum { SPARE_SHARES = 2, LINGER_MS = 200 };
 
-static void free_report(struct pl_report **r) { free(*r); }
-
 struct pl_split_order pl_shares_order(const struct pl_hsm *hsm, unsigned k)
 {
     struct pl_split_order o = {.anchor = hsm->anchor,
@@ -40,7 +38,7 @@ pl_err pl_shares_explain(pl_err e, const struct pl_app *app, const struct pl_rep
 
 pl_err pl_shares_recover(struct pl_wr *out, struct pl_hsm *hsm, struct pl_recover_order order)
 {
-    struct pl_report *report PL_CLEANUP(free_report) = malloc(sizeof(*report));
+    struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*report));
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
     PL_REQUIRE(report, NO_MEMORY);
     /* A recovery closes the connections of the vaults that it does not wait for, and new ones cost

@@ -82,8 +82,6 @@ struct pl_kv_seen {
     uint8_t bytes[]; /* the key's name, and then the wrapped data key */
 };
 
-static void free_seen(struct pl_kv_seen **s) { free(*s); }
-
 static struct pl_kv_seen **bucket_of(const struct pl_kv_entry *entry)
 {
     const char *digits = entry->cell.name + PL_KV_ENTRY_NAME - BUCKET_DIGITS;
@@ -135,7 +133,7 @@ static struct pl_kv_seen *recall(const struct pl_kv_entry *entry, uint32_t versi
 
 pl_err pl_kv_read_unwrapping(struct pl_kv_entry *entry, uint32_t version)
 {
-    struct pl_kv_seen *s PL_CLEANUP(free_seen) = recall(entry, version);
+    struct pl_kv_seen *s PL_CLEANUP(pl_heap_cleanup) = recall(entry, version);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     uint8_t context[CONTEXT_BYTES];
     struct pl_waiter waiter;

@@ -73,13 +73,11 @@ static bool was_approved(const struct conversion *c, const struct pl_hsm_result 
            pl_chain_has_approved(chain, digest, c->writer->as.name);
 }
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 static pl_err check_policy(const struct conversion *c, const struct pl_sealed *s, unsigned part)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_replica *holder PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*holder));
+    struct pl_replica *holder PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*holder));
     struct pl_round round PL_CLEANUP(pl_round_free) = {
         .replica = holder, .method = "GET", .path = "/policy"};
     char name[PL_HSM_NAME_MAX + 1];

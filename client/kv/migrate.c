@@ -22,8 +22,6 @@ struct migration {
 
 static void migration_free(struct migration *m) { pl_hsm_key_close(m->key); }
 
-static void free_health(struct pl_health **h) { pl_health_free(*h); }
-
 /* ---- Preparing ------------------------------------------------------------------------------- */
 
 static pl_err check_room(const struct migration *m)
@@ -43,7 +41,7 @@ static pl_err check_room(const struct migration *m)
 /* The old values are in backups, and the new ones would be of no use there without the key. */
 static pl_err judge_key(bool *out_usable, const struct migration *m, bool has_paths)
 {
-    struct pl_health *h PL_CLEANUP(free_health) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_key_health *k;
     *out_usable = pl_kv_key_suits(m->key, &m->writer);
     if (!*out_usable)

@@ -20,8 +20,6 @@ pl_err pl_sealed_new(struct pl_sealed *out, size_t bytes)
     return pl_entropy(out->id, sizeof(out->id));
 }
 
-static void free_report(struct pl_report **r) { free(*r); }
-
 /* ---- Sealing --------------------------------------------------------------------------------- */
 
 struct part {
@@ -34,8 +32,6 @@ static pl_err record_part(void *arg, struct pl_span descriptor)
     const struct part *p = arg;
     return pl_sync_create(p->hsm, p->name, descriptor);
 }
-
-static void free_places(struct pl_place **p) { free(*p); }
 
 static bool is_reported(const struct pl_report *report, const struct pl_place *place)
 {
@@ -63,10 +59,10 @@ static void skip_silent(struct pl_split_order *o, struct pl_place *kept,
 static pl_err split_part(struct part *p, struct pl_app *app, struct pl_span policy,
                          struct pl_span bytes)
 {
-    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
     const struct pl_secret secret = {.p = (uint8_t *)(uintptr_t)bytes.p, .n = bytes.n};
     struct pl_split_order o = pl_shares_order(p->hsm, 0);
-    struct pl_place *kept PL_CLEANUP(free_places) = calloc(o.places + 1, sizeof(*kept));
+    struct pl_place *kept PL_CLEANUP(pl_heap_cleanup) = calloc(o.places + 1, sizeof(*kept));
     PL_REQUIRE(report && kept, NO_MEMORY);
     pl_hsm_unreachable(p->hsm, report);
     skip_silent(&o, kept, report);
@@ -143,8 +139,6 @@ pl_err pl_unseal(struct pl_wr *out, struct pl_hsm *hsm, const char *entry,
 
 /* ---- Discarding ------------------------------------------------------------------------------ */
 
-static void close_admin(struct pl_admin **admin) { pl_admin_close(*admin); }
-
 static bool all_refuse(const struct pl_report *report)
 {
     bool all = report->vaults > 0;
@@ -155,7 +149,7 @@ static bool all_refuse(const struct pl_report *report)
 
 pl_err pl_sealed_discard_part(struct pl_hsm *hsm, const char *name)
 {
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     char path[PL_HSM_PATH_SIZE];
     PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
     PL_TRY(pl_store_path(path, hsm->folder, name, PL_STORE_KEY));

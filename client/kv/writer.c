@@ -9,9 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 /* ---- The policy ------------------------------------------------------------------------------ */
 
 static const char *approved_as(const struct pl_hsm *hsm, const uint8_t digest[static 32])
@@ -31,8 +28,8 @@ bool pl_kv_has_policy(const struct pl_kv *kv, const char *name)
 
 static pl_err read_policy(struct pl_kv_policy *out, const struct pl_hsm *hsm, struct pl_span given)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_team_fill(&out->text, pl_without_bom(given), hsm->anchor->owner_sha256));
     out->unreadable =
@@ -93,8 +90,8 @@ static const char *unfit_term(const struct pl_policy *p)
 
 pl_err pl_kv_writer_check(const struct pl_kv_writer *w)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_anchor *anchor = w->kv->hsm->anchor;
     const struct pl_roster_member *member = pl_anchor_member(anchor, w->kv->hsm->app);
     PL_TRY(pl_crypto_new(&c));

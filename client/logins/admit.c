@@ -140,15 +140,13 @@ static pl_err admit_secret(struct login_token *t, struct pl_logins *l, struct pl
     return PL_OK;
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 pl_err pl_logins_secret_id(const char *name, int64_t expires_s, struct pl_hsm_result **out_secret,
                            struct pl_hsm_result **out_entry)
 {
     struct pl_wr random PL_CLEANUP(pl_wr_free) = pl_wr_heap(32);
     struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(LOGIN_TEXT_SIZE);
     struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     char digest[65], expires[PL_TIME_LEN + 1] = "", entry[LOGIN_TEXT_SIZE];
     *out_secret = *out_entry = NULL;
     pl_hsm_enter();

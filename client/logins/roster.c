@@ -33,13 +33,10 @@ static pl_err with_member(struct pl_wr *out, struct pl_span object, const char *
         snprintf(other, sizeof(other), "%.*s", (int)key.n, (const char *)key.p);
         if (!pl_json_raw(&j, &kept) || strcmp(other, name) == 0)
             continue;
-        pl_jw_key(&w, other);
-        pl_jw_raw(&w, kept);
+        pl_jw_put_raw(&w, other, kept);
     }
-    if (value.n) {
-        pl_jw_key(&w, name);
-        pl_jw_raw(&w, value);
-    }
+    if (value.n)
+        pl_jw_put_raw(&w, name, value);
     pl_jw_close(&w, '}');
     PL_TRY(pl_json_end(&j));
     PL_TRY(pl_wr_end(&text));

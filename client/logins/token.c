@@ -255,12 +255,6 @@ static void write_name(char out[static LOGIN_TEXT_SIZE], const struct login_toke
     snprintf(out + n, LOGIN_TEXT_SIZE - n, "#%s", accessor);
 }
 
-static void put_text(struct pl_jw *j, const char *key, const char *text)
-{
-    pl_jw_key(j, key);
-    pl_jw_text(j, text);
-}
-
 pl_err pl_logins_check(struct pl_logins *l, const char *token, struct pl_hsm_result **out)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(l->document.n + 4096);
@@ -272,20 +266,17 @@ pl_err pl_logins_check(struct pl_logins *l, const char *token, struct pl_hsm_res
     PL_TRY(read_token(&t, l, token));
     pl_hex(accessor, PL_ARR(t.accessor));
     pl_jw_open(&j, '{');
-    put_text(&j, "accessor", accessor);
-    pl_jw_key(&j, "issued");
-    pl_jw_u64(&j, (uint64_t)t.issued_s);
-    pl_jw_key(&j, "expires");
-    pl_jw_u64(&j, (uint64_t)t.expires_s);
+    pl_jw_put_text(&j, "accessor", accessor);
+    pl_jw_put_u64(&j, "issued", (uint64_t)t.issued_s);
+    pl_jw_put_u64(&j, "expires", (uint64_t)t.expires_s);
     if (*t.mount) {
         write_name(name, &t, accessor);
-        put_text(&j, "name", name);
-        put_text(&j, "mount", t.mount);
-        put_text(&j, "role", t.role);
-        pl_jw_key(&j, "policies");
-        pl_jw_raw(&j, pl_json_member(role_of(l, &t), "policies"));
+        pl_jw_put_text(&j, "name", name);
+        pl_jw_put_text(&j, "mount", t.mount);
+        pl_jw_put_text(&j, "role", t.role);
+        pl_jw_put_raw(&j, "policies", pl_json_member(role_of(l, &t), "policies"));
     } else {
-        put_text(&j, "parent", t.subject);
+        pl_jw_put_text(&j, "parent", t.subject);
     }
     pl_jw_close(&j, '}');
     return pl_result_of(out, &text, 0);

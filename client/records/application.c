@@ -8,8 +8,6 @@
 
 static _Thread_local struct pl_acting *innermost;
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 /* ---- Templates ------------------------------------------------------------------------------- */
 
 bool pl_is_application(const struct pl_app *app, const struct pl_anchor *anchor)
@@ -22,7 +20,7 @@ bool pl_is_application(const struct pl_app *app, const struct pl_anchor *anchor)
 static pl_err find_template(const char **out_name, struct pl_wr *out_text,
                             const struct pl_anchor *anchor, struct pl_bytes policy)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     const struct pl_roster *roster = pl_anchor_roster(anchor);
     uint8_t digest[PL_SHA256_BYTES];
     *out_name = NULL;
@@ -127,7 +125,7 @@ static bool is_new_name(const struct pl_chain *chain, size_t at, const struct pl
 
 pl_err pl_acting_find_existing(struct pl_hsm *hsm)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_acting *as = pl_acting_now();
     const struct pl_anchor *anchor = hsm->anchor;

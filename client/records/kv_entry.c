@@ -115,8 +115,6 @@ void pl_kv_entry_free(struct pl_kv_entry *entry)
     free(entry);
 }
 
-void pl_kv_entry_cleanup(struct pl_kv_entry **e) { pl_kv_entry_free(*e); }
-
 struct pl_bytes pl_kv_metadata(const struct pl_kv_entry *entry)
 {
     return (struct pl_bytes){entry->metadata.p, entry->metadata.n};

@@ -66,7 +66,6 @@ struct pl_kv_entry {
 /* Of a path, or without one of the record whose name `name` starts with. Contacts no vault. */
 PL_CHECKED pl_err pl_kv_entry_new(struct pl_kv_entry **out, struct pl_hsm *hsm, const char *path,
                                   const char *name);
-void pl_kv_entry_cleanup(struct pl_kv_entry **e); /* for PL_CLEANUP */
 /* Makes it the newest committed one, which may be plain or guarded. */
 PL_CHECKED pl_err pl_kv_entry_read(struct pl_kv_entry *e);
 /* The same before pl_kv_entry_store(). RECORD_GUARDED if it is guarded; it has then been read. */

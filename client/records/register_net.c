@@ -19,8 +19,6 @@ enum { PAUSE_MS = 10, THREADS = 63 };
 static _Atomic uint64_t round_hints[PL_ROUND_HINTS];
 static struct pl_quorum_hint read_hint;
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 static enum pl_patience hear(void *arg, size_t vault, struct pl_hsm_result *answer)
 {
     struct pl_asked *x = arg;
@@ -63,7 +61,7 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
                                         [PL_REGISTER_DROP] = "/v1/team/records/drop"};
     struct pl_hsm *hsm = reg->arg;
     const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
-    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(reg->n + 1, sizeof(*vault));
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(reg->n + 1, sizeof(*vault));
     struct pl_round_request each[PL_VAULTS_MAX];
     PL_REQUIRE(vault, NO_MEMORY);
     for (size_t i = 0; i < reg->n; i++) {

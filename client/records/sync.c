@@ -146,12 +146,10 @@ pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm, const struct pl
     return PL_OK;
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const char *descriptor,
                     unsigned patience_ms)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
     struct pl_cache cache;
     *out = NULL;

@@ -205,8 +205,6 @@ pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor)
 
 /* ---- Whether a key still exists -------------------------------------------------------------- */
 
-static void free_replicas(struct pl_replica **r) { free(*r); }
-
 static enum pl_tri is_deleted(const struct pl_hsm_result *answer)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
@@ -240,7 +238,7 @@ bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor)
 enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(PL_VAULTS_MAX, sizeof(*vault));
     struct pl_round round PL_CLEANUP(pl_round_free) = {
         .replica = vault, .method = "GET", .path = "", .deadline_ms = r->reg.deadline_ms};
     size_t n = 0, gone = 0;

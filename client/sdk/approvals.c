@@ -5,18 +5,15 @@
 
 #include <string.h>
 
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
-
 static void put_approval(struct pl_manage_call *c, const struct pl_approval *a)
 {
-    pl_jw_key(&c->json, "approval");
-    pl_jw_str(&c->json, pl_span_of(pl_approval_bytes(a)));
+    pl_jw_put_str(&c->json, "approval", pl_span_of(pl_approval_bytes(a)));
     pl_put_text(&c->json, "code", pl_approval_about(a)->code);
 }
 
 pl_err pl_manage_approval_request(struct pl_manage_call *c)
 {
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_request_spec spec =
         PL_REQUEST_SPEC(.life_s = (int64_t)c->in.life_s, .reason = c->in.reason);
     uint8_t requester[PL_SHA256_BYTES];
@@ -57,7 +54,7 @@ static pl_err open_request(struct pl_approval **out, const struct pl_manage_call
 
 pl_err pl_manage_approval_show(struct pl_manage_call *c)
 {
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(open_request(&a, c));
     return pl_approval_describe(a, &c->result);
 }
@@ -78,7 +75,7 @@ pl_err pl_manage_signer(const struct pl_signing_key **out, struct pl_manage_call
 
 pl_err pl_manage_approval_sign(struct pl_manage_call *c)
 {
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct pl_signing_key *key;
     char digest[2 * PL_SHA256_BYTES + 1];
     PL_TRY(open_request(&a, c));

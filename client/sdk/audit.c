@@ -54,10 +54,8 @@ static pl_err put_unread(struct pl_jw *j, struct pl_admin *a)
         pl_put_text(j, "endpoint", place->endpoint);
         pl_put_json(j, "entries", pl_bytes_of(PL_LIT("[]")));
         pl_put_text(j, "error", pl_code_name(PL_E_NOT_A_MEMBER));
-        pl_jw_key(j, "omitted");
-        pl_jw_u64(j, 0);
-        pl_jw_key(j, "vault_id");
-        pl_jw_hex(j, PL_ARR(place->vault_id));
+        pl_jw_put_u64(j, "omitted", 0);
+        pl_jw_put_hex(j, "vault_id", PL_ARR(place->vault_id));
         pl_jw_close(j, '}');
     }
     return PL_OK;
@@ -67,8 +65,7 @@ pl_err pl_manage_audit_read(struct pl_manage_call *c)
 {
     struct pl_hsm_result *vaults PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(pl_admin_history(c->admin, c->in.limit, &vaults));
-    pl_jw_key(&c->json, "vaults");
-    pl_jw_open(&c->json, '[');
+    pl_jw_put_open(&c->json, "vaults", '[');
     pl_jw_raw(&c->json, pl_span(vaults->bytes + 1, vaults->n - 2)); /* without its brackets */
     PL_TRY(put_unread(&c->json, c->admin));
     pl_jw_close(&c->json, ']');

@@ -6,8 +6,7 @@
 
 static void put_grant(struct pl_manage_call *c, const struct pl_hsm_result *grant)
 {
-    pl_jw_key(&c->json, "grant");
-    pl_jw_str(&c->json, pl_span(grant->bytes, grant->n));
+    pl_jw_put_str(&c->json, "grant", pl_span(grant->bytes, grant->n));
 }
 
 pl_err pl_manage_grant_draft(struct pl_manage_call *c)
@@ -74,7 +73,6 @@ pl_err pl_manage_grant_apply(struct pl_manage_call *c)
 {
     size_t copies;
     PL_TRY(pl_data_grant_apply(c->hsm, c->in.grant, c->in.descriptor, &copies));
-    pl_jw_key(&c->json, "copies");
-    pl_jw_u64(&c->json, copies);
+    pl_jw_put_u64(&c->json, "copies", copies);
     return PL_OK;
 }

@@ -24,8 +24,7 @@ pl_err pl_manage_key_list(struct pl_manage_call *c)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "listing keys needs a folder");
     PL_TRY(pl_hsm_sync(c->hsm, NULL));
     PL_TRY(pl_hsm_folder_list(&names, c->hsm->folder));
-    pl_jw_key(&c->json, "keys");
-    pl_jw_open(&c->json, '[');
+    pl_jw_put_open(&c->json, "keys", '[');
     for (size_t i = 0; i < names->items; i++) {
         pl_jw_open(&c->json, '{');
         pl_put_text(&c->json, "name", pl_hsm_result_bytes(names->item[i], NULL));
@@ -38,8 +37,7 @@ pl_err pl_manage_key_list(struct pl_manage_call *c)
 pl_err pl_manage_key_descriptor(struct pl_manage_call *c)
 {
     const struct pl_span text = pl_wr_span(&c->admin->descriptor);
-    pl_jw_key(&c->json, "descriptor");
-    pl_jw_str(&c->json, text);
+    pl_jw_put_str(&c->json, "descriptor", text);
     pl_put_text(&c->json, "name", pl_admin_key(c->admin)->name);
     pl_put_text(&c->json, "type", pl_hsm_descriptor_type(text.p, text.n));
     return PL_OK;

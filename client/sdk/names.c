@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_keys(struct pl_key_info **keys) { free(*keys); }
-
 static pl_err check_name(const char *name, const char *descriptor)
 {
     char folder[PATH_MAX], other[PL_HSM_NAME_MAX + 1];
@@ -73,7 +71,7 @@ static pl_err check_differs(struct pl_hsm *hsm, const struct pl_place *place,
 
 static pl_err check_vaults(struct pl_hsm *hsm, const char *name)
 {
-    struct pl_key_info *keys PL_CLEANUP(free_keys) = NULL;
+    struct pl_key_info *keys PL_CLEANUP(pl_heap_cleanup) = NULL;
     uint8_t commitment[PL_SHA256_BYTES];
     size_t n = 0;
     pl_hsm_refresh(hsm);

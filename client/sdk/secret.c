@@ -10,8 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void free_report(struct pl_report **r) { free(*r); }
-
 static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *order,
                               struct pl_report *report)
 {
@@ -26,7 +24,7 @@ static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *o
 
 static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order)
 {
-    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
     PL_REQUIRE(report, NO_MEMORY);
     struct pl_app *app = pl_hsm_take_app(hsm, true);
     /* The team's record is written over the app's own connections, because nobody may wait for the

@@ -4,11 +4,9 @@
 
 #include <string.h>
 
-static void free_health(struct pl_health **h) { pl_health_free(*h); }
-
 pl_err pl_manage_status(struct pl_manage_call *c)
 {
-    struct pl_health *health PL_CLEANUP(free_health) = NULL;
+    struct pl_health *health PL_CLEANUP(pl_health_cleanup) = NULL;
     PL_TRY(pl_inventory_take(&health, c->hsm,
                              &PL_INVENTORY_ORDER(.deadline_ms = (unsigned)c->in.deadline_ms)));
     return pl_inventory_json(&c->result, health, true);
@@ -17,8 +15,7 @@ pl_err pl_manage_status(struct pl_manage_call *c)
 static void put_place(struct pl_jw *j, const struct pl_place *place)
 {
     pl_put_text(j, "endpoint", place->endpoint);
-    pl_jw_key(j, "vault_id");
-    pl_jw_hex(j, PL_ARR(place->vault_id));
+    pl_jw_put_hex(j, "vault_id", PL_ARR(place->vault_id));
 }
 
 pl_err pl_manage_registry_list(struct pl_manage_call *c)
@@ -35,16 +32,13 @@ pl_err pl_manage_registry_list(struct pl_manage_call *c)
     pl_hsm_explain(e, "%s", pl_app_detail(app));
     pl_hsm_return_app(c->hsm, app, true);
     PL_TRY(e);
-    pl_jw_key(j, "rejected");
-    pl_jw_u64(j, list.bad + list.expired);
-    pl_jw_key(j, "vaults");
-    pl_jw_open(j, '[');
+    pl_jw_put_u64(j, "rejected", list.bad + list.expired);
+    pl_jw_put_open(j, "vaults", '[');
     for (size_t i = 0; i < list.n; i++) {
         const struct pl_registry_entry *entry = &list.entry[i];
         pl_jw_open(j, '{');
         put_place(j, &entry->place);
-        pl_jw_key(j, "config_root");
-        pl_jw_hex(j, PL_ARR(entry->config_root));
+        pl_jw_put_hex(j, "config_root", PL_ARR(entry->config_root));
         pl_put_text(j, "labels", entry->labels);
         pl_put_text(j, "measurement", entry->measurement);
         pl_put_text(j, "tee", entry->tee);
@@ -58,8 +52,7 @@ pl_err pl_manage_vault_list(struct pl_manage_call *c)
 {
     pl_hsm_refresh(c->hsm);
     pl_hsm_lock(c->hsm);
-    pl_jw_key(&c->json, "vaults");
-    pl_jw_open(&c->json, '[');
+    pl_jw_put_open(&c->json, "vaults", '[');
     for (size_t i = 0; i < c->hsm->places; i++) {
         pl_jw_open(&c->json, '{');
         put_place(&c->json, &c->hsm->place[i]);
@@ -110,11 +103,9 @@ static void put_answer(struct pl_jw *j, const struct pl_answer *answer)
     if (pl_json_end(&json) == PL_OK) {
         pl_put_json(j, "body", pl_bytes_of(body));
     } else {
-        pl_jw_key(j, "bytes");
-        pl_jw_b64u(j, body);
+        pl_jw_put_b64u(j, "bytes", body);
     }
-    pl_jw_key(j, "status");
-    pl_jw_i64(j, answer->status);
+    pl_jw_put_i64(j, "status", answer->status);
 }
 
 pl_err pl_manage_vault_call(struct pl_manage_call *c)

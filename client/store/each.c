@@ -13,12 +13,6 @@
 
 enum { TEMPORARY_DIGITS = 16, TEMPORARY_S = 60, ID_DIGITS = 2 * PL_STORE_ID_BYTES };
 
-static void close_dir(DIR **dir)
-{
-    if (*dir)
-        closedir(*dir);
-}
-
 static pl_err report(const char *directory, const char *file, pl_store_entry_fn *found, void *arg)
 {
     char path[PL_HSM_PATH_SIZE], name[PL_HSM_NAME_MAX + 1];
@@ -31,7 +25,7 @@ static pl_err report(const char *directory, const char *file, pl_store_entry_fn 
 /* `directory` is empty or ends with a slash. */
 static pl_err each_in(const char *directory, pl_store_entry_fn *found, void *arg)
 {
-    DIR *dir PL_CLEANUP(close_dir) = opendir(*directory ? directory : ".");
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(*directory ? directory : ".");
     if (!dir)
         return errno == ENOENT ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", directory);
     errno = 0;

@@ -148,14 +148,12 @@ static pl_err add_passkey(struct pl_roster_draft *d, const char *member, struct 
     struct pl_jw j = pl_jw(&text);
     struct pl_api_team_passkey m;
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "member");
-    pl_jw_text(&j, member);
+    pl_jw_put_text(&j, "member", member);
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         const struct pl_span value = pl_json_member(principal, names[i]);
         if (!value.n)
             return refuse("the passkey lacks a member", names[i]);
-        pl_jw_key(&j, names[i]);
-        pl_jw_raw(&j, value);
+        pl_jw_put_raw(&j, names[i], value);
     }
     pl_jw_close(&j, '}');
     if (pl_wr_end(&text) != PL_OK ||
@@ -383,13 +381,11 @@ static pl_err change_custodians(struct pl_team *team, const struct pl_team_chang
 
 /* ---- Policies, vaults and the configuration -------------------------------------------------- */
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 static pl_err digest_policy(uint8_t out[static 32], struct pl_team *team, struct pl_span template)
 {
     struct pl_roster_draft *d = team->draft;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_refusal why = {0};
     PL_TRY(pl_team_fill(&text, pl_without_bom(template), team->info.id));
     pl_err e = pl_policy_load(&p, team->app->crypto, pl_wr_span(&text), &why);

@@ -8,8 +8,6 @@
 
 enum { REPLICAS = 3, TEXT_BYTES = 64 * 1024, INVITATION_BYTES = 48 << 20 };
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 static pl_err write_line(const char *folder, const char *name, struct pl_span text)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
@@ -109,7 +107,7 @@ static pl_err choose_instance(uint8_t out[static 32], const char *folder)
 /* team.json comes last, since it makes the folder a team's. */
 pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
@@ -266,7 +264,7 @@ static pl_err read_invitation(struct invitation *i, struct pl_bytes text)
 /* A folder that has the team already accepts only what continues its own chain. */
 pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct invitation i PL_CLEANUP(invitation_free) = {0};
     pl_hsm_enter();
     PL_TRY(pl_crypto_new(&c));

@@ -20,8 +20,6 @@ struct delivery {
     struct pl_report report, last;
 };
 
-static void delivery_free(struct delivery **d) { free(*d); }
-
 static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
 
 /* Returns the set of the roster's vaults. A later roster's addresses replace an earlier one's. */
@@ -81,7 +79,7 @@ static void add_rival(struct pl_rivals *rivals, const struct pl_team *team, stru
 
 pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
 {
-    struct delivery *d PL_CLEANUP(delivery_free) = calloc(1, sizeof(*d));
+    struct delivery *d PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*d));
     char path[64];
     PL_REQUIRE(d, NO_MEMORY);
     struct pl_round r PL_CLEANUP(pl_round_free) =
@@ -154,11 +152,9 @@ static pl_err deliver_first(struct delivery *d, const struct pl_chain *chain, ui
     return PL_OK;
 }
 
-static void anchor_free(struct pl_anchor **a) { pl_anchor_free(*a); }
-
 static bool is_outdated(const struct pl_team *team, const struct pl_roster *next)
 {
-    struct pl_anchor *now PL_CLEANUP(anchor_free) = NULL;
+    struct pl_anchor *now PL_CLEANUP(pl_anchor_cleanup) = NULL;
     if (pl_hsm_folder_anchor(&now, team->app, team->folder) != PL_OK)
         return false;
     const struct pl_roster *r = pl_anchor_roster(now);
@@ -212,7 +208,7 @@ static pl_err explain_fork(pl_err e)
 pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
                      struct pl_report *report)
 {
-    struct delivery *d PL_CLEANUP(delivery_free) = calloc(1, sizeof(*d));
+    struct delivery *d PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*d));
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
     struct pl_roster *next =
         request ? request->content->roster.next : pl_chain_head(&team->anchor->list->chain);

@@ -129,12 +129,9 @@ static void put_survivor(struct pl_jw *j, const struct survivor *one)
     pl_note_key_write(&w, &one->log);
     key[w.n] = '\0';
     pl_jw_open(j, '{');
-    pl_jw_key(j, "log");
-    pl_jw_text(j, key);
-    pl_jw_key(j, "root");
-    pl_jw_hex(j, PL_ARR(one->status.root));
-    pl_jw_key(j, "size");
-    pl_jw_u64(j, one->status.size);
+    pl_jw_put_text(j, "log", key);
+    pl_jw_put_hex(j, "root", PL_ARR(one->status.root));
+    pl_jw_put_u64(j, "size", one->status.size);
     pl_jw_close(j, '}');
 }
 

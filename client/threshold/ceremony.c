@@ -299,8 +299,6 @@ struct identities {
     struct pl_api_participant participant[PL_PARTICIPANTS_MAX];
 };
 
-static void free_identities(struct identities **ids) { free(*ids); }
-
 /* Whether the caller has brought an offer of each party. */
 static bool take_offers(struct pl_ceremony *c, struct identities *ids)
 {
@@ -353,7 +351,7 @@ static pl_err gather_evidence(struct pl_ceremony *c, struct identities *ids)
 
 static pl_err write_terms(struct pl_ceremony *c)
 {
-    struct identities *ids PL_CLEANUP(free_identities) = calloc(1, sizeof(*ids));
+    struct identities *ids PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*ids));
     struct pl_relay *r = c->relay;
     struct pl_api_terms m = c->m;
     PL_REQUIRE(ids, NO_MEMORY);

@@ -172,13 +172,11 @@ const struct joint_kind pl_joint_unwrap = {
 
 /* ---- Approvals ------------------------------------------------------------------------------ */
 
-static void free_job(struct pl_blob_job **job) { free(*job); }
-
 pl_err pl_joint_approved_items(struct pl_encoded *e, uint8_t *digests, struct pl_crypto *c,
                                const struct pl_hsm_key *key)
 {
     for (size_t i = 0; i < e->items; i++) {
-        struct pl_blob_job *job PL_CLEANUP(free_job) = NULL;
+        struct pl_blob_job *job PL_CLEANUP(pl_heap_cleanup) = NULL;
         struct pl_api_use *use = &e->item[i];
         use->has_operation = true;
         if (e->op != PL_HSM_WRAP && e->op != PL_HSM_UNWRAP)

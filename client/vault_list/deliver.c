@@ -7,12 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void anchor_free(struct pl_anchor **a) { pl_anchor_free(*a); }
-
 pl_err pl_vault_list_publish(struct pl_app *app, const char *text, unsigned deadline_ms,
                              struct pl_report *report)
 {
-    struct pl_anchor *a PL_CLEANUP(anchor_free) = calloc(1, sizeof(*a));
+    struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = calloc(1, sizeof(*a));
     struct pl_broadcast *b PL_CLEANUP(pl_broadcast_free) = pl_broadcast_new();
     struct pl_vault_list *list;
     char path[96];

@@ -128,6 +128,18 @@ void pl_jw_hex(struct pl_jw *j, struct pl_span s);
 void pl_jw_time(struct pl_jw *j, int64_t s);
 void pl_jw_raw(struct pl_jw *j, struct pl_span json); /* trusted to be one JSON value */
 
+/* Each of these writes one member: pl_jw_key(), and then the function above of the same name. */
+void pl_jw_put_str(struct pl_jw *j, const char *key, struct pl_span s);
+void pl_jw_put_text(struct pl_jw *j, const char *key, const char *s);
+void pl_jw_put_u64(struct pl_jw *j, const char *key, uint64_t v);
+void pl_jw_put_i64(struct pl_jw *j, const char *key, int64_t v);
+void pl_jw_put_bool(struct pl_jw *j, const char *key, bool v);
+void pl_jw_put_b64u(struct pl_jw *j, const char *key, struct pl_span s);
+void pl_jw_put_hex(struct pl_jw *j, const char *key, struct pl_span s);
+void pl_jw_put_time(struct pl_jw *j, const char *key, int64_t s);
+void pl_jw_put_raw(struct pl_jw *j, const char *key, struct pl_span json);
+void pl_jw_put_open(struct pl_jw *j, const char *key, char bracket);
+
 /* Canonical form, RFC 8785, with Pleiad's narrowing: numbers are integers written without fraction
  * or exponent, below 2^53 in magnitude, no -0 (else JSON_RANGE); strings and keys hold no control,
  * format or bidi character and are surely NFC (only scripts that are written without combining

@@ -224,3 +224,10 @@ pl_err pl_wr_end(const struct pl_wr *w)
     PL_REQUIRE(!w->bad, NO_SPACE);
     return PL_OK;
 }
+
+void pl_heap_cleanup(const void *address_of_pointer)
+{
+    void *pointer;
+    memcpy(&pointer, address_of_pointer, sizeof(pointer));
+    free(pointer);
+}

@@ -76,5 +76,7 @@ struct pl_span pl_wr_span(const struct pl_wr *w); /* what was written; valid unt
 PL_CHECKED pl_err pl_wr_end(const struct pl_wr *w);
 
 #define PL_CLEANUP(f) __attribute__((cleanup(f)))
+/* For PL_CLEANUP of any pointer from malloc(). It frees the memory without wiping it. */
+void pl_heap_cleanup(const void *address_of_pointer);
 
 #endif

@@ -35,6 +35,7 @@ struct pl_crypto; /* one thread's fetched algorithms and kept contexts */
 /* NULL out on error (CRYPTO_INIT, NO_MEMORY). */
 PL_CHECKED pl_err pl_crypto_new(struct pl_crypto **out);
 void pl_crypto_free(struct pl_crypto *c); /* NULL allowed */
+static inline void pl_crypto_cleanup(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 /* Keeps OpenSSL from freeing its tables when the process exits. For the main() of a short-lived
  * program, before any other call; a library must leave this choice to its host. */

@@ -57,22 +57,14 @@ static struct rest cut_out(struct pl_span text, struct pl_span first, struct pl_
 static void write_grant_terms(struct pl_jw *j, const struct pl_data_owner *terms,
                               struct pl_span proof)
 {
-    pl_jw_key(j, "accepted");
-    pl_jw_time(j, terms->accepted_s);
-    pl_jw_key(j, "create_until");
-    pl_jw_time(j, terms->create_until_s);
-    pl_jw_key(j, "name");
-    pl_jw_text(j, terms->name);
-    pl_jw_key(j, "nonce");
-    pl_jw_b64u(j, PL_ARR(terms->nonce));
-    pl_jw_key(j, "proof");
-    pl_jw_raw(j, proof);
-    pl_jw_key(j, "serial");
-    pl_jw_u64(j, terms->serial);
-    pl_jw_key(j, "state");
-    pl_jw_text(j, pl_state_word(terms->state));
-    pl_jw_key(j, "type");
-    pl_jw_text(j, pl_key_type_word(terms->type));
+    pl_jw_put_time(j, "accepted", terms->accepted_s);
+    pl_jw_put_time(j, "create_until", terms->create_until_s);
+    pl_jw_put_text(j, "name", terms->name);
+    pl_jw_put_b64u(j, "nonce", PL_ARR(terms->nonce));
+    pl_jw_put_raw(j, "proof", proof);
+    pl_jw_put_u64(j, "serial", terms->serial);
+    pl_jw_put_text(j, "state", pl_state_word(terms->state));
+    pl_jw_put_text(j, "type", pl_key_type_word(terms->type));
 }
 
 pl_err pl_data_owner_compose(struct pl_wr *out, const struct pl_policy *p,
@@ -83,10 +75,8 @@ pl_err pl_data_owner_compose(struct pl_wr *out, const struct pl_policy *p,
     struct pl_jw j = pl_jw(out);
     pl_wr_bytes(out, rest.before);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "app");
-    pl_jw_text(&j, terms->app);
-    pl_jw_key(&j, "team");
-    pl_jw_hex(&j, PL_ARR(terms->team));
+    pl_jw_put_text(&j, "app", terms->app);
+    pl_jw_put_hex(&j, "team", PL_ARR(terms->team));
     if (terms->serial)
         write_grant_terms(&j, terms, proof);
     pl_jw_close(&j, '}');

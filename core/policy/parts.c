@@ -73,8 +73,6 @@ struct dealing {
     uint8_t y[PL_PARTS_HOLDERS][PL_PART_BYTES];
 };
 
-static void free_making(struct making **k) { free(*k); }
-
 static void list_holders(struct making *k, struct pl_crypto *c, const struct pl_parts_order *o)
 {
     const struct pl_api_roster *roster = &o->roster->m;
@@ -154,7 +152,7 @@ static void describe(struct making *k, const struct pl_parts_order *o)
 pl_err pl_parts_make(struct pl_wr *out, struct pl_crypto *c, const struct pl_parts_order *order,
                      struct pl_arena *secrets)
 {
-    struct making *k PL_CLEANUP(free_making) = calloc(1, sizeof(*k));
+    struct making *k PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*k));
     struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     const size_t mark = pl_arena_mark(secrets);

@@ -73,6 +73,7 @@ bool pl_policy_is_resalted(const struct pl_policy *p, struct pl_span text);
 PL_CHECKED pl_err pl_policy_resalt(struct pl_policy **out, struct pl_crypto *c,
                                    const struct pl_policy *p, struct pl_span text);
 void pl_policy_free(struct pl_policy *p); /* NULL allowed */
+static inline void pl_policy_cleanup(struct pl_policy **p) { pl_policy_free(*p); }
 
 /* Checks a policy that is about to be stored for mistakes that the loader must accept, because
  * stored policies may contain them. `ops` is the set of operations that the key's type has, or

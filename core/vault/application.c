@@ -5,8 +5,6 @@
 
 #include <string.h>
 
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 static bool is_user(const struct pl_policy *p, const struct pl_facts *facts)
 {
     return facts->is & (pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS));
@@ -28,7 +26,7 @@ pl_err pl_application_check_writer(struct pl_retirements *out_barring,
                                    struct pl_register_call *call, const struct pl_env *env,
                                    const struct pl_roster *roster)
 {
-    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_peer *peer = call->peer;
     struct pl_crypto *c = env->crypto;
     struct pl_vouched vouched;

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-void pl_contents_free(struct contents **c) { free(*c); }
-
 pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell)
 {
     if (!cell->value.n)

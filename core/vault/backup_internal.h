@@ -59,7 +59,6 @@ struct contents {
     struct pl_api_backup_copy copy[PL_LIST_PAGE];
     size_t records, copies;
 };
-void pl_contents_free(struct contents **c);
 PL_CHECKED pl_err pl_contents_add_cell(struct contents *c, const struct cell *cell);
 PL_CHECKED pl_err pl_contents_add_key(struct contents *c, const struct pl_env *env,
                                       const uint8_t team[static 32], const struct record *r,

@@ -360,7 +360,7 @@ static pl_err write_start(struct batch *b, struct pl_backup_call *call)
 /* Before the keys are written, call->items has only cells. */
 static pl_err describe(struct batch *b, const struct pl_backup_call *call)
 {
-    struct contents *c PL_CLEANUP(pl_contents_free) = calloc(1, sizeof(*c));
+    struct contents *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
     const struct pl_env *env = call->env;
     struct pl_rd taken = pl_rd(pl_wr_span(&call->uses));
     uint8_t digest[PL_SHA256_BYTES];

@@ -41,7 +41,7 @@ pl_err pl_rehearsal_begin(struct pl_rehearsal *call, const struct pl_vault *v,
 
 static pl_err open_items(uint8_t out_sha256[static 32], struct pl_rehearsal *call)
 {
-    struct contents *c PL_CLEANUP(pl_contents_free) = calloc(1, sizeof(*c));
+    struct contents *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONTENTS_BYTES);
     struct pl_restoring *r = &call->state;
     PL_REQUIRE(c, NO_MEMORY);

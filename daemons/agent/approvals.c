@@ -9,6 +9,7 @@
 #include "daemons/agent/internal.h"
 #include "platform/failure.h"
 #include "pleiad/approval.h"
+#include "private/cleanup.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -60,12 +61,6 @@ static bool lacks_approvals(pl_err e) { return pl_failure_diagnosis(e).approvabl
 
 /* ---- The directory --------------------------------------------------------------------------- */
 
-static void close_dir(DIR **dir)
-{
-    if (*dir)
-        closedir(*dir);
-}
-
 /* Whether the file belongs to the request with this id, or with NULL to any request. */
 static bool belongs(const char *name, const char *id)
 {
@@ -74,7 +69,7 @@ static bool belongs(const char *name, const char *id)
 
 static void remove_files(const char *path, const char *id)
 {
-    DIR *dir PL_CLEANUP(close_dir) = opendir(path);
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(path);
     for (const struct dirent *entry; dir && (entry = readdir(dir));)
         if (belongs(entry->d_name, id))
             unlinkat(dirfd(dir), entry->d_name, 0);
@@ -102,7 +97,7 @@ static pl_err publish(struct wait *w)
 {
     const struct agent_client *c = w->client;
     const unsigned wait_s = c->agent->config->approval_wait_s;
-    struct pl_hsm_result *request PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *request PL_CLEANUP(pl_result_cleanup) = NULL;
     uint8_t id[ID_BYTES];
     PL_TRY(pl_random(id, sizeof(id)));
     pl_hex(w->id, PL_ARR(id));
@@ -139,13 +134,11 @@ static pl_err attempt_with(struct wait *w, const struct pl_approval *approval)
     return e;
 }
 
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
-
 /* Makes a copy of the request that also has the new signatures in `text`. */
 static pl_err merge(struct pl_approval **out, const struct pl_approval *request,
                     struct pl_span text)
 {
-    struct pl_approval *file PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *file PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct pl_bytes known = pl_approval_bytes(request);
     pl_err e = agent_explain(PL_FAIL(CALL_ARGUMENT), "nobody has signed it");
     PL_TRY(agent_sdk(pl_approval_open(&file, text.p, text.n)));
@@ -199,7 +192,7 @@ static void look_at(struct wait *w, const char *name)
 
 static void collect(struct wait *w)
 {
-    DIR *dir PL_CLEANUP(close_dir) = opendir(w->dir);
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(w->dir);
     for (const struct dirent *entry; dir && !w->done && (entry = readdir(dir));)
         if (belongs(entry->d_name, w->id))
             look_at(w, entry->d_name);

@@ -4,6 +4,7 @@
  * first, and when changes may have gone unreported.
  */
 #include "daemons/agent/internal.h"
+#include "private/cleanup.h"
 
 #include <pthread.h>
 #include <search.h>
@@ -176,7 +177,7 @@ static void update(const struct agent *agent, const char *name)
 
 static pl_err scan(const struct agent *agent)
 {
-    struct pl_hsm_result *names PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(agent_sdk(pl_hsm_folder_list(&names, agent->config->hsm.folder)));
     complete = true;
     struct term *t = LIST_FIRST(bucket_of(AGENT_ALL, PL_LIT("")));

@@ -1,6 +1,7 @@
 /* What PKCS#11 stores beside a key's descriptor NAME.key: its certificate chain in NAME.crt, and
  * the id that its creator chose in NAME.id, in hex. Neither is secret, and no vault sees them. */
 #include "daemons/agent/internal.h"
+#include "private/cleanup.h"
 
 #include <openssl/err.h>
 #include <openssl/x509.h>
@@ -65,7 +66,7 @@ static pl_err check_subject(X509 *certificate, struct agent_key *key)
     const struct pl_span subject =
         pl_span(ASN1_STRING_get0_data(bits), (size_t)ASN1_STRING_length(bits));
     for (uint32_t version = key->newest; version > 0; version--) {
-        struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
+        struct pl_hsm_result *point PL_CLEANUP(pl_result_cleanup) = NULL;
         const pl_err e = agent_key_public(&point, key, version, PL_HSM_RAW);
         if (pl_err_code(e) == PL_E_KEY_VERSION) /* a restore has lost it */
             continue;

@@ -3,6 +3,7 @@
  * of their return. */
 #include "daemons/agent/logins.h"
 #include "pleiad/admin.h"
+#include "private/cleanup.h"
 
 #include <stdatomic.h>
 
@@ -10,7 +11,7 @@ enum { VERDICT_MS = 2000 }; /* anybody may ask for the health, so a verdict is k
 
 static pl_err ask(struct pl_hsm *hsm, const struct pl_place *vault)
 {
-    struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(pl_hsm_vault_status(hsm, vault, &result));
     const struct pl_span text = agent_result_span(result);
     json_auto_t *json = json_loadb((const char *)text.p, text.n, 0, NULL);

@@ -299,8 +299,6 @@ json_t *agent_key_identity(const struct agent_key *key);
  * version that each has seen is kept for its next handle. */
 void agent_keys_forget(bool all);
 
-static inline void agent_result_free(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-
 static inline struct pl_span agent_result_span(const struct pl_hsm_result *r)
 {
     struct pl_span s;
@@ -318,8 +316,6 @@ PL_CHECKED pl_err agent_key_import(const struct agent_client *c, const char *nam
                                    const struct pl_type_row *type,
                                    const struct pl_import_key *material, bool exportable,
                                    uint32_t prior_versions);
-
-static inline void agent_material_free(struct pl_import_key **key) { pl_import_key_free(*key); }
 
 /* ---- catalog.c ------------------------------------------------------------------------------- */
 

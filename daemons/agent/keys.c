@@ -1,5 +1,6 @@
 /* The folder's keys, opened on first use and reopened when their descriptors change. */
 #include "daemons/agent/internal.h"
+#include "private/cleanup.h"
 
 #include <pthread.h>
 #include <search.h>
@@ -250,7 +251,7 @@ pl_err agent_key_learn(json_t **out, struct agent_key *key, const struct pl_hsm_
 
 pl_err agent_key_describe(json_t **out, struct agent_key *key)
 {
-    struct pl_hsm_result *description PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *description PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(agent_sdk(pl_hsm_describe(key->handle, NULL, &description)));
     return agent_key_learn(out, key, description);
 }
@@ -395,7 +396,7 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
 
 void agent_key_log_caveat(const struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec)
 {
-    struct pl_hsm_result *line PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *line PL_CLEANUP(pl_result_cleanup) = NULL;
     if (handle && pl_hsm_key_caveat(handle, spec, &line) == PL_OK && line)
         pl_event(PL_LOG_WARN, "key-custody", "key", spec->name, "text",
                  (const char *)pl_hsm_result_bytes(line, NULL), NULL);
@@ -404,7 +405,7 @@ void agent_key_log_caveat(const struct pl_hsm_key *handle, const struct pl_hsm_k
 void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    struct pl_hsm_result *line PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *line PL_CLEANUP(pl_result_cleanup) = NULL;
     *out = '\0';
     if (pl_hsm_key_caveat(key->handle, &session->new_key, &line) == PL_OK && line)
         snprintf(out, AGENT_CAVEAT_SIZE, "%s", (const char *)pl_hsm_result_bytes(line, NULL));

@@ -80,7 +80,6 @@ struct kv_secret {
     json_t *copy; /* the mark of kv_restore.c, borrowed; it is stored, but not read back */
 };
 void kv_secret_free(struct kv_secret *s);
-static inline void kv_entry_free(struct pl_kv_entry **e) { pl_kv_entry_free(*e); }
 
 /* Free both results in any case. */
 PL_CHECKED pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,

@@ -1,6 +1,7 @@
 /* Reading, writing and patching the values of secrets. */
 #include "daemons/agent/kv.h"
 #include "pleiad/restore.h"
+#include "private/cleanup.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -83,7 +84,7 @@ static void found_free(struct found *f)
 static pl_err find(struct found *out, const struct kv_exchange *x, uint32_t number)
 {
     for (unsigned attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
-        struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
+        struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
         found_free(out);
         PL_TRY(kv_secret_read_for(&out->secret, &entry, x, number));
         out->version = kv_version_find(&out->secret, number ? number : out->secret.current);

@@ -1,5 +1,6 @@
 /* The requests that recover no value: listing, deleting, metadata and a mount's settings. */
 #include "daemons/agent/kv.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +9,7 @@ enum { CUSTOM_MAX = 64, CUSTOM_NAME_MAX = 128, CUSTOM_VALUE_MAX = 512 };
 
 pl_err kv_list(struct kv_exchange *x)
 {
-    struct pl_hsm_result *names PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     json_auto_t *keys = json_array();
     PL_TRY(agent_sdk(pl_kv_list(&names, x->store, x->path)));
     for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
@@ -246,7 +247,7 @@ pl_err kv_patch_metadata(struct kv_exchange *x) { return change_metadata(x, merg
 pl_err kv_read_metadata(struct kv_exchange *x)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     json_auto_t *versions = json_object();
     PL_TRY(kv_secret_read(&s, &entry, x, x->path));
     x->status = s.exists ? 0 : KV_NOT_FOUND;

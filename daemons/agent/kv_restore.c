@@ -9,6 +9,7 @@
  * versions whose values a restore has destroyed, and those never get a value again. */
 #include "daemons/agent/kv.h"
 #include "platform/input/input.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -248,7 +249,7 @@ pl_err kv_restore(struct kv_exchange *x)
 pl_err kv_read_restore(struct kv_exchange *x)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     PL_TRY(kv_secret_read(&s, &entry, x, x->path));
     json_t *mark = mark_of(entry);
     x->status = mark ? 0 : KV_NOT_FOUND;

@@ -2,6 +2,7 @@
  * mount's settings are those of a secret without versions at the path MOUNT/, which no request for
  * a secret may name. */
 #include "daemons/agent/kv.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,7 +130,7 @@ pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *ent
 pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     char path[PL_KV_PATH_MAX + 1];
     PL_TRY(kv_secret_read(&s, &entry, x, settings_path(path, x)));
     *out = s.settings;

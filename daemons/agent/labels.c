@@ -62,8 +62,6 @@ pl_err agent_labels_read(struct agent_labels *out, const struct agent *agent, co
                          path, AGENT_LABELS_MAX);
 }
 
-static void free_text(char **text) { free(*text); }
-
 static pl_err store(const struct agent *agent, const char *name, const struct agent_labels *labels)
 {
     json_auto_t *file = json_pack("{s[] ss*}", "labels", "certificate",
@@ -74,7 +72,7 @@ static pl_err store(const struct agent *agent, const char *name, const struct ag
         PL_REQUIRE(json_array_append_new(json_object_get(file, "labels"),
                                          json_string(labels->label[i])) == 0,
                    NO_MEMORY);
-    char *text PL_CLEANUP(free_text) = json_dumps(file, JSON_INDENT(2));
+    char *text PL_CLEANUP(pl_heap_cleanup) = json_dumps(file, JSON_INDENT(2));
     PL_REQUIRE(text, NO_MEMORY);
     return agent_file_write(agent, name, "labels", pl_span_str(text));
 }

@@ -2,6 +2,7 @@
  * verified under them. The thread has its own connections, so a silent vault delays no request. */
 #include "daemons/agent/logins.h"
 #include "platform/marks.h"
+#include "private/cleanup.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -90,11 +91,9 @@ static pl_err adopt(const struct pl_team *team)
     return PL_OK;
 }
 
-static void close_team(struct pl_team **team) { pl_team_close(*team); }
-
 static pl_err check_roster(void)
 {
-    struct pl_team *team PL_CLEANUP(close_team) = NULL;
+    struct pl_team *team PL_CLEANUP(pl_team_cleanup) = NULL;
     const int64_t began_ms = pl_clock_mono_ms();
     agent_detail_clear();
     PL_TRY(agent_sdk(pl_team_open(&team, follower.app, follower.config->hsm.folder)));
@@ -193,7 +192,7 @@ static void remember(struct approved *a, struct pl_span token, json_t *verified)
 
 static pl_err verify(json_t **out, struct approved *a, const char *token)
 {
-    struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(agent_sdk(pl_logins_check(a->logins, token, &result)));
     json_auto_t *said = json_loads(pl_hsm_result_bytes(result, NULL), 0, NULL);
     json_auto_t *rules = json_array();
@@ -222,7 +221,7 @@ pl_err agent_token_check(json_t **out, const char *token)
 pl_err agent_token_of_login(json_t **out, const char *mount, const char *role,
                             const char *credential)
 {
-    struct pl_hsm_result *token PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *token PL_CLEANUP(pl_result_cleanup) = NULL;
     struct approved *a PL_CLEANUP(put) = NULL;
     PL_TRY(get(&a));
     PL_TRY(agent_sdk(pl_logins_admit(a->logins, mount, role, credential, &token)));
@@ -231,7 +230,7 @@ pl_err agent_token_of_login(json_t **out, const char *mount, const char *role,
 
 pl_err agent_token_of_parent(json_t **out, const char *parent, uint32_t ttl_s)
 {
-    struct pl_hsm_result *token PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *token PL_CLEANUP(pl_result_cleanup) = NULL;
     struct approved *a PL_CLEANUP(put) = NULL;
     PL_TRY(get(&a));
     PL_TRY(agent_sdk(pl_logins_child(a->logins, parent, ttl_s, &token)));

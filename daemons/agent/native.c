@@ -1,5 +1,6 @@
 /* The server side of integrations/agent_protocol/agent_protocol.h. */
 #include "daemons/agent/internal.h"
+#include "private/cleanup.h"
 
 struct exchange {
     struct agent_client *client;
@@ -31,7 +32,7 @@ static pl_err write_detailed(struct exchange *x, const struct agent_key *key,
 static pl_err write_key(struct exchange *x, struct agent_key *key, bool detailed)
 {
     const struct agent *agent = x->client->agent;
-    struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *point PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_wr id PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AGENT_ID_MAX);
     struct pl_agent_key entry = {
         .type = key->type->agent, .version = key->newest, .name = pl_span_str(key->name)};
@@ -97,7 +98,7 @@ static pl_err list(struct exchange *x)
 
 static pl_err make_key(struct exchange *x, const struct pl_type_row *type, struct pl_span raw)
 {
-    struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+    struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
     const bool exportable = x->request.flags & PL_AGENT_EXPORTABLE;
     /* PKCS#11 encrypts only with plain AES-GCM, which a threshold key cannot do. */
     const enum agent_custody custody =
@@ -199,7 +200,7 @@ static pl_err use_version(struct exchange *x, uint32_t version)
     const bool cipher = x->op == PL_HSM_WRAP || x->op == PL_HSM_UNWRAP;
     const bool rsa = x->key->type->family == PL_FAMILY_RSA;
     const enum pl_scheme scheme = r->flags >> PL_AGENT_SCHEME_SHIFT;
-    struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_hsm_options options =
         PL_HSM_OPTIONS(.version = version, .plain_gcm = cipher && !rsa,
                        .scheme = scheme ? pl_scheme_row(scheme)->word : NULL);
@@ -228,7 +229,7 @@ static pl_err use(struct exchange *x)
 /* A client may hold a handle of a key whose name has since been given to another key. */
 static pl_err use_pair(struct exchange *x)
 {
-    struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *point PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_span *extra = &x->request.extra;
     const size_t proof_n = x->op == PL_HSM_VERIFY ? x->key->type->signature_n : 0;
     if (extra->n <= proof_n)

@@ -4,6 +4,7 @@
  * OpenSSH lists the keys before each signature. A listing therefore comes from the catalog, and
  * asks a vault only about keys that are new to it or known to have changed. */
 #include "daemons/agent/internal.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,7 +76,7 @@ static struct pl_hsm_result *blob_of(struct agent_key *key)
 static void record(const struct agent_match *match, struct agent_key *key)
 {
     struct agent_ssh_state state = {key->newest, key->inactive, 0};
-    struct pl_hsm_result *blob PL_CLEANUP(agent_result_free) = blob_of(key);
+    struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = blob_of(key);
     if (key->unanswered || key->frozen || (!blob && !key->inactive))
         state.due_ms = pl_clock_mono_ms() + (key->frozen ? FROZEN_MS : UNANSWERED_MS);
     agent_catalog_set_ssh(match, state, blob ? agent_result_span(blob) : PL_LIT(""));
@@ -156,8 +157,8 @@ static pl_err list_identities(struct pl_wr *out, const struct agent_client *c)
 static pl_err sign_with(struct pl_wr *out, struct agent_client *c, struct agent_key *key,
                         uint32_t version, struct pl_span data)
 {
-    struct pl_hsm_result *raw PL_CLEANUP(agent_result_free) = NULL;
-    struct pl_hsm_result *encoded PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *raw PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *encoded PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_hsm_call call = {.op = PL_HSM_SIGN,
                                      .data = agent_bytes(data),
                                      .options = &PL_HSM_OPTIONS(.version = version)};
@@ -173,7 +174,7 @@ static pl_err sign_with(struct pl_wr *out, struct agent_client *c, struct agent_
 static pl_err sign_with_rsa(struct pl_wr *out, struct agent_client *c, struct agent_key *key,
                             uint32_t version, const struct agent_ssh_request *request)
 {
-    struct pl_hsm_result *raw PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *raw PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_scheme_row *scheme = pl_scheme_row(
         request->flags & RSA_SHA2_256 ? PL_SCHEME_PKCS1_SHA256 : PL_SCHEME_PKCS1_SHA512);
     const struct pl_hsm_call call = {
@@ -208,7 +209,7 @@ static pl_err sign(struct pl_wr *out, char out_name[static PL_HSM_NAME_MAX + 1],
     }
     PL_TRY(agent_keys_list(&keys, c, &found));
     for (size_t i = 0; i < keys.n; i++) {
-        struct pl_hsm_result *blob PL_CLEANUP(agent_result_free) = blob_of(keys.key[i]);
+        struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = blob_of(keys.key[i]);
         if (blob && pl_span_eq(agent_result_span(blob), pl_wr_span(&wanted))) {
             snprintf(out_name, PL_HSM_NAME_MAX + 1, "%s", keys.key[i]->name);
             if (keys.key[i]->type->family == PL_FAMILY_RSA)

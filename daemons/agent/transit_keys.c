@@ -2,6 +2,7 @@
 #include "daemons/agent/transit.h"
 #include "pleiad/access.h"
 #include "pleiad/restore.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +27,7 @@ static pl_err describe_at_vaults(json_t **out, struct agent_key *key)
     if (!change.report.description)
         return agent_key_describe(out, key);
     const pl_err e = agent_key_learn(out, key, change.report.description);
-    agent_result_free(&change.report.description);
+    pl_result_cleanup(&change.report.description);
     change.report.description = NULL;
     return e;
 }
@@ -91,7 +92,7 @@ static pl_err add_version(json_t *versions, struct agent_key *key, uint32_t vers
                           uint32_t offset, const json_t *listed)
 {
     const char *created = json_string_value(json_object_get(listed, "created"));
-    struct pl_hsm_result *public_key PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *public_key PL_CLEANUP(pl_result_cleanup) = NULL;
     int64_t created_s = 0;
     json_t *entry;
     PL_TRY(pl_time_parse(&created_s, pl_span_str(created)));
@@ -359,8 +360,8 @@ static pl_err open_to_rotate(struct agent_key **out, struct transit_exchange *x)
 static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
-    struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
-    struct pl_hsm_result *again PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *again PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_hsm_call call = {.op = PL_HSM_ROTATE,
                                      .options = &PL_HSM_OPTIONS(.min_version = min_version)};
     PL_TRY(agent_key_check_manager(x->client, x->request.name));

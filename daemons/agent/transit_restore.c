@@ -9,6 +9,7 @@
  * meanwhile, and the same request continues an interrupted one. */
 #include "daemons/agent/transit.h"
 #include "pleiad/replicas.h"
+#include "private/cleanup.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -98,7 +99,7 @@ static pl_err plan_hmac_keys(struct restore *r)
         *r->hmac_fingerprint = '\0';
     }
     for (uint32_t v = 1; *r->hmac_fingerprint && v <= r->backup.versions; v++) {
-        struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+        struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
         if (r->backup.version[v - 1].hmac_key.n)
             PL_TRY(read_hmac_material(&material, r, v));
     }
@@ -110,7 +111,7 @@ static pl_err check_versions(const struct restore *r)
 {
     char name[PL_HSM_NAME_MAX + 1];
     for (uint32_t v = 1; !r->backup.cipher && v <= r->backup.versions; v++) {
-        struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+        struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
         if (r->backup.version[v - 1].key.n)
             PL_TRY(read_material(&material, r, v));
         if (v < r->backup.versions)
@@ -185,7 +186,7 @@ static uint32_t older_versions(const struct restore *r)
 
 static pl_err import(const struct restore *r, const char *name, uint32_t version)
 {
-    struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+    struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
     PL_TRY(read_material(&material, r, version));
     return agent_key_import(r->x->client, name, r->backup.type, material, false,
                             version == r->backup.versions ? older_versions(r) : 0);
@@ -204,7 +205,7 @@ static pl_err finish_import(const char *name)
 static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version)
 {
     const struct transit_version *v = &r->backup.version[version - 1];
-    struct pl_hsm_result *blob PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *blob PL_CLEANUP(pl_result_cleanup) = NULL;
     char name[PL_HSM_NAME_MAX + 1], created[PL_TIME_LEN + 1];
     pl_time_format(created, v->created_s ? v->created_s : time(NULL));
     if (v->key.n == 0) {
@@ -225,7 +226,7 @@ static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version
 /* Appends the name of the version's HMAC key, or null. */
 static pl_err keep_hmac_key(json_t *names, const struct restore *r, uint32_t version)
 {
-    struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+    struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
     char name[PL_HSM_NAME_MAX + 1];
     const bool exists = r->backup.version[version - 1].hmac_key.n && hmac_name(name, r, version);
     PL_REQUIRE(json_array_append_new(names, exists ? json_string(name) : json_null()) == 0,

@@ -1,5 +1,6 @@
 /* What Transit knows about a key beyond what its vaults do, in the file NAME.transit. */
 #include "daemons/agent/transit.h"
+#include "private/cleanup.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -59,8 +60,6 @@ static bool put(json_t *file, const char *member, json_t *value)
     return true;
 }
 
-static void free_text(char **text) { free(*text); }
-
 pl_err transit_settings_write(struct transit_exchange *x)
 {
     const struct agent *agent = x->client->agent;
@@ -77,7 +76,7 @@ pl_err transit_settings_write(struct transit_exchange *x)
             put(s->file, "min_decryption_version", json_integer(s->min_decryption_version)) &&
             put(s->file, "auto_rotate_period", json_integer(s->rotation_period_s)),
         NO_MEMORY);
-    char *text PL_CLEANUP(free_text) = json_dumps(s->file, JSON_INDENT(2));
+    char *text PL_CLEANUP(pl_heap_cleanup) = json_dumps(s->file, JSON_INDENT(2));
     PL_REQUIRE(text, NO_MEMORY);
     bool named = false;
     const char *folder = agent->config->hsm.folder;
@@ -134,7 +133,7 @@ pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
 static pl_err rotate_if_old(const struct transit_exchange *x, struct agent_key *key, int64_t now_s)
 {
     json_auto_t *description = NULL;
-    struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     int64_t created_s = 0;
     PL_TRY(agent_key_describe(&description, key));
     const json_t *newest = json_array_get(json_object_get(description, "versions"), 0);

@@ -1,6 +1,7 @@
 /* Transit's uses of a key: encrypt, decrypt, rewrap, datakey, sign, verify and hmac. */
 #include "api/api.h"
 #include "daemons/agent/transit.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -49,7 +50,7 @@ static json_t *versioned(const char *field, struct pl_span bytes, uint32_t versi
 static pl_err take_signature(const struct pass *p, struct transit_item *item,
                              const struct pl_hsm_result *result)
 {
-    struct pl_hsm_result *der PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *der PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_span raw = agent_result_span(result);
     if (pl_type_is_ecdsa(p->key->type) && !p->items->jws)
         PL_TRY(pl_hsm_signature_encode(p->key->handle, PL_HSM_DER, agent_bytes(raw), &der));
@@ -134,7 +135,7 @@ static bool concerns_only_the_item(pl_err e)
 /* A denial or an outage fails the whole request; a bad input fails only its item. */
 static pl_err flush(struct pass *p)
 {
-    struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     const size_t n = p->n;
     p->n = p->bytes = 0;
     if (n == 0)

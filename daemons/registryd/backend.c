@@ -28,14 +28,11 @@ pl_err store_page(struct store *st, const struct store_query *q, int64_t now_s, 
 {
     struct page p = {.json = pl_jw(body)};
     pl_jw_open(&p.json, '{');
-    pl_jw_key(&p.json, "entries");
-    pl_jw_open(&p.json, '[');
+    pl_jw_put_open(&p.json, "entries", '[');
     PL_TRY(st->ops->page(st, q, now_s, &p));
     pl_jw_close(&p.json, ']');
-    if (p.more) {
-        pl_jw_key(&p.json, "next");
-        pl_jw_text(&p.json, p.last);
-    }
+    if (p.more)
+        pl_jw_put_text(&p.json, "next", p.last);
     pl_jw_close(&p.json, '}');
     return pl_wr_end(body);
 }

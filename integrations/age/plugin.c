@@ -6,6 +6,7 @@
 #include "platform/platform.h"
 #include "pleiad/import.h"
 #include "pleiad/signer.h"
+#include "private/cleanup.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -183,10 +184,6 @@ static pl_err give_passphrase(void *session, const char *name, void *out, size_t
 
 /* ---- Opening stanzas ------------------------------------------------------------------------- */
 
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-static void close_key(struct pl_hsm_key **key) { pl_hsm_key_close(*key); }
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-
 static void deliver(struct session *s, uint64_t file, struct pl_span file_key)
 {
     char words[48];
@@ -202,8 +199,8 @@ static pl_err try_stanza(struct session *s, const struct stanza *stanza, struct 
                          uint32_t *version)
 {
     static const uint8_t nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES];
-    struct pl_hsm_result *shared PL_CLEANUP(free_result) = NULL;
-    struct pl_hsm_result *own PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *shared PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *own PL_CLEANUP(pl_result_cleanup) = NULL;
     uint8_t salt[2 * PL_X25519_BYTES] = {0}, wrap_key[crypto_aead_chacha20poly1305_ietf_KEYBYTES],
                      file_key[FILE_KEY_BYTES] = {0};
     PL_TRY(pl_hsm_agree(key, stanza->share, sizeof(stanza->share),
@@ -258,8 +255,8 @@ static pl_err try_key(struct session *s, struct pl_hsm_key *key)
 
 static pl_err try_identity(struct session *s, const char *next)
 {
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
-    struct pl_hsm_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     const char *field[AGE_FIELDS];
     for (size_t i = 0; i < AGE_FIELDS; i++, next += strlen(next) + 1)
         field[i] = *next ? next : NULL;

@@ -13,6 +13,7 @@
 #include "integrations/console/vaults.h"
 #include "pleiad/access.h"
 #include "pleiad/inventory.h"
+#include "private/cleanup.h"
 
 #include <string.h>
 
@@ -110,7 +111,7 @@ static json_t *compare(const struct pl_admin *admin, const struct pl_approval *r
 static json_t *check_record(struct console *c, const json_t *record)
 {
     struct key key PL_CLEANUP(key_close) = {0};
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     const json_t *summary = json_object_get(record, "summary");
     const char *file = text_of(record, "file"), *real_name = text_of(record, "key_known");
     if (pl_approval_open(&request, file, strlen(file)) != PL_OK ||
@@ -134,7 +135,7 @@ static bool is_due(const json_t *record)
 /* A team's key may be newer than the console's copy of the records, or its descriptor invented. */
 static void find_key_again(struct console *c, json_t *record)
 {
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     const char *file = text_of(record, "file");
     if (!c->roster || json_is_true(json_object_get(record, "key_known")) ||
         pl_approval_open(&request, file, strlen(file)) != PL_OK)
@@ -148,12 +149,10 @@ static void find_key_again(struct console *c, json_t *record)
                                      : json_string(name));
 }
 
-static void inventory_free(struct pl_health **h) { pl_health_free(*h); }
-
 pl_err request_check_pins(struct console *c, const char *id)
 {
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
-    struct pl_health *inventory PL_CLEANUP(inventory_free) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
     json_auto_t *record = inbox_get(c, id);
     const char *file = text_of(record, "file");
     if (!c->roster || strcmp(text_of(record, "state"), "waiting") != 0 ||

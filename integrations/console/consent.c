@@ -8,6 +8,7 @@
 #include "integrations/console/owners.h"
 #include "integrations/console/vaults.h"
 #include "pleiad/policy.h"
+#include "private/cleanup.h"
 
 #include <string.h>
 
@@ -69,7 +70,7 @@ static json_t *unreadable_vaults(const struct pl_admin *admin)
 struct reply consent_begin(const struct call *call)
 {
     struct own_key key PL_CLEANUP(own_key_close) = {0};
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_hsm_result *description = NULL;
     const char *id = text_of(call->json, "id"), *answer = text_of(call->json, "answer");
     if (strlen(id) != ID_SIZE - 1 || (!consents(call->json) && strcmp(answer, "decline") != 0))
@@ -112,7 +113,7 @@ static size_t count_done(const struct pl_admin *admin)
 struct reply consent_finish(const struct call *call)
 {
     struct own_key key PL_CLEANUP(own_key_close) = {0};
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct assertion assertion;
     if (!assertion_read(&assertion, call->json))
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");

@@ -6,6 +6,7 @@
 #include "integrations/console/vaults.h"
 #include "platform/input/input.h"
 #include "pleiad/data_owner.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,7 +17,6 @@ enum { FILE_BYTES = 256 * 1024, DECISION_S = 600, CREATION_S = 7 * 86400 };
 static pthread_mutex_t storing = PTHREAD_MUTEX_INITIALIZER;
 
 static struct pl_bytes bytes_of(const struct pl_wr *w) { return (struct pl_bytes){w->p, w->n}; }
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 static struct pl_bytes result_bytes(const struct pl_hsm_result *r)
 {
@@ -159,7 +159,7 @@ static struct reply refuse_changed(void)
 struct reply grant_begin(const struct call *call)
 {
     struct terms t PL_CLEANUP(terms_free) = {0};
-    struct pl_hsm_result *text PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
     const char *state = json_string_value(json_object_get(call->json, "state"));
     json_t *description = NULL;
     char previous[ID_SIZE];
@@ -198,7 +198,7 @@ static pl_err store(const struct call *call, struct pl_bytes grant, const char *
 /* The grant is stored first, so that no vault has a serial that the next draft would repeat. */
 struct reply grant_finish(const struct call *call)
 {
-    struct pl_hsm_result *grant PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *grant PL_CLEANUP(pl_result_cleanup) = NULL;
     struct assertion assertion;
     if (!assertion_read(&assertion, call->json))
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");

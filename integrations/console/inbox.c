@@ -10,6 +10,7 @@
  *
  * A closed record stays until a day after it expires, so that it cannot be posted again. */
 #include "integrations/console/roster.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -125,7 +126,7 @@ static size_t prune(struct console *c)
 
 static struct reply merge(struct console *c, json_t *record, const struct pl_approval *request)
 {
-    struct pl_approval *known PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *known PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct pl_approval_signature *s;
     const struct reply r = inbox_check_waiting(record);
     if (r.status != 200)
@@ -184,7 +185,7 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
 struct reply inbox_add_passkey(struct console *c, const char *id,
                                const struct pl_passkey_assertion *assertion)
 {
-    struct pl_approval *a PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     LOCK_INBOX(c);
     json_t *record = json_object_get(c->inbox, id);
     const struct reply r = inbox_check_waiting(record);
@@ -210,7 +211,7 @@ static struct reply settle(struct console *c, json_t *record, const char *state,
 
 static void follow_roster(struct console *c, json_t *record)
 {
-    struct pl_approval *a PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     const bool done = roster_is(c, text_of(record, "id"));
     if (open_file(&a, c, record) == PL_OK)
         json_decref(store_file(c, record, a).body);

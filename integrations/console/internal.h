@@ -171,7 +171,6 @@ handler request_list, request_show, request_file, request_approve, request_decli
 
 /* ---- keys.c, changes.c, passkeys.c, overview.c ----------------------------------------------- */
 
-void approval_close(struct pl_approval **approval);
 json_t *key_describe(const struct pl_admin *admin);
 /* The error, with what the first vault that failed said. */
 struct reply key_error(const struct pl_admin *admin, pl_err e);

@@ -7,8 +7,6 @@
 
 enum { HISTORY_MAX = 1000 }; /* entries of each vault */
 
-void approval_close(struct pl_approval **approval) { pl_approval_close(*approval); }
-
 pl_err key_open_with(struct key *out, struct console *c, const char *name, pthread_mutex_t *lock)
 {
     char path[PL_HSM_PATH_SIZE];

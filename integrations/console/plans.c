@@ -1,6 +1,7 @@
 /* Planning and applying a change, and what the vaults answered. */
 #include "integrations/console/changes.h"
 #include "pleiad/repair.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -273,7 +274,7 @@ struct outcome change_apply(struct key *key, const json_t *change, pl_err planne
 
 struct reply change_ask(struct key *key, json_t *change)
 {
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     const char *op = changes_state(change) ? text_of(change, "action") : NULL;
     pl_err e = change_plan(key, change);
     json_auto_t *down = vaults_down(key->console);

@@ -1,5 +1,6 @@
 /* The routes of the inbox, for requesters and for people. */
 #include "integrations/console/roster.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +9,7 @@ enum { FROM_SIZE = 101, NOTE_MAX = 200 };
 
 struct reply requester_post(const struct call *call)
 {
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     char from[FROM_SIZE];
     const pl_err e = pl_approval_open(&request, call->body.p, call->body.n);
     if (e != PL_OK)

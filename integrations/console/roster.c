@@ -2,6 +2,7 @@
  * that no page and no requester waits for a vault. */
 #include "integrations/console/roster.h"
 #include "pleiad/custodian.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -280,7 +281,7 @@ static bool removes_vault(const struct pl_team *team, const struct pl_approval *
  * now. */
 static pl_err publish(struct reading *fresh, const struct console *c, const char *file)
 {
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(read_roster(fresh, c));
     PL_TRY(pl_approval_open(&request, file, strlen(file)));
     return removes_vault(fresh->team, request) ? PL_OK : pl_team_apply(fresh->team, request, NULL);

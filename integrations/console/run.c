@@ -10,12 +10,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-static void close_fd(const int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-}
-
 /* Under a service manager standard output is a log, which must not get a link. */
 static pl_err print_link(const struct console *c, const char *role)
 {
@@ -78,10 +72,10 @@ static pl_err start(struct console *c)
 
 static pl_err serve(struct console *c)
 {
-    const int lock PL_CLEANUP(close_fd) = open(c->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int lock PL_CLEANUP(pl_fd_cleanup) = open(c->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
         return console_explain(PL_FAIL(NET_LISTEN), "another console uses %s", c->state);
-    const int signals PL_CLEANUP(close_fd) = pl_daemon_signals();
+    const int signals PL_CLEANUP(pl_fd_cleanup) = pl_daemon_signals();
     struct pollfd wait = {.fd = signals, .events = POLLIN};
     PL_REQUIRE(signals >= 0, DAEMON_START);
     const pl_err e = start(c);

@@ -1,6 +1,7 @@
 /* What the page shows of a request. */
 #include "integrations/console/roster.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -30,12 +31,10 @@ size_t target_position(const struct pl_descriptor_info *key,
     return key->vaults;
 }
 
-static void anchor_free(struct pl_anchor **anchor) { pl_anchor_free(*anchor); }
-
 static json_t *check_name(struct pl_app *app, const char *folder, struct pl_approval *request)
 {
     const struct pl_approval_info *info = pl_approval_about(request);
-    struct pl_anchor *anchor PL_CLEANUP(anchor_free) = NULL;
+    struct pl_anchor *anchor PL_CLEANUP(pl_anchor_cleanup) = NULL;
     char path[PL_HSM_PATH_SIZE];
     bool named = false;
     /* Other members write a team's descriptors, so those count only if they verify. */
@@ -65,7 +64,7 @@ json_t *request_key_known(const struct console *c, struct pl_approval *request)
 /* How many approvals the request lacks without any of its signatures. */
 static size_t count_needed(const struct console *c, const struct pl_approval *request)
 {
-    struct pl_approval *bare PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *bare PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct pl_bytes bytes = pl_approval_bytes(request);
     json_auto_t *file = json_loadb(bytes.p, bytes.n, 0, NULL);
     json_array_clear(json_object_get(file, "approvals"));

@@ -1,6 +1,7 @@
 /* The owner's commands that set up a console for a team, which does not have the owner's key. */
 #include "integrations/console/changes.h"
 #include "platform/input/input.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -189,11 +190,9 @@ static pl_err read_principal(json_t **out, const char *path)
     return PL_OK;
 }
 
-static void free_result(struct pl_hsm_result **result) { pl_hsm_result_free(*result); }
-
 pl_err team_add_auditor(struct console *c)
 {
-    struct pl_hsm_result *keys PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *keys PL_CLEANUP(pl_result_cleanup) = NULL;
     json_auto_t *principal = NULL, *report = json_object();
     size_t failed = 0;
     PL_TRY(read_principal(&principal, c->config->add_auditor));

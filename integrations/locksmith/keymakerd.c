@@ -43,8 +43,7 @@ static enum MHD_Result respond_error(struct MHD_Connection *connection, unsigned
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * (size_t)PL_LS_DETAIL_MAX);
     struct pl_jw j = pl_jw(&json);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "error");
-    pl_jw_text(&j, text);
+    pl_jw_put_text(&j, "error", text);
     pl_jw_close(&j, '}');
     pl_event(PL_LOG_WARN, "refused", "status", pl_num(status), "text", text, NULL);
     return respond(connection, status, &json);

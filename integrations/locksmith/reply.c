@@ -8,28 +8,19 @@ static const char *const names[] = {
     [PL_LS_STATUS] = "Status",
 };
 
-static void put_hex(struct pl_jw *j, const char *name, struct pl_span bytes)
-{
-    pl_jw_key(j, name);
-    pl_jw_hex(j, bytes);
-}
-
 static void put_fields(struct pl_jw *j, const struct pl_ls_reply *reply)
 {
     pl_jw_open(j, '{');
     if (reply->kind == PL_LS_REJECTED) {
-        pl_jw_key(j, "reason");
-        pl_jw_str(j, pl_wr_span(&reply->bytes));
+        pl_jw_put_str(j, "reason", pl_wr_span(&reply->bytes));
     } else if (reply->kind == PL_LS_ROTATED) {
-        pl_jw_key(j, "bundle");
-        pl_jw_str(j, pl_wr_span(&reply->bytes));
-        put_hex(j, "mac", PL_ARR(reply->key));
+        pl_jw_put_str(j, "bundle", pl_wr_span(&reply->bytes));
+        pl_jw_put_hex(j, "mac", PL_ARR(reply->key));
     } else if (reply->kind == PL_LS_KEY) {
-        put_hex(j, "key", PL_ARR(reply->node.key));
-        put_hex(j, "chain_code", PL_ARR(reply->node.chain_code));
+        pl_jw_put_hex(j, "key", PL_ARR(reply->node.key));
+        pl_jw_put_hex(j, "chain_code", PL_ARR(reply->node.chain_code));
     } else {
-        pl_jw_key(j, "remaining");
-        pl_jw_u64(j, reply->remaining);
+        pl_jw_put_u64(j, "remaining", reply->remaining);
     }
     pl_jw_close(j, '}');
 }

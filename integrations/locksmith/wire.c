@@ -92,11 +92,9 @@ pl_err pl_ls_get_end(struct pl_json *j, bool complete, const char *fields)
     return PL_OK;
 }
 
-static void free_crypto(struct pl_crypto **crypto) { pl_crypto_free(*crypto); }
-
 static pl_err expand(struct pl_ls_channel *out, struct pl_span shared)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     const struct pl_span salt = PL_LIT("");
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_hkdf(c, out->key, sizeof(out->key), shared, salt, PL_LIT("key")));
@@ -129,8 +127,7 @@ void pl_ls_hello_write(struct pl_wr *out, const char *nonce)
 {
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "nonce");
-    pl_jw_text(&j, nonce);
+    pl_jw_put_text(&j, "nonce", nonce);
     pl_jw_close(&j, '}');
 }
 
@@ -163,13 +160,10 @@ static void shard_write(struct pl_wr *out, const struct pl_ls_shard *shard)
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "shard");
     pl_ls_put_bytes(&j, PL_ARR(shard->share.bytes));
-    pl_jw_key(&j, "threshold");
-    pl_jw_u64(&j, shard->threshold);
+    pl_jw_put_u64(&j, "threshold", shard->threshold);
     if (shard->new_threshold) {
-        pl_jw_key(&j, "new_threshold");
-        pl_jw_u64(&j, shard->new_threshold);
-        pl_jw_key(&j, "new_keyring");
-        pl_jw_str(&j, pl_wr_span(&shard->new_keyring));
+        pl_jw_put_u64(&j, "new_threshold", shard->new_threshold);
+        pl_jw_put_str(&j, "new_keyring", pl_wr_span(&shard->new_keyring));
     }
     pl_jw_close(&j, '}');
 }
@@ -202,7 +196,7 @@ pl_err pl_ls_shard_read(struct pl_ls_shard *out, struct pl_span in)
 pl_err pl_ls_payload_seal(struct pl_wr *out, const struct pl_ls_shard *shard,
                           const struct pl_ls_channel *channel, const uint8_t public_key[static 32])
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LS_FRAME_MAX);
     shard_write(&text, shard);
     size_t n = text.n;
@@ -212,8 +206,7 @@ pl_err pl_ls_payload_seal(struct pl_wr *out, const struct pl_ls_shard *shard,
     PL_TRY(pl_gcm_seal(c, text.p, channel->key, channel->nonce, PL_LIT(""), pl_span(text.p, n)));
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "encrypted_payload");
-    pl_jw_hex(&j, pl_wr_span(&text));
+    pl_jw_put_hex(&j, "encrypted_payload", pl_wr_span(&text));
     pl_jw_key(&j, "public_key");
     pl_ls_put_bytes(&j, pl_span(public_key, 32));
     pl_jw_close(&j, '}');
@@ -246,7 +239,7 @@ static pl_err payload_read(struct pl_wr *ciphertext, uint8_t public_key[static 3
 pl_err pl_ls_payload_open(struct pl_ls_shard *shard, struct pl_ls_channel *channel,
                           const uint8_t secret[static 32], struct pl_span payload)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LS_FRAME_MAX);
     uint8_t peer[32];
     PL_TRY(payload_read(&text, peer, payload));
@@ -262,10 +255,8 @@ void pl_ls_envelope_write(struct pl_wr *out, struct pl_span payload, struct pl_s
 {
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "signed_payload");
-    pl_jw_str(&j, payload);
-    pl_jw_key(&j, "signature");
-    pl_jw_str(&j, signature);
+    pl_jw_put_str(&j, "signed_payload", payload);
+    pl_jw_put_str(&j, "signature", signature);
     pl_jw_close(&j, '}');
 }
 
@@ -290,13 +281,10 @@ void pl_ls_key_request_write(struct pl_wr *out, const struct pl_ls_key_request *
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
     if (request->status) {
-        pl_jw_key(&j, "status");
-        pl_jw_bool(&j, true);
+        pl_jw_put_bool(&j, "status", true);
     } else {
-        pl_jw_key(&j, "path");
-        pl_jw_text(&j, request->path);
-        pl_jw_key(&j, "wait");
-        pl_jw_bool(&j, request->wait);
+        pl_jw_put_text(&j, "path", request->path);
+        pl_jw_put_bool(&j, "wait", request->wait);
     }
     pl_jw_close(&j, '}');
 }

@@ -225,7 +225,7 @@ pl_err pl_luks_bind(struct pl_luks *luks, const struct pl_split_order *order,
 {
     struct bind b PL_CLEANUP(bind_free) = {
         .luks = luks, .order = *order, .report = report, .keep_file = order->descriptor != NULL};
-    int lock PL_CLEANUP(pl_luks_unlock) = -1;
+    int lock PL_CLEANUP(pl_fd_cleanup) = -1;
     const char *chosen = order->descriptor ? order->descriptor : "";
     const int n = b.keep_file ? snprintf(b.file, sizeof(b.file), "%s", chosen)
                               : snprintf(b.file, sizeof(b.file), "%s.pleiad-bind", luks->header);

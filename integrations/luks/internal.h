@@ -113,7 +113,6 @@ struct pl_luks {
 void pl_luks_scan(struct pl_luks *l);
 /* Locks the header against other Pleiad commands and reads it again. */
 PL_CHECKED pl_err pl_luks_lock(struct pl_luks *l, int *out_fd);
-void pl_luks_unlock(const int *fd);
 /* Checks a token's descriptor against an order's anchor, name and binding, without a vault. */
 PL_CHECKED pl_err pl_luks_verify(const struct pl_luks *l, struct pl_span descriptor,
                                  struct pl_recover_order order);

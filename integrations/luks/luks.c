@@ -10,8 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-static void free_info(struct pl_descriptor_info **info) { free(*info); }
-
 /* ---- Lifetime ---- */
 
 static void unload(struct pl_luks *l)
@@ -56,7 +54,7 @@ static enum pl_luks_state state_of(const struct pl_luks *l, struct pl_volume_tok
 {
     if (t->kind != PL_VOLUME_TOKEN_KEY)
         return t->kind == PL_VOLUME_TOKEN_MARKER ? PL_LUKS_UNFINISHED : PL_LUKS_ABSENT;
-    struct pl_descriptor_info *info PL_CLEANUP(free_info) = malloc(sizeof(*info));
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
     if (t->error == PL_OK)
         t->error = info ? pl_descriptor_info(info, l->app, t->descriptor.p, t->descriptor.n)
                         : PL_FAIL(NO_MEMORY);
@@ -82,7 +80,7 @@ static bool is_bound_with_unbound(const struct pl_luks *l, unsigned token)
     if (l->state[token] != PL_LUKS_STALE)
         return false;
     const struct pl_wr *text = &l->token[token].descriptor;
-    struct pl_descriptor_info *info PL_CLEANUP(free_info) = malloc(sizeof(*info));
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
     return info && pl_descriptor_info(info, l->app, text->p, text->n) == PL_OK &&
            memcmp(info->bound, l->volume->bound_with_unbound, sizeof(info->bound)) == 0;
 }
@@ -141,12 +139,6 @@ pl_err pl_luks_lock(struct pl_luks *l, int *out_fd)
         return pl_volume_explain(pl_file_err(errno), "%s", l->header);
     PL_REQUIRE(fcntl(*out_fd, F_OFD_SETLK, &all) == 0, LUKS_BUSY);
     return pl_luks_load(l);
-}
-
-void pl_luks_unlock(const int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
 }
 
 /* ---- The loaded header ---- */
@@ -208,7 +200,7 @@ pl_err pl_luks_find(const struct pl_luks *luks, const char *name, unsigned *out_
 pl_err pl_luks_verify(const struct pl_luks *l, struct pl_span descriptor,
                       struct pl_recover_order order)
 {
-    struct pl_descriptor_info *info PL_CLEANUP(free_info) = malloc(sizeof(*info));
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
     PL_REQUIRE(info, NO_MEMORY);
     order.descriptor = descriptor.p;
     order.descriptor_bytes = descriptor.n;
@@ -219,7 +211,7 @@ pl_err pl_luks_verify(const struct pl_luks *l, struct pl_span descriptor,
 
 static pl_err check_same_binding(const struct pl_luks *l, struct pl_span a, struct pl_span b)
 {
-    struct pl_descriptor_info *info PL_CLEANUP(free_info) = malloc(2 * sizeof(*info));
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(2 * sizeof(*info));
     PL_REQUIRE(info, NO_MEMORY);
     PL_TRY(pl_descriptor_info(&info[0], l->app, a.p, a.n));
     PL_TRY(pl_descriptor_info(&info[1], l->app, b.p, b.n));
@@ -238,7 +230,7 @@ pl_err pl_luks_replace_descriptor(struct pl_luks *luks, unsigned token, const vo
 {
     struct pl_wr old PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_VOLUME_DESCRIPTOR_MAX);
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_VOLUME_DESCRIPTOR_MAX);
-    int lock PL_CLEANUP(pl_luks_unlock) = -1;
+    int lock PL_CLEANUP(pl_fd_cleanup) = -1;
     int id = (int)token;
     pl_volume_forget();
     PL_REQUIRE(pl_luks_token_descriptor(luks, token).n, LUKS_TOKEN);

@@ -4,5 +4,3 @@ luks_headers = [
   dependency('zlib').partial_dependency(compile_args: true, includes: true)]
 lib_luks = static_library('pl_luks', 'bind.c', 'disk.c', 'keyslot.c', 'libraries.c', 'luks.c', 'open.c', 'token.c',
   'unbind.c', 'volume.c', include_directories: root_inc, dependencies: luks_headers)
-install_headers(meson.project_source_root() / 'include/pleiad/luks.h', subdir: 'pleiad')
-install_man(meson.project_source_root() / 'docs/man/libpleiad-luks.3')

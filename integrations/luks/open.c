@@ -1,5 +1,6 @@
 /* Recovering a container's key, and what is done with it: mapping, or adding a passphrase. */
 #include "integrations/luks/internal.h"
+#include "platform/platform.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -163,7 +164,7 @@ pl_err pl_luks_add_passphrase(struct pl_luks *luks, const struct pl_recover_orde
 {
     struct pl_secret key PL_CLEANUP(pl_secret_free) = {0};
     struct pl_secret volume_key PL_CLEANUP(pl_secret_free) = {0};
-    int lock PL_CLEANUP(pl_luks_unlock) = -1;
+    int lock PL_CLEANUP(pl_fd_cleanup) = -1;
     struct crypt_pbkdf_type pbkdf;
     int keyslot = -1;
     unsigned opened = 0;

@@ -132,39 +132,31 @@ static pl_err put_compressed(struct pl_jw *j, struct pl_span descriptor)
     PL_TRY(need_zlib(&z));
     PL_REQUIRE(z->compress2(room, &n, descriptor.p, descriptor.n, Z_BEST_COMPRESSION) == Z_OK,
                LUKS_SPACE);
-    pl_jw_key(j, "descriptor_zlib");
-    pl_jw_b64u(j, pl_span(room, n));
+    pl_jw_put_b64u(j, "descriptor_zlib", pl_span(room, n));
     return PL_OK;
 }
 
 static pl_err put_key(struct pl_jw *j, const struct pl_volume *v, const struct pl_volume_token *t)
 {
-    if (t->uuid[0]) {
-        pl_jw_key(j, "uuid");
-        pl_jw_text(j, t->uuid);
-    }
+    if (t->uuid[0])
+        pl_jw_put_text(j, "uuid", t->uuid);
     if (is_small(v))
         return put_compressed(j, pl_wr_span(&t->descriptor));
-    pl_jw_key(j, "descriptor");
-    pl_jw_b64u(j, pl_wr_span(&t->descriptor));
+    pl_jw_put_b64u(j, "descriptor", pl_wr_span(&t->descriptor));
     return PL_OK;
 }
 
 static pl_err put_marker(struct pl_jw *j, const struct pl_volume_token *t, size_t reserve)
 {
     struct pl_wr padding PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_VOLUME_METADATA);
-    pl_jw_key(j, "name");
-    pl_jw_text(j, t->name);
+    pl_jw_put_text(j, "name", t->name);
     if (!t->has_nonce)
         return PL_OK;
-    pl_jw_key(j, "nonce");
-    pl_jw_b64u(j, PL_ARR(t->nonce));
-    pl_jw_key(j, "file_sha256");
-    pl_jw_b64u(j, PL_ARR(t->file_sha256));
+    pl_jw_put_b64u(j, "nonce", PL_ARR(t->nonce));
+    pl_jw_put_b64u(j, "file_sha256", PL_ARR(t->file_sha256));
     while (reserve--)
         pl_wr_u8(&padding, '.');
-    pl_jw_key(j, "reserved");
-    pl_jw_str(j, pl_wr_span(&padding));
+    pl_jw_put_str(j, "reserved", pl_wr_span(&padding));
     return pl_wr_end(&padding);
 }
 
@@ -185,10 +177,8 @@ pl_err pl_volume_token_write(struct pl_volume *v, int *id, const struct pl_volum
     const bool key = t->kind == PL_VOLUME_TOKEN_KEY;
     PL_REQUIRE(*id != CRYPT_ANY_TOKEN || has_free_id(v), LUKS_SPACE);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "type");
-    pl_jw_text(&j, key ? KEY_TYPE : MARKER_TYPE);
-    pl_jw_key(&j, "keyslots");
-    pl_jw_open(&j, '[');
+    pl_jw_put_text(&j, "type", key ? KEY_TYPE : MARKER_TYPE);
+    pl_jw_put_open(&j, "keyslots", '[');
     for (unsigned i = 0; i < PL_LUKS_KEYSLOTS; i++) {
         char number[4];
         (void)snprintf(number, sizeof(number), "%u", i);

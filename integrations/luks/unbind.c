@@ -1,6 +1,7 @@
 /* Removing a binding. libcryptsetup wipes a keyslot before it updates the header, so the token
  * first becomes a marker: a half-removed keyslot is then never taken for one that works. */
 #include "integrations/luks/internal.h"
+#include "platform/platform.h"
 
 #include <string.h>
 
@@ -70,7 +71,7 @@ static pl_err require_other_way(const struct pl_luks *l, unsigned token)
 
 pl_err pl_luks_unbind(struct pl_luks *luks, unsigned token, unsigned flags)
 {
-    int lock PL_CLEANUP(pl_luks_unlock) = -1;
+    int lock PL_CLEANUP(pl_fd_cleanup) = -1;
     PL_TRY(pl_luks_lock(luks, &lock));
     PL_REQUIRE(pl_luks_token_state(luks, token) != PL_LUKS_ABSENT, LUKS_TOKEN);
     if (!(flags & PL_LUKS_FORCE)) {

@@ -1,5 +1,6 @@
 /* The local store: the names of files, and listing them. */
 #include "client/store/store.h"
+#include "private/cleanup.h"
 #include "test.h"
 
 #include <ftw.h>

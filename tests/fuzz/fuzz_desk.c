@@ -9,6 +9,7 @@
 #include "client/records/sync_internal.h"
 #include "integrations/locksmith/packets.h"
 #include "platform/input/input.h"
+#include "private/cleanup.h"
 
 static struct pl_app app;
 

@@ -3,13 +3,14 @@
 #include "fuzz.h"
 
 #include "client/base/material.h"
+#include "private/cleanup.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const types[] = {"ed25519", "p256",        "p384",       "secp256k1",
                                         "rsa2048", "hmac_sha256", "bip32_seed", "aes256_gcm",
                                         "x25519",  "p256_ecdh"};
-    struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
     if (size < 1)
         return 0;
     const char *type = types[(data[0] & 0x3FU) % (sizeof(types) / sizeof(*types))];

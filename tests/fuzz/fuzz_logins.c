@@ -4,6 +4,7 @@
 #include "client/logins/logins.h"
 #include "platform/marks.h"
 #include "fuzz.h"
+#include "private/cleanup.h"
 
 #include <time.h>
 

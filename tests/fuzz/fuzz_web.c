@@ -13,6 +13,7 @@
 
 #include "daemons/agent/transit.h"
 #include "platform/library.h"
+#include "private/cleanup.h"
 
 #include <openssl/x509v3.h>
 
@@ -423,7 +424,7 @@ static void check_printable(const char *text)
 static void read_inbox(struct pl_span in)
 {
     char *url = fuzz_string(fuzz_until(&in, PL_LIT("\n")));
-    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_inbox *inbox = NULL;
     size_t added = 0;
     curl_answers = in;

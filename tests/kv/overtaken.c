@@ -9,6 +9,7 @@
  *
  * Prints the write's outcome and the number of versions that the path has had. */
 #include "client/records/kv_entry.h"
+#include "private/cleanup.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 #include "records/abuse.h"
 #include "client/records/guarded_internal.h"
+#include "private/cleanup.h"
 
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* Each rule of guarded records, with a case that it refuses. test_model.c has random histories. */
 #include "client/records/guarded_internal.h"
+#include "private/cleanup.h"
 #include "records/abuse.h"
 
 #include <stdio.h>

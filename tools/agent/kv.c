@@ -1,6 +1,7 @@
 /* `pleiad kv`. It calls the agent's KV engine in this process, as the folder's member. */
 #include "daemons/agent/kv.h"
 #include "base/message.h"
+#include "private/cleanup.h"
 #include "tools/agent/command.h"
 #include "tools/cli/input.h"
 
@@ -28,8 +29,6 @@ static void command_free(struct command *c)
     pl_wr_free(&c->policy);
     pl_wr_free(&c->body);
 }
-
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 /* The texts of these codes are about keys, so a detail takes their place. */
 static int fail(const struct tool *t, const char *path, pl_err e, const char *detail)
@@ -65,7 +64,7 @@ static pl_err open_store(struct command *c)
 
 static pl_err require_policy(struct command *c)
 {
-    struct pl_hsm_result *found PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *found PL_CLEANUP(pl_result_cleanup) = NULL;
     if (c->policy.n)
         return PL_OK;
     const pl_err e = agent_sdk(pl_kv_find_policy(&found, c->x.store, c->x.path));
@@ -101,7 +100,7 @@ static pl_err begin(struct command *c, bool is_folder)
 static pl_err follow_secret(bool *out_exists, struct command *c)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     PL_TRY(kv_secret_read(&s, &entry, &c->x, c->x.path));
     c->mount.kv_version = s.unversioned ? 1 : 2;
     *out_exists = s.exists;
@@ -138,7 +137,7 @@ static pl_err get(struct command *c)
 
 static pl_err list(struct command *c)
 {
-    struct pl_hsm_result *names PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     if (c->t->json) {
         PL_TRY(kv_list(&c->x));
         return tool_json(c->t, c->x.data.n ? pl_wr_span(&c->x.data) : PL_LIT("{\"keys\":[]}"));
@@ -265,7 +264,7 @@ static void on_progress(void *arg, uint64_t done, uint64_t total)
 
 static pl_err migrate(struct command *c)
 {
-    struct pl_hsm_result *key PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *key PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(require_policy(c));
     const pl_err e = agent_sdk(pl_kv_migrate(&key, c->x.store,
                                              &PL_KV_MIGRATION(.mount = c->x.path, .report = on_path,

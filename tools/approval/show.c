@@ -1,6 +1,7 @@
 #include "tools/approval_show.h"
 #include "pleiad/team.h"
 #include "policy/params.h"
+#include "private/cleanup.h"
 #include "tools/policy_diff.h"
 #include "tools/seats.h"
 
@@ -232,11 +233,9 @@ pl_err tool_approval_show_policy(FILE *out, const struct pl_approval *a)
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-
 pl_err tool_approval_json(struct pl_jw *j, const struct pl_approval *a, const char *file)
 {
-    struct pl_hsm_result *r PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_APPROVAL_JSON);
     struct pl_jw name = pl_jw(&w);
     PL_TRY(pl_approval_describe(a, &r));

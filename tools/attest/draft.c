@@ -20,16 +20,14 @@ static const enum pl_claim listed[PL_TEE_COUNT][LISTED_MAX] = {
 
 static void hex_list(struct pl_jw *w, const char *key, struct pl_span value)
 {
-    pl_jw_key(w, key);
-    pl_jw_open(w, '[');
+    pl_jw_put_open(w, key, '[');
     pl_jw_hex(w, value);
     pl_jw_close(w, ']');
 }
 
 static void text_list(struct pl_jw *w, const char *key, const char *value)
 {
-    pl_jw_key(w, key);
-    pl_jw_open(w, '[');
+    pl_jw_put_open(w, key, '[');
     pl_jw_text(w, value);
     pl_jw_close(w, ']');
 }
@@ -37,8 +35,7 @@ static void text_list(struct pl_jw *w, const char *key, const char *value)
 static void program(struct pl_jw *w, const struct pl_claims *c)
 {
     char image[sizeof("sha256:") + (size_t)2 * PL_SHA256_BYTES] = "sha256:";
-    pl_jw_key(w, "measurements");
-    pl_jw_open(w, '{');
+    pl_jw_put_open(w, "measurements", '{');
     for (const enum pl_claim *claim = listed[c->tee]; *claim != PL_CLAIM_NONE; claim++)
         if (pl_claim_get(c, *claim).n > 0)
             hex_list(w, pl_claim_text(*claim), pl_claim_get(c, *claim));
@@ -47,10 +44,8 @@ static void program(struct pl_jw *w, const struct pl_claims *c)
         pl_hex(image + sizeof("sha256:") - 1, pl_claim_get(c, PL_CLAIM_IMAGE));
         text_list(w, "image", image);
     }
-    if (c->svn > 0) {
-        pl_jw_key(w, "min_svn");
-        pl_jw_u64(w, c->svn);
-    }
+    if (c->svn > 0)
+        pl_jw_put_u64(w, "min_svn", c->svn);
     if (c->has_pleiad)
         hex_list(w, "config_root", PL_ARR(c->pleiad.config_root));
 }
@@ -65,10 +60,8 @@ static bool claims_used_as(struct pl_jw *w, const char *key, const struct pl_cla
         const enum pl_claim claim = (enum pl_claim)i;
         if (pl_claim_info(claim)->use != use || pl_span_zero(pl_claim_get(c, claim)))
             continue;
-        if (!any) {
-            pl_jw_key(w, key);
-            pl_jw_open(w, '{');
-        }
+        if (!any)
+            pl_jw_put_open(w, key, '{');
         any = true;
         pl_jw_key(w, pl_claim_text(claim));
         pl_claim_write(w, claim, pl_claim_get(c, claim));
@@ -81,8 +74,7 @@ static bool claims_used_as(struct pl_jw *w, const char *key, const struct pl_cla
 static void exceptions(const struct tool *t, struct pl_jw *w, const struct pl_claims *c)
 {
     if (c->tcb.status != PL_TCB_NOT_RATED && !(PL_TCB_FLOOR & PL_TCB_BIT(c->tcb.status))) {
-        pl_jw_key(w, "tcb");
-        pl_jw_open(w, '[');
+        pl_jw_put_open(w, "tcb", '[');
         pl_jw_text(w, pl_tcb_text(PL_TCB_UP_TO_DATE));
         pl_jw_text(w, pl_tcb_text(PL_TCB_SW_HARDENING));
         pl_jw_text(w, pl_tcb_text(c->tcb.status));
@@ -90,13 +82,11 @@ static void exceptions(const struct tool *t, struct pl_jw *w, const struct pl_cl
         tool_note(t, "this profile accepts the TCB status %s", pl_tcb_text(c->tcb.status));
     }
     if (c->debug) {
-        pl_jw_key(w, "debug");
-        pl_jw_bool(w, true);
+        pl_jw_put_bool(w, "debug", true);
         tool_note(t, "this profile accepts debug programs, whose memory the host can read");
     }
     if (c->memory == PL_MEMORY_HOST_READABLE) {
-        pl_jw_key(w, "memory");
-        pl_jw_text(w, "host_readable");
+        pl_jw_put_text(w, "memory", "host_readable");
         tool_note(t, "this profile accepts machines whose host can read their memory");
     }
     if (claims_used_as(w, "claims", c, PL_CLAIM_USE_OPT_IN))
@@ -111,13 +101,11 @@ int attest_draft_profile(const struct attest_result *r)
     if (c->tcb.status == PL_TCB_REVOKED)
         return tool_fail(r->t, tool_text(r->t, "evidence"), PL_FAIL(PROFILE_REVOKED));
     pl_jw_open(&w, '{');
-    pl_jw_key(&w, "tee");
-    pl_jw_text(&w, c->name);
+    pl_jw_put_text(&w, "tee", c->name);
     if (c->trust != PL_TRUST_VENDOR)
         hex_list(&w, "roots", PL_ARR(c->root_spki_sha256));
     program(&w, c);
-    pl_jw_key(&w, "platforms");
-    pl_jw_text(&w, "any");
+    pl_jw_put_text(&w, "platforms", "any");
     claims_used_as(&w, "min_tcb", c, PL_CLAIM_USE_VERSION);
     exceptions(r->t, &w, c);
     pl_jw_close(&w, '}');

@@ -15,51 +15,25 @@ static int64_t printable(int64_t s)
 
 static bool is_rated(const struct pl_claims *c) { return c->tcb.status != PL_TCB_NOT_RATED; }
 
-static void text(struct pl_jw *w, const char *key, const char *value)
-{
-    pl_jw_key(w, key);
-    pl_jw_text(w, value);
-}
-
-static void hex(struct pl_jw *w, const char *key, struct pl_span value)
-{
-    pl_jw_key(w, key);
-    pl_jw_hex(w, value);
-}
-
-static void number(struct pl_jw *w, const char *key, uint64_t value)
-{
-    pl_jw_key(w, key);
-    pl_jw_u64(w, value);
-}
-
-static void boolean(struct pl_jw *w, const char *key, bool value)
-{
-    pl_jw_key(w, key);
-    pl_jw_bool(w, value);
-}
-
 static void moment(struct pl_jw *w, const char *key, int64_t value)
 {
-    pl_jw_key(w, key);
-    pl_jw_time(w, printable(value));
+    pl_jw_put_time(w, key, printable(value));
 }
 
 static void collateral(struct pl_jw *w, const struct pl_claims *c)
 {
     const struct pl_collateral_numbers *n = &c->collateral.numbers;
-    pl_jw_key(w, "collateral");
-    pl_jw_open(w, '{');
+    pl_jw_put_open(w, "collateral", '{');
     moment(w, "issued", c->collateral.issued_s);
     moment(w, "next_update", c->collateral.next_update_s);
-    number(w, "tcb_evaluation_data_number", n->tcb_eval);
-    number(w, "qe_evaluation_data_number", n->qe_eval);
+    pl_jw_put_u64(w, "tcb_evaluation_data_number", n->tcb_eval);
+    pl_jw_put_u64(w, "qe_evaluation_data_number", n->qe_eval);
     /* CRL numbers may be larger than JSON integers: as text. */
     char crl[24];
     snprintf(crl, sizeof(crl), "%llu", (unsigned long long)n->root_crl);
-    text(w, "root_crl_number", crl);
+    pl_jw_put_text(w, "root_crl_number", crl);
     snprintf(crl, sizeof(crl), "%llu", (unsigned long long)n->pck_crl);
-    text(w, "pck_crl_number", crl);
+    pl_jw_put_text(w, "pck_crl_number", crl);
     pl_jw_close(w, '}');
 }
 
@@ -67,11 +41,10 @@ static void pleiad_entry(struct pl_jw *w, const struct pl_pleiad_claims *p)
 {
     char epoch[24];
     snprintf(epoch, sizeof(epoch), "%llu", (unsigned long long)p->epoch);
-    pl_jw_key(w, "pleiad");
-    pl_jw_open(w, '{');
-    hex(w, "config_root", PL_ARR(p->config_root));
-    hex(w, "vault_id", PL_ARR(p->vault_id));
-    text(w, "epoch", epoch);
+    pl_jw_put_open(w, "pleiad", '{');
+    pl_jw_put_hex(w, "config_root", PL_ARR(p->config_root));
+    pl_jw_put_hex(w, "vault_id", PL_ARR(p->vault_id));
+    pl_jw_put_text(w, "epoch", epoch);
     moment(w, "not_before", p->not_before_s);
     moment(w, "not_after", p->not_after_s);
     pl_jw_close(w, '}');
@@ -79,19 +52,18 @@ static void pleiad_entry(struct pl_jw *w, const struct pl_pleiad_claims *p)
 
 static void claims(struct pl_jw *w, const struct pl_claims *c)
 {
-    pl_jw_key(w, "claims");
-    pl_jw_open(w, '{');
-    text(w, "tee", c->name);
-    text(w, "vendor", pl_claims_vendor(c));
-    text(w, "root", c->root_label);
-    hex(w, "root_spki_sha256", PL_ARR(c->root_spki_sha256));
-    boolean(w, "debug", c->debug);
-    number(w, "svn", c->svn);
-    text(w, "memory", c->memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
-    hex(w, "report_data", PL_ARR(c->report_data));
-    hex(w, "platform_id", pl_span(c->platform_id, c->platform_id_n));
+    pl_jw_put_open(w, "claims", '{');
+    pl_jw_put_text(w, "tee", c->name);
+    pl_jw_put_text(w, "vendor", pl_claims_vendor(c));
+    pl_jw_put_text(w, "root", c->root_label);
+    pl_jw_put_hex(w, "root_spki_sha256", PL_ARR(c->root_spki_sha256));
+    pl_jw_put_bool(w, "debug", c->debug);
+    pl_jw_put_u64(w, "svn", c->svn);
+    pl_jw_put_text(w, "memory", c->memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
+    pl_jw_put_hex(w, "report_data", PL_ARR(c->report_data));
+    pl_jw_put_hex(w, "platform_id", pl_span(c->platform_id, c->platform_id_n));
     pl_claims_write(w, c);
-    hex(w, "main_measurement", pl_claims_measurement(c));
+    pl_jw_put_hex(w, "main_measurement", pl_claims_measurement(c));
     if (is_rated(c))
         collateral(w, c);
     if (c->has_pleiad)
@@ -102,18 +74,17 @@ static void claims(struct pl_jw *w, const struct pl_claims *c)
 static void authentic(struct pl_jw *w, const struct attest_result *j)
 {
     const struct pl_claims *c = &j->claims;
-    boolean(w, "accepted", j->accepted == PL_OK);
+    pl_jw_put_bool(w, "accepted", j->accepted == PL_OK);
     if (j->accepted != PL_OK) {
-        text(w, "reason", pl_code_name(pl_err_code(j->accepted)));
-        text(w, "reason_text", pl_code_text(pl_err_code(j->accepted)));
+        pl_jw_put_text(w, "reason", pl_code_name(pl_err_code(j->accepted)));
+        pl_jw_put_text(w, "reason_text", pl_code_text(pl_err_code(j->accepted)));
     }
-    text(w, "tcb_status", pl_tcb_text(c->tcb.status));
+    pl_jw_put_text(w, "tcb_status", pl_tcb_text(c->tcb.status));
     if (is_rated(c)) {
-        text(w, "platform_tcb_status", pl_tcb_text(c->tcb.platform));
-        text(w, "qe_tcb_status", pl_tcb_text(c->tcb.qe));
+        pl_jw_put_text(w, "platform_tcb_status", pl_tcb_text(c->tcb.platform));
+        pl_jw_put_text(w, "qe_tcb_status", pl_tcb_text(c->tcb.qe));
     }
-    pl_jw_key(w, "advisory_ids");
-    pl_jw_open(w, '[');
+    pl_jw_put_open(w, "advisory_ids", '[');
     for (unsigned i = 0; i < c->tcb.advisories; i++)
         pl_jw_text(w, c->tcb.advisory[i]);
     pl_jw_close(w, ']');
@@ -126,11 +97,9 @@ static void authentic(struct pl_jw *w, const struct attest_result *j)
 
 static void event_log(struct pl_jw *w, const struct pl_ccel *ccel)
 {
-    pl_jw_key(w, "ccel");
-    pl_jw_open(w, '{');
-    number(w, "events", ccel->events);
-    pl_jw_key(w, "replayed");
-    pl_jw_open(w, '[');
+    pl_jw_put_open(w, "ccel", '{');
+    pl_jw_put_u64(w, "events", ccel->events);
+    pl_jw_put_open(w, "replayed", '[');
     for (unsigned i = 0; i < ccel->registers; i++)
         pl_jw_hex(w, PL_ARR(ccel->rtmr[i]));
     pl_jw_close(w, ']');
@@ -143,21 +112,22 @@ static pl_err print_json(const struct attest_result *j)
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     struct pl_jw w = pl_jw(&out);
     pl_jw_open(&w, '{');
-    text(&w, "result", answers[j->answer]);
+    pl_jw_put_text(&w, "result", answers[j->answer]);
     moment(&w, "at", j->at_s);
     if (j->answer == ANSWER_ERROR) {
-        text(&w, "code", pl_code_name(pl_err_code(j->error)));
-        text(&w, "error", pl_code_text(pl_err_code(j->error)));
-        boolean(&w, "accepted", false);
+        pl_jw_put_text(&w, "code", pl_code_name(pl_err_code(j->error)));
+        pl_jw_put_text(&w, "error", pl_code_text(pl_err_code(j->error)));
+        pl_jw_put_bool(&w, "accepted", false);
         if (j->file[0] && pl_utf8_ok(pl_span_str(j->file)))
-            text(&w, "file", j->file);
+            pl_jw_put_text(&w, "file", j->file);
     }
     if (j->is_cert && j->cert.evidences > 0) {
-        text(&w, "form", pl_ratls_form_text(j->cert.evidence[0].form));
-        boolean(&w, "pubkey_bound", j->bound);
+        pl_jw_put_text(&w, "form", pl_ratls_form_text(j->cert.evidence[0].form));
+        pl_jw_put_bool(&w, "pubkey_bound", j->bound);
     }
     if (j->answer == ANSWER_BINDING)
-        boolean(&w, "accepted", false); /* no collateral: nothing is said of the evidence itself */
+        pl_jw_put_bool(&w, "accepted",
+                       false); /* no collateral: nothing is said of the evidence itself */
     if (j->has_ccel)
         event_log(&w, &j->ccel);
     if (j->answer == ANSWER_OK)

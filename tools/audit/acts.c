@@ -21,8 +21,7 @@ void audit_put_text(struct pl_jw *j, const char *name, const char *text)
 {
     if (!text)
         return;
-    pl_jw_key(j, name);
-    pl_jw_text(j, text);
+    pl_jw_put_text(j, name, text);
 }
 
 static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, const char *key)
@@ -34,10 +33,8 @@ static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, cons
     audit_put_text(&j, "ceremony", m->ceremony);
     audit_put_text(&j, "counter_back", m->counter_back);
     audit_put_text(&j, "error", m->error);
-    if (m->former) {
-        pl_jw_key(&j, "former");
-        pl_jw_bool(&j, true);
-    }
+    if (m->former)
+        pl_jw_put_bool(&j, "former", true);
     audit_put_text(&j, "key", m->of_vault ? NULL : key);
     audit_put_text(&j, "kind", m->kind);
     audit_put_text(&j, "member", m->member);
@@ -49,10 +46,8 @@ static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, cons
     audit_put_text(&j, "source", m->source);
     audit_put_text(&j, "step", m->step);
     audit_put_text(&j, "text", m->text);
-    if (m->times) {
-        pl_jw_key(&j, "times");
-        pl_jw_u64(&j, m->times);
-    }
+    if (m->times)
+        pl_jw_put_u64(&j, "times", m->times);
     pl_jw_close(&j, '}');
     return pl_wr_end(w);
 }
@@ -270,21 +265,16 @@ static pl_err print_line(const struct tool *t, const struct audit_event *event, 
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINE_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    if (event->act_s) {
-        pl_jw_key(&j, "time");
-        pl_jw_time(&j, event->act_s);
-    }
-    pl_jw_key(&j, "vaults");
-    pl_jw_open(&j, '[');
+    if (event->act_s)
+        pl_jw_put_time(&j, "time", event->act_s);
+    pl_jw_put_open(&j, "vaults", '[');
     for (const struct audit_event *e = event; e < event + n; e++) {
         pl_jw_open(&j, '{');
         audit_put_text(&j, "caller", e->caller);
         pl_jw_key(&j, "index");
         audit_put_count(&j, e->index);
-        pl_jw_key(&j, "proved");
-        pl_jw_bool(&j, e->proved);
-        pl_jw_key(&j, "vault_id");
-        pl_jw_hex(&j, PL_ARR(e->vault_id));
+        pl_jw_put_bool(&j, "proved", e->proved);
+        pl_jw_put_hex(&j, "vault_id", PL_ARR(e->vault_id));
         pl_jw_close(&j, '}');
     }
     pl_jw_close(&j, ']');

@@ -2,15 +2,13 @@
 #include "pleiad/mounts.h"
 #include "pleiad/inventory.h"
 #include "pleiad/luks.h"
+#include "private/cleanup.h"
 #include "tools/audit_key.h"
 #include "tools/cli/keys.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
-
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-static void free_health(struct pl_health **h) { pl_health_free(*h); }
 
 static void source_free(struct audit_source *source)
 {
@@ -87,7 +85,7 @@ static pl_err add_key(struct audit_sources *s, struct pl_hsm *hsm, const char *k
 static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm,
                           const char *pattern)
 {
-    struct pl_hsm_result *names PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     bool matches = false;
     PL_TRY(pl_hsm_folder_list(&names, tool_home_name(t)));
     for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
@@ -104,7 +102,7 @@ static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct 
 /* Disks and applications keep their own descriptors, of which the inventory has copies. */
 static pl_err add_tracked(struct audit_sources *s, struct pl_hsm *hsm)
 {
-    struct pl_health *inventory PL_CLEANUP(free_health) = NULL;
+    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_key_health *item;
     PL_TRY(pl_inventory_take(&inventory, hsm, NULL));
     s->secrets = 0;

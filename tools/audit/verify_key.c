@@ -17,18 +17,15 @@ static pl_err print_json(const struct audit_key *k)
         pl_jw_open(&j, '{');
         pl_jw_key(&j, "entries");
         audit_put_count(&j, p->entries);
-        pl_jw_key(&j, "error");
-        pl_jw_text(&j, why ? pl_error_name(why) : "");
+        pl_jw_put_text(&j, "error", why ? pl_error_name(why) : "");
         if (!why) {
-            pl_jw_key(&j, "root");
-            pl_jw_hex(&j, PL_ARR(p->root));
+            pl_jw_put_hex(&j, "root", PL_ARR(p->root));
             pl_jw_key(&j, "size");
             audit_put_count(&j, p->size);
         }
         pl_jw_key(&j, "unproved");
         audit_put_count(&j, p->unproved);
-        pl_jw_key(&j, "vault_id");
-        pl_jw_text(&j, k->vault[i].id);
+        pl_jw_put_text(&j, "vault_id", k->vault[i].id);
         pl_jw_close(&j, '}');
     }
     pl_jw_close(&j, ']');

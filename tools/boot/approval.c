@@ -1,6 +1,7 @@
 /* The request of a boot that needs an approval, and the ways in which signatures reach it. */
 #include "platform/input/input.h"
 #include "platform/platform.h"
+#include "private/cleanup.h"
 #include "tools/boot/boot.h"
 
 #include <dirent.h>
@@ -13,9 +14,6 @@
 enum { POST_AGAIN_MS = 10000 };
 
 static const char request_file[] = "request.json";
-
-static void close_admin(struct pl_admin **admin) { pl_admin_close(*admin); }
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
 
 static bool path_in(char out[static PATH_MAX], const struct boot_request *r, const char *name)
 {
@@ -128,7 +126,7 @@ static void publish(struct tool *t, struct boot_request *r)
 bool boot_request_make(struct tool *t, struct boot_request *r, struct pl_app *app,
                        const struct pl_recover_order *order)
 {
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     pl_err e = pl_app_make_client_key(app);
     if (e == PL_OK)
         e = pl_admin_attach(&admin, app, order, NULL);
@@ -168,7 +166,7 @@ static pl_err merge(struct boot_request *r, const struct pl_approval *copy)
 
 void boot_request_add(const struct tool *t, struct boot_request *r, struct pl_span signed_copy)
 {
-    struct pl_approval *copy PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *copy PL_CLEANUP(pl_approval_cleanup) = NULL;
     pl_err e = pl_approval_open(&copy, signed_copy.p, signed_copy.n);
     if (e == PL_OK)
         e = merge(r, copy);
@@ -180,7 +178,7 @@ void boot_request_add(const struct tool *t, struct boot_request *r, struct pl_sp
 static void collect_file(const struct tool *t, struct boot_request *r, const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_approval *copy PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *copy PL_CLEANUP(pl_approval_cleanup) = NULL;
     char path[PATH_MAX];
     if (!path_in(path, r, name) || pl_input_read(&text, path, PL_APPROVAL_BYTES_MAX) != PL_OK ||
         pl_approval_open(&copy, text.p, text.n) != PL_OK)

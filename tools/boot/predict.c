@@ -108,8 +108,7 @@ static int check_coverage(struct boot_prediction *p, const struct pl_tee_self *s
 
 static void put_list(struct pl_jw *j, const char *name, const uint8_t *sha256)
 {
-    pl_jw_key(j, name);
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, name, '[');
     pl_jw_hex(j, pl_span(sha256, PL_SHA256_BYTES));
     pl_jw_close(j, ']');
 }
@@ -119,8 +118,7 @@ static void put_pcr(struct pl_jw *j, struct boot_prediction *p,
 {
     struct values values;
     list_values(p, &values, pcr_of(pcr));
-    pl_jw_key(j, pcr->name);
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, pcr->name, '[');
     for (size_t i = 0; i < values.n; i++)
         pl_jw_hex(j, PL_ARR(values.sha256[i]));
     pl_jw_close(j, ']');
@@ -148,17 +146,14 @@ static pl_err put_profile(struct pl_wr *out, struct boot_prediction *p, struct p
     } else {
         pl_jw_text(&j, self->tee);
     }
-    pl_jw_key(&j, "measurements");
-    pl_jw_open(&j, '{');
+    pl_jw_put_open(&j, "measurements", '{');
     for (size_t i = 0; i < self->measurements; i++)
         if (pcr_of(&self->measurement[i]) >= 0)
             put_pcr(&j, p, &self->measurement[i]);
     pl_jw_close(&j, '}');
-    pl_jw_key(&j, "memory");
-    pl_jw_text(&j, "host_readable");
+    pl_jw_put_text(&j, "memory", "host_readable");
     if (tool_flag(p->t, "any-machine")) {
-        pl_jw_key(&j, "platforms");
-        pl_jw_text(&j, "any");
+        pl_jw_put_text(&j, "platforms", "any");
     } else {
         put_list(&j, "platforms", platform);
     }

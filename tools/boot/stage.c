@@ -1,5 +1,6 @@
 /* pleiad luks predict and stage: a kernel update that does not lock the machine out. */
 #include "pleiad/policy.h"
+#include "private/cleanup.h"
 #include "tools/boot/predict.h"
 #include "tools/luks.h"
 
@@ -22,9 +23,7 @@ static void proposal_free(struct proposal *p)
     pl_wr_free(&p->json);
 }
 
-static void close_admin(struct pl_admin **admin) { pl_admin_close(*admin); }
 static void free_luks(struct pl_luks **luks) { pl_luks_free(*luks); }
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 static bool begins(const char *word, const char *start)
 {
@@ -84,7 +83,7 @@ int boot_build_command(struct tool *t)
 /* The default name follows from the profile, so repeating the command stages nothing new. */
 static pl_err choose_name(const struct tool *t, struct proposal *p)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     uint8_t digest[PL_SHA256_BYTES];
     char hex[2 * NAME_DIGEST_BYTES + 1];
     const char *given = tool_text(t, "name");
@@ -146,10 +145,8 @@ static void tell(const struct tool *t, struct pl_jw *j, const struct boot_disk *
     const char *const members[][2] = {
         {"disk", disk->name}, {"id", id}, {"key", disk->key}, {"name", name}};
     pl_jw_open(j, '{');
-    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++) {
-        pl_jw_key(j, members[i][0]);
-        pl_jw_text(j, members[i][1]);
-    }
+    for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++)
+        pl_jw_put_text(j, members[i][0], members[i][1]);
     pl_jw_close(j, '}');
     if (!t->json)
         printf("%s: staged %s (%.16s) for the key %s\n", disk->name, name, id, disk->key);
@@ -159,7 +156,7 @@ static int stage_disk(const struct tool *t, const struct boot_machine *m,
                       const struct boot_disk *disk, const struct proposal *p, struct pl_jw *j)
 {
     struct pl_luks *luks PL_CLEANUP(free_luks) = NULL;
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     unsigned token = 0;
     char id[65] = "";
     pl_err e = boot_disk_load(&luks, m->app, disk);

@@ -21,8 +21,7 @@ void tool_image_put(struct pl_jw *j, const uint8_t digest[static TOOL_IMAGE_BYTE
 {
     char text[sizeof(PREFIX) + 2 * (size_t)TOOL_IMAGE_BYTES] = PREFIX;
     pl_hex(text + strlen(PREFIX), pl_span(digest, TOOL_IMAGE_BYTES));
-    pl_jw_key(j, "image");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "image", '[');
     pl_jw_text(j, text);
     pl_jw_close(j, ']');
 }

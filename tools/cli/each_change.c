@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/policy.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "tools/cli/keys.h"
 #include "tools/console/send.h"
 
@@ -22,9 +23,6 @@ struct run {
     char requests[PATH_MAX]; /* the file or folder that they were written to */
 };
 
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-static void close_team(struct pl_team **team) { pl_team_close(*team); }
 static void changing_end(struct tool_changing *k) { tool_approvals_end(&k->approvals); }
 
 bool tool_plan_is_due(const struct pl_admin *admin)
@@ -110,8 +108,8 @@ static pl_err fail_at_file(const struct tool_changing *k, const char *path, pl_e
 
 static pl_err request(struct run *r, const struct tool_changing *k)
 {
-    struct pl_approval *made PL_CLEANUP(close_approval) = NULL;
-    struct pl_hsm_result *text PL_CLEANUP(free_result) = NULL;
+    struct pl_approval *made PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
     PL_TRY(r->change->request ? r->change->request(&text, k) : PL_OK);
     if (k->key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
@@ -165,7 +163,7 @@ struct found {
 static pl_err read_approval(struct found *found, struct tool_approvals *all, const char *path,
                             const char *folder)
 {
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_wr *text = &all->text[all->n];
     PL_TRY(tool_read(text, path, PL_APPROVAL_BYTES_MAX));
     PL_TRY(pl_approval_open(&a, text->p, text->n));
@@ -214,7 +212,7 @@ static pl_err send_change(const struct tool_change *c, const struct tool_changin
 static bool has_unknown_signer(struct pl_approval *request, const struct tool *t)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
-    struct pl_team *team PL_CLEANUP(close_team) = NULL;
+    struct pl_team *team PL_CLEANUP(pl_team_cleanup) = NULL;
     const struct pl_approval_signature *by;
     struct tool_home home;
     if (tool_home(&home, t, false) != PL_OK || tool_app(&app, &home, false) != PL_OK ||
@@ -248,7 +246,7 @@ static bool is_signed_by_requester(const struct pl_approval *request)
 /* Vaults give no cause for a denial, but the request may show one. NULL: the error says enough. */
 static const char *cause_of(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
-    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
     if (!k->approvals.n || k->key->retired ||
         pl_approval_open(&a, k->approvals.file[0].p, k->approvals.file[0].n) != PL_OK)
         return NULL;

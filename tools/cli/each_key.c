@@ -509,8 +509,7 @@ static void put_text(struct pl_jw *j, const char *name, const char *text)
 {
     if (!*text)
         return;
-    pl_jw_key(j, name);
-    pl_jw_text(j, text);
+    pl_jw_put_text(j, name, text);
 }
 
 static pl_err print_json(const struct tool_each *e)

@@ -2,6 +2,7 @@
 #include "pleiad/access.h"
 #include "pleiad/team.h"
 #include "platform/retry.h"
+#include "private/cleanup.h"
 #include "tools/client.h"
 
 #include <string.h>
@@ -38,8 +39,6 @@ int tool_check_pins(struct tool *t, const struct pl_approval *request, const str
     return tool_exit_for(e);
 }
 
-static void free_health(struct pl_health **h) { pl_health_free(*h); }
-
 /* Waits for a holder that is restarting. */
 static pl_err take_inventory(struct pl_health **out, struct pl_hsm *hsm,
                              struct pl_approval *const *requests, size_t n, bool forced)
@@ -56,7 +55,7 @@ static pl_err take_inventory(struct pl_health **out, struct pl_hsm *hsm,
 
 int tool_check_signers_pins(struct tool *t, struct pl_approval *const *requests, size_t n)
 {
-    struct pl_health *h PL_CLEANUP(free_health) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_hsm *hsm = NULL;
     bool ends_pins = false;
     for (size_t i = 0; i < n; i++)

@@ -30,13 +30,10 @@ static pl_err load_profiles(struct pl_crypto *c, struct pl_span list, struct pl_
     return PL_OK;
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 static pl_err load(struct pl_span json, struct pl_refusal *why)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_profile profile;
     PL_TRY(pl_crypto_new(&c));
     if (pl_json_member(json, "pleiad_policy").n)

@@ -1,6 +1,7 @@
 #include "tools/cli/tracked.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "tools/home.h"
 
 #include <errno.h>
@@ -8,9 +9,6 @@
 #include <sys/stat.h>
 
 enum { ID_DIGITS = 8 };
-
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-static void free_health(struct pl_health **h) { pl_health_free(*h); }
 
 /* The descriptor's user would not get what these commands write to it. */
 bool tool_takes_tracked(const struct tool *t)
@@ -72,7 +70,7 @@ pl_err tool_tracked_store(char out[static PATH_MAX], const struct tool *t,
 
 pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t, unsigned deadline_ms)
 {
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     PL_TRY(pl_hsm_open(
         &hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1)));
     return pl_inventory_of_keys(out, hsm, deadline_ms);
@@ -80,7 +78,7 @@ pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t, unsi
 
 pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct tool *t, const char *name)
 {
-    struct pl_health *h PL_CLEANUP(free_health) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     PL_REQUIRE(tool_takes_tracked(t), NAME_UNKNOWN);
     PL_TRY(tool_tracked_inventory(&h, t, 0));
     const struct pl_key_health *item = tool_tracked_find(t, h, name);

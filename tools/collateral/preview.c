@@ -101,17 +101,12 @@ static pl_err print_json(const struct preview *p)
     pl_jw_open(&j, '[');
     for (const struct row *row = p->row; row < p->row + p->n; row++) {
         pl_jw_open(&j, '{');
-        pl_jw_key(&j, "vault");
-        pl_jw_text(&j, row->origin);
-        pl_jw_key(&j, "tee");
-        pl_jw_text(&j, pl_tee_text(row->tee));
+        pl_jw_put_text(&j, "vault", row->origin);
+        pl_jw_put_text(&j, "tee", pl_tee_text(row->tee));
         for (unsigned stream = 0; stream < STREAMS; stream++) {
-            pl_jw_key(&j, stream_name[stream]);
-            pl_jw_open(&j, '{');
-            pl_jw_key(&j, "rating");
-            pl_jw_text(&j, rating_text(row, stream));
-            pl_jw_key(&j, "accepted");
-            pl_jw_bool(&j, is_accepted(p, row, stream));
+            pl_jw_put_open(&j, stream_name[stream], '{');
+            pl_jw_put_text(&j, "rating", rating_text(row, stream));
+            pl_jw_put_bool(&j, "accepted", is_accepted(p, row, stream));
             pl_jw_close(&j, '}');
         }
         pl_jw_close(&j, '}');

@@ -65,38 +65,27 @@ static pl_err add_amd(struct rows *out, struct collateral_job *j, const char *pr
     return pl_root_crl_period(j->crypto, &r->valid, &j->amd.roots, PL_TEE_SNP, pl_wr_span(&crl));
 }
 
-static void member(struct pl_jw *w, const char *key, const char *value)
-{
-    pl_jw_key(w, key);
-    pl_jw_text(w, value);
-}
-
 static pl_err print_json(const struct tool *t, const struct rows *rows)
 {
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     struct pl_jw w = pl_jw(&out);
     pl_jw_open(&w, '{');
-    pl_jw_key(&w, "collateral");
-    pl_jw_open(&w, '[');
+    pl_jw_put_open(&w, "collateral", '[');
     for (const struct row *r = rows->row; r < rows->row + rows->n; r++) {
         pl_jw_open(&w, '{');
-        member(&w, "tee", pl_tee_text(r->tee));
-        member(&w, "family", r->family);
+        pl_jw_put_text(&w, "tee", pl_tee_text(r->tee));
+        pl_jw_put_text(&w, "family", r->family);
         if (r->ca) {
-            member(&w, "ca", r->ca);
-            pl_jw_key(&w, "tcb_evaluation_data_number");
-            pl_jw_u64(&w, r->evaluation);
+            pl_jw_put_text(&w, "ca", r->ca);
+            pl_jw_put_u64(&w, "tcb_evaluation_data_number", r->evaluation);
         }
-        pl_jw_key(&w, "valid_from");
-        pl_jw_time(&w, r->valid.from_s);
-        pl_jw_key(&w, "valid_to");
-        pl_jw_time(&w, r->valid.to_s);
-        member(&w, "state", r->state);
+        pl_jw_put_time(&w, "valid_from", r->valid.from_s);
+        pl_jw_put_time(&w, "valid_to", r->valid.to_s);
+        pl_jw_put_text(&w, "state", r->state);
         pl_jw_close(&w, '}');
     }
     pl_jw_close(&w, ']');
-    pl_jw_key(&w, "vceks");
-    pl_jw_u64(&w, rows->vceks);
+    pl_jw_put_u64(&w, "vceks", rows->vceks);
     pl_jw_close(&w, '}');
     PL_TRY(pl_wr_end(&out));
     return tool_json(t, pl_wr_span(&out));

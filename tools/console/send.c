@@ -1,4 +1,5 @@
 #include "tools/console/send.h"
+#include "private/cleanup.h"
 #include "tools/team/team.h"
 
 #include <signal.h>
@@ -10,7 +11,6 @@ enum { WAIT_MS = 1000 };
 static volatile sig_atomic_t interrupted;
 
 static void on_signal(int number) { interrupted = number; }
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
 
 void tool_console_announce(const struct pl_inbox *inbox, const struct pl_approval *request)
 {
@@ -87,7 +87,7 @@ pl_err tool_open_request(struct pl_approval **out, const struct tool *t, const c
 
 int tool_deliver_request(const struct tool *t, const char *text)
 {
-    struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_inbox *inbox = NULL;
     const char *url = tool_text(t, "to"), *out = tool_text(t, "out");
     pl_err e = tool_open_request(&request, t, text);

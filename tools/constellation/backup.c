@@ -33,18 +33,11 @@ const struct tool_opt tool_backup_opts[] = {
     {0},
 };
 
-static void put_number(struct pl_jw *j, const char *name, uint64_t value)
-{
-    pl_jw_key(j, name);
-    pl_jw_u64(j, value);
-}
-
 static void put_id(struct pl_jw *j, const char *name, const uint8_t *id)
 {
     if (!id)
         return;
-    pl_jw_key(j, name);
-    pl_jw_hex(j, pl_span(id, PL_ID_BYTES));
+    pl_jw_put_hex(j, name, pl_span(id, PL_ID_BYTES));
 }
 
 static void put_json(struct tool_backup_output *out, const struct pl_backup_event *event)
@@ -52,28 +45,23 @@ static void put_json(struct tool_backup_output *out, const struct pl_backup_even
     pl_wr_str(&out->json, out->json.n > 1 ? "," : "");
     struct pl_jw j = pl_jw(&out->json);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "backup");
-    pl_jw_text(&j, event->path);
+    pl_jw_put_text(&j, "backup", event->path);
     put_id(&j, "team", event->team);
     put_id(&j, "vault_id", event->vault_id);
     put_id(&j, "successor", event->successor);
     if (event->error) {
-        pl_jw_key(&j, "error");
-        pl_jw_text(&j, pl_error_name(event->error));
+        pl_jw_put_text(&j, "error", pl_error_name(event->error));
     } else {
-        pl_jw_key(&j, "date");
-        pl_jw_time(&j, event->date_s);
-        put_number(&j, "keys", event->keys);
-        put_number(&j, "left_out", event->left_out);
-        put_number(&j, "records", event->records);
-        put_number(&j, "custodian_quorum", event->quorum);
-        pl_jw_key(&j, "indexed");
-        pl_jw_bool(&j, !event->unchecked);
+        pl_jw_put_time(&j, "date", event->date_s);
+        pl_jw_put_u64(&j, "keys", event->keys);
+        pl_jw_put_u64(&j, "left_out", event->left_out);
+        pl_jw_put_u64(&j, "records", event->records);
+        pl_jw_put_u64(&j, "custodian_quorum", event->quorum);
+        pl_jw_put_bool(&j, "indexed", !event->unchecked);
     }
     if (out->pgp && !event->error) {
-        put_number(&j, "parts", event->shares);
-        pl_jw_key(&j, "restored");
-        pl_jw_bool(&j, event->restored);
+        pl_jw_put_u64(&j, "parts", event->shares);
+        pl_jw_put_bool(&j, "restored", event->restored);
     }
     pl_jw_close(&j, '}');
 }

@@ -9,11 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 static pl_err root_of(char out[static HEX_SIZE], struct pl_span document)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     uint8_t root[32];
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_config_root(c, root, pl_json_member(document, "config")));

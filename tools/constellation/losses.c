@@ -417,8 +417,6 @@ int losses_check_retirement(const struct constellation *c)
 
 /* ---- A request that was signed later --------------------------------------------------------- */
 
-static void free_constellation(struct constellation **c) { free(*c); }
-
 static bool has_data_owners(const struct pl_health *health)
 {
     const struct pl_key_health *item;
@@ -462,7 +460,7 @@ static int recheck_owners(struct constellation *c, const struct survey *s, struc
 int tool_check_losses(struct tool *t, const struct tool_team *team,
                       const struct pl_approval *request)
 {
-    struct constellation *c PL_CLEANUP(free_constellation) = calloc(1, sizeof(*c));
+    struct constellation *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     const struct pl_bytes text = pl_approval_bytes(request);
     const struct pl_span next =

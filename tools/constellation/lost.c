@@ -102,8 +102,7 @@ pl_err lost_put_survivors(struct pl_jw *j, const struct constellation *c)
         memcpy(place[n++].endpoint, m->endpoint, sizeof(m->endpoint));
     }
     PL_TRY(pl_team_survivors(c->app, place, n, &json));
-    pl_jw_key(j, "survivors");
-    pl_jw_raw(j, pl_span_str(json));
+    pl_jw_put_raw(j, "survivors", pl_span_str(json));
     return PL_OK;
 }
 

@@ -307,10 +307,8 @@ static int check_members(struct constellation *c)
 static void put_creator(struct pl_jw *j, const char *hash)
 {
     pl_jw_open(j, '{');
-    pl_jw_key(j, "kind");
-    pl_jw_text(j, "key");
-    pl_jw_key(j, "spki_sha256");
-    pl_jw_text(j, hash);
+    pl_jw_put_text(j, "kind", "key");
+    pl_jw_put_text(j, "spki_sha256", hash);
     pl_jw_close(j, '}');
 }
 
@@ -319,20 +317,15 @@ static pl_err put_create(struct pl_jw *j, const struct constellation *c)
 {
     static const char *const limits[] = {"keys_per_owner", "keys_of_anyone"};
     const struct pl_span before = record_setting(&c->r, "create");
-    pl_jw_key(j, "create");
-    pl_jw_open(j, '{');
+    pl_jw_put_open(j, "create", '{');
     for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
-        if (pl_json_member(before, limits[i]).n) {
-            pl_jw_key(j, limits[i]);
-            pl_jw_raw(j, pl_json_member(before, limits[i]));
-        }
+        if (pl_json_member(before, limits[i]).n)
+            pl_jw_put_raw(j, limits[i], pl_json_member(before, limits[i]));
     if (c->r.open_creation &&
         !before.n) { /* the owner creates as `anyone`, with an owner's limit */
-        pl_jw_key(j, "keys_of_anyone");
-        pl_jw_u64(j, OPEN_KEYS_MAX);
+        pl_jw_put_u64(j, "keys_of_anyone", OPEN_KEYS_MAX);
     }
-    pl_jw_key(j, "allow");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "allow", '[');
     if (c->r.open_creation)
         pl_jw_raw(j, PL_LIT("{\"kind\":\"anyone\"}"));
     for (size_t i = 0; i < c->r.creators; i++)
@@ -356,8 +349,7 @@ static pl_err put_create(struct pl_jw *j, const struct constellation *c)
  * must not do that for a lost host that may come back with its old configuration. */
 static void put_retired(struct pl_jw *j, const struct record *r, const struct tool_witness *all)
 {
-    pl_jw_key(j, "retired");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "retired", '[');
     for (size_t i = 0; i < r->members; i++)
         if (r->member[i].retires)
             pl_jw_text(j, all[i].log);
@@ -385,8 +377,7 @@ static pl_err put_witnessing(struct pl_jw *j, struct draft *d, const struct cons
     d->staying.vaults = d->staying.n;
     /* Under a third of the witnesses may be faulty, so that larger sets also gain availability. */
     PL_TRY(tool_witnesses_count(&d->staying, d->staying.n < 2 ? 0 : (int)(d->staying.n - 2) / 3));
-    pl_jw_key(j, "vault_witnesses");
-    pl_jw_text(j, r->pin_witnesses ? "pinned" : "rotating");
+    pl_jw_put_text(j, "vault_witnesses", r->pin_witnesses ? "pinned" : "rotating");
     put_retired(j, r, d->all);
     return c->quorum_lost ? lost_put_survivors(j, c) : PL_OK;
 }
@@ -396,17 +387,13 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     const struct record *r = &c->r;
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "name");
-    pl_jw_text(&j, r->name);
+    pl_jw_put_text(&j, "name", r->name);
     PL_TRY(r->no_witnesses ? PL_OK : put_witnessing(&j, d, c));
     if (r->config.n == 0 && !r->endless_log) { /* later configurations keep what they have */
-        pl_jw_key(&j, "limits");
-        pl_jw_raw(&j, PL_LIT("{\"log_days\":365,\"archive_days\":30}"));
+        pl_jw_put_raw(&j, "limits", PL_LIT("{\"log_days\":365,\"archive_days\":30}"));
     }
-    if (c->roots.n) {
-        pl_jw_key(&j, "roots");
-        pl_jw_raw(&j, pl_wr_span(&c->roots));
-    }
+    if (c->roots.n)
+        pl_jw_put_raw(&j, "roots", pl_wr_span(&c->roots));
     PL_TRY(put_create(&j, c));
     pl_jw_close(&j, '}');
     return pl_wr_end(out);

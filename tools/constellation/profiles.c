@@ -59,8 +59,7 @@ static void put_values(struct pl_jw *j, const struct record *r, const struct kin
 
 static void put_config_roots(struct pl_jw *j, const struct record *r, bool transition)
 {
-    pl_jw_key(j, "config_root");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "config_root", '[');
     pl_jw_text(j, r->root);
     if (transition && strspn(r->replaces, "0") < HEX_SIZE - 1)
         pl_jw_text(j, r->replaces);
@@ -77,19 +76,16 @@ static void put_profile(struct pl_jw *j, const struct record *r, const struct me
     if (authority)
         snprintf(tee, sizeof(tee), PL_CUSTOM_TEE "%s", authority->label);
     pl_jw_open(j, '{');
-    pl_jw_key(j, "tee");
-    pl_jw_text(j, tee);
+    pl_jw_put_text(j, "tee", tee);
     if (authority) {
-        pl_jw_key(j, "roots");
-        pl_jw_open(j, '[');
+        pl_jw_put_open(j, "roots", '[');
         pl_jw_hex(j, PL_ARR(authority->spki_sha256));
         pl_jw_close(j, ']');
     } else if (strncmp(tee, "sim-", 4) == 0 || strncmp(tee, "custom-", 7) == 0) {
         pl_jw_key(j, "roots");
         put_values(j, r, kind, "root_spki_sha256");
     }
-    pl_jw_key(j, "measurements");
-    pl_jw_open(j, '{');
+    pl_jw_put_open(j, "measurements", '{');
     for (size_t i = 0; i < CLAIMS_MAX && kind->claim[i]; i++) {
         pl_jw_key(j, kind->claim[i]);
         put_values(j, r, kind, kind->claim[i]);
@@ -99,10 +95,8 @@ static void put_profile(struct pl_jw *j, const struct record *r, const struct me
         tcb_put(j, r);
     if (min_tcb_applies(first->evidence))
         min_tcb_put(j, r);
-    pl_jw_key(j, "memory");
-    pl_jw_raw(j, fact(first, "memory"));
-    pl_jw_key(j, "platforms");
-    pl_jw_text(j, "any");
+    pl_jw_put_raw(j, "memory", fact(first, "memory"));
+    pl_jw_put_text(j, "platforms", "any");
     put_config_roots(j, r, transition);
     pl_jw_close(j, '}');
 }
@@ -170,15 +164,13 @@ static pl_err write_measured(const struct constellation *c, const struct measure
             tcb_put(&j, &c->r);
             continue;
         }
-        pl_jw_key(&j, name);
-        pl_jw_raw(&j, value);
+        pl_jw_put_raw(&j, name, value);
         if (strcmp(name, "measurements") == 0 && pl_json_member(value, "measurement").n)
             min_tcb_put(&j, &c->r);
     }
     PL_TRY(pl_json_end(&in));
     put_config_roots(&j, &c->r, transition);
-    pl_jw_key(&j, "roots");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "roots", '[');
     pl_jw_text(&j, c->r.development_root);
     pl_jw_close(&j, ']');
     pl_jw_close(&j, '}');

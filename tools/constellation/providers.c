@@ -106,8 +106,6 @@ void providers_tell_signers(struct constellation *c)
 
 /* ---- Signing --------------------------------------------------------------------------------- */
 
-static void free_record(struct record **r) { free(*r); }
-
 static bool lists_vault(struct pl_span vaults, const char *id)
 {
     struct pl_span item;
@@ -153,7 +151,7 @@ static pl_err show_vaults(FILE *out, const struct tool *t, struct pl_span before
 {
     char warnings[CAVEAT_SIZE] = "";
     struct pl_wr w = pl_wr_fixed(warnings, sizeof(warnings) - 1);
-    struct record *r PL_CLEANUP(free_record) = calloc(1, sizeof(*r));
+    struct record *r PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*r));
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct tool_home h;
     struct pl_span item;

@@ -15,12 +15,11 @@ enum { ID_DIGITS_MIN = 8, WAIT_S = 120 };
 
 static const char typ[] = "pleiad-constellation-1";
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 static void put_config(struct pl_config **config) { pl_config_put(*config); }
 
 pl_err record_set_config(struct record *r, struct pl_span config)
 {
-    struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *crypto PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_config *loaded PL_CLEANUP(put_config) = NULL;
     uint8_t digest[PL_SHA256_BYTES];
     PL_TRY(pl_crypto_new(&crypto));
@@ -231,20 +230,17 @@ static void put_flag(struct pl_jw *j, const char *name, bool value)
 {
     if (!value)
         return;
-    pl_jw_key(j, name);
-    pl_jw_bool(j, true);
+    pl_jw_put_bool(j, name, true);
 }
 
 static void put_member(struct pl_jw *j, const struct member *m)
 {
     pl_jw_open(j, '{');
-    pl_jw_key(j, "endpoint");
-    pl_jw_text(j, m->endpoint);
+    pl_jw_put_text(j, "endpoint", m->endpoint);
     pl_jw_key(j, "evidence");
     if (m->unseen) { /* it leaves a derived record */
         pl_jw_open(j, '{');
-        pl_jw_key(j, "vault_id");
-        pl_jw_text(j, m->id);
+        pl_jw_put_text(j, "vault_id", m->id);
         pl_jw_close(j, '}');
     } else {
         pl_jw_raw(j, pl_span_str(m->evidence));
@@ -252,10 +248,8 @@ static void put_member(struct pl_jw *j, const struct member *m)
     put_flag(j, "joins", m->joins);
     put_flag(j, "leaves", m->leaves);
     put_flag(j, "retires", m->retires);
-    if (*m->successor) {
-        pl_jw_key(j, "successor");
-        pl_jw_text(j, m->successor);
-    }
+    if (*m->successor)
+        pl_jw_put_text(j, "successor", m->successor);
     pl_jw_close(j, '}');
 }
 
@@ -265,27 +259,21 @@ pl_err record_write(const struct record *r, const struct tool_home *h, const cha
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(RECORD_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "typ");
-    pl_jw_text(&j, typ);
-    pl_jw_key(&j, "name");
-    pl_jw_text(&j, r->name);
+    pl_jw_put_text(&j, "typ", typ);
+    pl_jw_put_text(&j, "name", r->name);
     put_flag(&j, "pin_witnesses", r->pin_witnesses);
     tcb_put(&j, r);
     min_tcb_put(&j, r);
-    pl_jw_key(&j, "creators");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "creators", '[');
     for (size_t i = 0; i < r->creators; i++)
         pl_jw_text(&j, r->creator[i]);
     pl_jw_close(&j, ']');
-    pl_jw_key(&j, "vaults");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "vaults", '[');
     for (size_t i = 0; i < r->members; i++)
         put_member(&j, &r->member[i]);
     pl_jw_close(&j, ']');
-    if (r->config.n) {
-        pl_jw_key(&j, "config");
-        pl_jw_raw(&j, pl_wr_span(&r->config));
-    }
+    if (r->config.n)
+        pl_jw_put_raw(&j, "config", pl_wr_span(&r->config));
     pl_jw_close(&j, '}');
     pl_wr_u8(&w, '\n');
     PL_TRY(pl_wr_end(&w));

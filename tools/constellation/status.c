@@ -144,10 +144,8 @@ static void put_row(struct pl_jw *j, const struct row *row)
                                    {"opened_by", row->opens}, {"parts", row->parts}};
     pl_jw_open(j, '{');
     for (size_t i = 0; i < sizeof(text) / sizeof(*text); i++)
-        if (*text[i][1]) {
-            pl_jw_key(j, text[i][0]);
-            pl_jw_text(j, text[i][1]);
-        }
+        if (*text[i][1])
+            pl_jw_put_text(j, text[i][0], text[i][1]);
     pl_jw_close(j, '}');
 }
 
@@ -156,20 +154,13 @@ static pl_err print_json(const struct summary *s, const struct constellation *c)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(REPORT_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "name");
-    pl_jw_text(&j, c->r.name);
-    pl_jw_key(&j, "config_root");
-    pl_jw_text(&j, c->r.root);
-    pl_jw_key(&j, "pending");
-    pl_jw_bool(&j, c->pending);
-    pl_jw_key(&j, "serving");
-    pl_jw_u64(&j, s->serving);
-    pl_jw_key(&j, "may_fail");
-    pl_jw_u64(&j, s->spare);
-    pl_jw_key(&j, "default_threshold");
-    pl_jw_u64(&j, s->threshold);
-    pl_jw_key(&j, "vaults");
-    pl_jw_open(&j, '[');
+    pl_jw_put_text(&j, "name", c->r.name);
+    pl_jw_put_text(&j, "config_root", c->r.root);
+    pl_jw_put_bool(&j, "pending", c->pending);
+    pl_jw_put_u64(&j, "serving", s->serving);
+    pl_jw_put_u64(&j, "may_fail", s->spare);
+    pl_jw_put_u64(&j, "default_threshold", s->threshold);
+    pl_jw_put_open(&j, "vaults", '[');
     for (size_t i = 0; i < s->vaults; i++)
         put_row(&j, &s->row[i]);
     pl_jw_close(&j, ']');

@@ -30,8 +30,7 @@ void tcb_put(struct pl_jw *j, const struct record *r)
 {
     if (!r->tcb)
         return;
-    pl_jw_key(j, "tcb");
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, "tcb", '[');
     for (unsigned tcb = 0; tcb < PL_TCB_COUNT; tcb++)
         if ((PL_TCB_FLOOR | r->tcb) & PL_TCB_BIT(tcb))
             pl_jw_text(j, pl_tcb_text((enum pl_tcb)tcb));
@@ -65,13 +64,10 @@ void min_tcb_put(struct pl_jw *j, const struct record *r)
 {
     if (!has_minimum(r))
         return;
-    pl_jw_key(j, "min_tcb");
-    pl_jw_open(j, '{');
+    pl_jw_put_open(j, "min_tcb", '{');
     for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++)
-        if (r->min_tcb[claim]) {
-            pl_jw_key(j, pl_claim_text(claim));
-            pl_jw_u64(j, r->min_tcb[claim]);
-        }
+        if (r->min_tcb[claim])
+            pl_jw_put_u64(j, pl_claim_text(claim), r->min_tcb[claim]);
     pl_jw_close(j, '}');
 }
 

@@ -2,6 +2,7 @@
 #include "tools/constellation/vault_list.h"
 #include "platform/platform.h"
 #include "pleiad/key.h"
+#include "private/cleanup.h"
 #include "tools/team/team.h"
 
 #include <stdlib.h>
@@ -172,8 +173,6 @@ static pl_err print_list(const struct tool *t, const char *list)
                        (const char *[]){"from", "to"});
 }
 
-static void anchor_free(struct pl_anchor **a) { pl_anchor_free(*a); }
-
 static pl_err read_anchor(struct pl_anchor **out, struct pl_app *app, const struct tool_home *h,
                           const char *path)
 {
@@ -187,7 +186,7 @@ static pl_err read_anchor(struct pl_anchor **out, struct pl_app *app, const stru
 static int show(struct tool *t)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
-    struct pl_anchor *a PL_CLEANUP(anchor_free) = NULL;
+    struct pl_anchor *a PL_CLEANUP(pl_anchor_cleanup) = NULL;
     const char *path = tool_text(t, "anchor"), *what = path ? path : tool_home_name(t);
     struct tool_home h;
     if (!path && pl_team_is_folder(what))

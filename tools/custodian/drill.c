@@ -67,26 +67,17 @@ void tool_drills_put(struct pl_jw *j, const struct pl_team *team)
     struct drills d;
     if (!ask(&d, team))
         return;
-    pl_jw_key(j, "custodian_quorum");
-    pl_jw_u64(j, pl_custodian_quorum(team));
-    pl_jw_key(j, "custodians");
-    pl_jw_open(j, '[');
+    pl_jw_put_u64(j, "custodian_quorum", pl_custodian_quorum(team));
+    pl_jw_put_open(j, "custodians", '[');
     for (size_t i = 0; pl_custodian_at(team, i, &c) && !c.former; i++) {
         pl_jw_open(j, '{');
-        pl_jw_key(j, "name");
-        pl_jw_text(j, PL_NAME_SHOWN(c.who.name));
-        pl_jw_key(j, "fingerprint");
-        pl_jw_text(j, c.who.fingerprint);
-        pl_jw_key(j, "renewed");
-        pl_jw_bool(j, c.renewed);
-        if (d.known && d.of[i].date_s) {
-            pl_jw_key(j, "drill_age_s");
-            pl_jw_u64(j, age_s(&d, i));
-        }
-        if (d.known) {
-            pl_jw_key(j, "drill_vaults");
-            pl_jw_u64(j, d.of[i].vaults);
-        }
+        pl_jw_put_text(j, "name", PL_NAME_SHOWN(c.who.name));
+        pl_jw_put_text(j, "fingerprint", c.who.fingerprint);
+        pl_jw_put_bool(j, "renewed", c.renewed);
+        if (d.known && d.of[i].date_s)
+            pl_jw_put_u64(j, "drill_age_s", age_s(&d, i));
+        if (d.known)
+            pl_jw_put_u64(j, "drill_vaults", d.of[i].vaults);
         pl_jw_close(j, '}');
     }
     pl_jw_close(j, ']');

@@ -11,21 +11,14 @@ static const char *const states[] = {[PL_CUSTODIAN_UNKNOWN] = "unknown",
 static void put_vault(struct pl_jw *j, const struct pl_custodian_vault *v, bool drill)
 {
     pl_jw_open(j, '{');
-    pl_jw_key(j, "vault_id");
-    pl_jw_hex(j, PL_ARR(v->vault_id));
-    pl_jw_key(j, "endpoint");
-    pl_jw_text(j, v->endpoint);
-    pl_jw_key(j, "state");
-    pl_jw_text(j, states[v->state]);
-    if (v->error != PL_OK) {
-        pl_jw_key(j, "error");
-        pl_jw_text(j, pl_error_name(v->error));
-    }
+    pl_jw_put_hex(j, "vault_id", PL_ARR(v->vault_id));
+    pl_jw_put_text(j, "endpoint", v->endpoint);
+    pl_jw_put_text(j, "state", states[v->state]);
+    if (v->error != PL_OK)
+        pl_jw_put_text(j, "error", pl_error_name(v->error));
     if (v->state == PL_CUSTODIAN_LOCKED && !drill) {
-        pl_jw_key(j, "received");
-        pl_jw_u64(j, v->received);
-        pl_jw_key(j, "quorum");
-        pl_jw_u64(j, v->quorum);
+        pl_jw_put_u64(j, "received", v->received);
+        pl_jw_put_u64(j, "quorum", v->quorum);
     }
     pl_jw_close(j, '}');
 }

@@ -21,12 +21,6 @@ static void end(struct dev **d)
     *d = NULL;
 }
 
-static void unlock(int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-}
-
 static pl_err open_dev(struct dev **out, struct tool *t, bool make, int *fd)
 {
     struct dev *d = *out = calloc(1, sizeof(*d));
@@ -60,29 +54,20 @@ static pid_t running(const struct dev *d, const char *kind, unsigned i)
 static void machine_json(const struct dev *d, struct pl_jw *j, unsigned i)
 {
     pl_jw_open(j, '{');
-    pl_jw_key(j, "number");
-    pl_jw_u64(j, i);
-    pl_jw_key(j, "vault_id");
-    pl_jw_text(j, d->v[i - 1].id);
-    pl_jw_key(j, "endpoint");
-    pl_jw_text(j, d->v[i - 1].endpoint);
-    pl_jw_key(j, "tee");
-    pl_jw_text(j, pl_sim_tees[d->tee[i <= TOOL_DEV_VAULTS_MAX ? i : 0]].name);
-    pl_jw_key(j, "vault_pid");
-    pl_jw_i64(j, running(d, "vault", i));
-    pl_jw_key(j, "machine_pid");
-    pl_jw_i64(j, running(d, "machine", i));
-    if (i <= TOOL_DEV_VAULTS_MAX && *d->build[i].resealed_from) {
-        pl_jw_key(j, "resealed_from");
-        pl_jw_text(j, d->build[i].resealed_from);
-    }
+    pl_jw_put_u64(j, "number", i);
+    pl_jw_put_text(j, "vault_id", d->v[i - 1].id);
+    pl_jw_put_text(j, "endpoint", d->v[i - 1].endpoint);
+    pl_jw_put_text(j, "tee", pl_sim_tees[d->tee[i <= TOOL_DEV_VAULTS_MAX ? i : 0]].name);
+    pl_jw_put_i64(j, "vault_pid", running(d, "vault", i));
+    pl_jw_put_i64(j, "machine_pid", running(d, "machine", i));
+    if (i <= TOOL_DEV_VAULTS_MAX && *d->build[i].resealed_from)
+        pl_jw_put_text(j, "resealed_from", d->build[i].resealed_from);
     pl_jw_close(j, '}');
 }
 
 static void machines_json(const struct dev *d, struct pl_jw *j, const char *name, bool spare)
 {
-    pl_jw_key(j, name);
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, name, '[');
     for (unsigned i = 1; i <= d->n; i++)
         if (!d->dropped[i] && (d->role[i] == TOOL_DEV_SPARE) == spare)
             machine_json(d, j, i);
@@ -94,14 +79,10 @@ static pl_err show_json(const struct dev *d)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(REPORT_MAX);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "dir");
-    pl_jw_text(&j, d->h.dir);
-    pl_jw_key(&j, "registry");
-    pl_jw_open(&j, '{');
-    pl_jw_key(&j, "endpoint");
-    pl_jw_text(&j, d->registry);
-    pl_jw_key(&j, "pid");
-    pl_jw_i64(&j, running(d, "registry", 0));
+    pl_jw_put_text(&j, "dir", d->h.dir);
+    pl_jw_put_open(&j, "registry", '{');
+    pl_jw_put_text(&j, "endpoint", d->registry);
+    pl_jw_put_i64(&j, "pid", running(d, "registry", 0));
     pl_jw_close(&j, '}');
     machines_json(d, &j, "vaults", false);
     machines_json(d, &j, "spares", true);
@@ -297,7 +278,7 @@ static int choose_vaults(struct dev *d)
 static int up(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
-    int fd PL_CLEANUP(unlock) = -1;
+    int fd PL_CLEANUP(pl_fd_cleanup) = -1;
     pl_err e = open_dev(&d, t, true, &fd);
     if (e != PL_OK)
         return tool_fail(t, d ? d->failed : NULL, e);
@@ -330,7 +311,7 @@ static int up(struct tool *t)
 static int status(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
-    int fd PL_CLEANUP(unlock) = -1;
+    int fd PL_CLEANUP(pl_fd_cleanup) = -1;
     pl_err e = open_dev(&d, t, false, &fd);
     if (pl_err_code(e) == PL_E_DEV_NONE)
         return tool_fail_with(
@@ -350,7 +331,7 @@ static int status(struct tool *t)
 static int down(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
-    int fd PL_CLEANUP(unlock) = -1;
+    int fd PL_CLEANUP(pl_fd_cleanup) = -1;
     unsigned stopped = 0;
     pl_err e = open_dev(&d, t, false, &fd);
     /* Where it never came fully up there is no list; its processes have pid files all the same. */
@@ -372,7 +353,7 @@ static int build(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
     struct pl_wr profiles PL_CLEANUP(pl_wr_free) = {0};
-    int fd PL_CLEANUP(unlock) = -1;
+    int fd PL_CLEANUP(pl_fd_cleanup) = -1;
     pl_err e = open_dev(&d, t, false, &fd);
     if (e == PL_OK && d->n > TOOL_DEV_VAULTS_MAX)
         return refuse_too_many(d);
@@ -400,7 +381,7 @@ static unsigned vault_named(const struct dev *d, const char *name)
 static int update(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
-    int fd PL_CLEANUP(unlock) = -1;
+    int fd PL_CLEANUP(pl_fd_cleanup) = -1;
     bool chosen[TOOL_DEV_VAULTS_MAX + 1] = {false};
     pl_err e = open_dev(&d, t, false, &fd);
     if (e != PL_OK)

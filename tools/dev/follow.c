@@ -97,11 +97,9 @@ void tool_dev_follow(struct dev *d)
     forget_joining(d);
 }
 
-static void free_dev(struct dev **d) { free(*d); }
-
 pl_err tool_dev_reload(const struct tool_home *h, const char *vault_id)
 {
-    struct dev *d PL_CLEANUP(free_dev) = calloc(1, sizeof(*d));
+    struct dev *d PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*d));
     char service[PATH_MAX], vault[PATH_MAX];
     PL_REQUIRE(d, NO_MEMORY);
     d->h = *h;

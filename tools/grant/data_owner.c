@@ -2,12 +2,11 @@
 #include "platform/platform.h"
 #include "pleiad/sdk.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "tools/policy_set.h"
 
 enum { DAY_S = 86400 };
 
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
 static struct pl_bytes bytes_of(const struct pl_wr *w) { return (struct pl_bytes){w->p, w->n}; }
 
 static struct pl_bytes result_bytes(const struct pl_hsm_result *r)
@@ -38,9 +37,9 @@ static int refuse_options(const struct tool *t, const char *const *name)
 
 static int sign(struct tool *t, struct pl_data_grant_spec *spec, const char *subject)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
-    struct pl_hsm_result *draft PL_CLEANUP(free_result) = NULL;
-    struct pl_hsm_result *grant PL_CLEANUP(free_result) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
+    struct pl_hsm_result *draft PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *grant PL_CLEANUP(pl_result_cleanup) = NULL;
     char own[PL_HSM_PATH_SIZE] = "";
     const char *identity = tool_text(t, "identity");
     pl_err e = identity ? PL_OK : pl_folder_key_name(own, tool_home_name(t));
@@ -94,7 +93,7 @@ int tool_grant_amend(struct tool *t)
 
 int tool_data_grant_show(struct tool *t, struct pl_bytes document)
 {
-    struct pl_hsm_result *description PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *description PL_CLEANUP(pl_result_cleanup) = NULL;
     pl_err e = t->json ? pl_data_grant_describe(&description, document, (struct pl_bytes){0})
                        : tool_data_grant_print(stdout, document, (struct pl_bytes){0});
     if (description)
@@ -137,7 +136,7 @@ static int check_creation(const struct tool *t, const struct pl_hsm_key_spec *sp
 {
     static const char *const unused[] = {"exportable", "fault-check", "vault", "threshold", "n",
                                          "replicas",   "owner",       "kek",   NULL};
-    struct pl_hsm_result *description PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *description PL_CLEANUP(pl_result_cleanup) = NULL;
     const pl_err e = pl_data_grant_describe(&description, spec->grant, (struct pl_bytes){0});
     if (e != PL_OK)
         return tool_use_fail(t, tool_text(t, "grant"), e);

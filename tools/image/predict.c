@@ -8,8 +8,7 @@
 
 static void put_measurement(struct pl_jw *j, const char *name, struct pl_span value)
 {
-    pl_jw_key(j, name);
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, name, '[');
     pl_jw_hex(j, value);
     pl_jw_close(j, ']');
 }
@@ -73,18 +72,14 @@ int image_predict(struct tool *t)
     if (!snp && (tool_text(t, "vcpus") || tool_text(t, "cpu") || tool_text(t, "features")))
         return tool_usage(t, "--vcpus, --cpu and --features describe SEV-SNP, and need --firmware");
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "tee");
-    pl_jw_text(&j, snp ? "snp" : "custom-tpm");
-    pl_jw_key(&j, "measurements");
-    pl_jw_open(&j, '{');
+    pl_jw_put_text(&j, "tee", snp ? "snp" : "custom-tpm");
+    pl_jw_put_open(&j, "measurements", '{');
     const int code = snp ? put_snp(&j, t) : put_tpm(&j, t);
     if (code >= 0)
         return code;
     pl_jw_close(&j, '}');
-    pl_jw_key(&j, "memory");
-    pl_jw_text(&j, snp ? "encrypted" : "host_readable");
-    pl_jw_key(&j, "platforms");
-    pl_jw_text(&j, "any");
+    pl_jw_put_text(&j, "memory", snp ? "encrypted" : "host_readable");
+    pl_jw_put_text(&j, "platforms", "any");
     pl_jw_close(&j, '}');
     pl_wr_u8(&text, 0);
     const pl_err e = pl_wr_end(&text);

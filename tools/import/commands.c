@@ -1,6 +1,7 @@
 /* pleiad key import, and pleiad import prepare, show, seal and load. */
 #include "tools/import/import.h"
 #include "base/message.h"
+#include "private/cleanup.h"
 #include "tools/openpgp/origin.h"
 #include "tools/policy_set.h"
 
@@ -22,7 +23,7 @@ static const char *subject_of(const struct tool *t)
 int tool_key_import(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    struct pl_import_key *key PL_CLEANUP(tool_key_source_free) = NULL;
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm_key_spec spec;
     int code = tool_key_source_check(t);
@@ -79,15 +80,13 @@ static int show(struct tool *t)
     return code < 0 ? TOOL_DONE : code;
 }
 
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-
 /* The key is read only after the offer has verified. */
 static int seal(struct tool *t)
 {
     struct tool_offline o PL_CLEANUP(tool_offline_end) = {0};
     struct pl_wr offer PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_import_key *key PL_CLEANUP(tool_key_source_free) = NULL;
-    struct pl_hsm_result *sealed PL_CLEANUP(free_result) = NULL;
+    struct pl_import_key *key PL_CLEANUP(pl_import_key_cleanup) = NULL;
+    struct pl_hsm_result *sealed PL_CLEANUP(pl_result_cleanup) = NULL;
     const bool to_file = tool_text(t, "out") != NULL;
     struct pl_json j;
     char type[32] = "";

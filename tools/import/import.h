@@ -16,7 +16,6 @@ int tool_input_read(const struct tool *t, struct pl_wr *out, size_t max);
 int tool_key_source_check(const struct tool *t);
 /* Reads the key from FILE or from a token, and notes how it was read. */
 int tool_key_source_read(const struct tool *t, struct pl_import_key **out, const char *type);
-void tool_key_source_free(struct pl_import_key **key); /* for PL_CLEANUP */
 
 static inline struct pl_bytes tool_bytes(const struct pl_wr *w)
 {

@@ -118,5 +118,3 @@ int tool_key_source_read(const struct tool *t, struct pl_import_key **out, const
         tool_note(t, "read %s", pl_import_key_source(*out));
     return code;
 }
-
-void tool_key_source_free(struct pl_import_key **key) { pl_import_key_free(*key); }

@@ -2,6 +2,7 @@
 #include "platform/input/input.h"
 #include "pleiad/signer.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "tools/key/access.h"
 
 #include <stdlib.h>
@@ -134,13 +135,12 @@ struct listing {
 };
 
 static void listing_free(struct listing *l) { pl_wr_free(&l->text); }
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 static pl_err show(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                    void *arg)
 {
     struct listing *l = arg;
-    struct pl_hsm_result *r PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
     const pl_err why = pl_admin_access(admin, &l->who.spec, &r);
     if (why != PL_OK)
         return tool_access_failed(e, key, why);
@@ -152,10 +152,8 @@ static pl_err show(struct tool_each *e, struct tool_each_key *key, struct pl_adm
         return tool_each_set(e, key, TOOL_KEY_PLANNED, (const char *)l->text.p);
     }
     pl_jw_open(&l->json, '{');
-    pl_jw_key(&l->json, "key");
-    pl_jw_text(&l->json, key->health->name);
-    pl_jw_key(&l->json, "rights");
-    pl_jw_raw(&l->json, rights);
+    pl_jw_put_text(&l->json, "key", key->health->name);
+    pl_jw_put_raw(&l->json, "rights", rights);
     pl_jw_close(&l->json, '}');
     PL_TRY(tool_json_flow(&l->text));
     return tool_each_set(e, key, TOOL_KEY_PLANNED, "");

@@ -1,5 +1,6 @@
 /* pleiad key allow and disallow. */
 #include "tools/key/access.h"
+#include "private/cleanup.h"
 #include "tools/cli/keys.h"
 #include "tools/console/send.h"
 #include "tools/cli/each_change.h"
@@ -9,8 +10,6 @@ struct change {
     struct tool_grantee who;
     pl_err (*plan)(struct pl_admin *admin, const struct pl_access_spec *spec);
 };
-
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
 
 /* Applying a plan without changes confirms that every vault has the policy. */
 static pl_err plan(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
@@ -29,7 +28,7 @@ static pl_err plan(struct tool_each *e, struct tool_each_key *key, struct pl_adm
 
 static pl_err apply_by_console(const struct tool_changing *k)
 {
-    struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(tool_change_request(&request, k, NULL));
     PL_TRY(tool_team_check(k->each->t, request));
     struct pl_inbox *inbox = NULL;

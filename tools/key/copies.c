@@ -1,15 +1,13 @@
 /* pleiad key rotate, hand-over, replicate and reshare, for several keys. */
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "tools/cli/keys.h"
 #include "tools/key/custody.h"
 #include "tools/cli/each_change.h"
 
 #include <string.h>
 #include <strings.h>
-
-static void close_key(struct pl_hsm_key **key) { pl_hsm_key_close(*key); }
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 static bool is_at(const struct pl_admin *admin, const char *vault)
 {
@@ -68,7 +66,7 @@ static struct pl_hsm_options rotation_options(const struct tool_changing *k)
 
 static pl_err request_rotation(struct pl_hsm_result **out, const struct tool_changing *k)
 {
-    struct pl_hsm_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     const struct pl_hsm_options options = rotation_options(k);
     const struct pl_hsm_call call = {.op = PL_HSM_ROTATE, .options = &options};
     PL_TRY(pl_hsm_key_open(&key, k->each->use.hsm, k->path));
@@ -77,8 +75,8 @@ static pl_err request_rotation(struct pl_hsm_result **out, const struct tool_cha
 
 static pl_err rotate(const struct tool_changing *k)
 {
-    struct pl_hsm_key *key PL_CLEANUP(close_key) = NULL;
-    struct pl_hsm_result *result PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_hsm_options options = rotation_options(k);
     const struct pl_hsm_call call = {.op = PL_HSM_ROTATE, .options = &options};
     bool *new_shares = k->arg;
@@ -207,7 +205,7 @@ static pl_err request_replica(struct pl_hsm_result **out, const struct tool_chan
 
 static pl_err replicate(const struct tool_changing *k)
 {
-    struct pl_hsm_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     const struct pl_replicate_order order = replicate_order(k);
     return pl_hsm_key_replicate(&key, k->each->use.hsm, k->path, &order);
 }

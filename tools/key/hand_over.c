@@ -1,6 +1,7 @@
 /* pleiad key hand-over. */
 #include "platform/platform.h"
 #include "pleiad/luks.h"
+#include "private/cleanup.h"
 #include "tools/console/send.h"
 #include "tools/key/custody.h"
 #include "tools/cli/each_change.h"
@@ -66,12 +67,10 @@ int tool_hand_over_done(struct tool *t, const char *subject, pl_err e, enum pl_h
     return print_tally(&tally);
 }
 
-static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
-
 int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const char *subject,
                              pl_err e)
 {
-    struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     if (e == PL_OK)
         e = tool_open_request(&request, t, pl_hsm_result_bytes(u->result, NULL));
     if (e != PL_OK)

@@ -31,8 +31,7 @@ static pl_err print_json(const struct tool *t, const struct pl_hsm_key *key)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "key");
-    pl_jw_text(&j, TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
+    pl_jw_put_text(&j, "key", TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
     pl_jw_key(&j, "vaults");
     tool_replicas_json(&j, key);
     pl_jw_close(&j, '}');

@@ -1,5 +1,6 @@
 /* pleiad key track. */
 #include "platform/platform.h"
+#include "private/cleanup.h"
 #include "tools/status/status.h"
 
 #include <string.h>
@@ -59,7 +60,7 @@ static const struct pl_key_health *find_tracked(const struct pl_health *h, const
 /* The inventory may have the last copy of a descriptor, without which nobody can delete the key. */
 static int save_or_remove(struct tool *t, struct pl_hsm *hsm, const char *label)
 {
-    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     const char *out = tool_text(t, "out");
     pl_err e = tool_inventory(&h, t, hsm);
     if (e != PL_OK)

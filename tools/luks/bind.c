@@ -11,16 +11,12 @@ static pl_err print_json(const struct tool *t, unsigned token, uint32_t keyslots
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(8 * (size_t)PATH_MAX);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    if (how) {
-        pl_jw_key(&j, "bind");
-        pl_jw_text(&j, how);
-    }
-    pl_jw_key(&j, "container");
-    pl_jw_text(&j, t->args[0]);
+    if (how)
+        pl_jw_put_text(&j, "bind", how);
+    pl_jw_put_text(&j, "container", t->args[0]);
     pl_jw_key(&j, "keyslots");
     tool_luks_put_keyslots(&j, keyslots);
-    pl_jw_key(&j, "token");
-    pl_jw_u64(&j, token);
+    pl_jw_put_u64(&j, "token", token);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
     return tool_json(t, pl_wr_span(&w));

@@ -15,7 +15,6 @@ struct token {
 };
 
 static void token_end(struct token *k) { tool_luks_end(&k->disk); }
-static void free_info(struct pl_descriptor_info **info) { free(*info); }
 
 int tool_disk_descriptor(struct tool *t, const char *key, char **out)
 {
@@ -146,7 +145,7 @@ static pl_err check_opens(struct tool_job *j, const struct token *k,
 static pl_err check_same_secret(struct tool_job *j, const struct token *k,
                                 const struct pl_recover_order *next)
 {
-    struct pl_descriptor_info *info PL_CLEANUP(free_info) = malloc(2 * sizeof(*info));
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(2 * sizeof(*info));
     PL_REQUIRE(info, NO_MEMORY);
     PL_TRY(pl_descriptor_verify(&info[0], j->app, next));
     PL_TRY(pl_descriptor_info(&info[1], j->app, k->slot.descriptor, k->slot.descriptor_bytes));

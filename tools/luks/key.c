@@ -28,12 +28,10 @@ static void unmap(struct extracted **x)
         munmap(*x, sizeof(**x));
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 static pl_err extract(struct tool_disk *d, const char *container, const char *name,
                       struct extracted *out)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     unsigned token = 0;
     PL_TRY(pl_app_open(&d->j.app, &(struct pl_app_config){.no_tee = true}));
     PL_TRY(pl_luks_new(&d->luks, d->j.app, container, NULL));

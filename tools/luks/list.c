@@ -56,16 +56,12 @@ static const struct pl_descriptor_info *info_of(const struct tool_disk *d, unsig
 
 static void put_split(struct pl_jw *j, const struct pl_descriptor_info *info)
 {
-    pl_jw_key(j, "k");
-    pl_jw_u64(j, info->k);
-    pl_jw_key(j, "vaults");
-    pl_jw_open(j, '[');
+    pl_jw_put_u64(j, "k", info->k);
+    pl_jw_put_open(j, "vaults", '[');
     for (size_t i = 0; i < info->vaults; i++) {
         pl_jw_open(j, '{');
-        pl_jw_key(j, "endpoint");
-        pl_jw_text(j, info->vault[i].place.endpoint);
-        pl_jw_key(j, "vault_id");
-        pl_jw_hex(j, PL_ARR(info->vault[i].place.vault_id));
+        pl_jw_put_text(j, "endpoint", info->vault[i].place.endpoint);
+        pl_jw_put_hex(j, "vault_id", PL_ARR(info->vault[i].place.vault_id));
         pl_jw_close(j, '}');
     }
     pl_jw_close(j, ']');
@@ -76,26 +72,21 @@ static pl_err print_json(const struct tool *t, const struct tool_disk *d)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_FILE_MAX);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "container");
-    pl_jw_text(&j, t->args[0]);
+    pl_jw_put_text(&j, "container", t->args[0]);
     pl_jw_key(&j, "other_keyslots");
     tool_luks_put_keyslots(&j, other_keyslots(d->luks));
-    pl_jw_key(&j, "tokens");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "tokens", '[');
     for (unsigned i = 0; i < PL_LUKS_TOKENS; i++) {
         const enum pl_luks_state state = pl_luks_token_state(d->luks, i);
         if (state == PL_LUKS_ABSENT)
             continue;
         const struct pl_descriptor_info *info = info_of(d, i);
         pl_jw_open(&j, '{');
-        pl_jw_key(&j, "token");
-        pl_jw_u64(&j, i);
+        pl_jw_put_u64(&j, "token", i);
         pl_jw_key(&j, "keyslots");
         tool_luks_put_keyslots(&j, pl_luks_token_keyslots(d->luks, i));
-        pl_jw_key(&j, "name");
-        pl_jw_text(&j, pl_luks_token_name(d->luks, i));
-        pl_jw_key(&j, "state");
-        pl_jw_text(&j, states[state].word);
+        pl_jw_put_text(&j, "name", pl_luks_token_name(d->luks, i));
+        pl_jw_put_text(&j, "state", states[state].word);
         if (info)
             put_split(&j, info);
         pl_jw_close(&j, '}');

@@ -109,10 +109,8 @@ static pl_err add(struct tool *t, struct tool_disk *d, const struct tool_approva
         return PL_OK;
     }
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "container");
-    pl_jw_text(&j, t->args[0]);
-    pl_jw_key(&j, "keyslot");
-    pl_jw_u64(&j, keyslot);
+    pl_jw_put_text(&j, "container", t->args[0]);
+    pl_jw_put_u64(&j, "keyslot", keyslot);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
     return tool_json(t, pl_wr_span(&w));

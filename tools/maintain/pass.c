@@ -1,6 +1,7 @@
 /* What the maintainer does when. */
 #include "platform/platform.h"
 #include "pleiad/repair.h"
+#include "private/cleanup.h"
 #include "tools/maintain/maintain.h"
 
 #include <string.h>
@@ -69,7 +70,7 @@ static bool repair(struct maintainer *m)
 
 static bool take_inventory(struct maintainer *m)
 {
-    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     pl_err e = pl_inventory_take(&h, m->use.hsm, NULL);
     if (e == PL_OK)
         e = maintain_report_inventory(m, h);

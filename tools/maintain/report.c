@@ -19,16 +19,11 @@ static void print_json(const struct tool *t, const char *event, pl_err e, const 
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)8 * LINE_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "code");
-    pl_jw_text(&j, e ? pl_error_name(e) : "");
-    pl_jw_key(&j, "event");
-    pl_jw_text(&j, event);
-    pl_jw_key(&j, "level");
-    pl_jw_text(&j, e ? "error" : "info");
-    pl_jw_key(&j, "text");
-    pl_jw_text(&j, text);
-    pl_jw_key(&j, "time");
-    pl_jw_time(&j, time(NULL));
+    pl_jw_put_text(&j, "code", e ? pl_error_name(e) : "");
+    pl_jw_put_text(&j, "event", event);
+    pl_jw_put_text(&j, "level", e ? "error" : "info");
+    pl_jw_put_text(&j, "text", text);
+    pl_jw_put_time(&j, "time", time(NULL));
     pl_jw_close(&j, '}');
     if (pl_wr_end(&w) == PL_OK)
         (void)!tool_json(t, pl_wr_span(&w));

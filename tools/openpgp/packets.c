@@ -60,12 +60,10 @@ static pl_err put_key(struct pl_wr *w, const struct pl_type_row *row, struct pl_
     return pl_wr_end(w);
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-
 pl_err openpgp_begin(struct openpgp *s, const struct pl_type_row *row, struct pl_span raw,
                      uint32_t created_s)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     struct pl_wr packet PL_CLEANUP(pl_wr_free) = pl_wr_heap(PACKET_MAX);
     *s = (struct openpgp){.row = row,
                           .created_s = created_s,

@@ -61,9 +61,6 @@ static void draft_free(struct draft *d)
     tool_team_close(&d->team);
 }
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
 __attribute__((format(printf, 2, 3))) static void put(struct draft *d, const char *format, ...)
 {
     char line[512];
@@ -426,8 +423,8 @@ static const char *source_of(struct draft *d, const char *pointer)
 
 static int check_policy(struct draft *d)
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_refusal why = {.pointer = ""};
     pl_err e = pl_wr_end(&d->text);
     if (e == PL_OK)

@@ -15,12 +15,6 @@ static const char review_typ[] = "pleiad-review-1";
 
 /* ---- The review file ------------------------------------------------------------------------- */
 
-static void put_text(struct pl_jw *j, const char *name, const char *text)
-{
-    pl_jw_key(j, name);
-    pl_jw_text(j, text);
-}
-
 /* Pins the planned ones among these keys; `name` is NULL for the keys of a folder. */
 static int write_pins(const struct tool *t, const struct tool_each_key *key, size_t n,
                       const char *name)
@@ -30,20 +24,19 @@ static int write_pins(const struct tool *t, const struct tool_each_key *key, siz
     if (!tool_text(t, "out"))
         return -1;
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "keys");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "keys", '[');
     for (size_t i = 0; i < n; i++) {
         if (key[i].outcome != TOOL_KEY_PLANNED)
             continue;
         PL_ASSERT(name || key[i].health);
         pl_jw_open(&j, '{');
-        put_text(&j, "id", key[i].id);
-        put_text(&j, "key", name ? name : key[i].health->name);
-        put_text(&j, "seen", key[i].seen);
+        pl_jw_put_text(&j, "id", key[i].id);
+        pl_jw_put_text(&j, "key", name ? name : key[i].health->name);
+        pl_jw_put_text(&j, "seen", key[i].seen);
         pl_jw_close(&j, '}');
     }
     pl_jw_close(&j, ']');
-    put_text(&j, "typ", review_typ);
+    pl_jw_put_text(&j, "typ", review_typ);
     pl_jw_close(&j, '}');
     pl_wr_str(&w, "\n");
     pl_err e = pl_wr_end(&w);

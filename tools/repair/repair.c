@@ -5,6 +5,7 @@
 #include "pleiad/luks.h"
 #include "pleiad/restore.h"
 #include "pleiad/team.h"
+#include "private/cleanup.h"
 #include "tools/cli/tracked.h"
 #include "tools/key/custody.h"
 #include "tools/status/status.h"
@@ -44,20 +45,15 @@ static pl_err print_json(const struct tool *t, const struct pl_repair_event *eve
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "action");
-    pl_jw_text(&j, event->action);
-    pl_jw_key(&j, "error");
-    pl_jw_text(&j, event->error ? pl_error_name(event->error) : "");
-    pl_jw_key(&j, "key");
-    pl_jw_text(&j, event->key);
-    pl_jw_key(&j, "status");
-    pl_jw_text(&j, event->news == PL_REPAIR_LEFT ? "left"
+    pl_jw_put_text(&j, "action", event->action);
+    pl_jw_put_text(&j, "error", event->error ? pl_error_name(event->error) : "");
+    pl_jw_put_text(&j, "key", event->key);
+    pl_jw_put_text(&j, "status",
+                   event->news == PL_REPAIR_LEFT ? "left"
                    : tool_flag(t, "dry-run")     ? "planned"
                                                  : "done");
-    pl_jw_key(&j, "text");
-    pl_jw_text(&j, event->text);
-    pl_jw_key(&j, "vault_id");
-    pl_jw_hex(&j, pl_span(event->vault_id, event->vault_id ? PL_ID_BYTES : 0));
+    pl_jw_put_text(&j, "text", event->text);
+    pl_jw_put_hex(&j, "vault_id", pl_span(event->vault_id, event->vault_id ? PL_ID_BYTES : 0));
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
     return tool_json(t, pl_wr_span(&w));
@@ -219,7 +215,7 @@ static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
         return tool_usage(t, "--give-up needs --key, and has no dry run");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_usage(t, "only the folder records this key; move its files out of keys/");
-    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     pl_err e = pl_inventory_of_keys(&h, hsm, 0);
     if (e != PL_OK)
         return tool_use_fail(t, key, e);

@@ -59,10 +59,8 @@ pl_err secret_derive(struct tool *t)
     if (t->json) {
         struct pl_jw j = pl_jw(&out);
         pl_jw_open(&j, '{');
-        pl_jw_key(&j, "key");
-        pl_jw_hex(&j, PL_ARR(reply.node.key));
-        pl_jw_key(&j, "chain_code");
-        pl_jw_hex(&j, PL_ARR(reply.node.chain_code));
+        pl_jw_put_hex(&j, "key", PL_ARR(reply.node.key));
+        pl_jw_put_hex(&j, "chain_code", PL_ARR(reply.node.chain_code));
         pl_jw_close(&j, '}');
     } else {
         char *hex = (char *)pl_wr_take(&out, 2 * sizeof(reply.node.key) + 1);

@@ -1,5 +1,6 @@
 /* pleiad status: the inventory on one screen. */
 #include "pleiad/restore.h"
+#include "private/cleanup.h"
 #include "tools/status/status.h"
 
 #include <string.h>
@@ -231,7 +232,7 @@ static int status(struct tool *t)
                                 [PL_HEALTH_DEGRADED] = TOOL_REFUSED,
                                 [PL_HEALTH_OK] = TOOL_DONE};
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     const bool as_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
     if (tool_use_connect(t, &u, as_owner, tool_text(t, "identity")) >= 0)
         return TOOL_UNREACHABLE;

@@ -8,7 +8,6 @@
 
 /* Takes an inventory, and shows its progress. */
 PL_CHECKED pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm);
-static inline void tool_inventory_free(struct pl_health **h) { pl_health_free(*h); }
 char *tool_metrics_text(const struct pl_health *h); /* free it; NULL: out of memory */
 PL_CHECKED pl_err tool_metrics_write(const char *path, const struct pl_health *h);
 

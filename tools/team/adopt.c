@@ -3,6 +3,7 @@
 #include "pleiad/policy.h"
 #include "platform/failure.h"
 #include "policy/change.h"
+#include "private/cleanup.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/each_key.h"
 #include "tools/seats.h"
@@ -15,10 +16,6 @@
 #include <unistd.h>
 
 #define OWNER_FOLDER "former-owner"
-
-static void free_anchor(struct pl_anchor **a) { pl_anchor_free(*a); }
-static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
 
 static bool has_file(const struct tool_home *h, const char *name)
 {
@@ -51,7 +48,7 @@ static int check_vault(struct tool *t, const struct tool_home *h, struct pl_app 
 static int check_vaults(struct tool *t, const struct tool_home *h)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
-    struct pl_anchor *anchor PL_CLEANUP(free_anchor) = NULL;
+    struct pl_anchor *anchor PL_CLEANUP(pl_anchor_cleanup) = NULL;
     struct pl_place place[PL_VAULTS_MAX];
     size_t n = 0;
     pl_err e = pl_hsm_folder_vaults(place, &n, h->dir);
@@ -154,7 +151,7 @@ static bool is_teams(const struct keys *k, struct pl_bytes policy)
 /* The former owner can no longer read an adopted policy, so the member looks. */
 static bool is_adopted(const struct keys *k, const char *name)
 {
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     const struct pl_admin_vault *v;
     bool all =
         pl_admin_open(&admin, k->as_member, name) == PL_OK && pl_admin_read_policy(admin) == PL_OK;
@@ -211,7 +208,7 @@ static pl_err change(struct pl_admin *admin, const struct keys *k, enum adoption
 /* The owner could not see that the vaults of an earlier run have the change too. */
 static void record_as_finished(const struct keys *k, const char *name)
 {
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     if (pl_admin_open(&admin, k->as_member, name) == PL_OK &&
         pl_admin_plan_policy(admin, &PL_POLICY_SPEC(.seen = NULL)) == PL_OK)
         (void)!pl_admin_apply(admin, NULL);
@@ -262,7 +259,7 @@ static pl_err connect_twice(struct tool_each *e, struct keys *k, const struct to
 
 static void keys_end(struct keys *k)
 {
-    close_hsm(&k->as_member);
+    pl_hsm_close(k->as_member);
     tool_app_close(&k->owner);
     pl_crypto_free(k->crypto);
 }

@@ -1,5 +1,6 @@
 /* pleiad team and pleiad join. */
 #include "platform/platform.h"
+#include "private/cleanup.h"
 #include "tools/team/logins.h"
 #include "tools/console/send.h"
 #include "tools/constellation/vault_list.h"
@@ -13,9 +14,6 @@
 #include <sys/stat.h>
 
 enum { DOCUMENT_MAX = 256 * 1024, INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
-
-static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 /* ---- join, invite ---------------------------------------------------------------------------- */
 
@@ -72,7 +70,7 @@ static int join(struct tool *t)
 static int write_document(struct tool *t, bool invitation)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    struct pl_hsm_result *text PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
     const int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
@@ -294,7 +292,7 @@ static int open_request(struct pl_approval **out, struct tool *t, const char *pa
 static int apply(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     const char *path = t->args[0], *who;
     int code = path ? open_request(&request, t, path) : -1;
     if (code >= 0)

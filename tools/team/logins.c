@@ -1,14 +1,13 @@
 #include "tools/team/logins.h"
 #include "platform/marks.h"
 #include "pleiad/logins.h"
+#include "private/cleanup.h"
 #include "tools/cli/input.h"
 
 #include <string.h>
 #include <time.h>
 
 enum { FILE_MAX = 1 << 20, DAY_S = 86400 };
-
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 /* A roster has no control characters, so spaces replace the line ends in a string with PEM. */
 static void flatten_pem(struct pl_wr *json)
@@ -111,8 +110,8 @@ int tool_logins_show(struct tool *t, const struct tool_team *team)
 
 int tool_logins_secret_id(struct tool *t)
 {
-    struct pl_hsm_result *secret PL_CLEANUP(free_result) = NULL;
-    struct pl_hsm_result *entry PL_CLEANUP(free_result) = NULL;
+    struct pl_hsm_result *secret PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *entry PL_CLEANUP(pl_result_cleanup) = NULL;
     const int64_t days = (int64_t)tool_number(t, "days", 0);
     const pl_err e =
         pl_logins_secret_id(t->args[0], days ? time(NULL) + days * DAY_S : 0, &secret, &entry);

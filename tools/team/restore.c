@@ -1,6 +1,7 @@
 #include "tools/team/restore.h"
 #include "platform/failure.h"
 #include "policy/roster.h"
+#include "private/cleanup.h"
 #include "tools/home.h"
 #include "tools/job.h"
 
@@ -10,9 +11,6 @@
 #include <string.h>
 
 #define WANTED ".key.wanted"
-
-static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
 static pl_err open_folder(struct pl_hsm **out, const char *folder)
 {
@@ -74,8 +72,8 @@ static void warn_of_freezes(const struct tool *t, const char *folder, struct pl_
 
 static int review_folder(struct tool *t, const char *folder, struct pl_bytes report)
 {
-    struct pl_hsm_result *lines PL_CLEANUP(free_result) = NULL;
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm_result *lines PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     size_t n = 0;
     pl_err e = open_folder(&hsm, folder);
     if (e == PL_OK)
@@ -138,7 +136,7 @@ int tool_review_for_cosigners(struct tool *t, const struct tool_team *team, cons
 
 static void pass_on(const struct tool *t, const char *folder)
 {
-    struct pl_hsm *hsm PL_CLEANUP(close_hsm) = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     const bool follows = open_folder(&hsm, folder) == PL_OK && pl_hsm_awaits_restore(hsm);
     warn_of_freezes(t, folder, follows ? hsm : NULL);
 }

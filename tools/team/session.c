@@ -1,6 +1,7 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
 #include "pleiad/restore.h"
+#include "private/cleanup.h"
 #include "tools/team/restore.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
@@ -10,10 +11,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
-static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 pl_err tool_team_open(struct tool_team *out, const struct tool_home *h)
 {
@@ -106,7 +103,7 @@ static pl_err own_key(char name[static PATH_MAX], const struct tool *t, const st
 pl_err tool_team_member(const char **out, const struct tool_team *team, struct pl_span spki,
                         uint8_t out_sha256[static 32])
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_sha256_one(c, out_sha256, spki));
     *out = pl_team_member(team->team, out_sha256);
@@ -168,7 +165,7 @@ int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_P
 
 static pl_err sign_with(struct pl_approval *request, const char *name)
 {
-    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
     PL_TRY(pl_signing_key_open(&key, name));
     const pl_err e = pl_approval_sign(request, key);
     return pl_err_code(e) == PL_E_APPROVAL_TWICE ? PL_OK : e;
@@ -194,7 +191,7 @@ static pl_err sign_all(struct pl_approval *request, const struct tool *t,
 
 pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
 {
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(pl_team_request(team->team, NULL, &request));
     PL_TRY(request ? sign_all(request, t, team) : PL_OK);
     return pl_team_apply(team->team, request, NULL);
@@ -322,7 +319,7 @@ pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
 
 int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
 {
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     const pl_err e = tool_team_show_and_sign(&request, t, team);
     if (e != PL_OK || !request)
         return e == PL_OK ? -1 : tool_use_fail(t, "roster", e);
@@ -333,7 +330,7 @@ int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
 
 int tool_team_commit(struct tool *t, struct tool_team *team)
 {
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     const pl_err e = tool_team_show_and_sign(&request, t, team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);

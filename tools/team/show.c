@@ -132,14 +132,10 @@ static pl_err print_json(const struct tool *t, const struct pl_team_info *info)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * info->roster.n + 1024);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "confirmed");
-    pl_jw_bool(&j, info->confirmed);
-    pl_jw_key(&j, "roster");
-    pl_jw_raw(&j, pl_span(info->roster.p, info->roster.n));
-    pl_jw_key(&j, "roster_sha256");
-    pl_jw_hex(&j, PL_ARR(info->roster_sha256));
-    pl_jw_key(&j, "team");
-    pl_jw_hex(&j, PL_ARR(info->id));
+    pl_jw_put_bool(&j, "confirmed", info->confirmed);
+    pl_jw_put_raw(&j, "roster", pl_span(info->roster.p, info->roster.n));
+    pl_jw_put_hex(&j, "roster_sha256", PL_ARR(info->roster_sha256));
+    pl_jw_put_hex(&j, "team", PL_ARR(info->id));
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
     return tool_json(t, pl_wr_span(&w));

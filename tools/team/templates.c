@@ -1,11 +1,10 @@
 #include "tools/team/templates.h"
 #include "platform/platform.h"
+#include "private/cleanup.h"
 #include "tools/cli/keys.h"
 #include "tools/team/team.h"
 
 #include <string.h>
-
-static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
 
 void tool_templates_free(struct tool_templates *all)
 {
@@ -54,7 +53,7 @@ int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
 static pl_err write_request(const struct tool_templates *all, const struct tool *t,
                             struct tool_team *team, const char *path)
 {
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
         struct pl_team_change change = PL_TEAM_CHANGE(.policy_name = d->name);
         change.policy.p = pl_hsm_result_bytes(d->policy, &change.policy.n);
@@ -89,7 +88,7 @@ int tool_templates_request(const struct tool_templates *all, struct tool *t, con
 int tool_templates_apply(const struct tool_templates *all, struct tool *t, const char *folder)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/" TOOL_ROSTER_REQUEST, folder);

@@ -84,24 +84,17 @@ static pl_err show_json(const struct tool *t, const struct machine *m)
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "tee");
-    pl_jw_text(&j, m->self->tee);
-    pl_jw_key(&j, "memory");
-    pl_jw_text(&j, memory_of(m->self));
-    pl_jw_key(&j, "debug");
-    pl_jw_bool(&j, m->self->debug);
-    pl_jw_key(&j, "seals");
-    pl_jw_bool(&j, m->self->seals);
-    pl_jw_key(&j, "measurements");
-    pl_jw_open(&j, '{');
+    pl_jw_put_text(&j, "tee", m->self->tee);
+    pl_jw_put_text(&j, "memory", memory_of(m->self));
+    pl_jw_put_bool(&j, "debug", m->self->debug);
+    pl_jw_put_bool(&j, "seals", m->self->seals);
+    pl_jw_put_open(&j, "measurements", '{');
     for (size_t i = 0; i < m->self->measurements; i++) {
         const struct pl_tee_measurement *value = &m->self->measurement[i];
-        pl_jw_key(&j, value->name);
-        pl_jw_hex(&j, pl_span(value->bytes, value->n));
+        pl_jw_put_hex(&j, value->name, pl_span(value->bytes, value->n));
     }
     pl_jw_close(&j, '}');
-    pl_jw_key(&j, "measured_input");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "measured_input", '[');
     for (size_t i = 0; i < m->files.n; i++)
         pl_jw_text(&j, m->files.file[i].name);
     pl_jw_close(&j, ']');
@@ -202,8 +195,7 @@ static pl_err find_tpm_authority(struct pins *pins, const struct machine *m)
 
 static void put_list(struct pl_jw *j, const char *name, struct pl_span value)
 {
-    pl_jw_key(j, name);
-    pl_jw_open(j, '[');
+    pl_jw_put_open(j, name, '[');
     pl_jw_hex(j, value);
     pl_jw_close(j, ']');
 }
@@ -221,8 +213,7 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
     } else {
         pl_jw_text(j, self->tee);
     }
-    pl_jw_key(j, "measurements");
-    pl_jw_open(j, '{');
+    pl_jw_put_open(j, "measurements", '{');
     for (size_t i = 0; i < self->measurements; i++) {
         const struct pl_tee_measurement *value = &self->measurement[i];
         const enum pl_claim claim = pl_claim_parse(pl_span_str(value->name));
@@ -233,12 +224,9 @@ static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const s
     pl_jw_close(j, '}');
     if (pins->runtime)
         tool_image_put(j, pins->image);
-    if (self->host_readable) {
-        pl_jw_key(j, "memory");
-        pl_jw_text(j, memory_of(self));
-    }
-    pl_jw_key(j, "platforms");
-    pl_jw_text(j, "any");
+    if (self->host_readable)
+        pl_jw_put_text(j, "memory", memory_of(self));
+    pl_jw_put_text(j, "platforms", "any");
     if (pins->has_config)
         put_list(j, "config_root", PL_ARR(pins->config));
     pl_jw_close(j, '}');

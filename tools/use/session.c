@@ -99,8 +99,7 @@ static void write_json(struct pl_wr *w, const struct tool_use *u, const char *fi
 {
     struct pl_jw j = pl_jw(w);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "key");
-    pl_jw_text(&j, TOOL_KEY_SHOWN(pl_hsm_key_name(u->key)));
+    pl_jw_put_text(&j, "key", TOOL_KEY_SHOWN(pl_hsm_key_name(u->key)));
     if (field)
         pl_jw_key(&j, field);
     if (how == TOOL_OUT_TEXT)
@@ -111,8 +110,7 @@ static void write_json(struct pl_wr *w, const struct tool_use *u, const char *fi
         pl_jw_b64u(&j, bytes);
     else if (field)
         pl_jw_bool(&j, true);
-    pl_jw_key(&j, "version");
-    pl_jw_u64(&j, pl_hsm_result_version(u->result));
+    pl_jw_put_u64(&j, "version", pl_hsm_result_version(u->result));
     pl_jw_close(&j, '}');
 }
 
@@ -175,20 +173,13 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
         return PL_OK;
     }
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "descriptor");
-    pl_jw_text(&j, path);
-    pl_jw_key(&j, "handle");
-    pl_jw_b64u(&j, PL_ARR(info.vault[0].handle));
-    pl_jw_key(&j, "name");
-    pl_jw_text(&j, TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
-    if (pl_hsm_key_threshold(key)) {
-        pl_jw_key(&j, "threshold");
-        pl_jw_u64(&j, info.k);
-    }
-    pl_jw_key(&j, "type");
-    pl_jw_text(&j, pl_hsm_key_type(key));
-    pl_jw_key(&j, "vault_id");
-    pl_jw_text(&j, vault);
+    pl_jw_put_text(&j, "descriptor", path);
+    pl_jw_put_b64u(&j, "handle", PL_ARR(info.vault[0].handle));
+    pl_jw_put_text(&j, "name", TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
+    if (pl_hsm_key_threshold(key))
+        pl_jw_put_u64(&j, "threshold", info.k);
+    pl_jw_put_text(&j, "type", pl_hsm_key_type(key));
+    pl_jw_put_text(&j, "vault_id", vault);
     pl_jw_key(&j, "vaults");
     tool_replicas_json(&j, key);
     pl_jw_close(&j, '}');

@@ -47,18 +47,12 @@ static void put_holder(struct pl_jw *j, const struct locksmith *l, size_t i)
     static const char *const states[] = {"missing", "received", "used", "corrupt"};
     const struct pl_pgp_cert *cert = &l->bundle->holders.at[i]->cert;
     pl_jw_open(j, '{');
-    pl_jw_key(j, "position");
-    pl_jw_u64(j, i + 1);
-    pl_jw_key(j, "fingerprint");
-    pl_jw_text(j, cert->key[0].fingerprint);
-    pl_jw_key(j, "user_id");
-    pl_jw_text(j, cert->user_id);
-    pl_jw_key(j, "shard");
-    pl_jw_text(j, states[l->unlock.state[i]]);
-    if (l->unlock.state[i] != PL_LS_MISSING) {
-        pl_jw_key(j, "time");
-        pl_jw_time(j, l->unlock.slot[i].time_s);
-    }
+    pl_jw_put_u64(j, "position", i + 1);
+    pl_jw_put_text(j, "fingerprint", cert->key[0].fingerprint);
+    pl_jw_put_text(j, "user_id", cert->user_id);
+    pl_jw_put_text(j, "shard", states[l->unlock.state[i]]);
+    if (l->unlock.state[i] != PL_LS_MISSING)
+        pl_jw_put_time(j, "time", l->unlock.slot[i].time_s);
     pl_jw_close(j, '}');
 }
 
@@ -72,17 +66,14 @@ static pl_err answer_status(struct pl_ls_reply *reply, const struct locksmith *l
     reply->bytes = pl_wr_heap(PL_LS_FRAME_MAX);
     struct pl_jw j = pl_jw(&reply->bytes);
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "state");
-    pl_jw_text(&j, l->unlocked ? "unlocked" : "locked");
-    pl_jw_key(&j, "public_key");
-    pl_jw_text(&j, l->bundle->fingerprint);
+    pl_jw_put_text(&j, "state", l->unlocked ? "unlocked" : "locked");
+    pl_jw_put_text(&j, "public_key", l->bundle->fingerprint);
     pl_jw_key(&j, "remaining");
     if (l->unlocked || l->remaining)
         pl_jw_u64(&j, l->remaining);
     else
         pl_jw_null(&j);
-    pl_jw_key(&j, "holders");
-    pl_jw_open(&j, '[');
+    pl_jw_put_open(&j, "holders", '[');
     for (size_t i = 0; i < l->bundle->holders.n; i++)
         put_holder(&j, l, i);
     pl_jw_close(&j, ']');
