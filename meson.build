@@ -9,6 +9,7 @@ add_project_arguments(cc.get_supported_arguments([
   '-Wconversion', '-Wsign-conversion', '-Wshadow', '-Wcast-qual', '-Wstrict-prototypes',
   '-Wmissing-prototypes', '-Wundef', '-Wvla', '-Wformat=2', '-Wswitch-enum', '-Wno-format-nonliteral',
   '-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection=full',
+  '-ffunction-sections', '-fdata-sections', # so that the vault is linked without the code that it cannot reach
   '-fvisibility=hidden', '-ftrivial-auto-var-init=zero', '-fno-delete-null-pointer-checks',
   # The same bytes from every folder: no absolute path may reach an object file.
   '-ffile-prefix-map=' + meson.project_source_root() + '=.',

@@ -32,8 +32,9 @@
  *     carriers   (statements, key lists, entries) are not looked into
  *     anchor     has exactly one of key_id and instance_id; descriptor: k <= n = number of vaults
  *
- * The calls with their requests and answers are in route.def, limits in limit.def.
- * Nothing depends on locale, clock or environment; safe from any thread on distinct objects.
+ * The calls with their requests and answers are in route.def and registry_route.def, limits in
+ * limit.def. Nothing depends on locale, clock or environment; safe from any thread on distinct
+ * objects.
  */
 #ifndef PL_API_API_H
 #define PL_API_API_H

@@ -1,5 +1,5 @@
 /* The routes that take a backup and restore one: see vault/backup.h. */
-#include "vaultd.h"
+#include "routes.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,11 +15,11 @@ static pl_err parse(void *out, enum pl_api_msg kind, struct worker *w, struct pl
 
 /* ---- Taking ---------------------------------------------------------------------------------- */
 
-static pl_err take(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_backup(const struct routed *q, struct parked *p)
 {
-    struct worker *w PL_CLEANUP(wipe_entropy) = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w PL_CLEANUP(wipe_entropy) = q->w;
     struct vaultd *vd = w->vd;
-    const struct client *cl = pl_conn_user(c);
+    const struct client *cl = pl_conn_user(q->c);
     struct pl_api_backup_request m;
     struct pl_backup_call call = {.env = &w->env,
                                   .peer = &cl->peer,
@@ -27,7 +27,7 @@ static pl_err take(struct pl_conn *c, const struct pl_request *r, struct parked 
                                   .log_secret = vd->root->log[0].secret,
                                   .holds = &vd->backup_holds,
                                   .key_list = pl_wr_span(&vd->key_list)};
-    PL_TRY(parse(&m, PL_API_backup_request, w, r->body));
+    PL_TRY(parse(&m, PL_API_backup_request, w, q->r->body));
     PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
     PL_TRY(vaultd_about(vd, &call.now_s));
     PL_TRY(pl_entropy(w->env.entropy, sizeof(w->env.entropy)));
@@ -45,22 +45,22 @@ static pl_err take(struct pl_conn *c, const struct pl_request *r, struct parked 
     p->on.roster = call.roster_serial;
     p->on.witnessed = true;
     if (!m.has_after || e != PL_OK)
-        pl_conn_budget(c, SIGNED_WORK);
+        pl_conn_budget(q->c, SIGNED_WORK);
     if (!m.has_after && e == PL_OK)
         pl_event(PL_LOG_INFO, "backup", "entries", pl_num(call.wait), NULL);
     return e;
 }
 
 /* The answer does not wait for witnesses: a receipt that is undone only causes a warning. */
-static pl_err take_receipt(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_receipt(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     struct vaultd *vd = w->vd;
-    const struct client *cl = pl_conn_user(c);
+    const struct client *cl = pl_conn_user(q->c);
     struct pl_api_backup_receipt m;
     struct pl_stored_backup stored;
-    PL_TRY(parse(&m, PL_API_backup_receipt, w, r->body));
-    pl_conn_budget(c, SIGNED_WORK);
+    PL_TRY(parse(&m, PL_API_backup_receipt, w, q->r->body));
+    pl_conn_budget(q->c, SIGNED_WORK);
     PL_TRY(pl_backup_receipt_read(&stored, &w->env, &cl->peer, &m));
     pthread_mutex_lock(&vd->mutex);
     const pl_err e = pl_backup_receipt_log(&p->on.size, vd->vault, &vd->log, &stored, w->env.now);
@@ -71,12 +71,11 @@ static pl_err take_receipt(struct pl_conn *c, const struct pl_request *r, struct
 }
 
 /* A vault without witnesses can neither be repaired nor give a backup, so it counts as absent. */
-static pl_err tell_changes(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_changes(const struct routed *q, struct parked *p)
 {
-    const struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const struct client *cl = pl_conn_user(c);
+    const struct worker *w = q->w;
+    const struct client *cl = pl_conn_user(q->c);
     struct pl_api_changes m;
-    (void)r;
     PL_REQUIRE(!witnesses_away(w->vd), WITNESSES_AWAY);
     pthread_mutex_lock(&w->vd->mutex);
     const pl_err e = pl_vault_changes(&m, w->vd->vault, &cl->peer);
@@ -84,15 +83,15 @@ static pl_err tell_changes(struct pl_conn *c, const struct pl_request *r, struct
     return e == PL_OK ? pl_api_write_changes(&p->body, &m) : e;
 }
 
-static pl_err rehearse(struct pl_conn *c, struct pl_span body, struct parked *p)
+static pl_err rehearse(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     struct vaultd *vd = w->vd;
-    const struct client *cl = pl_conn_user(c);
+    const struct client *cl = pl_conn_user(q->c);
     struct pl_api_backup_rehearsal m;
     struct pl_rehearsal call = {
         .env = &w->env, .peer = &cl->peer, .m = &m, .log_secret = vd->root->log[0].secret};
-    PL_TRY(parse(&m, PL_API_backup_rehearsal, w, body));
+    PL_TRY(parse(&m, PL_API_backup_rehearsal, w, q->r->body));
     PL_TRY(pl_rehearsal_prepare(&call));
     pthread_mutex_lock(&vd->mutex);
     pl_err e = pl_rehearsal_begin(&call, vd->vault, &vd->rehearsals);
@@ -102,6 +101,13 @@ static pl_err rehearse(struct pl_conn *c, struct pl_span body, struct parked *p)
     pthread_mutex_lock(&vd->mutex);
     pl_rehearsal_end(&call, &vd->rehearsals);
     pthread_mutex_unlock(&vd->mutex);
+    return e;
+}
+
+pl_err serve_rehearsal(const struct routed *q, struct parked *p)
+{
+    const pl_err e = rehearse(q, p);
+    pl_conn_budget(q->c, e == PL_OK ? 0 : SIGNED_WORK);
     return e;
 }
 
@@ -147,85 +153,55 @@ static pl_err take_page(struct worker *w, struct pl_span body)
     return PL_OK;
 }
 
-static pl_err restore(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+typedef pl_err restore_step(struct worker *w, struct pl_span body);
+
+/* `step` is NULL if the caller only asks for the status. */
+static pl_err restore(const struct routed *q, struct parked *p, restore_step *step)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     struct vaultd *vd = w->vd;
     struct pl_restoring *state = &vd->restore.state;
     const uint64_t pages = state->chain.pages;
-    pl_err e = PL_OK;
     if (!state->secrets) {
         PL_TRY(pl_locked_map(&vd->restore.locked, sizeof(*state->secrets)));
         state->secrets = (void *)vd->restore.locked.base;
     }
-    if (pl_span_is(r->path, "/v1/restore/part"))
-        e = take_part(w, r->body);
-    else if (pl_span_is(r->path, "/v1/restore/page"))
-        e = take_page(w, r->body);
+    const pl_err e = step ? step(w, q->r->body) : PL_OK;
     const bool advanced = state->chain.pages != pages;
-    if (r->body.n && !advanced)
-        pl_conn_budget(c, SIGNED_WORK);
+    if (q->r->body.n && !advanced)
+        pl_conn_budget(q->c, SIGNED_WORK);
     PL_TRY(e);
     pthread_mutex_lock(&vd->mutex);
     p->on.witnessed =
         (advanced && state->chain.complete) || witnesses_cosigned(vd) < vd->unfrozen_size;
-    e = pl_restore_status(&p->body, &p->on.size, state, vd->vault);
+    const pl_err written = pl_restore_status(&p->body, &p->on.size, state, vd->vault);
     pthread_mutex_unlock(&vd->mutex);
-    return e;
+    return written;
 }
 
 /* ---- The rest -------------------------------------------------------------------------------- */
 
-static pl_err restore_in_turn(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+static pl_err restore_in_turn(const struct routed *q, struct parked *p, restore_step *step)
 {
-    struct vaultd *vd = ((struct worker *)pl_worker_arg(pl_conn_worker(c)))->vd;
-    pthread_mutex_lock(&vd->restore.mutex);
-    const pl_err e = restore(c, r, p);
-    pthread_mutex_unlock(&vd->restore.mutex);
+    pthread_mutex_lock(&q->w->vd->restore.mutex);
+    const pl_err e = restore(q, p, step);
+    pthread_mutex_unlock(&q->w->vd->restore.mutex);
     return e;
 }
 
-static pl_err rehearse_or_charge(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_restore_status(const struct routed *q, struct parked *p)
 {
-    const pl_err e = rehearse(c, r->body, p);
-    pl_conn_budget(c, e == PL_OK ? 0 : SIGNED_WORK);
-    return e;
+    return restore_in_turn(q, p, NULL);
 }
 
-static const struct route {
-    const char *method, *path;
-    pl_err (*serve)(struct pl_conn *c, const struct pl_request *r, struct parked *p);
-} routes[] = {
-    {"POST", "/v1/backup", take},
-    {"POST", "/v1/backup/receipt", take_receipt},
-    {"POST", "/v1/backup/rehearse", rehearse_or_charge},
-    {"GET", "/v1/restore", restore_in_turn},
-    {"POST", "/v1/restore/part", restore_in_turn},
-    {"POST", "/v1/restore/page", restore_in_turn},
-    {"GET", "/v1/team/changes", tell_changes},
-};
-
-static const struct route *find_route(struct pl_span path)
+pl_err serve_restore_part(const struct routed *q, struct parked *p)
 {
-    for (size_t i = 0; i < sizeof(routes) / sizeof(*routes); i++)
-        if (pl_span_is(path, routes[i].path))
-            return &routes[i];
-    return NULL;
+    return restore_in_turn(q, p, take_part);
 }
 
-bool backup_has_route(struct pl_span path) { return find_route(path) != NULL; }
-
-pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_restore_page(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const struct route *route = find_route(r->path);
-    const size_t mark = pl_arena_mark(&w->secrets);
-    PL_REQUIRE(route && pl_span_is(r->method, route->method), METHOD);
-    w->env.now = vaultd_now(w->vd);
-    p->on = (struct pl_wait){.now = {0, INT64_MAX}};
-    const pl_err e = route->serve(c, r, p);
-    pl_arena_release(&w->secrets, mark);
-    return e;
+    return restore_in_turn(q, p, take_page);
 }
 
 void backup_upkeep(struct vaultd *vd)

@@ -1,14 +1,12 @@
 /* The network side of vault/confirm.h. As a target, the vault has a thread that keeps a connection
  * to each source, because a repair sends thousands of parcels. As a source, it serves one route. */
-#include "vaultd.h"
+#include "routes.h"
 
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
-
-#define CONFIRM_PATH "/peer/confirm-parcel"
 
 enum {
     SOURCES_MAX = PL_WITNESSES_MAX,
@@ -128,7 +126,7 @@ static void send_questions(struct source *s)
     pl_err e = PL_OK;
     for (struct job *job = s->jobs; s->open && job && e == PL_OK; job = job->next) {
         const struct pl_request r = {.method = PL_LIT("POST"),
-                                     .path = PL_LIT(CONFIRM_PATH),
+                                     .path = route_path(serve_confirm),
                                      .body = PL_ARR(job->question.body)};
         if (!job->question_stream)
             e = pl_link_request(s->link, &job->question_stream, &r, QUESTION_MS);
@@ -226,31 +224,20 @@ pl_err confirm_queue(struct worker *w, struct pl_conn *c, uint32_t stream)
 
 static void wipe_stamp(struct pl_stamp *stamp) { pl_wipe(stamp, sizeof(*stamp)); }
 
-static pl_err answer(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_confirm(const struct routed *q, struct parked *p)
 {
     struct pl_stamp stamp PL_CLEANUP(wipe_stamp) = {0};
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     struct vaultd *vd = w->vd;
-    PL_REQUIRE(pl_span_is(r->method, "POST"), METHOD);
-    PL_REQUIRE(vd->open, WITNESSES_AWAITED);
+    p->type = "application/octet-stream";
+    p->body = pl_wr_heap(PL_CONFIRM_ANSWER_BYTES);
     PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
     w->env.now = vaultd_now(vd);
-    PL_TRY(pl_confirm_read(&stamp, &w->env, r->body));
+    PL_TRY(pl_confirm_read(&stamp, &w->env, q->r->body));
     pthread_mutex_lock(&vd->mutex);
     const bool confirms = pl_confirm_answer(&p->body, vd->vault, &stamp);
     pthread_mutex_unlock(&vd->mutex);
     if (confirms)
         p->on = fresh_round(vd);
     return pl_wr_end(&p->body);
-}
-
-bool confirm_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out)
-{
-    if (!pl_span_is(r->path, CONFIRM_PATH))
-        return false;
-    *p = (struct parked){.status = 200,
-                         .type = "application/octet-stream",
-                         .body = pl_wr_heap(PL_CONFIRM_ANSWER_BYTES)};
-    *out = answer(c, r, p);
-    return true;
 }

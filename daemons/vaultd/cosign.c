@@ -74,8 +74,9 @@ static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
     return a->x.after.n ? keep(a, query) : PL_OK;
 }
 
-static pl_err show(struct asked *a, struct pl_span path)
+static pl_err show(struct asked *a, struct pl_span log)
 {
+    const struct pl_span path = pl_span(log.p - 1, log.n + 1); /* with the slash before it */
     uint8_t id[PL_SHA256_BYTES];
     PL_TRY(pl_witness_path_read(id, path));
     read_page(a->w, id, &a->p->body, &a->p->on.size);
@@ -83,16 +84,12 @@ static pl_err show(struct asked *a, struct pl_span path)
     return pl_wr_end(&a->p->body);
 }
 
-static pl_err route(struct asked *a, struct pl_conn *c, const struct pl_request *r,
-                    struct pl_span path)
+static pl_err route(struct asked *a, const struct routed *q, bool add)
 {
-    const uint8_t *mark = memchr(path.p, '?', path.n);
-    const size_t n = mark ? (size_t)(mark - path.p) : path.n;
-    const bool add = pl_span_is(pl_span(path.p, n), "/add-checkpoint");
-    PL_REQUIRE(pl_span_is(r->method, add ? "POST" : "GET"), METHOD);
+    struct pl_conn *c = q->c;
     PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
-    struct pl_span query = pl_span_sub(path, n, path.n - n);
-    const pl_err e = add ? cosign(a, query, r->body) : show(a, pl_span(path.p, n));
+    struct pl_span query = q->query;
+    const pl_err e = add ? cosign(a, query, q->r->body) : show(a, q->argument);
     if (a->pairing.peer)
         return e == PL_OK ? paired_answer(&a->p->body, &a->pairing) : e;
     const bool counts = e == PL_OK ? a->p->status == 200 : pl_err_code(e) == PL_E_WITNESS_STARTS;
@@ -103,22 +100,24 @@ static pl_err route(struct asked *a, struct pl_conn *c, const struct pl_request 
     return e;
 }
 
-bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+/* A refusal is an answer too, in the text of the witness protocol. */
+static pl_err respond(const struct routed *q, struct parked *p, bool add)
 {
-    const struct pl_span prefix = PL_LIT("/witness");
-    struct asked a = {.w = pl_worker_arg(pl_conn_worker(c)), .c = c, .p = p};
-    if (r->path.n <= prefix.n || memcmp(r->path.p, prefix.p, prefix.n) != 0)
-        return false;
-    *p = (struct parked){
-        .status = 200, .type = "text/plain; charset=utf-8", .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
-    pl_err e = route(&a, c, r, pl_span_sub(r->path, prefix.n, r->path.n - prefix.n));
+    struct asked a = {.w = q->w, .c = q->c, .p = p};
+    p->type = "text/plain; charset=utf-8";
+    p->body = pl_wr_heap(PL_NET_REQUEST_MAX);
+    pl_err e = route(&a, q, add);
     if (e == PL_OK)
-        return true;
+        return PL_OK;
     p->status = pl_code_http(pl_err_code(e));
     if (pl_err_code(e) == PL_E_WITNESS_STARTS) /* it goes with what this vault may say already */
-        return true;
-    pl_conn_budget(c, 1);
+        return PL_OK;
+    pl_conn_budget(q->c, 1);
     p->on.size = p->body.n = 0;
     p->type = pl_witness_refuse(&p->body, e, a.x.log.head.size);
-    return true;
+    return PL_OK;
 }
+
+pl_err serve_cosign(const struct routed *q, struct parked *p) { return respond(q, p, true); }
+
+pl_err serve_cosigned(const struct routed *q, struct parked *p) { return respond(q, p, false); }

@@ -1,7 +1,7 @@
 /* Signed documents that reach a vault over the network: its next configuration, and the vault lists
  * of owners. Both are public and are stored unsealed in the vault's directory. They arrive rarely,
  * so a worker writes them itself. */
-#include "vaultd.h"
+#include "routes.h"
 
 #include "api/api.h"
 
@@ -16,7 +16,6 @@
 
 enum { LISTS_MAX = 256, DELIVERY_WORK = 16 };
 
-static const char list_route[] = "/v1/vault-lists/";
 static pthread_mutex_t files = PTHREAD_MUTEX_INITIALIZER; /* orders the writers */
 
 /* ---- Configurations -------------------------------------------------------------------------- */
@@ -177,11 +176,10 @@ static pl_err put_list(struct pl_conn *c, const char *path, const uint8_t owner[
 }
 
 static pl_err list_path(char out[static PATH_MAX], uint8_t owner[static 32],
-                        const struct vaultd *vd, struct pl_span route)
+                        const struct vaultd *vd, struct pl_span owner_hex)
 {
     char hex[65];
-    const size_t skip = sizeof(list_route) - 1;
-    PL_REQUIRE(pl_unhex(owner, 32, pl_span_sub(route, skip, route.n - skip)) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_unhex(owner, 32, owner_hex) == PL_OK, NO_ROUTE);
     pl_hex(hex, pl_span(owner, 32));
     snprintf(out, PATH_MAX, "%s/vault-list.%s", vd->opt.dir, hex);
     return PL_OK;
@@ -189,38 +187,34 @@ static pl_err list_path(char out[static PATH_MAX], uint8_t owner[static 32],
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
-static bool is_list_route(struct pl_span path)
+pl_err serve_vault_list(const struct routed *q, struct parked *p)
 {
-    return path.n >= sizeof(list_route) && memcmp(path.p, list_route, sizeof(list_route) - 1) == 0;
+    char path[PATH_MAX];
+    uint8_t owner[32];
+    PL_TRY(list_path(path, owner, q->w->vd, q->argument));
+    const pl_err e = pl_file_read(&p->body, path, PL_CARRIER_MAX);
+    return pl_err_code(e) == PL_E_FILE_MISSING ? PL_FAIL(VAULT_LIST_NONE) : e;
 }
 
-bool delivery_has_route(struct pl_span path)
+pl_err serve_new_vault_list(const struct routed *q, struct parked *p)
 {
-    return is_list_route(path) || pl_span_is(path, "/v1/config");
-}
-
-bool delivery_is_early(const struct vaultd *vd, const struct pl_request *r)
-{
-    return vd->config && vd->config->authority.is_team && pl_span_is(r->path, "/v1/config");
-}
-
-pl_err delivery_request(struct pl_conn *c, const struct pl_request *r, struct pl_wr *out)
-{
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const bool list = is_list_route(r->path);
-    char path[PATH_MAX] = "";
-    uint8_t owner[32] = {0};
-    if (list)
-        PL_TRY(list_path(path, owner, w->vd, r->path));
-    if (list && pl_span_is(r->method, "GET")) {
-        const pl_err e = pl_file_read(out, path, PL_CARRIER_MAX);
-        return pl_err_code(e) == PL_E_FILE_MISSING ? PL_FAIL(VAULT_LIST_NONE) : e;
-    }
-    PL_REQUIRE(pl_span_is(r->method, "PUT"), METHOD);
-    PL_REQUIRE(pl_conn_budget(c, DELIVERY_WORK), PEER_BUDGET);
-    pl_wr_str(out, "{}");
+    char path[PATH_MAX];
+    uint8_t owner[32];
+    PL_TRY(list_path(path, owner, q->w->vd, q->argument));
+    PL_REQUIRE(pl_conn_budget(q->c, DELIVERY_WORK), PEER_BUDGET);
+    pl_wr_str(&p->body, "{}");
     pthread_mutex_lock(&files);
-    const pl_err e = list ? put_list(c, path, owner, r->body) : put_config(w, r->body);
+    const pl_err e = put_list(q->c, path, owner, q->r->body);
+    pthread_mutex_unlock(&files);
+    return e;
+}
+
+pl_err serve_new_config(const struct routed *q, struct parked *p)
+{
+    PL_REQUIRE(pl_conn_budget(q->c, DELIVERY_WORK), PEER_BUDGET);
+    pl_wr_str(&p->body, "{}");
+    pthread_mutex_lock(&files);
+    const pl_err e = put_config(q->w, q->r->body);
     pthread_mutex_unlock(&files);
     return e;
 }

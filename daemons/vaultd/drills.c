@@ -39,25 +39,26 @@ static pl_err put(struct pl_wr *out, struct worker *w, const char *path, struct 
     return e;
 }
 
-static pl_err answer(struct pl_wr *out, struct pl_conn *c, const struct pl_request *r)
+static void file_path(char out[static PATH_MAX], const struct vaultd *vd)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const bool get = pl_span_is(r->method, "GET");
-    char path[PATH_MAX];
-    PL_REQUIRE(get || pl_span_is(r->method, "PUT"), METHOD);
-    PL_REQUIRE(pl_conn_budget(c, get ? 1 : DRILL_WORK), PEER_BUDGET);
-    snprintf(path, sizeof(path), "%s/drills.json", w->vd->opt.dir);
-    if (!get)
-        return put(out, w, path, r->body);
-    const pl_err e = pl_file_read(out, path, FILE_BYTES);
-    return pl_err_code(e) == PL_E_FILE_MISSING ? pl_drills_write(out, &(struct pl_drills){0}) : e;
+    snprintf(out, PATH_MAX, "%s/drills.json", vd->opt.dir);
 }
 
-bool drills_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out)
+pl_err serve_new_drill(const struct routed *q, struct parked *p)
 {
-    if (!pl_span_is(r->path, PL_DRILLS_PATH))
-        return false;
-    *p = (struct parked){.status = 200, .body = pl_wr_heap(FILE_BYTES)};
-    *out = answer(&p->body, c, r);
-    return true;
+    char path[PATH_MAX];
+    PL_REQUIRE(pl_conn_budget(q->c, DRILL_WORK), PEER_BUDGET);
+    file_path(path, q->w->vd);
+    p->body = pl_wr_heap(FILE_BYTES);
+    return put(&p->body, q->w, path, q->r->body);
+}
+
+pl_err serve_drills(const struct routed *q, struct parked *p)
+{
+    char path[PATH_MAX];
+    PL_REQUIRE(pl_conn_budget(q->c, 1), PEER_BUDGET);
+    file_path(path, q->w->vd);
+    const pl_err e = pl_file_read(&p->body, path, FILE_BYTES);
+    return pl_err_code(e) == PL_E_FILE_MISSING ? pl_drills_write(&p->body, &(struct pl_drills){0})
+                                               : e;
 }

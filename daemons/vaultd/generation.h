@@ -5,8 +5,6 @@
 
 #include "unlock.h"
 
-#define GENERATION_PATH "/v1/team/generation/"
-
 /* ---- generation.c ---------------------------------------------------------------------------- */
 
 /* After the replay: derives the keys of the root's generation, unless it needs a new one. */
@@ -43,9 +41,6 @@ void lines_suspect(struct vaultd *vd,
                    const uint8_t vault_id[static 32]); /* of having a newer one */
 /* Under the state's mutex: makes the vaults of the roster and of the configuration known. */
 PL_CHECKED pl_err lines_admit_present(struct vaultd *vd);
-/* The routes GENERATION_PATH and /v1/team/verify. */
-PL_CHECKED pl_err lines_report(struct pl_conn *c, struct pl_span nonce, struct pl_wr *out);
-PL_CHECKED pl_err lines_verify(struct pl_conn *c, struct pl_span body, struct pl_wr *out);
 /* False if the log is no vault's. */
 bool vault_of_log(uint8_t out_vault_id[static 32], const struct pl_note_key *log);
 

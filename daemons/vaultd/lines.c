@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 enum {
+    PATH_BYTES = 64,
     PEERS_MAX = 96, /* of a roster and a configuration together */
     LINES_BYTES = 8192,
     SOON_MS = 25,
@@ -46,7 +47,7 @@ struct lines {
     const struct pl_own_generation *own; /* of that roster */
     struct pl_calls calls;
     struct peer *called[PL_CALLS_MAX];
-    char path[sizeof(GENERATION_PATH) + 2 * (size_t)PL_REPORT_NONCE_BYTES];
+    char path[PATH_BYTES];
     uint8_t nonce[PL_REPORT_NONCE_BYTES];
 };
 
@@ -280,7 +281,10 @@ static void call(struct lines *l, struct peer *p)
     }
     if (slot == PL_CALLS_MAX || (!busy && pl_entropy(l->nonce, sizeof(l->nonce)) != PL_OK))
         return;
-    pl_hex(l->path + strlen(GENERATION_PATH), PL_ARR(l->nonce));
+    const struct pl_span route = route_path(serve_generation);
+    PL_ASSERT(route.n + 2 * sizeof(l->nonce) < sizeof(l->path));
+    memcpy(l->path, route.p, route.n);
+    pl_hex(l->path + route.n, PL_ARR(l->nonce));
     l->calls.request = (struct pl_request){.method = PL_LIT("GET"), .path = pl_span_str(l->path)};
     pthread_mutex_lock(&l->mutex);
     p->suspected = false;
@@ -333,7 +337,6 @@ pl_err lines_start(struct vaultd *vd)
     l->vd = vd;
     l->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     l->calls = (struct pl_calls){.answered = on_answer, .arg = l};
-    snprintf(l->path, sizeof(l->path), "%s", GENERATION_PATH);
     for (size_t i = 0; i < PEERS_MAX; i++)
         l->peer[i].lines = pl_wr_heap(LINES_BYTES);
     PL_REQUIRE(l->fd >= 0 && pthread_mutex_init(&l->mutex, NULL) == 0, DAEMON_START);
@@ -392,17 +395,17 @@ static size_t describe_peers(struct pl_wr *out,
     return n;
 }
 
-pl_err lines_report(struct pl_conn *c, struct pl_span nonce, struct pl_wr *out)
+pl_err serve_generation(const struct routed *q, struct parked *p)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINES_BYTES);
     struct pl_wr links PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINES_BYTES);
-    const struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct worker *w = q->w;
     struct vaultd *vd = w->vd;
     const struct pl_own_generation *g = pl_generation_newest(vd->keys);
     struct pl_api_peer_problem problems[PEERS_MAX];
     uint8_t raw[PL_REPORT_NONCE_BYTES], signature[PL_GENERATION_SIGNATURE_BYTES] = {0};
-    PL_REQUIRE(pl_unhex(raw, sizeof(raw), nonce) == PL_OK, NO_ROUTE);
-    PL_REQUIRE(pl_conn_budget(c, 1), PEER_BUDGET);
+    PL_REQUIRE(pl_unhex(raw, sizeof(raw), q->argument) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_conn_budget(q->c, 1), PEER_BUDGET);
     PL_REQUIRE(g && vd->lines, GENERATION_STALE);
     pl_wr_bytes(&text, PL_ARR(raw));
     struct pl_api_generation_report m = {
@@ -416,26 +419,26 @@ pl_err lines_report(struct pl_conn *c, struct pl_span nonce, struct pl_wr *out)
     PL_TRY(pl_generation_sign(w->env.crypto, signature, g, report_label, pl_wr_span(&text)));
     pthread_mutex_lock(&vd->quote_mutex);
     m.certificate = pl_wr_span(&vd->leaf.der);
-    const pl_err e = vd->leaf.offered.generation == g ? pl_api_write_generation_report(out, &m)
+    const pl_err e = vd->leaf.offered.generation == g ? pl_api_write_generation_report(&p->body, &m)
                                                       : PL_FAIL(GENERATION_STALE);
     pthread_mutex_unlock(&vd->quote_mutex);
     return e;
 }
 
-pl_err lines_verify(struct pl_conn *c, struct pl_span body, struct pl_wr *out)
+pl_err serve_verify(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     const size_t mark = pl_arena_mark(&w->secrets);
     struct pl_api_attestation m;
     struct pl_claims claims;
     struct pl_interval now;
-    PL_REQUIRE(pl_conn_budget(c, PL_WORK_EVIDENCE), PEER_BUDGET);
-    pl_err e =
-        pl_api_read_attestation(&m, &(struct pl_api_in){.body = body, .scratch = &w->secrets});
+    PL_REQUIRE(pl_conn_budget(q->c, PL_WORK_EVIDENCE), PEER_BUDGET);
+    pl_err e = pl_api_read_attestation(
+        &m, &(struct pl_api_in){.body = q->r->body, .scratch = &w->secrets});
     if (e == PL_OK)
         e = vaultd_claims_early(w->vd, w->env.crypto, &claims, &now, m.certificate);
     pl_arena_release(&w->secrets, mark);
     PL_TRY(e);
     return pl_api_write_roster_status(
-        out, &(struct pl_api_roster_status){.serial = atomic_load(&w->vd->roster_serial)});
+        &p->body, &(struct pl_api_roster_status){.serial = atomic_load(&w->vd->roster_serial)});
 }

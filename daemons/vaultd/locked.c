@@ -68,31 +68,41 @@ static pl_err write_status(struct locked *l, struct pl_wr *out)
     return e;
 }
 
-static pl_err route(struct pl_conn *c, const struct pl_request *r, struct pl_wr *out)
+pl_err locked_status(const struct routed *q, struct pl_wr *out)
 {
-    struct locked *l = pl_worker_arg(pl_conn_worker(c));
-    const bool brings = pl_span_is(r->path, UNLOCK_PART_PATH);
-    if (pl_span_is(r->path, PL_BOOT_EVENTS_PATH) && pl_span_is(r->method, "GET"))
-        return pl_conn_budget(c, PART_WORK) ? pl_boot_events(out) : PL_FAIL(PEER_BUDGET);
-    PL_REQUIRE(brings || pl_span_is(r->path, UNLOCK_PATH), VAULT_LOCKED);
-    PL_REQUIRE(pl_span_is(r->method, brings ? "POST" : "GET"), METHOD);
-    PL_REQUIRE(pl_conn_budget(c, brings ? PART_WORK : 1), PEER_BUDGET);
-    if (brings) {
-        PL_TRY(take_share(l, pl_worker_crypto(pl_conn_worker(c)), r->body));
-        (void)eventfd_write(l->vd->wake_fd, 1);
-    }
-    return write_status(l, out);
+    PL_REQUIRE(pl_conn_budget(q->c, 1), PEER_BUDGET);
+    return write_status(q->locked, out);
+}
+
+pl_err serve_unlock_part(const struct routed *q, struct parked *p)
+{
+    PL_REQUIRE(pl_conn_budget(q->c, PART_WORK), PEER_BUDGET);
+    PL_TRY(take_share(q->locked, pl_worker_crypto(pl_conn_worker(q->c)), q->r->body));
+    (void)eventfd_write(q->locked->vd->wake_fd, 1);
+    return write_status(q->locked, &p->body);
+}
+
+pl_err serve_boot_events(const struct routed *q, struct parked *p)
+{
+    PL_REQUIRE(pl_conn_budget(q->c, PART_WORK), PEER_BUDGET);
+    return pl_boot_events(&p->body);
 }
 
 static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    const pl_err e = route(c, r, &body);
+    struct worker w = {.w = pl_conn_worker(c)};
+    struct routed q = {.locked = pl_worker_arg(w.w), .c = c, .stream = stream, .r = r};
+    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    const struct route route = route_find(&q);
+    pl_err e = route_admit(&route, &q);
     if (e == PL_OK)
-        pl_answer(pl_conn_worker(c), pl_conn_id_of(c), stream,
-                  &(struct pl_response){.status = 200, .body = pl_wr_span(&body)});
+        e = route.serve(&q, &p);
+    if (e == PL_OK)
+        pl_answer(w.w, pl_conn_id_of(c), stream,
+                  &(struct pl_response){.status = p.status, .body = pl_wr_span(&p.body)});
     else
-        answer_error(&(struct worker){.w = pl_conn_worker(c)}, pl_conn_id_of(c), stream, e);
+        answer_error(&w, pl_conn_id_of(c), stream, e);
+    pl_wr_free(&p.body);
 }
 
 static pl_err on_established(struct pl_conn *c, bool *out_resumable)
@@ -261,7 +271,7 @@ pl_err locked_wait(struct vaultd *vd)
                        .request = pl_wr_heap(PL_NET_REQUEST_MAX),
                        .problem = PL_E_OK,
                        .calls = {.request = {.method = PL_LIT("POST"),
-                                             .path = PL_LIT(UNLOCK_REQUEST_PATH),
+                                             .path = route_path(serve_release),
                                              .content_type = PL_LIT("application/json")},
                                  .answered = on_answer,
                                  .arg = &l}};

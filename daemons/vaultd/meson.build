@@ -5,15 +5,15 @@ vaultd_sources = ['advertise.c', 'archive.c', 'auditors.c', 'collateral.c', 'con
 openapi = custom_target('openapi', input: meson.project_source_root() / 'docs/openapi.json',
   output: 'openapi.c', command: [find_program('embed.py'), '@INPUT@', '@OUTPUT@', 'vaultd_openapi'])
 vaultd_sources += 'backup.c'
-vaultd_sources += ['countersign.c', 'generation.c', 'health.c', 'lines.c']
+vaultd_sources += ['countersign.c', 'generation.c', 'health.c', 'lines.c', 'routes.c']
 lib_vaultd = static_library('pl_vaultd', vaultd_sources, openapi, include_directories: root_inc,
   dependencies: threads)
 vaultd_deps = crypto_deps + [net_dep, store_dep, platform_dep, threads]
 vaultd_libs = [lib_vaultd, lib_daemon, lib_trust] + core_libs
-vaultd = executable('pleiad-vaultd', link_whole: lib_vaultd, link_with: vaultd_libs,
+vaultd = executable('pleiad-vaultd', link_whole: lib_vaultd, link_with: vaultd_libs, link_args: '-Wl,--gc-sections',
   dependencies: vaultd_deps + [tee_hardware_dep], install: true,
   install_dir: get_option('sbindir'))
-vaultd_sim = executable('pleiad-vaultd-sim', link_whole: lib_vaultd, link_with: vaultd_libs,
+vaultd_sim = executable('pleiad-vaultd-sim', link_whole: lib_vaultd, link_with: vaultd_libs, link_args: '-Wl,--gc-sections',
   dependencies: vaultd_deps + [tee_sim_dep],
   install: get_option('simulator'), build_by_default: get_option('simulator'),
   install_dir: get_option('sbindir'))

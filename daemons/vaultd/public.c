@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+enum { SIGNATURE_WORK = 2 };
+
 static void put_status(struct vaultd *vd, const struct pl_vault_status *s, bool locked,
                        struct pl_api_status *m)
 {
@@ -47,9 +49,11 @@ static void put_status(struct vaultd *vd, const struct pl_vault_status *s, bool 
     memcpy(m->vault_id, vd->self.vault_id, sizeof(m->vault_id));
 }
 
-static pl_err write_status(struct worker *w, struct pl_wr *body, bool post_quantum)
+pl_err serve_status(const struct routed *q, struct parked *p)
 {
-    struct vaultd *vd = w->vd;
+    struct vaultd *vd = q->w->vd;
+    const struct client *cl = pl_conn_user(q->c);
+    const bool post_quantum = q->query.n > 0;
     struct pl_vault_status s;
     struct pl_api_status m;
     struct health health;
@@ -58,53 +62,43 @@ static pl_err write_status(struct worker *w, struct pl_wr *body, bool post_quant
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
     put_status(vd, &s, cause != 0, &m);
-    if (w->shows_health) {
+    if (pl_features_have(q->r->features, PL_FEATURE_HEALTH) && health_is_shown(vd, &cl->peer)) {
         health_read(&health, vd, &s, cause);
         m.has_health = true;
         m.health.v = &health.m;
         m.health.n = 1;
     }
     m.has_post_quantum_keys = m.has_post_quantum_required = post_quantum;
-    m.post_quantum_keys = post_quantum && pl_has_post_quantum(w->env.crypto);
+    m.post_quantum_keys = post_quantum && pl_has_post_quantum(q->w->env.crypto);
     m.post_quantum_required = post_quantum && vaultd_requires_post_quantum(vd);
-    return pl_api_write_status(body, &m);
+    return pl_api_write_status(&p->body, &m);
 }
 
-static pl_err read_status(struct worker *w, struct pl_wr *body)
+pl_err serve_identity(const struct routed *q, struct parked *p)
 {
-    return write_status(w, body, false);
-}
-
-static pl_err read_post_quantum_status(struct worker *w, struct pl_wr *body)
-{
-    return write_status(w, body, true);
-}
-
-static pl_err read_identity(struct worker *w, struct pl_wr *body)
-{
-    struct vaultd *vd = w->vd;
+    struct vaultd *vd = q->w->vd;
     struct pl_api_identity m = {.key_list = pl_wr_span(&vd->key_list)};
     memcpy(m.vault_id, vd->self.vault_id, sizeof(m.vault_id));
-    return pl_api_write_identity(body, &m);
+    return pl_api_write_identity(&p->body, &m);
 }
 
-static pl_err read_attestation(struct worker *w, struct pl_wr *body)
+pl_err serve_attestation(const struct routed *q, struct parked *p)
 {
-    struct vaultd *vd = w->vd;
+    struct vaultd *vd = q->w->vd;
     struct pl_api_attestation m = {0};
     memcpy(m.vault_id, vd->self.vault_id, sizeof(m.vault_id));
     pthread_mutex_lock(&vd->quote_mutex);
     m.certificate = pl_wr_span(&vd->leaf.der);
-    pl_err e = pl_api_write_attestation(body, &m);
+    pl_err e = pl_api_write_attestation(&p->body, &m);
     pthread_mutex_unlock(&vd->quote_mutex);
     return e;
 }
 
-static pl_err read_openapi(struct worker *w, struct pl_wr *body)
+pl_err serve_openapi(const struct routed *q, struct parked *p)
 {
-    (void)w;
-    pl_wr_bytes(body, vaultd_openapi());
-    return pl_wr_end(body);
+    (void)q;
+    pl_wr_bytes(&p->body, vaultd_openapi());
+    return pl_wr_end(&p->body);
 }
 
 bool vaultd_requires_post_quantum(struct vaultd *vd)
@@ -154,65 +148,20 @@ static pl_err write_offer(struct worker *w, struct pl_wr *body, enum pl_offer of
     return pl_api_write_import_offer(body, &m);
 }
 
-static pl_err read_import_key(struct worker *w, struct pl_wr *body)
+pl_err serve_import_key(const struct routed *q, struct parked *p)
 {
-    return write_offer(w, body, PL_OFFER_X25519);
+    struct vaultd *vd = q->w->vd;
+    PL_REQUIRE(pl_generation_newest(vd->keys) || pl_conn_budget(q->c, SIGNATURE_WORK), PEER_BUDGET);
+    if (!q->query.n)
+        return write_offer(q->w, &p->body, PL_OFFER_X25519);
+    return write_offer(q->w, &p->body,
+                       vaultd_requires_post_quantum(vd) ? PL_OFFER_HYBRID_ONLY : PL_OFFER_HYBRID);
 }
 
-static pl_err read_hybrid_import_key(struct worker *w, struct pl_wr *body)
+pl_err serve_unlock_status(const struct routed *q, struct parked *p)
 {
-    return write_offer(
-        w, body, vaultd_requires_post_quantum(w->vd) ? PL_OFFER_HYBRID_ONLY : PL_OFFER_HYBRID);
-}
-
-static bool always(const struct vaultd *vd)
-{
-    (void)vd;
-    return true;
-}
-
-static bool lacks_generation(const struct vaultd *vd) { return !pl_generation_newest(vd->keys); }
-
-struct public_page {
-    const char *path;
-    pl_err (*read)(struct worker *w, struct pl_wr *body);
-    bool (*signs)(const struct vaultd *vd); /* then its address pays for a request; NULL: never */
-};
-
-static const struct public_page *public_page_at(struct pl_span path)
-{
-    static const struct public_page pages[] = {
-        {"/v1/status", read_status, NULL},
-        {"/v1/identity", read_identity, NULL},
-        {"/v1/attestation", read_attestation, NULL},
-        {"/v1/import-key", read_import_key, lacks_generation},
-        {UNLOCK_PATH, parts_status, always},
-        {"/v1/openapi.json", read_openapi, NULL},
-        {"/v1/status?post_quantum", read_post_quantum_status, NULL},
-        {"/v1/import-key?hybrid", read_hybrid_import_key, lacks_generation},
-    };
-    for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
-        if (pl_span_is(path, pages[i].path))
-            return &pages[i];
-    return NULL;
-}
-
-bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
-{
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const struct public_page *page = public_page_at(r->path);
-    if (!page)
-        return false;
-    const struct client *cl = pl_conn_user(c);
-    w->shows_health =
-        pl_features_have(r->features, PL_FEATURE_HEALTH) && health_is_shown(w->vd, &cl->peer);
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    pl_err e = !pl_span_is(r->method, "GET")                                ? PL_FAIL(METHOD)
-               : page->signs && page->signs(w->vd) && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)
-                                                                            : page->read(w, &body);
-    if (e == PL_OK)
-        send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
-    else
-        answer_error(w, pl_conn_id_of(c), stream, e);
-    return true;
+    if (q->locked)
+        return locked_status(q, &p->body);
+    PL_REQUIRE(pl_conn_budget(q->c, SIGNATURE_WORK), PEER_BUDGET);
+    return parts_status(q->w, &p->body);
 }

@@ -3,12 +3,10 @@
 #include "vault/application.h"
 #include "vault/signer.h"
 #include "vault/team.h"
-#include "vaultd.h"
+#include "routes.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-#define PREFIX "/v1/team/records/"
 
 struct request {
     struct pl_register_call call;
@@ -38,19 +36,13 @@ static void request_free(struct request **request)
     free(q);
 }
 
-static bool is_despite_loss(struct pl_span path)
+/* The last segment of a route's path names the operation. */
+static enum pl_register_op op_of(const struct routed *routed)
 {
-    const size_t n = strlen(PL_DESPITE_LOSS);
-    return path.n > n && pl_span_is(pl_span_sub(path, path.n - n, n), PL_DESPITE_LOSS);
-}
-
-enum pl_register_op register_route(struct pl_span path)
-{
-    const size_t n = strlen(PREFIX);
-    path.n -= is_despite_loss(path) ? strlen(PL_DESPITE_LOSS) : 0;
-    return path.n > n && memcmp(path.p, PREFIX, n) == 0
-               ? pl_register_op_of(pl_span_sub(path, n, path.n - n))
-               : 0;
+    const struct pl_span path =
+        pl_span_sub(routed->r->path, 0, routed->r->path.n - routed->query.n);
+    const uint8_t *word = (const uint8_t *)memrchr(path.p, '/', path.n) + 1;
+    return pl_register_op_of(pl_span(word, (size_t)(path.p + path.n - word)));
 }
 
 /* Under the mutex. */
@@ -163,27 +155,26 @@ static pl_err perform(struct request *q, bool away)
     return promises && q->answer.m.granted ? sign_promise(q) : PL_OK;
 }
 
-pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_record(const struct routed *routed, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const struct client *cl = pl_conn_user(c);
+    struct worker *w = routed->w;
+    const struct client *cl = pl_conn_user(routed->c);
     const bool away = witnesses_away(w->vd);
     const size_t scratch_bytes = pl_api_scratch(PL_API_record_request);
-    PL_REQUIRE(pl_span_is(r->method, "POST"), METHOD);
     struct request *q PL_CLEANUP(request_free) = malloc(sizeof(*q) + scratch_bytes);
     PL_REQUIRE(q, NO_MEMORY);
     struct pl_arena scratch = pl_arena(q->scratch, scratch_bytes);
     q->w = w;
     q->roster = NULL;
     q->key_list = q->shown = q->answer.values = (struct pl_wr){0};
-    q->call = (struct pl_register_call){.op = register_route(r->path),
-                                        .despite_loss = is_despite_loss(r->path),
+    q->call = (struct pl_register_call){.op = op_of(routed),
+                                        .despite_loss = routed->query.n > 0,
                                         .now = vaultd_now(w->vd),
                                         .peer = &cl->peer,
                                         .vendor = w->env.vendor,
                                         .allowance = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES}};
-    PL_TRY(pl_api_read_record_request(&q->call.m,
-                                      &(struct pl_api_in){.body = r->body, .scratch = &scratch}));
+    PL_TRY(pl_api_read_record_request(
+        &q->call.m, &(struct pl_api_in){.body = routed->r->body, .scratch = &scratch}));
     PL_TRY(perform(q, away));
     const struct pl_known k = vaultd_known(w->vd);
     const bool unsettled = q->answer.wait > pl_known_settled(&k);
@@ -191,6 +182,6 @@ pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct pa
     p->on = (struct pl_wait){
         .size = q->answer.wait, .witnessed = unsettled && !away, .now = {0, INT64_MAX}};
     if (q->call.by.member || q->call.by.application)
-        pl_conn_allowed(c);
+        pl_conn_allowed(routed->c);
     return pl_api_write_record_page(&p->body, &q->answer.m);
 }

@@ -38,34 +38,22 @@ static pl_err release(struct worker *w, const struct pl_unlock_request *q, struc
     return e;
 }
 
-static pl_err answer(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+pl_err serve_release(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     char id[65];
-    PL_REQUIRE(pl_span_is(r->method, "POST"), METHOD);
-    PL_REQUIRE(pl_conn_budget(c, PL_WORK_EVIDENCE), PEER_BUDGET);
-    PL_REQUIRE(w->vd->open, WITNESSES_AWAITED);
+    PL_REQUIRE(pl_conn_budget(q->c, PL_WORK_EVIDENCE), PEER_BUDGET);
     PL_REQUIRE(!witnesses_away(w->vd), WITNESSES_AWAY);
-    struct pl_unlock_request *q PL_CLEANUP(request_free) = calloc(1, sizeof(*q));
-    PL_REQUIRE(q, NO_MEMORY);
+    struct pl_unlock_request *request PL_CLEANUP(request_free) = calloc(1, sizeof(*request));
+    PL_REQUIRE(request, NO_MEMORY);
     w->env.now = vaultd_now(w->vd);
-    PL_TRY(verify(q, w, r->body));
+    PL_TRY(verify(request, w, q->r->body));
     PL_TRY(pl_entropy(w->env.entropy, sizeof(w->env.entropy)));
-    const pl_err e = release(w, q, p);
+    const pl_err e = release(w, request, p);
     pl_wipe(w->env.entropy, sizeof(w->env.entropy));
-    pl_hex(id, PL_ARR(q->parts.m.vault_id));
-    if (e == PL_OK)
-        pl_event(PL_LOG_INFO, "part-released", "vault_id", id, NULL);
-    return e;
-}
-
-bool release_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out)
-{
-    if (!pl_span_is(r->path, UNLOCK_REQUEST_PATH))
-        return false;
-    *p = (struct parked){.status = 200, .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
-    *out = answer(c, r, p);
-    if (*out == PL_OK)
-        witnesses_want(((struct worker *)pl_worker_arg(pl_conn_worker(c)))->vd, p->on.size);
-    return true;
+    PL_TRY(e);
+    pl_hex(id, PL_ARR(request->parts.m.vault_id));
+    pl_event(PL_LOG_INFO, "part-released", "vault_id", id, NULL);
+    witnesses_want(w->vd, p->on.size);
+    return PL_OK;
 }

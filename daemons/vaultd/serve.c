@@ -429,67 +429,59 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     release_parked(w, pl_worker_now_ms(w->w));
 }
 
-static void keys(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+pl_err serve_key(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct pl_request *r = q->r;
     struct pl_call call = {.body = r->body,
                            .idempotency_key = r->idempotency_key,
                            .authorization = r->authorization,
                            .if_match = r->if_match,
                            .on_behalf_of = r->on_behalf_of};
-    pl_err e = pl_call_route(&call, r->method, r->path);
     struct follow_up next = {.due = false};
-    if (e == PL_OK)
-        run_turn(c, stream, &call, &next);
-    else
-        answer_error(w, pl_conn_id_of(c), stream, e);
+    (void)p;
+    PL_TRY(pl_call_route(&call, r->method, r->path));
+    run_turn(q->c, q->stream, &call, &next);
     if (next.due)
-        run_turn(c, stream, &next.call, &(struct follow_up){.witnessed = next.witnessed});
+        run_turn(q->c, q->stream, &next.call, &(struct follow_up){.witnessed = next.witnessed});
     pl_wr_free(&next.body);
+    return PL_OK;
 }
 
 /* ---- public reads ---- */
 
-/* The log, below its prefix /log: C2SP tlog-tiles. A tile never changes; making it costs some
- * hundred hashes. */
-static bool log_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+/* The log, below its prefix /log: C2SP tlog-tiles. */
+pl_err serve_checkpoint(const struct routed *q, struct parked *p)
 {
-    const struct pl_span newest = PL_LIT("/log/checkpoint"), tiles = PL_LIT("/log/tile/");
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    bool tile = r->path.n > tiles.n && memcmp(r->path.p, tiles.p, tiles.n) == 0;
-    if (!tile && !pl_span_eq(r->path, newest))
-        return false;
-    pl_err e = !pl_span_is(r->method, "GET") ? PL_FAIL(METHOD)
-               : !tile                       ? heads_checkpoint(w->vd, &body)
-               : !pl_conn_budget(c, 1)
-                   ? PL_FAIL(PEER_BUDGET)
-                   : heads_tile(w->vd, w->env.crypto, &body,
-                                pl_span_sub(r->path, tiles.n, r->path.n - tiles.n));
-    const struct pl_response a = {
-        .status = 200,
-        .content_type =
-            tile ? PL_LIT("application/octet-stream") : PL_LIT("text/plain; charset=utf-8"),
-        .cache = tile ? PL_LIT("public, max-age=31536000, immutable") : PL_LIT("no-cache"),
-        .body = pl_wr_span(&body),
-    };
-    if (e == PL_OK)
-        pl_answer(w->w, pl_conn_id_of(c), stream, &a);
-    else
-        answer_error(w, pl_conn_id_of(c), stream, e);
+    (void)p;
+    PL_TRY(heads_checkpoint(q->w->vd, &body));
+    pl_answer(q->w->w, pl_conn_id_of(q->c), q->stream,
+              &(struct pl_response){.status = 200,
+                                    .content_type = PL_LIT("text/plain; charset=utf-8"),
+                                    .cache = PL_LIT("no-cache"),
+                                    .body = pl_wr_span(&body)});
+    return PL_OK;
+}
+
+/* A tile never changes; making it costs some hundred hashes. */
+pl_err serve_tile(const struct routed *q, struct parked *p)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    (void)p;
+    PL_REQUIRE(pl_conn_budget(q->c, 1), PEER_BUDGET);
+    const pl_err e = heads_tile(q->w->vd, q->w->env.crypto, &body, q->argument);
     if (pl_err_code(e) == PL_E_STORE_TREE)
         pl_event_error("log-tile", "tree.*", e);
-    return true;
+    PL_TRY(e);
+    pl_answer(q->w->w, pl_conn_id_of(q->c), q->stream,
+              &(struct pl_response){.status = 200,
+                                    .content_type = PL_LIT("application/octet-stream"),
+                                    .cache = PL_LIT("public, max-age=31536000, immutable"),
+                                    .body = pl_wr_span(&body)});
+    return PL_OK;
 }
 
 /* ---- the handler ---- */
-
-static bool is_json(struct pl_span content_type)
-{
-    static const char json[] = "application/json";
-    return content_type.n >= sizeof(json) - 1 &&
-           memcmp(content_type.p, json, sizeof(json) - 1) == 0;
-}
 
 /* A client sends secrets only after its session, so this refusal comes before they could be
  * recorded. */
@@ -500,137 +492,125 @@ static pl_err check_key_exchange(struct worker *w, struct pl_conn *c)
     return PL_OK;
 }
 
-static void session(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+pl_err serve_session(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     char pointer[PL_JSON_POINTER_MAX] = "";
-    pl_err e = pl_span_is(r->method, "POST") ? check_key_exchange(w, c) : PL_FAIL(METHOD);
+    (void)p;
+    pl_err e = check_key_exchange(w, q->c);
     if (e == PL_OK)
-        e = peers_session(c, stream, r->body, pointer);
+        e = peers_session(q->c, q->stream, q->r->body, pointer);
     atomic_fetch_add(e == PL_OK ? &w->vd->sessions : &w->vd->session_refusals, 1);
     if (e != PL_OK)
-        send_problem(w, pl_conn_id_of(c), stream,
+        send_problem(w, pl_conn_id_of(q->c), q->stream,
                      (struct pl_told){.code = pl_err_code(e), .pointer = pointer}, NULL);
+    return PL_OK;
 }
 
 /* An approval, said again: no key is looked at, so nothing of this waits for the log, or for
  * witnesses, whom anybody could keep busy so. When it ends stands in what is signed. */
-static void reissue(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+pl_err serve_reissue(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    struct client *cl = pl_conn_user(c);
+    struct worker *w = q->w;
+    struct client *cl = pl_conn_user(q->c);
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_RESPONSE_MAX);
     char pointer[PL_JSON_POINTER_MAX] = "";
     pthread_mutex_lock(&w->vd->mutex);
     struct pl_config *config = pl_vault_config(w->vd->vault);
     pthread_mutex_unlock(&w->vd->mutex);
-    pl_err e = !pl_span_is(r->method, "POST")           ? PL_FAIL(METHOD)
-               : !pl_conn_budget(c, work_of(r->body.n)) ? PL_FAIL(PEER_BUDGET)
-                                                        : prepare_env(w);
+    (void)p;
+    pl_err e = !pl_conn_budget(q->c, work_of(q->r->body.n)) ? PL_FAIL(PEER_BUDGET) : prepare_env(w);
     if (e == PL_OK)
-        e = pl_approval_reissue(&w->env, &cl->peer, config, r->body, &body, pointer);
+        e = pl_approval_reissue(&w->env, &cl->peer, config, q->r->body, &body, pointer);
     if (e == PL_OK)
-        send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
+        send_body(w, pl_conn_id_of(q->c), q->stream, 200, false, pl_wr_span(&body));
     else
-        send_problem(w, pl_conn_id_of(c), stream,
+        send_problem(w, pl_conn_id_of(q->c), q->stream,
                      (struct pl_told){.code = pl_err_code(e), .pointer = pointer}, NULL);
     pthread_mutex_lock(&w->vd->mutex);
     pl_config_put(config);
     pthread_mutex_unlock(&w->vd->mutex);
+    return PL_OK;
 }
 
-static void records(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
-{
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
-    const pl_err e = crowds(c, w) || !pl_conn_budget(c, 0) ? PL_FAIL(PEER_BUDGET)
-                     : backup_has_route(r->path)           ? backup_request(c, r, &p)
-                                                           : register_request(c, r, &p);
-    if (e == PL_OK) {
-        if (p.on.witnessed)
-            witnesses_want(w->vd, p.on.size);
-        park(w, c, stream, &p);
-        release_parked(w, pl_worker_now_ms(w->w));
-        return;
-    }
-    pl_wr_free(&p.body);
-    if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream, PL_OP_NONE, NULL);
-        return;
-    }
-    pl_conn_budget(c, work_of(r->body.n));
-    answer_error(w, pl_conn_id_of(c), stream, e);
-}
+/* ---- replies: see api/route.def ---- */
 
-static void deliver(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+static pl_err reply_now(const struct routed *q, route_handler *serve)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    const pl_err e = delivery_request(c, r, &body);
+    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    const pl_err e = serve(q, &p);
     if (e == PL_OK)
-        send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
-    else
-        answer_error(w, pl_conn_id_of(c), stream, e);
+        send_body(q->w, pl_conn_id_of(q->c), q->stream, p.status, false, pl_wr_span(&p.body));
+    pl_wr_free(&p.body);
+    return e;
 }
 
-/* Requests for a cosignature, a roster or a part, which need no caller and no session. */
-static bool signed_call(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+/* Takes over the body of *p, for which the handler has returned `e`. */
+static pl_err reply_when_due(const struct routed *q, struct parked *p, pl_err e)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    struct parked p;
-    pl_err e = PL_OK;
-    if (!cosign_request(c, r, &p) && !confirm_request(c, r, &p, &e) &&
-        !release_request(c, r, &p, &e) && !team_request(c, r, &p, &e) &&
-        !drills_request(c, r, &p, &e))
-        return false;
     if (e != PL_OK) {
-        pl_wr_free(&p.body);
-        answer_error(w, pl_conn_id_of(c), stream, e);
-        return true;
+        pl_wr_free(&p->body);
+        return e;
     }
-    park(w, c, stream, &p);
-    release_parked(w, pl_worker_now_ms(w->w));
-    return true;
+    park(q->w, q->c, q->stream, p);
+    release_parked(q->w, pl_worker_now_ms(q->w->w));
+    return PL_OK;
 }
 
-/* A connection may live longer than the certificate that it was made with, or than the collateral
- * that its evidence was believed by. */
-static bool peer_ended(const struct worker *w, const struct client *cl)
+static pl_err reply_logged(const struct routed *q, route_handler *serve)
 {
-    bool other = cl->peer.claims && cl->trust != w->vd->trust;
-    return other ||
-           (cl->peer.has_key && pl_time_before(vaultd_now(w->vd), cl->not_after_s) != PL_TRUE);
+    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
+    return reply_when_due(q, &p, serve(q, &p));
+}
+
+/* A handler returns TIME_UNKNOWN to be called again when witnesses have cosigned once more. */
+static pl_err reply_settled(const struct routed *q, route_handler *serve)
+{
+    struct worker *w = q->w;
+    struct parked p = {
+        .status = 200, .on.now = {0, INT64_MAX}, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
+    const size_t mark = pl_arena_mark(&w->secrets);
+    w->env.now = vaultd_now(w->vd);
+    pl_err e = crowds(q->c, w) || !pl_conn_budget(q->c, 0) ? PL_FAIL(PEER_BUDGET) : serve(q, &p);
+    pl_arena_release(&w->secrets, mark);
+    if (e == PL_OK && p.on.witnessed)
+        witnesses_want(w->vd, p.on.size);
+    e = reply_when_due(q, &p, e);
+    if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {
+        hold(w, q->c, q->stream, PL_OP_NONE, NULL);
+        return PL_OK;
+    }
+    if (e != PL_OK)
+        pl_conn_budget(q->c, work_of(q->r->body.n));
+    return e;
+}
+
+static pl_err reply(const struct routed *q, const struct route *route)
+{
+    switch (route->reply) {
+    case REPLY_NOW:
+        return reply_now(q, route->serve);
+    case REPLY_LOGGED:
+        return reply_logged(q, route->serve);
+    case REPLY_SETTLED:
+        return reply_settled(q, route->serve);
+    case REPLY_OWN:
+        break;
+    }
+    return route->serve(q, NULL);
 }
 
 static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    pl_conn_id id = pl_conn_id_of(c);
-    if (public_read(c, stream, r) || signed_call(c, stream, r))
-        return;
-    if (!w->vd->open && !delivery_is_early(w->vd, r)) {
-        answer_error(w, id, stream, PL_FAIL(WITNESSES_AWAITED));
-        return;
-    }
-    if (log_read(c, stream, r))
-        return;
-    if (peer_ended(w, pl_conn_user(c))) {
-        answer_error(w, id, stream, PL_FAIL(SESSION_EXPIRED));
+    struct routed q = {.w = pl_worker_arg(pl_conn_worker(c)), .c = c, .stream = stream, .r = r};
+    const pl_conn_id id = pl_conn_id_of(c);
+    const struct route route = route_find(&q);
+    const pl_err refusal = route_admit(&route, &q);
+    const pl_err e = refusal == PL_OK ? reply(&q, &route) : refusal;
+    if (e != PL_OK)
+        answer_error(q.w, id, stream, e);
+    if (pl_err_code(refusal) == PL_E_SESSION_EXPIRED)
         pl_conn_close(c);
-        return;
-    }
-    if (r->body.n && !is_json(r->content_type))
-        answer_error(w, id, stream, PL_FAIL(CONTENT_TYPE));
-    else if (pl_span_is(r->path, "/v1/session"))
-        session(c, stream, r);
-    else if (pl_span_is(r->path, "/v1/approvals/export"))
-        reissue(c, stream, r);
-    else if (delivery_has_route(r->path))
-        deliver(c, stream, r);
-    else if (register_route(r->path) || backup_has_route(r->path))
-        records(c, stream, r);
-    else
-        keys(c, stream, r);
 }
 
 static void wait_for_witnesses(struct worker *w, struct pl_conn *c, struct job *j)

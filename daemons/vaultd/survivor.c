@@ -1,6 +1,6 @@
 /* This vault as a survivor of a lost quorum (vault/survivor.h). It does all of this before it
  * serves, too. */
-#include "vaultd.h"
+#include "routes.h"
 #include "vault/survivor.h"
 
 #include <string.h>
@@ -65,9 +65,9 @@ static pl_err read_cosigned(struct worker *w, struct pl_wr *pages,
 
 /* The vault's own checkpoint is not signed, because an older copy must give nobody one that could
  * be taken to the witnesses. Their pages show anybody as much of this log already. */
-pl_err survivor_status(struct pl_conn *c, struct pl_span size_text, struct pl_wr *out)
+pl_err serve_survivor(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct worker *w = q->w;
     struct vaultd *vd = w->vd;
     uint8_t memory[PL_WITNESSES_MAX * PL_WITNESS_PAGE_MAX];
     struct pl_wr pages = pl_wr_fixed(memory, sizeof(memory));
@@ -76,8 +76,8 @@ pl_err survivor_status(struct pl_conn *c, struct pl_span size_text, struct pl_wr
     struct pl_store_view view;
     struct pl_hash earlier = {{0}};
     uint64_t size;
-    PL_REQUIRE(pl_undecimal(&size, size_text) == PL_OK, NO_ROUTE);
-    PL_REQUIRE(pl_conn_budget(c, SURVEY_WORK), PEER_BUDGET);
+    PL_REQUIRE(pl_undecimal(&size, q->argument) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_conn_budget(q->c, SURVEY_WORK), PEER_BUDGET);
     pthread_mutex_lock(&vd->mutex);
     const pl_err e = pl_vault_may_survive(vd->vault);
     pthread_mutex_unlock(&vd->mutex);
@@ -90,5 +90,5 @@ pl_err survivor_status(struct pl_conn *c, struct pl_span size_text, struct pl_wr
     memcpy(m.earlier_root, earlier.v, sizeof(m.earlier_root));
     memcpy(m.root, view.head.root.v, sizeof(m.root));
     m.size = view.head.size;
-    return pl_api_write_survivor_status(out, &m);
+    return pl_api_write_survivor_status(&p->body, &m);
 }

@@ -8,7 +8,7 @@
 
 enum { CHAIN_BYTES = 768 * 1024, ROSTER_WORK = 16, STATUS_DIFFERS = 412 };
 
-static const char chain_route[] = "/v1/team/rosters/", query_name[] = "?roster=";
+static const char query_name[] = "?roster=";
 
 /* Whether `text` starts with `prefix`, which is then removed. */
 static bool skip(struct pl_span *text, const char *prefix)
@@ -73,21 +73,21 @@ static pl_err adopt(struct vaultd *vd, struct pl_crypto *c, struct pl_span text,
 
 /* ---- Clients --------------------------------------------------------------------------------- */
 
-static pl_err put_roster(struct pl_conn *c, struct pl_span body, struct parked *p)
+pl_err serve_new_roster(const struct routed *q, struct parked *p)
 {
-    struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    PL_REQUIRE(pl_conn_budget(c, ROSTER_WORK), PEER_BUDGET);
-    PL_TRY(adopt(w->vd, w->env.crypto, body, &p->on.size));
+    struct worker *w = q->w;
+    PL_REQUIRE(pl_conn_budget(q->c, ROSTER_WORK), PEER_BUDGET);
+    PL_TRY(adopt(w->vd, w->env.crypto, q->r->body, &p->on.size));
     return pl_api_write_roster_status(
         &p->body, &(struct pl_api_roster_status){.serial = atomic_load(&w->vd->roster_serial)});
 }
 
-static pl_err get_chain(struct pl_conn *c, struct pl_span from, struct parked *p)
+pl_err serve_rosters(const struct routed *q, struct parked *p)
 {
-    struct vaultd *vd = ((struct worker *)pl_worker_arg(pl_conn_worker(c)))->vd;
+    struct vaultd *vd = q->w->vd;
     uint64_t serial;
-    PL_REQUIRE(pl_undecimal(&serial, from) == PL_OK, NO_ROUTE);
-    PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
+    PL_REQUIRE(pl_undecimal(&serial, q->argument) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_conn_budget(q->c, 0), PEER_BUDGET);
     pthread_mutex_lock(&vd->mutex);
     const struct pl_chain *chain = pl_vault_rosters(vd->vault);
     const size_t at = pl_chain_from(chain, serial);
@@ -96,17 +96,17 @@ static pl_err get_chain(struct pl_conn *c, struct pl_span from, struct parked *p
                          : PL_FAIL(ROSTER_NONE);
     p->on.size = pl_vault_roster_wait(vd->vault);
     pthread_mutex_unlock(&vd->mutex);
-    pl_conn_budget(c, (unsigned)(p->body.n >> 16));
+    pl_conn_budget(q->c, (unsigned)(p->body.n >> 16));
     return e;
 }
 
 /* A client asks for the empty annex to learn whether this build supports annexes. */
-static pl_err get_annex(struct pl_conn *c, struct pl_span hex, struct parked *p)
+pl_err serve_annex(const struct routed *q, struct parked *p)
 {
-    const struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct worker *w = q->w;
     uint8_t digest[32], empty[32];
-    PL_REQUIRE(pl_unhex(digest, sizeof(digest), hex) == PL_OK, NO_ROUTE);
-    PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
+    PL_REQUIRE(pl_unhex(digest, sizeof(digest), q->argument) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_conn_budget(q->c, 0), PEER_BUDGET);
     PL_TRY(pl_annex_digest(w->env.crypto, empty, PL_LIT(PL_ANNEX_EMPTY)));
     pthread_mutex_lock(&w->vd->mutex);
     pl_wr_bytes(&p->body, memcmp(digest, empty, sizeof(empty)) == 0
@@ -118,36 +118,12 @@ static pl_err get_annex(struct pl_conn *c, struct pl_span hex, struct parked *p)
     return PL_OK;
 }
 
-static pl_err get_config(const struct vaultd *vd, struct parked *p)
+pl_err serve_config(const struct routed *q, struct parked *p)
 {
+    const struct vaultd *vd = q->w->vd;
     PL_REQUIRE(vd->config && vd->config->authority.is_team, METHOD);
     pl_wr_bytes(&p->body, vd->config->text);
     return pl_wr_end(&p->body);
-}
-
-bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out)
-{
-    const struct worker *w = pl_worker_arg(pl_conn_worker(c));
-    const bool get = pl_span_is(r->method, "GET");
-    struct pl_span rest = r->path;
-    *p = (struct parked){.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
-    if (skip(&rest, chain_route))
-        *out = get ? get_chain(c, rest, p) : PL_FAIL(METHOD);
-    else if (skip(&rest, PL_ANNEX_ROUTE))
-        *out = get ? get_annex(c, rest, p) : PL_FAIL(METHOD);
-    else if (skip(&rest, "/v1/team/survivor/"))
-        *out = get ? survivor_status(c, rest, &p->body) : PL_FAIL(METHOD);
-    else if (skip(&rest, GENERATION_PATH))
-        *out = get ? lines_report(c, rest, &p->body) : PL_FAIL(METHOD);
-    else if (pl_span_is(r->path, "/v1/team/verify"))
-        *out = pl_span_is(r->method, "POST") ? lines_verify(c, r->body, &p->body) : PL_FAIL(METHOD);
-    else if (pl_span_is(r->path, TEAM_ROSTER_PATH))
-        *out = pl_span_is(r->method, "PUT") ? put_roster(c, r->body, p) : PL_FAIL(METHOD);
-    else if (get && pl_span_is(r->path, "/v1/config"))
-        *out = get_config(w->vd, p);
-    else
-        return false;
-    return true;
 }
 
 /* ---- Witnesses ------------------------------------------------------------------------------- */

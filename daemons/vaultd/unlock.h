@@ -4,12 +4,8 @@
 #define PL_DAEMONS_VAULTD_UNLOCK_H
 
 #include "platform/net/calls.h"
+#include "routes.h"
 #include "vault/unlock.h"
-#include "vaultd.h"
-
-#define UNLOCK_PATH         "/v1/unlock"
-#define UNLOCK_REQUEST_PATH "/v1/unlock/request"
-#define UNLOCK_PART_PATH    "/v1/unlock/part"
 
 /* ---- parts.c --------------------------------------------------------------------------------- */
 
@@ -43,20 +39,12 @@ PL_CHECKED pl_err parts_status(struct worker *w, struct pl_wr *body);
 void parts_metrics(struct vaultd *vd, struct pl_wr *w);
 void parts_free(struct vaultd *vd);
 
-/* ---- release.c ------------------------------------------------------------------------------- */
-
-/* As team_request(). */
-bool release_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
-
-/* ---- drills.c -------------------------------------------------------------------------------- */
-
-/* As team_request(). */
-bool drills_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
-
 /* ---- locked.c -------------------------------------------------------------------------------- */
 
 /* Serves on the vault's address until a quorum of shares has opened vd->root, and sets vd->opened.
  * NET_CANCELLED if a signal ends the wait. Logs any other error. */
 PL_CHECKED pl_err locked_wait(struct vaultd *vd);
+/* Appends the unlock_status of a locked vault, at the expense of the caller's address. */
+PL_CHECKED pl_err locked_status(const struct routed *q, struct pl_wr *out);
 
 #endif

@@ -410,7 +410,6 @@ struct worker {
     const struct pl_interval *proved; /* when the request came that is decided again; else NULL */
     struct pl_locked generation;      /* the key for the request that is decided again; else zero */
     int64_t began_ns;                 /* the last turn, by pl_clock_cpu_ns */
-    bool shows_health;                /* to the caller of this request for a public page */
     bool place;                       /* in history's queue, for this request */
     int64_t latest_s;                 /* assumed for the last turn; INT64_MAX: nothing was */
     uint64_t gathered, gathered_ms;   /* see witnesses_gather(); a size, and when it is wanted */
@@ -480,8 +479,6 @@ void confirm_stop(struct vaultd *vd);               /* after they have stopped *
 /* Asks the source of the turn's parcel, beside the round of cosignatures that confirms the roster.
  * The request is decided again after both. PEER_BUDGET if too many are waiting. */
 PL_CHECKED pl_err confirm_queue(struct worker *w, struct pl_conn *c, uint32_t stream);
-/* As team_request(). */
-bool confirm_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
 
 /* history.c */
 PL_CHECKED pl_err history_start(struct vaultd *vd);
@@ -516,18 +513,11 @@ PL_CHECKED pl_err heads_checkpoint(struct vaultd *vd, struct pl_wr *out);
 PL_CHECKED pl_err heads_tile(struct vaultd *vd, struct pl_crypto *c, struct pl_wr *out,
                              struct pl_span path);
 
-/* cosign.c: a request to this vault as a witness. False: it is none. Else *p is the answer. */
-bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
-
 /* team.c */
-#define TEAM_ROSTER_PATH "/v1/team/roster"
 bool team_configures(const struct vaultd *vd); /* now, or under the next configuration */
 void team_start(struct vaultd *vd);            /* once the log is replayed */
 /* Returns the newest roster's serial, or 0. */
 uint64_t team_newest(struct vaultd *vd, uint8_t out_sha256[static 32]);
-/* False: it is no request for a team's documents. Otherwise *out, and on success *p, is the answer;
- * the caller frees its body. */
-bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
 /* What follows the path of a request for a cosignature; "" without a roster. */
 struct team_claim {
     uint64_t serial, size; /* for which it was made */
@@ -576,16 +566,8 @@ void upkeep(struct vaultd *vd);
 void upkeep_end(struct vaultd *vd);
 void vaultd_metrics(void *arg, struct pl_wr *w);
 
-/* ---- register.c ----------------------------------------------------------------------------- */
-
-enum pl_register_op register_route(struct pl_span path); /* 0: it is another route */
-/* Serves such a route. TIME_UNKNOWN: hold the request until witnesses have cosigned once more. */
-PL_CHECKED pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
-
 /* ---- backup.c ------------------------------------------------------------------------------- */
 
-bool backup_has_route(struct pl_span path);
-PL_CHECKED pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
 void backup_upkeep(struct vaultd *vd); /* unfreezes restored keys once the roster confirms them */
 void backup_stop(struct vaultd *vd);
 
@@ -605,17 +587,9 @@ PL_CHECKED pl_err survivor_check(struct vaultd *vd, struct pl_crypto *c,
                                  const struct pl_config *config);
 /* At the start, before anything else is logged: puts it in force. */
 PL_CHECKED pl_err survivor_adopt(struct vaultd *vd, struct pl_config *config);
-/* Appends the survivor_status for the size in a request's path. */
-PL_CHECKED pl_err survivor_status(struct pl_conn *c, struct pl_span size_text, struct pl_wr *out);
 
 /* ---- delivery.c ----------------------------------------------------------------------------- */
 
-bool delivery_has_route(struct pl_span path);
-/* Whether a vault that waits for its witnesses takes the request too: it may be a survivor. */
-bool delivery_is_early(const struct vaultd *vd, const struct pl_request *r);
-/* Serves such a route, and writes the response's body to `out`. */
-PL_CHECKED pl_err delivery_request(struct pl_conn *c, const struct pl_request *r,
-                                   struct pl_wr *out);
 /* The file of the configuration to start with: that of --config, or else one that was delivered.
  * NULL if there is neither. */
 const char *delivery_config_file(const struct vaultd *vd);
@@ -624,8 +598,6 @@ void delivery_forget_config(const struct vaultd *vd);
 
 /* ---- public.c ------------------------------------------------------------------------------- */
 
-/* Answers the request if it is for a public page. */
-bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r);
 bool vaultd_requires_post_quantum(struct vaultd *vd); /* takes the state mutex */
 
 #endif

@@ -74,8 +74,9 @@ static unsigned number(const struct seat *s) { return (unsigned)(s - s->round->s
 
 static pl_err deliver_roster(struct seat *s)
 {
-    const struct pl_request q = {
-        .method = PL_LIT("PUT"), .path = PL_LIT(TEAM_ROSTER_PATH), .body = pl_wr_span(&s->roster)};
+    const struct pl_request q = {.method = PL_LIT("PUT"),
+                                 .path = route_path(serve_new_roster),
+                                 .body = pl_wr_span(&s->roster)};
     uint32_t stream;
     const pl_err e = pl_link_request(s->link, &stream, &q, PL_ROUND_MS);
     pl_wr_free(&s->roster);

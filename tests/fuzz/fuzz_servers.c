@@ -87,28 +87,29 @@ static struct pl_config config = {.authority.is_team = true};
 static struct pl_vault_keys keys;
 static struct vaultd vd = {.opt.dir = "/dev/null", .keys = &keys, .config = &config};
 
-/* The routes of a vault without keys, in the order of daemons/vaultd/serve.c. */
+/* Finds any request's route, and serves those that read their path and need no keys. */
 static void read_vault_route(struct pl_span in)
 {
     static struct worker w = {.vd = &vd};
     static const struct pl_vault_self self;
     const struct pl_request r = request_line(&in);
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_RESPONSE_MAX);
-    struct parked p = {0};
-    pl_err e = PL_OK;
+    struct routed q = {.w = &w, .r = &r};
+    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
     FUZZ_CHECK(vd.vault || pl_vault_new(&vd.vault, &self, (const uint8_t[16]){1}) == PL_OK);
     w.env.crypto = crypto;
     worker_arg = &w;
     has_budget = true;
     only_file = in;
-    if (cosign_request(NULL, &r, &p))
-        FUZZ_CHECK(p.status >= 400 && p.status < 600);
-    else if (team_request(NULL, &r, &p, &e))
-        FUZZ_CHECK(e != PL_OK || pl_span_is(r.path, "/v1/config"));
-    else if (delivery_has_route(r.path) && !pl_span_is(r.path, "/v1/config"))
-        FUZZ_CHECK(delivery_request(NULL, &r, &body) != PL_OK || pl_span_is(r.method, "GET"));
-    else
-        FUZZ_CHECK(!register_route(r.path) || pl_span_contains(r.path, "/v1/team/records/"));
+    const struct route route = route_find(&q);
+    route_handler *const serve = route.serve;
+    FUZZ_CHECK(!route.path || pl_span_is(r.method, route.method));
+    if (serve == serve_cosign || serve == serve_cosigned)
+        FUZZ_CHECK(serve(&q, &p) == PL_OK && p.status >= 400 && p.status < 600);
+    else if (!route.path || serve == serve_rosters || serve == serve_survivor ||
+             serve == serve_generation || serve == serve_new_vault_list)
+        FUZZ_CHECK(serve(&q, &p) != PL_OK);
+    else if (serve == serve_vault_list || serve == serve_annex)
+        FUZZ_CHECK(serve(&q, &p) != PL_OK || q.argument.n == 64);
     pl_wr_free(&p.body);
 }
 

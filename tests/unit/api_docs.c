@@ -169,10 +169,14 @@ struct route {
 };
 
 static const struct route routes[] = {
-#define PL_ROUTE(method, path, request, answer, who, text)                                         \
+#define PL_REGISTRY_ROUTE(method, path, request, answer, who, text)                                \
     {PL_API_##request, PL_API_##answer, method, path, #request, #answer, who, text},
+#define PL_ROUTE(method, path, suffix, when, session, reply, handler, ...)                         \
+    PL_REGISTRY_ROUTE(method, path, __VA_ARGS__)
 #include "api/route.def"
+#include "api/registry_route.def"
 #undef PL_ROUTE
+#undef PL_REGISTRY_ROUTE
 };
 
 static void signed_object(struct pl_jw *j)

@@ -9,7 +9,8 @@ static struct world w;
 
 /* The routes that name a key: method, path, request. */
 static const char *const key_routes[][3] = {
-#define PL_ROUTE(method, path, request, answer, who, text) {method, path, #request},
+#define PL_ROUTE(method, path, suffix, when, session, reply, handler, request, ...)                \
+    {method, path, #request},
 #include "api/route.def"
 #undef PL_ROUTE
 };

@@ -690,7 +690,7 @@ TEST(routes)
 TEST(every_route_of_a_key_in_the_wire_table_leads_somewhere)
 {
     static const char *const table[][2] = {
-#define PL_ROUTE(method, path, request, answer, who, text) {method, path},
+#define PL_ROUTE(method, path, ...) {method, path},
 #include "api/route.def"
 #undef PL_ROUTE
     };
