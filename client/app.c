@@ -204,6 +204,8 @@ static pl_err open_tee(struct pl_app *app, const struct pl_app_config *cfg)
     bool optional = !cfg->tee && !cfg->must_attest && pl_err_code(e) == PL_E_TEE_NONE;
     if (e != PL_OK && !optional)
         pl_app_say(app, cfg->tee ? cfg->tee : pl_tee_names(), pl_tee_detail());
+    if (optional)
+        pl_failure_clear();
     if (e != PL_OK)
         return optional ? PL_OK : e;
     e = pl_tee_measured(app->tee, &app->measured);

@@ -6,6 +6,8 @@ static _Thread_local struct pl_failure last;
 
 const struct pl_failure *pl_failure_last(void) { return &last; }
 
+const char *pl_failure_detail(pl_err e) { return e == last.error ? last.detail : ""; }
+
 struct pl_diagnosis pl_failure_diagnosis(pl_err e)
 {
     return e == last.error ? last.diagnosis : (struct pl_diagnosis){0};

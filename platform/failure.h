@@ -38,6 +38,8 @@ struct pl_failure {
 
 /* The thread's failure. It is never NULL. */
 const struct pl_failure *pl_failure_last(void);
+/* Its detail if it is the failure of `e`, and otherwise "". */
+const char *pl_failure_detail(pl_err e);
 /* Its diagnosis if it is the failure of `e`, and otherwise zeros. */
 struct pl_diagnosis pl_failure_diagnosis(pl_err e);
 void pl_failure_clear(void);

@@ -14,26 +14,26 @@ endforeach
 tool_sources += files('agent/command.c', 'agent/kv_command.c', 'agent/launch.c', 'agent/waiting.c', 'move/command.c',
   'console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c', 'secret/commands.c')
 tool_deps = crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
-  libcurl_headers, measure_dep]
-pleiad = executable('pleiad', tool_sources, collateral_tool_sources, 'secret/launch.c', include_directories: root_inc,
+  measure_dep]
+pleiad = executable('pleiad', tool_sources, 'secret/launch.c', include_directories: root_inc,
   link_with: core_libs + [lib_platform], dependencies: tool_deps, install: true)
 # Commands that need OpenPGP execute this program, which must lie beside it.
 if get_option('locksmith')
   pleiad_secret = executable('pleiad-secret',
     'secret/add.c', 'secret/custodian.c', 'secret/enclave.c', 'secret/files.c', 'secret/gnupg.c', 'secret/inspect.c',
     'secret/keymaker.c', 'secret/new.c', 'secret/run.c', 'secret/send.c', 'secret/verify.c',
-    objects: pleiad.extract_objects(tool_sources, collateral_tool_sources),
+    objects: pleiad.extract_objects(tool_sources),
     include_directories: root_inc, link_with: core_libs,
-    dependencies: tool_deps + [locksmith_dep, trust_dep, dependency('gpgme'), dependency('libcurl')], install: true)
+    dependencies: tool_deps + [locksmith_dep, trust_dep, dependency('gpgme')], install: true)
 endif
 # So does `pleiad agent`.
 if get_option('agent')
   pleiad_agent = executable('pleiad-agent', tool_input_parts, tool_input_sources, 'args.c', 'help.c', 'output.c',
     'prompt.c', 'cli/noun_main.c', 'agent/command.c', 'agent/kv.c', 'agent/kv_command.c', 'agent/main.c',
-    'console/config.c', 'collateral/http.c',
+    'console/config.c',
     'move/answer.c', 'move/command.c', 'move/history.c', 'move/keys.c', 'move/refusal.c', 'move/report.c', 'move/run.c', 'move/secrets.c',
     'move/server.c',
-    include_directories: root_inc, link_with: core_libs, dependencies: [agent_dep, libcurl_headers], install: true)
+    include_directories: root_inc, link_with: core_libs, dependencies: agent_dep, install: true)
 endif
 # And `pleiad console`.
 if get_option('console')

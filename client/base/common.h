@@ -8,6 +8,7 @@
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "private/cleanup.h"
+#include "private/explain.h"
 
 _Static_assert((int)PL_DETAIL_SIZE == (int)PL_REPORT_LINE, "a detail holds a line of a report");
 
@@ -42,9 +43,6 @@ pl_err pl_result_check(const struct pl_hsm_result *r);
 /* A result with the error `e`, and with the thread's detail and diagnosis. */
 struct pl_hsm_result *pl_result_of_failure(pl_err e);
 
-/* Sets the thread's detail unless `e` is success, and returns `e`. If that is the thread's failure
- * already, only its words change, and its diagnosis stays. */
-pl_err pl_hsm_explain(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Starts a public function: clears the thread's failure. */
 void pl_hsm_enter(void);
 /* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it

@@ -99,9 +99,10 @@ pl_err pl_custodian_verify(const struct pl_team *team, const struct pl_api_team_
     if (!entry->has_signature)
         return PL_OK;
     PL_TRY(signed_text(&text, team->info.id, *entry));
-    return pl_hsm_explain(openpgp->verify(openpgp->arg, entry->fingerprint,
-                                          bytes_of(pl_wr_span(&text)), bytes_of(entry->signature)),
-                          "%s", PL_NAME_SHOWN(entry->name));
+    const pl_err e = openpgp->verify(openpgp->arg, entry->fingerprint, bytes_of(pl_wr_span(&text)),
+                                     bytes_of(entry->signature));
+    const char *cause = pl_failure_detail(e);
+    return pl_hsm_explain(e, "%s%s%s", PL_NAME_SHOWN(entry->name), *cause ? ": " : "", cause);
 }
 
 pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,

@@ -2,7 +2,7 @@
  * disk's.
  *
  * Its user may read it, but may neither freeze nor delete the shares that a reshare leaves behind.
- * It records each generation instead (kinds/tracking.h), and only then checks that the old shares
+ * It records each generation instead (shares/tracking.h), and only then checks that the old shares
  * are unchanged and activates the new ones. A restriction is made first, and then reads the
  * records. So one of the two always notices the other. */
 #ifndef PL_CLIENT_CUSTODY_GENERATIONS_H

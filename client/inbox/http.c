@@ -1,8 +1,7 @@
 #include "client/inbox/http.h"
+#include "platform/http.h"
 #include "platform/input/input.h"
-#include "platform/library.h"
 
-#include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,46 +10,14 @@
 enum { TIMEOUT_S = 10, TOKEN_MAX = 256, FROM_MAX = 100 };
 
 struct pl_inbox_http {
-    char base[PL_INBOX_URL_SIZE], reason[CURL_ERROR_SIZE];
-    CURL *curl;
-    struct curl_slist *headers;
-    CURL *(*init)(void);
-    void (*cleanup)(CURL *);
-    CURLcode (*set)(CURL *, CURLoption, ...);
-    CURLcode (*info)(CURL *, CURLINFO, ...);
-    CURLcode (*perform)(CURL *);
-    struct curl_slist *(*append)(struct curl_slist *, const char *);
-    void (*free_list)(struct curl_slist *);
+    char base[PL_INBOX_URL_SIZE], token[TOKEN_MAX + 32],
+        from[FROM_MAX + 32]; /* the last two are headers */
+    struct pl_http *http;
 };
-
-static pl_err load(struct pl_inbox_http *h)
-{
-    const struct pl_library_function functions[] = {
-        {"curl_easy_init", (void *)&h->init},           {"curl_easy_cleanup", (void *)&h->cleanup},
-        {"curl_easy_setopt", (void *)&h->set},          {"curl_easy_getinfo", (void *)&h->info},
-        {"curl_easy_perform", (void *)&h->perform},     {"curl_slist_append", (void *)&h->append},
-        {"curl_slist_free_all", (void *)&h->free_list}, {0},
-    };
-    if (!pl_library_load("libcurl.so.4", functions))
-        return pl_hsm_explain(PL_FAIL(LIBRARY_MISSING), "libcurl.so.4 (package libcurl4)");
-    h->curl = h->init();
-    PL_REQUIRE(h->curl, NO_MEMORY);
-    return PL_OK;
-}
-
-static pl_err add_header(struct pl_inbox_http *h, const char *line)
-{
-    PL_ASSERT(h->append);
-    struct curl_slist *longer = h->append(h->headers, line);
-    PL_REQUIRE(longer, NO_MEMORY);
-    h->headers = longer;
-    return PL_OK;
-}
 
 static pl_err add_token(struct pl_inbox_http *h, const char *path)
 {
     struct pl_wr token PL_CLEANUP(pl_wr_free) = {0};
-    char line[TOKEN_MAX + 32];
     PL_TRY(pl_hsm_explain(pl_input_read_token(&token, path, TOKEN_MAX),
                           "%s; it should be a copy of the console's file `token`", path));
     bool plain = token.n > 0;
@@ -58,22 +25,20 @@ static pl_err add_token(struct pl_inbox_http *h, const char *path)
         plain = plain && token.p[i] > ' ' && token.p[i] <= '~';
     if (!plain)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "%s does not hold a console's token", path);
-    snprintf(line, sizeof(line), "Authorization: Bearer %.*s", (int)token.n, (char *)token.p);
-    const pl_err e = add_header(h, line);
-    pl_wipe(line, sizeof(line));
-    return e;
+    snprintf(h->token, sizeof(h->token), "Authorization: Bearer %.*s", (int)token.n,
+             (char *)token.p);
+    return PL_OK;
 }
 
-static pl_err add_from(struct pl_inbox_http *h, const char *from)
+static void add_from(struct pl_inbox_http *h, const char *from)
 {
-    char host[FROM_MAX + 1] = "", line[FROM_MAX + 32];
+    char host[FROM_MAX + 1] = "";
     if (!from && gethostname(host, FROM_MAX) != 0)
-        return PL_OK;
-    snprintf(line, sizeof(line), "Pleiad-From: %.*s", FROM_MAX, from ? from : host);
-    for (char *p = line; *p; p++)
+        return;
+    snprintf(h->from, sizeof(h->from), "Pleiad-From: %.*s", FROM_MAX, from ? from : host);
+    for (char *p = h->from; *p; p++)
         if (*p < ' ' || *p > '~')
             *p = '?';
-    return add_header(h, line);
 }
 
 /* Keeps the scheme and the authority, so that any link that the console printed will do. */
@@ -98,24 +63,15 @@ static bool is_local(const char *base)
            strncmp(host, "[::1]", 5) == 0;
 }
 
-static size_t on_body(char *bytes, size_t size, size_t n, void *arg)
+static pl_err open_client(struct pl_inbox_http *h, const char *ca_file, struct pl_span ca_pem)
 {
-    struct pl_wr *body = arg;
-    pl_wr_bytes(body, pl_span(bytes, size * n));
-    return body->bad ? 0 : size * n;
-}
-
-static bool configure(struct pl_inbox_http *h, const char *ca_file)
-{
-    CURL *c = h->curl;
-    return h->set(c, CURLOPT_USERAGENT, "pleiad") == CURLE_OK &&
-           h->set(c, CURLOPT_NOSIGNAL, 1L) == CURLE_OK &&
-           h->set(c, CURLOPT_TIMEOUT, (long)TIMEOUT_S) == CURLE_OK &&
-           h->set(c, CURLOPT_ERRORBUFFER, h->reason) == CURLE_OK &&
-           h->set(c, CURLOPT_WRITEFUNCTION, on_body) == CURLE_OK &&
-           h->set(c, CURLOPT_HTTPHEADER, h->headers) == CURLE_OK &&
-           (!is_local(h->base) || h->set(c, CURLOPT_PROXY, "") == CURLE_OK) &&
-           (!ca_file || h->set(c, CURLOPT_CAINFO, ca_file) == CURLE_OK);
+    const pl_err e = pl_http_open(&h->http, (struct pl_http_options){.ca_file = ca_file,
+                                                                     .ca_pem = ca_pem,
+                                                                     .timeout_s = TIMEOUT_S,
+                                                                     .direct = is_local(h->base)});
+    return pl_err_code(e) == PL_E_FETCH_LIBRARY
+               ? pl_hsm_explain(PL_FAIL(LIBRARY_MISSING), "libcurl.so.4 (package libcurl4)")
+               : e;
 }
 
 pl_err pl_inbox_http_open(struct pl_inbox_http **out, const struct pl_inbox_config *c)
@@ -130,39 +86,18 @@ pl_err pl_inbox_http_open(struct pl_inbox_http **out, const struct pl_inbox_conf
         return pl_hsm_explain(
             PL_FAIL(NET_ADDRESS),
             "http:// would send the token unencrypted; use https:// or localhost");
-    PL_TRY(load(h));
-    PL_TRY(add_token(h, c->token_file));
-    PL_TRY(add_from(h, c->from));
-    PL_TRY(add_header(h, "Content-Type: application/json"));
-    PL_ASSERT(h->set);
-    if (!configure(h, c->ca_file))
-        return pl_hsm_explain(PL_FAIL(LIBRARY_MISSING), "this libcurl lacks an option");
-    return PL_OK;
+    PL_TRY(open_client(h, c->ca_file, (struct pl_span){0}));
+    add_from(h, c->from);
+    return add_token(h, c->token_file);
 }
 
 void pl_inbox_http_close(struct pl_inbox_http *h)
 {
-    if (h && h->curl)
-        h->cleanup(h->curl);
-    if (h && h->headers)
-        h->free_list(h->headers);
+    if (!h)
+        return;
+    pl_http_close(h->http);
+    pl_wipe(h->token, sizeof(h->token));
     free(h);
-}
-
-static bool is_temporary(CURLcode code)
-{
-    return code == CURLE_COULDNT_RESOLVE_HOST || code == CURLE_COULDNT_RESOLVE_PROXY ||
-           code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT ||
-           code == CURLE_PARTIAL_FILE || code == CURLE_GOT_NOTHING || code == CURLE_SEND_ERROR ||
-           code == CURLE_RECV_ERROR || code == CURLE_SSL_CONNECT_ERROR;
-}
-
-static bool set_body(struct pl_inbox_http *h, struct pl_span body)
-{
-    if (body.n == 0)
-        return h->set(h->curl, CURLOPT_HTTPGET, 1L) == CURLE_OK;
-    return h->set(h->curl, CURLOPT_POSTFIELDSIZE, (long)body.n) == CURLE_OK &&
-           h->set(h->curl, CURLOPT_POSTFIELDS, body.p) == CURLE_OK;
 }
 
 pl_err pl_inbox_http_call(struct pl_inbox_http *h, const char *path, struct pl_span body,
@@ -170,45 +105,30 @@ pl_err pl_inbox_http_call(struct pl_inbox_http *h, const char *path, struct pl_s
 {
     char url[2 * PL_INBOX_URL_SIZE];
     snprintf(url, sizeof(url), "%s%s", h->base, path);
-    h->reason[0] = '\0';
-    PL_REQUIRE(h->set(h->curl, CURLOPT_URL, url) == CURLE_OK && set_body(h, body) &&
-                   h->set(h->curl, CURLOPT_WRITEDATA, out_body) == CURLE_OK,
-               NO_MEMORY);
-    const CURLcode code = h->perform(h->curl);
-    if (code != CURLE_OK || h->info(h->curl, CURLINFO_RESPONSE_CODE, out_status) != CURLE_OK)
-        return pl_hsm_explain(is_temporary(code) ? PL_FAIL(NET_CONNECT) : PL_FAIL(CONSOLE_ANSWER),
-                              "%s", h->reason);
-    if (*out_status >= 500)
-        return pl_hsm_explain(PL_FAIL(NET_CONNECT), "HTTP status %ld", *out_status);
-    return PL_OK;
+    struct pl_http_call call = {
+        .url = url, .json = body, .line = {h->token, *h->from ? h->from : NULL}, .body = out_body};
+    const pl_err e = pl_http_send(h->http, &call);
+    if (e != PL_OK)
+        return pl_hsm_explain(pl_err_code(e) == PL_E_FETCH_UNREACHABLE ? PL_FAIL(NET_CONNECT)
+                                                                       : PL_FAIL(CONSOLE_ANSWER),
+                              "%s", pl_http_detail(h->http));
+    *out_status = call.status;
+    return pl_hsm_explain(call.status < 500 ? PL_OK : PL_FAIL(NET_CONNECT), "HTTP status %ld",
+                          call.status);
 }
 
-static void close_http(struct pl_inbox_http **h) { pl_inbox_http_close(*h); }
-
-static bool trust_only(struct pl_inbox_http *h, struct pl_span ca_pem)
-{
-    struct curl_blob blob = {.len = ca_pem.n, .flags = CURL_BLOB_COPY};
-    memcpy((void *)&blob.data, (const void *)&ca_pem.p, sizeof(blob.data)); /* it is only read */
-    return h->set(h->curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK &&
-           h->set(h->curl, CURLOPT_CAINFO, NULL) == CURLE_OK &&
-           h->set(h->curl, CURLOPT_CAPATH, NULL) == CURLE_OK;
-}
+static void close_client(struct pl_inbox_http *h) { pl_http_close(h->http); }
 
 pl_err pl_http_get(struct pl_wr *out, const char *url, struct pl_span ca_pem)
 {
-    struct pl_inbox_http *h PL_CLEANUP(close_http) = calloc(1, sizeof(*h));
-    long status = 0;
-    PL_REQUIRE(h, NO_MEMORY);
+    struct pl_inbox_http h PL_CLEANUP(close_client) = {0};
+    struct pl_http_call call = {.url = url, .body = out};
     PL_REQUIRE(strncmp(url, "https://", 8) == 0, NET_ADDRESS);
-    PL_TRY(set_base(h, url));
-    PL_TRY(load(h));
-    PL_ASSERT(h->set);
-    if (!configure(h, NULL) || (ca_pem.n && !trust_only(h, ca_pem)))
-        return pl_hsm_explain(PL_FAIL(LIBRARY_MISSING), "this libcurl lacks an option");
-    if (pl_inbox_http_call(h, url + strlen(h->base), (struct pl_span){0}, out, &status) != PL_OK &&
-        !status)
+    PL_TRY(set_base(&h, url));
+    PL_TRY(open_client(&h, NULL, ca_pem));
+    if (pl_http_send(h.http, &call) != PL_OK)
         return pl_hsm_explain(PL_FAIL(NET_CONNECT), "%s: %s", url,
-                              out->bad ? "the document is too large" : h->reason);
-    return pl_hsm_explain(status == 200 ? PL_OK : PL_FAIL(NET_CONNECT), "%s: HTTP status %ld", url,
-                          status);
+                              out->bad ? "the document is too large" : pl_http_detail(h.http));
+    return pl_hsm_explain(call.status == 200 ? PL_OK : PL_FAIL(NET_CONNECT), "%s: HTTP status %ld",
+                          url, call.status);
 }

@@ -1,4 +1,4 @@
-/* HTTP/1.1 calls to one console, through libcurl. Errors set pl_hsm_detail(). */
+/* HTTP/1.1 calls to one console. Errors set pl_hsm_detail(). */
 #ifndef PL_CLIENT_INBOX_HTTP_H
 #define PL_CLIENT_INBOX_HTTP_H
 

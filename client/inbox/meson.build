@@ -1,4 +1,3 @@
-# include/pleiad/inbox.h. libcurl and libqrencode are loaded on use, so only their headers are needed.
+# include/pleiad/inbox.h. libqrencode is loaded on use, so only its headers are needed.
 client_sources += files('http.c', 'inbox.c', 'missing.c', 'qr.c')
-inbox_headers = [dependency('libcurl').partial_dependency(compile_args: true, includes: true),
-  dependency('libqrencode').partial_dependency(compile_args: true, includes: true)]
+inbox_headers = dependency('libqrencode').partial_dependency(compile_args: true, includes: true)

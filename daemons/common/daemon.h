@@ -3,6 +3,7 @@
 #define PL_DAEMONS_COMMON_DAEMON_H
 
 #include "base/base.h"
+#include "platform/metrics.h"
 #include "platform/trust/trust.h"
 
 #include <poll.h>
@@ -118,8 +119,6 @@ PL_CHECKED pl_err pl_metrics_start(const char *address, void (*write)(void *arg,
 bool pl_metrics_allow(const char *addresses);
 /* Once it returns, `write` does not run: the page is empty. Also where none was started. */
 void pl_metrics_stop(void); /* a later start keeps the listener, and replaces the page */
-/* One sample with its help text. */
-void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v);
 struct pl_disk_space {
     uint64_t free_bytes, size_bytes;
 };

@@ -57,14 +57,6 @@ void pl_metrics_stop(void)
     pthread_mutex_unlock(&page_mutex);
 }
 
-void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v)
-{
-    const char *const parts[] = {"# HELP ", name, " ",  help, "\n# TYPE ", name, " ",
-                                 kind,      "\n", name, " ",  pl_num(v),   "\n"};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
-        pl_wr_str(w, parts[i]);
-}
-
 /* Reads until the request's end, its bound, or its time; what it asks for is in its first line. */
 static bool wants_metrics(int fd, int64_t until_ms)
 {

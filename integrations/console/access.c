@@ -83,7 +83,7 @@ pl_err access_start(struct console *c)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "%s/token", c->state);
-    return console_explain(read_token(c, path), "%s; remove it to get a new token", path);
+    return pl_hsm_explain(read_token(c, path), "%s; remove it to get a new token", path);
 }
 
 enum role access_role(char out_person[static PERSON_SIZE], const struct console *c,
@@ -131,10 +131,10 @@ pl_err access_invite(char out_link[static LINK_SIZE], const struct console *c, c
 {
     char secret[SECRET_SIZE];
     if (!fits_role(name, role))
-        return console_explain(PL_FAIL(CALL_ARGUMENT),
-                               "the person needs a name of at most %d lower-case letters, digits, "
-                               "hyphens and underscores",
-                               PERSON_SIZE - 1);
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "the person needs a name of at most %d lower-case letters, digits, "
+                              "hyphens and underscores",
+                              PERSON_SIZE - 1);
     json_auto_t *record =
         json_pack("{ss,ss,ss}", "role", role, "name", name, "invited_by", inviter);
     PL_TRY(issue(secret, c, "invitations", record, INVITATION_S));
@@ -201,7 +201,7 @@ struct reply invitation_create(const struct call *call)
     const char *inviter = *call->person ? call->person : "an unnamed administrator";
     const pl_err e = access_invite(link, call->console, role, name, inviter);
     if (e != PL_OK)
-        return reply_error(e, console_detail());
+        return reply_error(e, pl_hsm_detail());
     pl_event(PL_LOG_INFO, "invited", "role", role, "name", name, "by", inviter, NULL);
     return reply_ok(json_pack("{ss,so}", "link", link, "qr", qr_rows(link)));
 }

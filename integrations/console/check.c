@@ -161,11 +161,9 @@ pl_err request_check_pins(struct console *c, const char *id)
     struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
     pl_err e = pl_inventory_take(&inventory, handle->hsm, NULL);
     if (e == PL_OK && is_roster_record(record) && pl_inventory_summary(inventory)->records_unread)
-        return console_explain(PL_FAIL(RECORD_FEW), "the console cannot check the pins of the "
-                                                    "team's names; sign this at a terminal");
-    if (e == PL_OK)
-        e = pl_approval_check_pins(request, inventory);
-    return console_explain(e, "%s", pl_hsm_detail());
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "the console cannot check the pins of the "
+                                                   "team's names; sign this at a terminal");
+    return e == PL_OK ? pl_approval_check_pins(request, inventory) : e;
 }
 
 struct reply request_check(const struct call *call)

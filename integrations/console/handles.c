@@ -78,8 +78,7 @@ static pl_err open_hsm(struct pl_hsm **out, const struct console *c)
     config.app = &app;
     config.owner = c->handles->owner;
     config.give_up = is_left_out;
-    const pl_err e = pl_hsm_open(out, &config);
-    return console_explain(e, "%s", pl_hsm_detail());
+    return pl_hsm_open(out, &config);
 }
 
 void handle_release(struct handle **handle)
@@ -111,7 +110,7 @@ struct handle *handle_take(const struct console *c)
     const uint64_t stamp = folder_stamp(c);
     const pl_err e = stamp == all->stamp ? PL_OK : renew(c);
     if (e != PL_OK)
-        pl_event_error("folder-unusable", console_detail(), e);
+        pl_event_error("folder-unusable", pl_hsm_detail(), e);
     all->stamp = stamp;
     struct handle *h = all->current;
     h->users++;
@@ -166,13 +165,13 @@ static pl_err read_keys(struct console *c)
     char path[PL_HSM_PATH_SIZE];
     const bool in_team = pl_team_is_folder(config->folder);
     const char *identity = config->app->client_key;
-    PL_TRY(console_explain(pl_folder_key_name(path, config->folder), "%s", config->folder));
+    PL_TRY(pl_hsm_explain(pl_folder_key_name(path, config->folder), "%s", config->folder));
     if (in_team && !identity)
         identity = memcpy(all->own_key, path, sizeof(path));
     if (config->as_owner && !in_team)
-        PL_TRY(console_explain(pl_signing_key_open(&all->owner, path), "%s", path));
-    const pl_err e = identity ? pl_signing_key_open(&all->identity, identity) : PL_OK;
-    PL_TRY(console_explain(e, "%s", pl_hsm_detail()));
+        PL_TRY(pl_hsm_explain(pl_signing_key_open(&all->owner, path), "%s", path));
+    if (identity)
+        PL_TRY(pl_signing_key_open(&all->identity, identity));
     c->config->keys_read();
     return identity ? PL_OK : state_make_identity(all->own_key, c);
 }

@@ -342,8 +342,8 @@ pl_err server_bind(struct console *c)
     PL_REQUIRE(s, NO_MEMORY);
     s->fd = -1;
     if (cert) {
-        PL_TRY(console_explain(pl_input_read(&s->cert, cert, PEM_MAX), "%s", cert));
-        PL_TRY(console_explain(pl_input_read(&s->key, key, PEM_MAX), "%s", key));
+        PL_TRY(pl_hsm_explain(pl_input_read(&s->cert, cert, PEM_MAX), "%s", cert));
+        PL_TRY(pl_hsm_explain(pl_input_read(&s->key, key, PEM_MAX), "%s", key));
     }
     return console_listen(c, &s->fd);
 }
@@ -370,9 +370,9 @@ pl_err server_start(struct console *c)
                          MHD_OPTION_ARRAY, secure ? tls : plain, MHD_OPTION_END);
     s->fd = -1;
     if (!s->daemon && secure)
-        return console_explain(PL_FAIL(ENCODING),
-                               "%s and %s must be a certificate and its unencrypted key",
-                               c->config->tls_cert, c->config->tls_key);
+        return pl_hsm_explain(PL_FAIL(ENCODING),
+                              "%s and %s must be a certificate and its unencrypted key",
+                              c->config->tls_cert, c->config->tls_key);
     PL_REQUIRE(s->daemon, DAEMON_START);
     return PL_OK;
 }

@@ -6,6 +6,7 @@
 #include "integrations/console/console.h"
 #include "platform/platform.h"
 #include "pleiad/inbox.h"
+#include "private/explain.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -40,9 +41,6 @@ struct console {
 
 /* ---- util.c ---------------------------------------------------------------------------------- */
 
-/* Sets what console_run() reports about an error of the start, and returns the error. */
-pl_err console_explain(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
-const char *console_detail(void);
 int64_t console_now(void);
 void console_digest(char out[static ID_SIZE], struct pl_span bytes);
 bool console_is_name(const char *text, size_t max); /* of a key, a principal or a request */

@@ -67,9 +67,9 @@ static pl_err choose_origin(struct console *c, int fd)
                                NI_NUMERICSERV) == 0,
                NET_SYSTEM);
     snprintf(url, sizeof(url), "http://localhost:%s", port);
-    return console_explain(set_origin(c, c->config->url ? c->config->url : url),
-                           "--url takes https://HOST[:PORT] or http://localhost:PORT, without a "
-                           "path; passkeys need a host name, not an IP address");
+    return pl_hsm_explain(set_origin(c, c->config->url ? c->config->url : url),
+                          "--url takes https://HOST[:PORT] or http://localhost:PORT, without a "
+                          "path; passkeys need a host name, not an IP address");
 }
 
 pl_err console_listen(struct console *c, int *out_fd)
@@ -77,17 +77,17 @@ pl_err console_listen(struct console *c, int *out_fd)
     struct addrinfo *a PL_CLEANUP(free_addresses) = NULL;
     const char *address = c->config->listen;
     const int on = 1;
-    PL_TRY(console_explain(resolve(&a, address), "--listen %s", address));
+    PL_TRY(pl_hsm_explain(resolve(&a, address), "--listen %s", address));
     PL_ASSERT(a);
     if (!is_loopback(a) && !c->config->tls_cert)
-        return console_explain(PL_FAIL(CALL_ARGUMENT),
-                               "--listen %s is not loopback, so it needs --url, --tls-cert and "
-                               "--tls-key",
-                               address);
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "--listen %s is not loopback, so it needs --url, --tls-cert and "
+                              "--tls-key",
+                              address);
     *out_fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     PL_REQUIRE(*out_fd >= 0, NET_SYSTEM);
     if (setsockopt(*out_fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
         bind(*out_fd, a->ai_addr, a->ai_addrlen) != 0 || listen(*out_fd, SOMAXCONN) != 0)
-        return console_explain(PL_FAIL(NET_LISTEN), "--listen %s", address);
+        return pl_hsm_explain(PL_FAIL(NET_LISTEN), "--listen %s", address);
     return choose_origin(c, *out_fd);
 }

@@ -53,12 +53,12 @@ pl_err owners_start(const struct console *c)
     json_auto_t *principal = NULL;
     if (!dir)
         return PL_OK;
-    PL_TRY(console_explain(strlen(dir) < STATE_SIZE ? make_directory(dir) : PL_FAIL(FILE_KIND),
-                           "%s", dir));
+    PL_TRY(pl_hsm_explain(strlen(dir) < STATE_SIZE ? make_directory(dir) : PL_FAIL(FILE_KIND), "%s",
+                          dir));
     client_key_path(path, c);
     PL_TRY(console_client_principal(&principal, path));
     snprintf(path, sizeof(path), "%s/console.json", dir);
-    return console_explain(write_json(path, principal, PL_FILE_REPLACE), "%s", path);
+    return pl_hsm_explain(write_json(path, principal, PL_FILE_REPLACE), "%s", path);
 }
 
 /* ---- Keys ------------------------------------------------------------------------------------ */

@@ -84,7 +84,7 @@ static pl_err plan_passkey(struct pl_admin *admin, const json_t *change)
             return policy_plan(admin, policy, vault);
         }
     }
-    return console_explain(PL_FAIL(POLICY_SAME), "the policy has %s/%s already", group, name);
+    return pl_hsm_explain(PL_FAIL(POLICY_SAME), "the policy has %s/%s already", group, name);
 }
 
 static pl_err stage(struct pl_admin *admin, const json_t *document)
@@ -303,8 +303,8 @@ json_t *change_command(const json_t *change, bool begun)
 
 struct reply change_error(const struct key *key, const json_t *change, pl_err e)
 {
-    if (pl_err_code(e) == PL_E_POLICY_SAME && *console_detail())
-        return reply_refuse(409, "POLICY_SAME", "%s", console_detail());
+    if (pl_err_code(e) == PL_E_POLICY_SAME && *pl_failure_detail(e))
+        return reply_refuse(409, "POLICY_SAME", "%s", pl_hsm_detail());
     const struct reply r = key_error(key->admin, e);
     if (key->console->config->hsm.as_owner || strcmp(text_of(r.body, "code"), "DENIED") != 0)
         return r;

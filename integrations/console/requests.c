@@ -102,7 +102,7 @@ struct reply request_approve(const struct call *call)
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");
     const pl_err e = request_check_pins(call->console, call->subject);
     if (e != PL_OK)
-        return reply_error(e, console_detail());
+        return reply_error(e, pl_hsm_detail());
     const struct reply r = inbox_add_passkey(call->console, call->subject, &a.parts);
     if (r.status != 200)
         return r;

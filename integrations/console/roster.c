@@ -172,10 +172,10 @@ static pl_err check_exposure(const struct console *c)
         pl_event(PL_LOG_WARN, "not-a-member", "folder", c->config->hsm.folder, NULL);
     if (!c->config->url || c->config->hsm.as_owner || strcmp(text_of(own, "role"), "admin") != 0)
         return PL_OK;
-    return console_explain(PL_FAIL(TEAM_FOLDER),
-                           "%s has the key of the administrator %s; give the console a folder of "
-                           "its own with `pleiad join`, or add --as-owner to let it act as %s",
-                           c->config->hsm.folder, text_of(own, "name"), text_of(own, "name"));
+    return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                          "%s has the key of the administrator %s; give the console a folder of "
+                          "its own with `pleiad join`, or add --as-owner to let it act as %s",
+                          c->config->hsm.folder, text_of(own, "name"), text_of(own, "name"));
 }
 
 static pl_err read_own_key(struct roster *r, const char *folder)
@@ -201,7 +201,7 @@ pl_err roster_start(struct console *c)
     pl_err e = read_own_key(r, folder);
     if (e == PL_OK)
         e = read_roster(&r->now, c);
-    PL_TRY(console_explain(e, "%s", *pl_hsm_detail() ? pl_hsm_detail() : folder));
+    PL_TRY(pl_hsm_explain(e, "%s", *pl_hsm_detail() ? pl_hsm_detail() : folder));
     r->read_ms = pl_clock_mono_ms();
     inbox_follow_roster(c);
     return check_exposure(c);

@@ -35,8 +35,8 @@ static pl_err invite(struct console *c)
 {
     json_auto_t *address = record_read(c, ".", "address");
     if (!address)
-        return console_explain(PL_FAIL(FILE_MISSING),
-                               "no console has run with the state directory %s", c->state);
+        return pl_hsm_explain(PL_FAIL(FILE_MISSING),
+                              "no console has run with the state directory %s", c->state);
     snprintf(c->url, sizeof(c->url), "%s", text_of(address, "url"));
     return print_link(c, c->config->invite);
 }
@@ -48,7 +48,7 @@ static pl_err check_exposure(const struct console *c)
     snprintf(path, sizeof(path), "%s/owner.pem", c->config->hsm.folder);
     if (!c->config->url || c->config->hsm.as_owner || access(path, R_OK) != 0)
         return PL_OK;
-    return console_explain(PL_FAIL(CONSOLE_OWNER), "%s", path);
+    return pl_hsm_explain(PL_FAIL(CONSOLE_OWNER), "%s", path);
 }
 
 static pl_err start(struct console *c)
@@ -74,7 +74,7 @@ static pl_err serve(struct console *c)
 {
     const int lock PL_CLEANUP(pl_fd_cleanup) = open(c->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
-        return console_explain(PL_FAIL(NET_LISTEN), "another console uses %s", c->state);
+        return pl_hsm_explain(PL_FAIL(NET_LISTEN), "another console uses %s", c->state);
     const int signals PL_CLEANUP(pl_fd_cleanup) = pl_daemon_signals();
     struct pollfd wait = {.fd = signals, .events = POLLIN};
     PL_REQUIRE(signals >= 0, DAEMON_START);
@@ -117,6 +117,6 @@ pl_err console_run(const struct console_config *config, char out_detail[static C
     json_object_seed(0);
     const pl_err e = run(&c);
     handles_stop(&c);
-    snprintf(out_detail, CONSOLE_DETAIL_SIZE, "%s", console_detail());
+    snprintf(out_detail, CONSOLE_DETAIL_SIZE, "%s", pl_hsm_detail());
     return e;
 }

@@ -19,9 +19,9 @@ static pl_err make_directory(const struct console *c, const char *kind)
     struct stat st;
     record_path(path, c, kind, "");
     if ((mkdir(path, 0700) != 0 && errno != EEXIST) || stat(path, &st) != 0)
-        return console_explain(pl_file_err(errno), "%s", c->state);
+        return pl_hsm_explain(pl_file_err(errno), "%s", c->state);
     if (st.st_uid != geteuid() || (st.st_mode & 022))
-        return console_explain(PL_FAIL(HOME_OTHERS), "%s", c->state);
+        return pl_hsm_explain(PL_FAIL(HOME_OTHERS), "%s", c->state);
     return PL_OK;
 }
 
@@ -35,16 +35,16 @@ static pl_err check_version(const struct console *c)
         json_auto_t *current = json_pack("{si}", version_member, STATE_VERSION);
         return record_write(c, ".", "version", current);
     }
-    PL_TRY(console_explain(pl_input_read(&text, path, VERSION_FILE_MAX), "%s", path));
+    PL_TRY(pl_hsm_explain(pl_input_read(&text, path, VERSION_FILE_MAX), "%s", path));
     json_auto_t *file = json_loadb((const char *)text.p, text.n, 0, NULL);
     const long long version = json_integer_value(json_object_get(file, version_member));
     if (version > STATE_VERSION)
-        return console_explain(PL_FAIL(CONSOLE_STATE),
-                               "%s has version %lld, and this program reads version %d", c->state,
-                               version, STATE_VERSION);
+        return pl_hsm_explain(PL_FAIL(CONSOLE_STATE),
+                              "%s has version %lld, and this program reads version %d", c->state,
+                              version, STATE_VERSION);
     if (version < 1)
-        return console_explain(PL_FAIL(CONSOLE_STATE), "%s is damaged; it should be {\"%s\":%d}",
-                               path, version_member, STATE_VERSION);
+        return pl_hsm_explain(PL_FAIL(CONSOLE_STATE), "%s is damaged; it should be {\"%s\":%d}",
+                              path, version_member, STATE_VERSION);
     return PL_OK;
 }
 
@@ -58,7 +58,7 @@ pl_err state_open(struct console *c)
                       : snprintf(c->state, sizeof(c->state), "%s/console", config->hsm.folder);
     PL_REQUIRE(n > 0 && n < STATE_SIZE, FILE_KIND);
     if (!config->state && access(config->hsm.folder, F_OK) != 0)
-        return console_explain(PL_FAIL(DEV_NONE), "%s", config->hsm.folder);
+        return pl_hsm_explain(PL_FAIL(DEV_NONE), "%s", config->hsm.folder);
     PL_TRY(make_directory(c, ""));
     PL_TRY(check_version(c));
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
@@ -71,7 +71,7 @@ static pl_err make_client_key(const char *path)
 {
     if (access(path, F_OK) == 0)
         return PL_OK;
-    return console_explain(
+    return pl_hsm_explain(
         pl_signing_key_create(NULL, path, &PL_KEY_FILE_OPTIONS(.no_public_file = true)), "%s",
         path);
 }
@@ -81,7 +81,7 @@ pl_err console_client_principal(json_t **out, const char *key_path)
     struct pl_signing_key *key = NULL;
     char hash[ID_SIZE];
     PL_TRY(make_client_key(key_path));
-    PL_TRY(console_explain(pl_signing_key_open(&key, key_path), "%s", key_path));
+    PL_TRY(pl_hsm_explain(pl_signing_key_open(&key, key_path), "%s", key_path));
     pl_hex(hash, pl_span(pl_signing_key_sha256(key), 32));
     pl_signing_key_close(key);
     *out = json_pack("{ss,ss}", "kind", "key", "spki_sha256", hash);

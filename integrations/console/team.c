@@ -39,8 +39,7 @@ pl_err team_export(struct console *c)
     const struct console_config config = {.hsm = {.folder = folder}};
     struct console team = {.config = &config};
     char path[PATH_MAX];
-    const pl_err e = pl_hsm_folder_export(handle->hsm, folder);
-    PL_TRY(console_explain(e, "%s", pl_hsm_detail()));
+    PL_TRY(pl_hsm_folder_export(handle->hsm, folder));
     PL_TRY(state_open(&team));
     PL_TRY(state_make_identity(path, &team));
     snprintf(path, sizeof(path), "%s/principal.json", team.state);
@@ -180,13 +179,13 @@ static json_t *add_to_key(struct console *c, const char *key_name, json_t *princ
 static pl_err read_principal(json_t **out, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(console_explain(pl_input_read(&text, path, PRINCIPAL_MAX), "%s", path));
+    PL_TRY(pl_hsm_explain(pl_input_read(&text, path, PRINCIPAL_MAX), "%s", path));
     *out = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, NULL);
     if (!*text_of(*out, "kind"))
-        return console_explain(PL_FAIL(CALL_ARGUMENT),
-                               "%s is not a principal; give the file console/principal.json that "
-                               "--export wrote",
-                               path);
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "%s is not a principal; give the file console/principal.json that "
+                              "--export wrote",
+                              path);
     return PL_OK;
 }
 
@@ -196,8 +195,7 @@ pl_err team_add_auditor(struct console *c)
     json_auto_t *principal = NULL, *report = json_object();
     size_t failed = 0;
     PL_TRY(read_principal(&principal, c->config->add_auditor));
-    const pl_err e = pl_hsm_folder_list(&keys, c->config->hsm.folder);
-    PL_TRY(console_explain(e, "%s", pl_hsm_detail()));
+    PL_TRY(pl_hsm_folder_list(&keys, c->config->hsm.folder));
     for (size_t i = 0; i < pl_hsm_result_count(keys); i++) {
         const char *key = pl_hsm_result_bytes(pl_hsm_result_item(keys, i), NULL);
         json_auto_t *left = add_to_key(c, key, principal);
@@ -208,7 +206,7 @@ pl_err team_add_auditor(struct console *c)
     }
     if (c->config->json)
         PL_TRY(print_json(json_pack("{sO}", "keys", report)));
-    return console_explain(failed ? PL_FAIL(KEYS_SOME) : PL_OK,
-                           "%zu of %zu keys are not set up completely", failed,
-                           pl_hsm_result_count(keys));
+    return pl_hsm_explain(failed ? PL_FAIL(KEYS_SOME) : PL_OK,
+                          "%zu of %zu keys are not set up completely", failed,
+                          pl_hsm_result_count(keys));
 }

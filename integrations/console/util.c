@@ -3,27 +3,11 @@
 
 #include <dirent.h>
 #include <openssl/sha.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-static _Thread_local char thread_detail[CONSOLE_DETAIL_SIZE];
-
-pl_err console_explain(pl_err e, const char *format, ...)
-{
-    va_list ap;
-    if (e == PL_OK)
-        return e;
-    va_start(ap, format);
-    vsnprintf(thread_detail, sizeof(thread_detail), format, ap);
-    va_end(ap);
-    return e;
-}
-
-const char *console_detail(void) { return thread_detail; }
 
 int64_t console_now(void)
 {
@@ -78,7 +62,7 @@ pl_err record_write(const struct console *c, const char *kind, const char *name,
     free(text);
     if (e != PL_OK)
         pl_event_error("write-failed", path, e);
-    return console_explain(e, "%s", path);
+    return pl_hsm_explain(e, "%s", path);
 }
 
 json_t *record_read(const struct console *c, const char *kind, const char *name)

@@ -103,7 +103,7 @@ static pl_err check(const struct pl_ls_collector *c, size_t holder,
     pl_ls_share_hash(hash, &s->share);
     PL_LS_REQUIRE(!b->shardfile.hashes || pl_ct_eq(hash, b->shardfile.hash[holder], sizeof(hash)),
                   SHARD_CORRUPT, "its hash differs from the one in the bundle");
-    pl_ls_forget();
+    pl_failure_clear();
     PL_REQUIRE(!same_purpose(c, holder, s) || earlier->threshold != s->threshold ||
                    !pl_ct_eq(earlier->share.bytes, s->share.bytes, sizeof(s->share.bytes)),
                SHARD_REPEATED);

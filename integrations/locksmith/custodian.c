@@ -18,7 +18,7 @@ pl_err pl_ls_custodian_verify(struct pl_bytes keyring, const char *fingerprint,
         verified = may_sign(&h->cert, i) &&
                    pl_pgp_verify_detached(&h->cert, i, pl_span(text.p, text.n),
                                           pl_span(signature.p, signature.n)) == PL_OK;
-    pl_ls_forget();
+    pl_failure_clear();
     PL_REQUIRE(h, CUSTODIAN_UNKNOWN);
     PL_REQUIRE(verified, CUSTODIAN_SIGNATURE);
     return PL_OK;

@@ -24,7 +24,7 @@ static bool is_name(struct pl_span name)
 
 pl_err pl_ls_variable_add(struct pl_ls_variables *list, struct pl_span name)
 {
-    pl_ls_forget();
+    pl_failure_clear();
     PL_REQUIRE(is_name(name), VARIABLE_NAME);
     PL_LS_REQUIRE(list->n < PL_LS_VARIABLES_MAX, LOCKSMITH_LIMIT, "more than %d variables",
                   PL_LS_VARIABLES_MAX);

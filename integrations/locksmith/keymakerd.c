@@ -77,7 +77,7 @@ static enum MHD_Result finish_request(struct keymaker *k, struct MHD_Connection 
         return respond_error(connection, MHD_HTTP_CONTENT_TOO_LARGE, "the request exceeds 4 MiB");
     if (k->spent)
         return respond_error(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "the keymaker is stopping");
-    pl_ls_forget();
+    pl_failure_clear();
     pl_err e = generate(&bundle, k, pl_wr_span(&r->body));
     if (e != PL_OK) {
         enum pl_class class_ = pl_err_class(e);

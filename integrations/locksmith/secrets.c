@@ -27,7 +27,7 @@ pl_err pl_ls_secrets_list(struct pl_ls_variables *list, const char *dir)
 {
     struct dirent **entries = NULL;
     int n = scandir(dir, &entries, has_suffix, by_bytes);
-    pl_ls_forget();
+    pl_failure_clear();
     pl_err e = n < 0 ? PL_LS_EXPLAIN(pl_file_err(errno), "%s", dir) : PL_OK;
     for (int i = 0; i < n; i++) {
         const char *file = entries[i]->d_name;

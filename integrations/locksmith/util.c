@@ -9,13 +9,6 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-static _Thread_local struct {
-    pl_err error;
-    char text[PL_LS_DETAIL_MAX];
-} latest;
-
-void pl_ls_forget(void) { latest.error = PL_OK; }
-
 void pl_ls_describe(pl_err e, const char *format, ...)
 {
     char head[PL_LS_DETAIL_MAX], joined[2 * PL_LS_DETAIL_MAX + 2];
@@ -25,19 +18,17 @@ void pl_ls_describe(pl_err e, const char *format, ...)
     va_start(ap, format);
     vsnprintf(head, sizeof(head), format, ap);
     va_end(ap);
-    const char *tail = pl_ls_detail(e);
+    const char *tail = pl_failure_detail(e);
     snprintf(joined, sizeof(joined), "%s%s%s", head, *tail ? ": " : "", tail);
-    pl_ls_printable(latest.text, sizeof(latest.text), pl_span_str(joined));
-    latest.error = e;
+    pl_ls_printable(head, sizeof(head), pl_span_str(joined));
+    (void)pl_failure_set(e, head, pl_failure_diagnosis(e));
 }
-
-const char *pl_ls_detail(pl_err e) { return e != PL_OK && e == latest.error ? latest.text : ""; }
 
 const char *pl_ls_message(pl_err e)
 {
     static _Thread_local char text[PL_LS_DETAIL_MAX + 400];
     char message[PL_LS_DETAIL_MAX + 320];
-    pl_message(message, sizeof(message), pl_err_code(e), pl_ls_detail(e));
+    pl_message(message, sizeof(message), pl_err_code(e), pl_failure_detail(e));
     snprintf(text, sizeof(text), "%s [%s]", message, pl_code_name(pl_err_code(e)));
     return text;
 }
@@ -147,7 +138,7 @@ pl_err pl_ls_read_text(struct pl_wr *out, const char *path, size_t max_bytes)
 {
     struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(max_bytes);
     pl_err e = pl_file_read(&raw, path, max_bytes);
-    pl_ls_forget();
+    pl_failure_clear();
     if (pl_err_code(e) == PL_E_FILE_SIZE)
         return PL_LS_EXPLAIN(e, "the limit is %zu bytes", max_bytes);
     PL_TRY(e);

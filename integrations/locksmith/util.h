@@ -3,12 +3,13 @@
 #define PL_LOCKSMITH_UTIL_H
 
 #include "api/api.h"
+#include "platform/failure.h"
 #include "platform/platform.h"
 
 enum { PL_LS_DETAIL_MAX = 900 };
 
 /* Attaches a description of place and remedy to `e`. A description that `e` already has is
- * appended after a colon. Only this thread's latest error keeps its description. Never pass a
+ * appended after a colon. It is kept as the thread's failure (platform/failure.h). Never pass a
  * secret. Does nothing for PL_OK. */
 void pl_ls_describe(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The same as an expression with the value of `e`. */
@@ -18,17 +19,13 @@ void pl_ls_describe(pl_err e, const char *format, ...) __attribute__((format(pri
         pl_ls_describe(pl_ls_explained, __VA_ARGS__);                                              \
         pl_ls_explained;                                                                           \
     }))
-/* Removes the description of the latest error. */
-void pl_ls_forget(void);
-/* The description of `e` as printable UTF-8, or "". */
-const char *pl_ls_detail(pl_err e);
 /* "what happened: description; advice [CODE]", in a buffer of this thread. The code's general
  * advice is left out if the description has its own, after a semicolon. */
 const char *pl_ls_message(pl_err e);
 /* The sentence of strerror(3), safe in any thread. */
 const char *pl_ls_errno(int error);
 
-#define PL_LS_FAIL(name, ...) (pl_ls_forget(), PL_LS_EXPLAIN(PL_FAIL(name), __VA_ARGS__))
+#define PL_LS_FAIL(name, ...) (pl_failure_clear(), PL_LS_EXPLAIN(PL_FAIL(name), __VA_ARGS__))
 #define PL_LS_REQUIRE(cond, name, ...)                                                             \
     do {                                                                                           \
         if (!(cond))                                                                               \

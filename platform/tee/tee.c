@@ -1,4 +1,5 @@
 #include "platform/tee/internal.h"
+#include "platform/failure.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,16 +12,31 @@ struct pl_tee_device {
     struct pl_tee_self self;
 };
 
-static _Thread_local char detail[384];
-
-const char *pl_tee_detail(void) { return detail; }
+const char *pl_tee_detail(void) { return pl_failure_last()->detail; }
 
 pl_err pl_tee_explain(pl_err e, const char *format, ...)
 {
+    char detail[PL_DETAIL_SIZE];
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(detail, sizeof(detail), format, arguments);
     va_end(arguments);
+    return pl_failure_set(e, detail, (struct pl_diagnosis){0});
+}
+
+/* A back end is called between these two. Evidence is also fetched in the middle of other work,
+ * whose failure must outlast a call that succeeds. */
+static struct pl_failure begin_call(void)
+{
+    const struct pl_failure before = *pl_failure_last();
+    pl_failure_clear();
+    return before;
+}
+
+static pl_err end_call(pl_err e, const struct pl_failure *before)
+{
+    if (e == PL_OK)
+        (void)pl_failure_restore(before);
     return e;
 }
 
@@ -55,7 +71,7 @@ const char *pl_tee_names(void)
 pl_err pl_tee_open(struct pl_tee_device **out, const char *name)
 {
     *out = NULL;
-    detail[0] = '\0';
+    const struct pl_failure earlier = begin_call();
     pl_err e = PL_FAIL(TEE_NONE);
     struct pl_tee_device *t = calloc(1, sizeof(*t));
     PL_REQUIRE(t, NO_MEMORY);
@@ -74,7 +90,7 @@ pl_err pl_tee_open(struct pl_tee_device **out, const char *name)
         return e;
     }
     *out = t;
-    return PL_OK;
+    return end_call(PL_OK, &earlier);
 }
 
 void pl_tee_close(struct pl_tee_device *t)
@@ -104,29 +120,31 @@ pl_err pl_tee_evidence(struct pl_tee_device *t, struct pl_wr *out,
                        unsigned timeout_ms)
 {
     size_t before = out->n;
-    detail[0] = '\0';
-    return finish_evidence(out, before, t->ops->evidence(t->dev, out, report_data, timeout_ms));
+    const struct pl_failure earlier = begin_call();
+    const pl_err e = t->ops->evidence(t->dev, out, report_data, timeout_ms);
+    return end_call(finish_evidence(out, before, e), &earlier);
 }
 
 pl_err pl_tee_evidence_fields(struct pl_tee_device *t, struct pl_wr *out,
                               const struct pl_tee_fields *fields, unsigned timeout_ms)
 {
     size_t before = out->n;
-    detail[0] = '\0';
+    const struct pl_failure earlier = begin_call();
     PL_REQUIRE(t->ops->evidence_fields, TEE_NONE);
     PL_REQUIRE(fields->nonce.n <= PL_TEE_NONCE_MAX && fields->user_data.n <= PL_TEE_USER_DATA_MAX &&
                    fields->public_key.n <= PL_TEE_PUBLIC_KEY_MAX,
                TEE_REFUSED);
-    return finish_evidence(out, before, t->ops->evidence_fields(t->dev, out, fields, timeout_ms));
+    const pl_err e = t->ops->evidence_fields(t->dev, out, fields, timeout_ms);
+    return end_call(finish_evidence(out, before, e), &earlier);
 }
 
 pl_err pl_tee_seal_key(struct pl_tee_device *t, uint8_t out[static PL_TEE_SEAL_KEY_BYTES],
                        struct pl_span label, const char *sealer)
 {
     PL_ASSERT(label.n >= 1 && label.n <= PL_TEE_LABEL_MAX);
-    detail[0] = '\0';
+    const struct pl_failure earlier = begin_call();
     PL_REQUIRE(t->ops->seal_key, TEE_NO_SEALING);
-    return t->ops->seal_key(t->dev, out, label, sealer);
+    return end_call(t->ops->seal_key(t->dev, out, label, sealer), &earlier);
 }
 
 void pl_tee_sealer(const struct pl_tee_device *t, char out[static PL_TEE_SEALER_SIZE],
@@ -140,16 +158,16 @@ void pl_tee_sealer(const struct pl_tee_device *t, char out[static PL_TEE_SEALER_
 
 pl_err pl_tee_check_sealing(struct pl_tee_device *t)
 {
-    detail[0] = '\0';
-    return t->ops->check_sealing ? t->ops->check_sealing(t->dev) : PL_OK;
+    const struct pl_failure earlier = begin_call();
+    return end_call(t->ops->check_sealing ? t->ops->check_sealing(t->dev) : PL_OK, &earlier);
 }
 
 pl_err pl_tee_measured(struct pl_tee_device *t, struct pl_tee_files *out)
 {
     *out = (struct pl_tee_files){.mem = pl_wr_heap(PL_TEE_FILES_BYTES_MAX)};
-    detail[0] = '\0';
+    const struct pl_failure earlier = begin_call();
     pl_err e = t->ops->measured ? t->ops->measured(t->dev, out) : PL_OK;
     if (e != PL_OK)
         pl_tee_files_free(out);
-    return e;
+    return end_call(e, &earlier);
 }

@@ -12,19 +12,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 4096, ENDORSEMENT_BYTES = 16 * 1024 * 1024, BUNDLE_BYTES = 4 * 1024 * 1024 };
+enum {
+    PATH_BYTES = PL_TRUST_PATH_SIZE,
+    ENDORSEMENT_BYTES = 16 * 1024 * 1024,
+    BUNDLE_BYTES = 4 * 1024 * 1024
+};
 enum { EXPANSION = 4 }; /* of a file as hex in UTF-16 */
 
 static const char crl_issuer[] = "pck_crl_issuer_chain.pem";
 
-static _Thread_local char bad_path[PATH_BYTES];
-
-const char *pl_trust_blame(const char *path)
-{
-    if (path)
-        snprintf(bad_path, sizeof(bad_path), "%s", path);
-    return bad_path;
-}
+/* Throughout this file, `at` has PATH_BYTES, and names what an error would be about. */
+static void blame(char *at, const char *path) { snprintf(at, PATH_BYTES, "%s", path); }
 
 static bool join(char out[static PATH_BYTES], const char *dir, const char *name)
 {
@@ -32,10 +30,10 @@ static bool join(char out[static PATH_BYTES], const char *dir, const char *name)
     return n > 0 && n < PATH_BYTES;
 }
 
-static pl_err read_file(struct pl_wr *out, const char *dir, const char *name, size_t max)
+static pl_err read_file(struct pl_wr *out, char *at, const char *dir, const char *name, size_t max)
 {
-    PL_REQUIRE(join(bad_path, dir, name), FILE_KIND);
-    PL_TRY(pl_input_read_bytes(out, bad_path, EXPANSION * max));
+    PL_REQUIRE(join(at, dir, name), FILE_KIND);
+    PL_TRY(pl_input_read_bytes(out, at, EXPANSION * max));
     pl_collateral_normalise(out, name);
     PL_REQUIRE(out->n <= max, FILE_SIZE);
     return pl_wr_end(out);
@@ -122,12 +120,12 @@ void pl_trust_entry_part(char *out, size_t cap, const struct pl_trust_entry *e, 
         snprintf(out, cap, "%s/%s", e->folder, file);
 }
 
-static pl_err read_part(struct pl_wr *out, const struct pl_trust_entry *e, struct pl_span bundle,
-                        const char *name, size_t max)
+static pl_err read_part(struct pl_wr *out, char *at, const struct pl_trust_entry *e,
+                        struct pl_span bundle, const char *name, size_t max)
 {
     if (!e->bundled)
-        return read_file(out, e->folder, name, max);
-    pl_trust_entry_part(bad_path, sizeof(bad_path), e, name);
+        return read_file(out, at, e->folder, name, max);
+    pl_trust_entry_part(at, PATH_BYTES, e, name);
     PL_TRY(pl_trust_bundle_part(out, bundle, name));
     pl_collateral_normalise(out, name);
     PL_REQUIRE(out->n <= max, FILE_SIZE);
@@ -178,28 +176,28 @@ static const char *malformed_file(const struct pl_trust_entry *e)
     return NULL;
 }
 
-static pl_err blame_entry(const struct pl_trust_entry *e, pl_err why)
+static pl_err blame_entry(char *at, const struct pl_trust_entry *e, pl_err why)
 {
     const char *file = pl_collateral_file_at_fault(why);
     for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++) {
         if (!strstr(pl_collateral_file[i].name, ".json"))
             continue;
-        pl_trust_entry_part(bad_path, sizeof(bad_path), e, pl_collateral_file[i].name);
-        PL_TRY(pl_input_json_check(pl_wr_span(&e->file[i]), bad_path));
+        pl_trust_entry_part(at, PATH_BYTES, e, pl_collateral_file[i].name);
+        PL_TRY(pl_input_json_check(pl_wr_span(&e->file[i]), at));
     }
     file = file ? file : malformed_file(e);
     if (file)
-        pl_trust_entry_part(bad_path, sizeof(bad_path), e, file);
+        pl_trust_entry_part(at, PATH_BYTES, e, file);
     else
-        pl_trust_blame(e->folder);
+        blame(at, e->folder);
     if (!is_bad_signature(why))
         return why;
-    return pl_input_blame(why, bad_path, (struct pl_input_place){0},
+    return pl_input_blame(why, at, (struct pl_input_place){0},
                           "the signature covers the exact bytes, so sorted keys or any other edit "
                           "cannot be repaired");
 }
 
-static pl_err read_entry(struct pl_trust_entry *e, struct pl_crypto *c,
+static pl_err read_entry(struct pl_trust_entry *e, char *at, struct pl_crypto *c,
                          const struct pl_roots *roots)
 {
     struct pl_wr issuer PL_CLEANUP(pl_wr_free) = {0};
@@ -209,20 +207,20 @@ static pl_err read_entry(struct pl_trust_entry *e, struct pl_crypto *c,
         PL_TRY(pl_input_read_document(&json, e->folder, BUNDLE_BYTES));
     const struct pl_span bundle = pl_wr_span(&json);
     for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
-        PL_TRY(read_part(&e->file[i], e, bundle, pl_collateral_file[i].name,
+        PL_TRY(read_part(&e->file[i], at, e, bundle, pl_collateral_file[i].name,
                          pl_collateral_file[i].max));
     const pl_err why = verify_entry(e, c, roots);
     if (why != PL_OK)
-        return blame_entry(e, why);
-    if (read_part(&issuer, e, bundle, crl_issuer, PL_PCK_CHAIN_MAX) == PL_OK)
+        return blame_entry(at, e, why);
+    if (read_part(&issuer, at, e, bundle, crl_issuer, PL_PCK_CHAIN_MAX) == PL_OK)
         e->crl_verified = pl_collateral_crl_verifies(c, e->collateral, pl_wr_span(&issuer));
-    pl_trust_blame(e->folder);
+    blame(at, e->folder);
     return PL_OK;
 }
 
-static pl_err add_entry(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+static pl_err add_entry(struct pl_trust_set *t, char *at, struct pl_crypto *c, const char *dir)
 {
-    pl_trust_blame(dir);
+    blame(at, dir);
     PL_REQUIRE(t->n < PL_TRUST_FOLDERS, TRUST_FULL);
     struct pl_trust_entry *e = calloc(1, sizeof(*e));
     PL_REQUIRE(e, NO_MEMORY);
@@ -231,7 +229,7 @@ static pl_err add_entry(struct pl_trust_set *t, struct pl_crypto *c, const char 
     e->collateral = malloc(pl_collateral_size());
     e->folder = strdup(dir);
     PL_REQUIRE(e->collateral && e->folder, NO_MEMORY);
-    PL_TRY(read_entry(e, c, &t->roots));
+    PL_TRY(read_entry(e, at, c, &t->roots));
     for (size_t i = 0; i + 1 < t->n; i++)
         PL_REQUIRE(!pl_collateral_same_platform(t->read[i]->collateral, e->collateral),
                    TRUST_TWICE);
@@ -241,10 +239,10 @@ static pl_err add_entry(struct pl_trust_set *t, struct pl_crypto *c, const char 
 /* ---- Other vendors ---- */
 
 /* The bytes may still move, so only their length is recorded. */
-static pl_err add_endorsement(struct pl_trust_set *t, const char *dir, const char *file)
+static pl_err add_endorsement(struct pl_trust_set *t, char *at, const char *dir, const char *file)
 {
     struct pl_wr one PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(read_file(&one, dir, file, PL_CRL_MAX));
+    PL_TRY(read_file(&one, at, dir, file, PL_CRL_MAX));
     PL_REQUIRE(t->endorsements < PL_TRUST_ENDORSEMENTS, TRUST_FULL);
     struct pl_endorsement *more = realloc(t->endorsement, (t->endorsements + 1) * sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
@@ -254,11 +252,12 @@ static pl_err add_endorsement(struct pl_trust_set *t, const char *dir, const cha
     return pl_wr_end(&t->endorsement_bytes);
 }
 
-static pl_err add_endorsements(struct pl_trust_set *t, const char *dir, const struct listing *l)
+static pl_err add_endorsements(struct pl_trust_set *t, char *at, const char *dir,
+                               const struct listing *l)
 {
     for (int i = 0; i < l->n; i++)
         if (endorsement_name(l->entry[i]->d_name))
-            PL_TRY(add_endorsement(t, dir, l->entry[i]->d_name));
+            PL_TRY(add_endorsement(t, at, dir, l->entry[i]->d_name));
     return PL_OK;
 }
 
@@ -270,32 +269,33 @@ static bool named_for_a_tee(const char *name)
            strncmp(name, "snp", 3) == 0;
 }
 
-static pl_err read_sub_folder(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+static pl_err read_sub_folder(struct pl_trust_set *t, char *at, struct pl_crypto *c,
+                              const char *dir)
 {
     struct listing l PL_CLEANUP(listing_free) = list(dir);
     if (has_any(dir, PL_COLLATERAL_FILES))
-        PL_TRY(add_entry(t, c, dir));
-    return add_endorsements(t, dir, &l);
+        PL_TRY(add_entry(t, at, c, dir));
+    return add_endorsements(t, at, dir, &l);
 }
 
-pl_err pl_trust_read_folder(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+pl_err pl_trust_read_folder(struct pl_trust_set *t, char *at, struct pl_crypto *c, const char *dir)
 {
     struct listing l PL_CLEANUP(listing_free) = list(dir);
     const bool own = is_file(dir) || has_any(dir, 1);
     char sub[PATH_BYTES];
     t->endorsement_bytes = pl_wr_heap(ENDORSEMENT_BYTES);
-    pl_trust_blame(dir);
+    blame(at, dir);
     PL_REQUIRE(own || l.n >= 0, FILE_MISSING);
     if (own)
-        PL_TRY(add_entry(t, c, dir));
-    PL_TRY(add_endorsements(t, dir, &l));
+        PL_TRY(add_entry(t, at, c, dir));
+    PL_TRY(add_endorsements(t, at, dir, &l));
     for (int i = 0; i < l.n; i++)
         if ((!own || named_for_a_tee(l.entry[i]->d_name)) && join(sub, dir, l.entry[i]->d_name))
-            PL_TRY(read_sub_folder(t, c, sub));
+            PL_TRY(read_sub_folder(t, at, c, sub));
     struct pl_rd bytes = pl_rd(pl_wr_span(&t->endorsement_bytes));
     for (size_t i = 0; i < t->endorsements; i++)
         t->endorsement[i].bytes = pl_rd_bytes(&bytes, t->endorsement[i].bytes.n);
-    pl_trust_blame(dir);
+    blame(at, dir);
     PL_REQUIRE(t->n + t->endorsements > 0, TRUST_EMPTY);
     return PL_OK;
 }

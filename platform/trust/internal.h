@@ -17,8 +17,10 @@ struct pl_trust_entry {
 };
 void pl_trust_entry_free(struct pl_trust_entry *e); /* drops a reference */
 
-/* Fills `read`, `n` and the endorsements. The set owns what was read, also after an error. */
-PL_CHECKED pl_err pl_trust_read_folder(struct pl_trust_set *t, struct pl_crypto *c,
+enum { PL_TRUST_PATH_SIZE = 4096 };
+/* Fills `read`, `n` and the endorsements. The set owns what was read, also after an error. `at` has
+ * PL_TRUST_PATH_SIZE bytes, and receives the path that an error is about. */
+PL_CHECKED pl_err pl_trust_read_folder(struct pl_trust_set *t, char *at, struct pl_crypto *c,
                                        const char *dir);
 /* Sets *out to the member of a JSON file of collateral that stands for this file of a folder.
  * COLLATERAL_MISSING when there is none. */
@@ -34,7 +36,5 @@ PL_CHECKED pl_err pl_trust_keep_revocation(struct pl_trust_set *t, struct pl_cry
 /* The same for all CRLs that `from` has read or kept. It may be `t`. */
 PL_CHECKED pl_err pl_trust_keep_revocations(struct pl_trust_set *t, struct pl_crypto *c,
                                             const struct pl_trust_set *from);
-/* Records the path that an error is about, and returns this thread's copy of it. */
-const char *pl_trust_blame(const char *path);
 
 #endif

@@ -1,4 +1,5 @@
 /* Trust sets: which collateral is in force after a renewal, and which earlier entries are kept. */
+#include "platform/failure.h"
 #include "platform/trust/internal.h"
 
 #include <pthread.h>
@@ -51,11 +52,22 @@ static void copy_in_force(struct pl_trust_set *t)
         memcpy((uint8_t *)t->collateral + i * size, t->in_force[i]->collateral, size);
 }
 
-/* With room for `earlier` more entries. */
-static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir, size_t earlier)
+/* For a caller who asks, makes `path` the detail of the thread's failure. */
+static pl_err blame(pl_err e, const char *path, const char **out_bad)
 {
+    if (!out_bad)
+        return e;
+    *out_bad = pl_failure_last()->detail;
+    return pl_failure_set(e, path, (struct pl_diagnosis){0});
+}
+
+/* With room for `earlier` more entries. */
+static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir, size_t earlier,
+                   const char **out_bad)
+{
+    char at[PL_TRUST_PATH_SIZE] = "";
     if (dir)
-        PL_TRY(pl_trust_read_folder(t, c, dir));
+        PL_TRY(blame(pl_trust_read_folder(t, at, c, dir), at, out_bad));
     t->held = (struct pl_trust_entry **)calloc(t->n + earlier + 1, sizeof(struct pl_trust_entry *));
     t->lists = calloc(t->n + earlier + 1, sizeof(*t->lists));
     t->collateral = t->n > 0 ? calloc(t->n, pl_collateral_size()) : NULL;
@@ -68,14 +80,14 @@ static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir,
 }
 
 static pl_err load(struct pl_trust_set **out, struct pl_crypto *c, const struct pl_roots *roots,
-                   const char *dir, size_t earlier)
+                   const char *dir, size_t earlier, const char **out_bad)
 {
     struct pl_trust_set *t = calloc(1, sizeof(*t));
     *out = NULL;
     PL_REQUIRE(t, NO_MEMORY);
     t->references = 1;
     t->roots = *roots;
-    const pl_err e = fill(t, c, dir, earlier);
+    const pl_err e = fill(t, c, dir, earlier, out_bad);
     if (e == PL_OK)
         *out = t;
     else
@@ -87,8 +99,8 @@ pl_err pl_trust_load(struct pl_trust_set **out, struct pl_crypto *c, const struc
                      const char *dir, const char **out_bad)
 {
     if (out_bad)
-        *out_bad = pl_trust_blame(NULL);
-    return load(out, c, roots, dir, 0);
+        *out_bad = "";
+    return load(out, c, roots, dir, 0, out_bad);
 }
 
 /* ---- What comes into force ---- */
@@ -150,7 +162,7 @@ static struct pl_trust_entry *waited(const struct pl_trust_set *t, struct pl_tru
 }
 
 /* Returns an error when something does not come into force. */
-static pl_err follow(struct pl_trust_set *t, struct pl_interval now)
+static pl_err follow(struct pl_trust_set *t, struct pl_interval now, const char **out_bad)
 {
     pl_err e = PL_OK;
     for (size_t i = 0; i < t->n; i++) {
@@ -160,8 +172,7 @@ static pl_err follow(struct pl_trust_set *t, struct pl_interval now)
             continue;
         if (was)
             t->in_force[i] = pl_err_code(why) == PL_E_COLLATERAL_EARLY ? waited(t, was, now) : was;
-        e = why;
-        pl_trust_blame(t->read[i]->folder);
+        e = blame(why, t->read[i]->folder, out_bad);
     }
     return e;
 }
@@ -212,8 +223,8 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
 {
     struct pl_trust_set *old = *set, *fresh = NULL;
     if (out_bad)
-        *out_bad = pl_trust_blame(NULL);
-    PL_TRY(load(&fresh, c, &old->roots, dir, old->helds));
+        *out_bad = "";
+    PL_TRY(load(&fresh, c, &old->roots, dir, old->helds, out_bad));
     pl_err kept = pl_trust_keep_revocations(fresh, c, old);
     if (kept == PL_OK)
         kept = pl_trust_keep_revocations(fresh, c, fresh);
@@ -228,7 +239,7 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
     }
     link_lists(fresh);
     mark_in_force(old);
-    const pl_err e = follow(fresh, now);
+    const pl_err e = follow(fresh, now, out_bad);
     if (same(fresh, old)) {
         pl_trust_free(fresh);
         return e;
@@ -246,10 +257,10 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
 pl_err pl_trust_resume(struct pl_trust_set *t, struct pl_crypto *c, const char **out_bad)
 {
     if (out_bad)
-        *out_bad = pl_trust_blame(NULL);
+        *out_bad = "";
     link_lists(t);
     PL_TRY(pl_trust_keep_revocations(t, c, t));
-    const pl_err e = follow(t, PL_TIME_UNKNOWN);
+    const pl_err e = follow(t, PL_TIME_UNKNOWN, out_bad);
     mark_in_force(t);
     copy_in_force(t);
     return e;

@@ -47,7 +47,7 @@ struct pl_trust_set {
 
 /* Loads and verifies the folder under these roots. With NULL for a folder, only evidence that needs
  * no collateral verifies. out_bad (may be NULL) names the folder or file that failed; it is valid
- * until the next call of this thread. NULL out on error. TRUST_EMPTY when there is no collateral in
+ * until this thread's next failure. NULL out on error. TRUST_EMPTY when there is no collateral in
  * it, TRUST_TWICE when two folders are for one platform family, TRUST_FULL, FILE_*, and those of
  * pl_collateral_verify. */
 PL_CHECKED pl_err pl_trust_load(struct pl_trust_set **out, struct pl_crypto *c,

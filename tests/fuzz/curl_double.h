@@ -40,9 +40,10 @@ static CURLcode double_getinfo(CURL *curl, CURLINFO info, ...)
 {
     va_list ap;
     (void)curl;
-    FUZZ_CHECK(info == CURLINFO_RESPONSE_CODE);
+    FUZZ_CHECK(info == CURLINFO_RESPONSE_CODE || info == CURLINFO_RETRY_AFTER);
     va_start(ap, info);
-    *va_arg(ap, long *) = (long)(transfer.status % 1000);
+    if (info == CURLINFO_RESPONSE_CODE)
+        *va_arg(ap, long *) = (long)(transfer.status % 1000);
     va_end(ap);
     return CURLE_OK;
 }

@@ -4,7 +4,7 @@
 #include "named_files.h"
 
 #include "platform/platform.h"
-#include "tools/collateral/http.h"
+#include "tools/cli/fetch.h"
 #include "tools/image/image.h"
 #include "tools/image/provider.h"
 
@@ -29,16 +29,15 @@ const char *tool_nth(const struct tool *t, const char *name, unsigned i)
     return i == 0 ? machine : NULL;
 }
 bool tool_flag(const struct tool *t, const char *name) { return false; }
-pl_err http_open(struct http **out, const struct tool *t, struct http_options o) { return PL_OK; }
-void http_close(struct http *h) {}
-const char *http_detail(const struct http *h) { return ""; }
+pl_err pl_http_open(struct pl_http **out, struct pl_http_options o) { return PL_OK; }
+void pl_http_close(struct pl_http *h) {}
 
 /* No user name, port or query may hide another host. */
-pl_err http_get(struct http *h, const struct http_request *r)
+pl_err tool_fetch(struct tool_fetcher *f, struct pl_http_call call)
 {
-    const char *host = strstr(r->url, "://");
+    const char *host = strstr(call.url, "://");
     FUZZ_CHECK(host && strcspn(host + 3, "/") == strcspn(host + 3, "/@:?#\\"));
-    return __wrap_pl_file_read(r->body, r->url, IMAGE_DOCUMENT_BYTES);
+    return __wrap_pl_file_read(call.body, call.url, IMAGE_DOCUMENT_BYTES);
 }
 
 int image_expected_pcrs(const struct tool *t, const char *image, uint16_t bank, uint32_t *out_mask,

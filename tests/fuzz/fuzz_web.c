@@ -391,14 +391,10 @@ static CURLcode perform_checked(CURL *curl)
 
 FUZZ_DOUBLE(bool, pl_library_load, (const char *soname, const struct pl_library_function *wanted))
 {
-    const struct pl_library_function known[] = {{"curl_easy_init", double_init},
-                                                {"curl_easy_cleanup", double_cleanup},
-                                                {"curl_easy_setopt", double_setopt},
-                                                {"curl_easy_getinfo", double_getinfo},
-                                                {"curl_easy_perform", perform_checked},
-                                                {"curl_slist_append", curl_slist_append},
-                                                {"curl_slist_free_all", curl_slist_free_all},
-                                                {0}};
+    const struct pl_library_function known[] = {
+        {"curl_easy_init", double_init},        {"curl_easy_cleanup", double_cleanup},
+        {"curl_easy_setopt", double_setopt},    {"curl_easy_getinfo", double_getinfo},
+        {"curl_easy_perform", perform_checked}, {0}};
     (void)soname;
     for (const struct pl_library_function *f = known; wanted->name; f++, wanted++) {
         FUZZ_CHECK(f->name && strcmp(f->name, wanted->name) == 0);

@@ -1,4 +1,4 @@
-tool_sources += files('container.c', 'data_grant.c', 'each_change.c', 'each_key.c', 'failures.c', 'keys.c', 'launch.c',
+tool_sources += files('container.c', 'data_grant.c', 'each_change.c', 'each_key.c', 'failures.c', 'fetch.c', 'keys.c', 'launch.c',
   'pins.c', 'retired.c', 'tracked.c', 'tracking.c')
 # Files and arguments as people bring them. Every program with args.c and output.c needs the first.
 tool_input_parts = files('blame.c', 'value.c')

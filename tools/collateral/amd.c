@@ -15,7 +15,7 @@ static pl_err get_chain(struct collateral_job *j, struct pl_wr *out, const char 
 {
     char path[64];
     snprintf(path, sizeof(path), "/%s/v1/%s/cert_chain", key, product);
-    PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = out}));
+    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = out}));
     return pl_root_chain_check(j->crypto, &j->amd.roots, PL_TEE_SNP, pl_wr_span(out));
 }
 
@@ -27,7 +27,7 @@ static pl_err get_crl(struct collateral_job *j, struct pl_wr *out, const char *p
     struct pl_period is, was;
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "/vcek/v1/%s/crl", product);
-    PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = out}));
+    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = out}));
     pl_collateral_normalise(out, "crl.der");
     PL_TRY(pl_root_crl_period(j->crypto, &is, &j->amd.roots, PL_TEE_SNP, pl_wr_span(out)));
     PL_TRY(collateral_path(path, folder, "crl.der"));
@@ -45,7 +45,7 @@ static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char 
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
     struct pl_claims claims;
     char name[PL_SNP_FOLDER_MAX], folder[PATH_MAX];
-    PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = &der}));
+    PL_TRY(collateral_get(j, kds, path, (struct pl_http_call){.body = &der}));
     pl_wr_pem(&pem, pl_wr_span(&der), "CERTIFICATE");
     PL_TRY(pl_wr_end(&pem));
     const struct collateral_file file = {"vcek.pem", pl_wr_span(&pem)};

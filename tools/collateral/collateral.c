@@ -28,7 +28,7 @@ pl_err collateral_path(char out[static PATH_MAX], const char *dir, const char *n
 }
 
 pl_err collateral_get(struct collateral_job *j, const char *base, const char *path,
-                      struct http_request request)
+                      struct pl_http_call request)
 {
     const char *url = tool_text(j->t, "url") ? tool_text(j->t, "url") : base;
     /* Intel's own configuration names a PCCS with this path included. */
@@ -39,7 +39,7 @@ pl_err collateral_get(struct collateral_job *j, const char *base, const char *pa
     PL_REQUIRE(snprintf(j->failed, PATH_MAX, "%.*s%s", (int)n, url, path) < PATH_MAX,
                FETCH_REFUSED);
     request.url = j->failed;
-    return http_get(j->http, &request);
+    return tool_fetch(&j->fetcher, request);
 }
 
 static pl_err write_files(struct collateral_job *j, const char *folder,
@@ -83,7 +83,7 @@ static void job_end(struct collateral_job **j)
 {
     if (!*j)
         return;
-    http_close((*j)->http);
+    pl_http_close((*j)->fetcher.http);
     pl_trust_free((*j)->stored);
     tool_root_set_free(&(*j)->intel);
     tool_root_set_free(&(*j)->amd);
@@ -141,8 +141,8 @@ int collateral_outcome(const struct collateral_job *j, pl_err e)
 {
     if (e == PL_OK)
         return TOOL_DONE;
-    if (*http_detail(j->http))
-        tool_fail_with(j->t, j->failed, e, "%s", http_detail(j->http));
+    if (*j->fetcher.detail)
+        tool_fail_with(j->t, j->failed, e, "%s", j->fetcher.detail);
     else
         tool_fail(j->t, j->failed, e);
     return pl_err_code(e) == PL_E_FETCH_UNREACHABLE ? TOOL_UNREACHABLE : TOOL_REFUSED;
@@ -272,9 +272,8 @@ static int fetch(struct collateral_job *j)
 static int begin_online(struct collateral_job **out, struct tool *t)
 {
     const char *url = tool_text(t, "url");
-    const struct http_options options = {.ca_file = tool_text(t, "tls-ca"),
-                                         .retries = (unsigned)tool_number(t, "retries", 4),
-                                         .timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
+    const struct pl_http_options options = {
+        .ca_file = tool_text(t, "tls-ca"), .timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
     if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) {
         tool_usage(t, "--url starts with https:// or http://");
         return TOOL_USAGE;
@@ -282,7 +281,9 @@ static int begin_online(struct collateral_job **out, struct tool *t)
     const int code = job_begin(out, t, true);
     if (code != TOOL_DONE)
         return code;
-    const pl_err e = http_open(&(*out)->http, t, options);
+    (*out)->fetcher =
+        (struct tool_fetcher){.t = t, .retries = (unsigned)tool_number(t, "retries", 4)};
+    const pl_err e = pl_http_open(&(*out)->fetcher.http, options);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "collateral", e);
 }
 

@@ -3,7 +3,7 @@
 #define PL_TOOLS_COLLATERAL_COLLATERAL_H
 
 #include "platform/trust/trust.h"
-#include "tools/collateral/http.h"
+#include "tools/cli/fetch.h"
 #include "tools/roots.h"
 
 enum { AMD_PRODUCTS = 3 };
@@ -17,7 +17,7 @@ struct collateral_job {
     char dir[PATH_MAX];
     struct pl_trust_set *stored; /* what the folder held at the start */
     int64_t now_s;
-    struct http *http;
+    struct tool_fetcher fetcher;
     char failed[PATH_MAX]; /* the URL or path that an error is about */
 };
 
@@ -29,7 +29,7 @@ struct collateral_file {
 PL_CHECKED pl_err collateral_path(char out[static PATH_MAX], const char *dir, const char *name);
 /* GETs base + path. With --url, that replaces `base`. */
 PL_CHECKED pl_err collateral_get(struct collateral_job *j, const char *base, const char *path,
-                                 struct http_request request);
+                                 struct pl_http_call request);
 /* Writes files into a folder. A new folder appears complete; in an existing one each file is
  * replaced atomically. */
 PL_CHECKED pl_err collateral_store(struct collateral_job *j, const char *folder,

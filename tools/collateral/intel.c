@@ -37,7 +37,7 @@ static pl_err get_with_chain(struct collateral_job *j, const char *path, struct 
 {
     return collateral_get(
         j, pcs, path,
-        (struct http_request){.body = body, .header_name = "-Issuer-Chain", .header = chain});
+        (struct pl_http_call){.body = body, .header_name = "-Issuer-Chain", .header = chain});
 }
 
 static pl_err download(struct collateral_job *j, struct pl_wr file[static FILES],
@@ -56,7 +56,7 @@ static pl_err download(struct collateral_job *j, struct pl_wr file[static FILES]
     return collateral_get(j, certificates,
                           tool_text(j->t, "url") ? "/sgx/certification/v4/rootcacrl"
                                                  : "/IntelSGXRootCA.der",
-                          (struct http_request){.body = &file[ROOT_CRL]});
+                          (struct pl_http_call){.body = &file[ROOT_CRL]});
 }
 
 static pl_err verify(struct collateral_job *j, struct fetched *f,

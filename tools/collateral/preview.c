@@ -1,6 +1,7 @@
 /* pleiad collateral preview. Intel publishes each new rating in its early stream before the
  * standard one, which clients follow, so the early stream shows which vaults they are going to
  * refuse. */
+#include "platform/metrics.h"
 #include "tools/collateral/collateral.h"
 
 #include "platform/platform.h"
@@ -129,32 +130,19 @@ static pl_err print_table(const struct preview *p)
     return tool_table_print(p->j->t, &table);
 }
 
-static void put_label(struct pl_wr *w, const char *text)
-{
-    for (; *text; text++) {
-        if (strchr("\\\"\n", *text))
-            pl_wr_u8(w, '\\');
-        pl_wr_u8(w, *text == '\n' ? 'n' : (uint8_t)*text);
-    }
-}
-
 static pl_err write_metrics(const struct preview *p, const char *path)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
-    pl_wr_str(&w, "# HELP pleiad_rating_accepted whether clients accept the rating of a vault\n"
-                  "# TYPE pleiad_rating_accepted gauge\n");
+    const char *const accepted = "pleiad_rating_accepted";
+    pl_metric_head(&w, accepted, "gauge", "whether clients accept the rating of a vault");
     for (const struct row *row = p->row; row < p->row + p->n; row++)
-        for (unsigned stream = 0; stream < STREAMS; stream++) {
-            pl_wr_str(&w, "pleiad_rating_accepted{vault=\"");
-            put_label(&w, row->origin);
-            pl_wr_str(&w, "\",stream=\"");
-            pl_wr_str(&w, stream_name[stream]);
-            pl_wr_str(&w, is_accepted(p, row, stream) ? "\"} 1\n" : "\"} 0\n");
-        }
-    pl_wr_str(&w, "# HELP pleiad_rating_timestamp_seconds when the vaults were rated\n"
-                  "# TYPE pleiad_rating_timestamp_seconds gauge\npleiad_rating_timestamp_seconds ");
-    pl_wr_decimal(&w, (uint64_t)p->j->now_s);
-    pl_wr_u8(&w, '\n');
+        for (unsigned stream = 0; stream < STREAMS; stream++)
+            pl_metric_sample(&w, accepted,
+                             PL_LABELS({"vault", pl_span_str(row->origin)},
+                                       {"stream", pl_span_str(stream_name[stream])}),
+                             is_accepted(p, row, stream));
+    pl_metric(&w, "pleiad_rating_timestamp_seconds", "gauge", "when the vaults were rated",
+              (uint64_t)p->j->now_s);
     PL_TRY(pl_wr_end(&w));
     return pl_file_write(path, pl_wr_span(&w), 0644, PL_FILE_REPLACE);
 }

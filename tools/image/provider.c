@@ -1,7 +1,6 @@
 #include "tools/image/provider.h"
 
 #include "platform/platform.h"
-#include "tools/collateral/http.h"
 #include "tools/image/image.h"
 
 #include <regex.h>
@@ -104,7 +103,7 @@ int provider_begin(struct provider_check *p)
 void provider_end(struct provider_check *p)
 {
     tool_root_set_free(&p->roots);
-    http_close(p->http);
+    pl_http_close(p->fetcher.http);
 }
 
 /* ---- Refusals ---- */
@@ -207,10 +206,10 @@ static bool add_issuer(const struct provider_check *p, struct chain *chain,
 static pl_err download(struct provider_check *p, struct pl_wr *out_der, const char *url)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
-    http_close(p->http);
-    PL_TRY(http_open(&p->http, p->t,
-                     (struct http_options){.retries = 1, .timeout_s = FETCH_TIMEOUT_S}));
-    PL_TRY(http_get(p->http, &(struct http_request){.url = url, .body = &file}));
+    pl_http_close(p->fetcher.http);
+    p->fetcher = (struct tool_fetcher){.t = p->t, .retries = 1};
+    PL_TRY(pl_http_open(&p->fetcher.http, (struct pl_http_options){.timeout_s = FETCH_TIMEOUT_S}));
+    PL_TRY(tool_fetch(&p->fetcher, (struct pl_http_call){.url = url, .body = &file}));
     return pl_certs_der(out_der, pl_wr_span(&file));
 }
 
@@ -231,8 +230,7 @@ static bool fetch_issuer(struct provider_check *p, struct chain *chain)
         const pl_err e = download(p, &der, url);
         if (e != PL_OK)
             tool_note(p->t, "%s: %s", url,
-                      p->http && *http_detail(p->http) ? http_detail(p->http)
-                                                       : pl_code_text(pl_err_code(e)));
+                      *p->fetcher.detail ? p->fetcher.detail : pl_code_text(pl_err_code(e)));
         else if (add_issuer(p, chain, pl_wr_span(&der)))
             return true;
     }

@@ -5,6 +5,7 @@
 
 #include "attest/tpm/provider.h"
 #include "attest/tpm/tpm.h"
+#include "tools/cli/fetch.h"
 #include "tools/roots.h"
 
 struct provider_check {
@@ -19,7 +20,7 @@ struct provider_check {
     uint16_t bank;
     uint32_t mask; /* the PCRs that the image determines */
     struct pl_replay expected;
-    struct http *http;
+    struct tool_fetcher fetcher;
 };
 
 /* Checks the options that select a proof, and sets p->provider. */

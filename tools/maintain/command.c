@@ -12,7 +12,7 @@ static void maintainer_end(struct maintainer *m)
 {
     tool_use_end(&m->use);
     pl_wr_free(&m->advice);
-    free(m->totals);
+    pl_wr_free(&m->totals);
 }
 
 static int exit_status(const struct maintainer *m)

@@ -42,7 +42,7 @@ struct maintainer {
     bool failing[STEPS];
     uint64_t failures[STEPS];
     size_t lines;        /* that the present step has reported about single items */
-    char *totals;        /* the metrics of the last inventory; may be NULL */
+    struct pl_wr totals; /* the metrics of the last inventory; may be empty */
     struct pl_wr advice; /* what that inventory advised */
 };
 

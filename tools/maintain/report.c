@@ -1,4 +1,5 @@
 /* The maintainer's log and metrics. */
+#include "platform/metrics.h"
 #include "platform/platform.h"
 #include "tools/maintain/maintain.h"
 
@@ -73,29 +74,19 @@ pl_err maintain_report_inventory(struct maintainer *m, const struct pl_health *h
             maintain_say(m, "status", NULL, "%s%s%s", a->text, *a->command ? "; remedy: " : "",
                          a->command);
     }
-    if (!s->pieces && (before.n || !m->totals))
+    if (!s->pieces && (before.n || !m->totals.n))
         maintain_say(m, "status", NULL, "all is well");
-    free(m->totals);
-    m->totals = tool_metrics_text(h);
-    PL_REQUIRE(m->totals, NO_MEMORY);
-    return PL_OK;
+    pl_wr_free(&m->totals);
+    return tool_metrics_text(&m->totals, h);
 }
 
-/* Appends a metric with one value, or with one for each step. */
-static void put_metric(struct pl_wr *w, const char *name, const char *help, const uint64_t *value,
-                       size_t n)
+static void put_steps(struct pl_wr *w, const char *name, const char *kind, const char *help,
+                      const uint64_t value[static STEPS])
 {
-    char line[256];
-    (void)snprintf(line, sizeof(line), "# HELP %s %s\n# TYPE %s %s\n", name, help, name,
-                   strstr(name, "_total") ? "counter" : "gauge");
-    pl_wr_str(w, line);
-    for (size_t i = 0; i < n; i++) {
-        (void)snprintf(line, sizeof(line), "{step=\"%s\"} ", step_name[i]);
-        pl_wr_str(w, name);
-        pl_wr_str(w, n > 1 ? line : " ");
-        pl_wr_decimal(w, value[i]);
-        pl_wr_u8(w, '\n');
-    }
+    pl_metric_head(w, name, kind, help);
+    for (size_t i = 0; i < STEPS; i++)
+        pl_metric_sample(w, name, PL_LABELS({"step", pl_span_str(step_name[i])}),
+                         (int64_t)value[i]);
 }
 
 pl_err maintain_write_metrics(const struct maintainer *m, const char *path)
@@ -104,18 +95,18 @@ pl_err maintain_write_metrics(const struct maintainer *m, const char *path)
     uint64_t failing[STEPS];
     for (size_t i = 0; i < STEPS; i++)
         failing[i] = m->failing[i];
-    pl_wr_str(&w, m->totals ? m->totals : "");
-    put_metric(&w, "pleiad_maintain_pass_timestamp_seconds", "when the last pass ended",
-               &(uint64_t){(uint64_t)time(NULL)}, 1);
+    pl_wr_bytes(&w, pl_wr_span(&m->totals));
+    pl_metric(&w, "pleiad_maintain_pass_timestamp_seconds", "gauge", "when the last pass ended",
+              (uint64_t)time(NULL));
     if (m->folder)
-        put_metric(&w, "pleiad_maintain_backup_timestamp_seconds",
-                   "when the last good backup began", &(uint64_t){(uint64_t)m->good.date_s}, 1);
-    put_metric(&w, "pleiad_maintain_awaiting_restore", "1 until a restore is confirmed",
-               &(uint64_t){m->now.awaiting_restore}, 1);
-    put_metric(&w, "pleiad_maintain_failing", "1 if the last attempt of a step failed", failing,
-               STEPS);
-    put_metric(&w, "pleiad_maintain_failures_total", "failed attempts of each step", m->failures,
-               STEPS);
+        pl_metric(&w, "pleiad_maintain_backup_timestamp_seconds", "gauge",
+                  "when the last good backup began", (uint64_t)m->good.date_s);
+    pl_metric(&w, "pleiad_maintain_awaiting_restore", "gauge", "1 until a restore is confirmed",
+              m->now.awaiting_restore);
+    put_steps(&w, "pleiad_maintain_failing", "gauge", "1 if the last attempt of a step failed",
+              failing);
+    put_steps(&w, "pleiad_maintain_failures_total", "counter", "failed attempts of each step",
+              m->failures);
     PL_TRY(pl_wr_end(&w));
     return pl_file_write(path, pl_wr_span(&w), 0644, PL_FILE_REPLACE);
 }

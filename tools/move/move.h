@@ -24,7 +24,7 @@ struct move;
 struct move_server {
     struct move *move;
     const char *name; /* in messages */
-    struct http *http;
+    struct pl_http *http;
     char base[512];
     struct pl_wr token_header, namespace_header;
     unsigned failures; /* of its latest requests, by outages */

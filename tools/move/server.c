@@ -1,6 +1,6 @@
 /* Requests to Vault and to the agent. */
 #include "platform/input/input.h"
-#include "tools/collateral/http.h"
+#include "platform/http.h"
 #include "tools/move/move.h"
 
 #include <fcntl.h>
@@ -67,13 +67,13 @@ static pl_err read_address(bool *out_local, struct move *m)
     return PL_OK;
 }
 
-static pl_err open_server(struct move_server *s, struct http_options options)
+static pl_err open_server(struct move_server *s, struct pl_http_options options)
 {
     const char *name_space = tool_text(s->move->t, "namespace");
     if (name_space &&
         set_header(&s->namespace_header, "X-Vault-Namespace: ", pl_span_str(name_space)) != PL_OK)
         return TRANSIT_INVALID("--namespace takes a path without spaces, such as prod");
-    return http_open(&s->http, s->move->t, options);
+    return pl_http_open(&s->http, options);
 }
 
 /* Whoever listens there gets every secret, so the directory must be one that the agent itself would
@@ -106,17 +106,17 @@ pl_err move_connect(struct move *m)
     PL_TRY(read_address(&local, m));
     PL_TRY(read_token(m));
     PL_TRY(find_socket(socket, m));
-    PL_TRY(open_server(&m->vault, (struct http_options){.ca_file = tool_text(m->t, "ca-file"),
-                                                        .timeout_s = VAULT_TIMEOUT_S,
-                                                        .direct = local}));
+    PL_TRY(open_server(&m->vault, (struct pl_http_options){.ca_file = tool_text(m->t, "ca-file"),
+                                                           .timeout_s = VAULT_TIMEOUT_S,
+                                                           .direct = local}));
     return open_server(
         &m->agent,
-        (struct http_options){.timeout_s = AGENT_TIMEOUT_S, .socket = socket, .direct = true});
+        (struct pl_http_options){.timeout_s = AGENT_TIMEOUT_S, .socket = socket, .direct = true});
 }
 
 static void close_server(struct move_server *s)
 {
-    http_close(s->http);
+    pl_http_close(s->http);
     pl_wr_free(&s->token_header);
     pl_wr_free(&s->namespace_header);
 }
@@ -146,14 +146,16 @@ static pl_err attempt(struct move_answer *out, struct move_server *s, char *url,
 {
     move_answer_free(out);
     out->text = pl_wr_heap(MOVE_ANSWER_MAX);
-    const pl_err sent = http_send(
-        s->http, &(struct http_request){.url = url, .body = &out->text},
-        &(struct http_message){body, {(char *)s->token_header.p, (char *)s->namespace_header.p}},
-        &out->status);
+    struct pl_http_call call = {.url = url,
+                                .json = body,
+                                .line = {(char *)s->token_header.p, (char *)s->namespace_header.p},
+                                .body = &out->text};
+    const pl_err sent = pl_http_send(s->http, &call);
+    out->status = call.status;
     if (sent != PL_OK && !out->text.bad) /* libcurl would name a host and port for the socket */
         return agent_explain(sent, "%s",
                              s == &s->move->agent && !out->status ? "its socket gives no answer"
-                                                                  : http_detail(s->http));
+                                                                  : pl_http_detail(s->http));
     const pl_err e = move_answer_parse(out);
     const bool busy = out->status == 412 || out->status == 429 || out->status > 501;
     return e != PL_OK && busy ? PL_FAIL(FETCH_UNREACHABLE) : e;

@@ -86,12 +86,10 @@ static pl_err verify_entry(void *arg, const char *fingerprint, struct pl_bytes t
 static int fail(const struct tool_pgp *pgp, const char *what, pl_err e)
 {
     const struct tool *t = ((const struct session *)pgp)->t;
-    const char *detail = pl_ls_detail(e);
-    if (!*detail)
+    if (pl_err_code(e) != PL_E_HOLDER_CERT ||
+        !*pl_failure_detail(e)) /* its text speaks of shards */
         return tool_use_fail(t, what, e);
-    if (pl_err_code(e) != PL_E_HOLDER_CERT) /* whose text speaks of shards */
-        return tool_fail_with(t, what, e, "%s", detail);
-    tool_fail_as(t, what, e, "%s", detail);
+    tool_fail_as(t, what, e, "%s", pl_failure_detail(e));
     return tool_exit_of(pl_err_code(e));
 }
 
@@ -145,7 +143,8 @@ static int identify(struct tool_pgp *pgp, const struct pl_team *team)
     if (pl_err_code(e) == PL_E_HOLDER_UNKNOWN)
         e = find_own(s, team, true);
     if (pl_err_code(e) == PL_E_HOLDER_UNKNOWN)
-        return tool_fail_with(s->t, "GnuPG", PL_FAIL(CUSTODIAN_UNKNOWN), "%s", pl_ls_detail(e));
+        return tool_fail_with(s->t, "GnuPG", PL_FAIL(CUSTODIAN_UNKNOWN), "%s",
+                              pl_failure_detail(e));
     if (e != PL_OK)
         return fail(pgp, "GnuPG", e);
     const struct pl_ls_holder *own = s->holders.at[s->gnupg.holder];

@@ -98,7 +98,7 @@ pl_err secret_prepare_folder(const char *path)
 
 pl_err secret_write(const char *path, struct pl_span bytes, enum pl_file_how how)
 {
-    pl_ls_forget();
+    pl_failure_clear();
     PL_TRY(secret_prepare_folder(path));
     return PL_LS_EXPLAIN(pl_file_write(path, bytes, 0644, how), "%s", path);
 }

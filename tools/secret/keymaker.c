@@ -1,20 +1,10 @@
 /* The client of pleiad-keymakerd and of Caution's keymaker. */
+#include "platform/http.h"
 #include "tools/secret/internal.h"
 
-#include <curl/curl.h>
 #include <string.h>
 
 enum { CONNECT_S = 10, TOTAL_S = 120, URL_MAX = 2048, QUOTED_MAX = 600 };
-
-static size_t append(const char *bytes, size_t size, size_t n, void *writer)
-{
-    struct pl_wr *w = writer;
-    pl_wr_bytes(w, pl_span(bytes, size * n));
-    return w->bad ? 0 : size * n;
-}
-
-static void free_curl(CURL **curl) { curl_easy_cleanup(*curl); }
-static void free_headers(struct curl_slist **headers) { curl_slist_free_all(*headers); }
 
 static pl_err explain_status(long status, struct pl_span body)
 {
@@ -29,29 +19,18 @@ static pl_err explain_status(long status, struct pl_span body)
 
 static pl_err post(struct pl_wr *out, const char *base, struct pl_span body)
 {
-    CURL *curl PL_CLEANUP(free_curl) = curl_easy_init();
-    struct curl_slist *headers PL_CLEANUP(free_headers) =
-        curl_slist_append(NULL, "Content-Type: application/json");
+    struct pl_http *http PL_CLEANUP(pl_http_cleanup) = NULL;
     char url[URL_MAX];
     size_t n = strlen(base);
-    long status = 0;
-    PL_REQUIRE(curl && headers, NO_MEMORY);
     PL_LS_REQUIRE(n < sizeof(url) / 2, KEYMAKER, "the URL is too long");
     snprintf(url, sizeof(url), "%s%sgenerate_quorum", base, base[n - 1] == '/' ? "" : "/");
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, (const char *)body.p);
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)body.n);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, out);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)TOTAL_S);
-    CURLcode code = curl_easy_perform(curl);
+    PL_TRY(pl_http_open(&http,
+                        (struct pl_http_options){.timeout_s = TOTAL_S, .connect_s = CONNECT_S}));
+    struct pl_http_call call = {.url = url, .json = body, .body = out};
+    const pl_err e = pl_http_send(http, &call);
     PL_LS_REQUIRE(!out->bad, KEYMAKER, "the answer exceeds %d bytes", PL_LIMIT_BUNDLE_BYTES);
-    PL_LS_REQUIRE(code == CURLE_OK, NET_CONNECT, "%s", curl_easy_strerror(code));
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    return status == 200 ? PL_OK : explain_status(status, pl_wr_span(out));
+    PL_LS_REQUIRE(e == PL_OK, NET_CONNECT, "%s", pl_http_detail(http));
+    return call.status == 200 ? PL_OK : explain_status(call.status, pl_wr_span(out));
 }
 
 /* The proof shows that the keymaker made the bundle. Only this comparison shows that it was made

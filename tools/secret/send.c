@@ -66,7 +66,7 @@ static pl_err connect_to_enclave(struct sender *s)
     if (e == PL_OK || !may_change_port)
         return e;
     pl_ls_close(&s->fd);
-    pl_ls_forget();
+    pl_failure_clear();
     PL_TRY(resolve(s, ":" PL_LS_CAUTION_PORT));
     return PL_LS_EXPLAIN(pl_ls_connect(&s->fd, &s->address, CONNECT_MS),
                          "port " PL_LS_PORT " did not answer either");

@@ -98,8 +98,8 @@ static pl_err read_roots(struct secret_trust *trust, const struct tool *t)
                       trust->profile.tee);
         trust->roots = *pl_roots_builtin();
     }
-    pl_err e = pl_trust_load(&trust->set, trust->crypto, &trust->roots, collateral, &bad);
-    return PL_LS_EXPLAIN(e, "%s", bad ? bad : "the collateral");
+    /* This makes the bad file the error's detail. */
+    return pl_trust_load(&trust->set, trust->crypto, &trust->roots, collateral, &bad);
 }
 
 pl_err secret_trust_load(struct secret_trust **out, const struct tool *t, const char *path)
@@ -138,7 +138,7 @@ static pl_err verify(struct pl_claims *claims, const struct secret_trust *trust,
 {
     const struct pl_verifier verifier = pl_trust_verifier(trust->set, trust->crypto, NULL, now);
     char measurement[2 * PL_PROFILE_VALUE_BYTES + 1];
-    pl_ls_forget();
+    pl_failure_clear();
     PL_TRY(
         PL_LS_EXPLAIN(pl_evidence_verify(&verifier, claims, evidence, pl_report_data_unchecked()),
                       "%s evidence, verified for the TEE %s",

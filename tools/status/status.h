@@ -8,7 +8,8 @@
 
 /* Takes an inventory, and shows its progress. */
 PL_CHECKED pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm);
-char *tool_metrics_text(const struct pl_health *h); /* free it; NULL: out of memory */
+/* Sets *out, which the caller frees, and which is empty after an error. */
+PL_CHECKED pl_err tool_metrics_text(struct pl_wr *out, const struct pl_health *h);
 PL_CHECKED pl_err tool_metrics_write(const char *path, const struct pl_health *h);
 
 /* Whether it is a KV secret whose shares the vaults do not show, as older vaults never do. */

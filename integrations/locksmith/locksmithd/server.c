@@ -115,7 +115,7 @@ static void reject(struct connection *c, pl_err reason)
     struct pl_ls_reply reply PL_CLEANUP(pl_ls_reply_free) = {.kind = PL_LS_REJECTED,
                                                              .bytes = pl_wr_heap(FIRST_FRAME_MAX)};
     pl_wr_str(&reply.bytes, pl_ls_message(reason));
-    pl_ls_forget();
+    pl_failure_clear();
     if (queue(c, &reply) != PL_OK)
         release(c);
 }
@@ -185,7 +185,7 @@ static void discard_input(struct connection *c)
 static void on_ready(struct server *s, struct connection *c)
 {
     pl_err e = PL_OK;
-    pl_ls_forget();
+    pl_failure_clear();
     if (c->out.n)
         flush(c);
     else if (c->phase == CLOSING || c->phase == AWAITING_UNLOCK)

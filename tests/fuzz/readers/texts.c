@@ -1,6 +1,6 @@
 #include "readers.h"
 
-#include "tools/collateral/http.c"  // NOLINT(bugprone-suspicious-include)
+#include "platform/http.c"          // NOLINT(bugprone-suspicious-include)
 #include "tools/openpgp/commands.c" // NOLINT(bugprone-suspicious-include)
 #include "tools/profile_review.c"   // NOLINT(bugprone-suspicious-include)
 
@@ -85,8 +85,8 @@ void fuzz_read_sentences(struct pl_span in)
 void fuzz_read_header(struct pl_span line)
 {
     struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(256);
-    const struct http_request request = {.header_name = "Issuer-Chain", .header = &value};
-    struct http h = {.request = &request};
+    const struct pl_http_call call = {.header_name = "Issuer-Chain", .header = &value};
+    struct pl_http h = {.call = &call};
     const size_t taken = on_header((char *)(uintptr_t)line.p, 1, line.n, &h);
     FUZZ_CHECK(taken == (value.bad ? 0 : line.n));
     FUZZ_CHECK(!value.n || (value.p[0] != ' ' && value.p[value.n - 1] != '\n'));

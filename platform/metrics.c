@@ -1,0 +1,41 @@
+#include "platform/metrics.h"
+
+void pl_metric_head(struct pl_wr *w, const char *name, const char *kind, const char *help)
+{
+    const char *const parts[] = {"# HELP ", name, " ", help, "\n# TYPE ", name, " ", kind, "\n"};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
+        pl_wr_str(w, parts[i]);
+}
+
+void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v)
+{
+    pl_metric_head(w, name, kind, help);
+    pl_wr_str(w, name);
+    pl_wr_u8(w, ' ');
+    pl_wr_decimal(w, v);
+    pl_wr_u8(w, '\n');
+}
+
+static void put_escaped(struct pl_wr *w, struct pl_span text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == '\\' || text.p[i] == '"' || text.p[i] == '\n')
+            pl_wr_u8(w, '\\');
+        pl_wr_u8(w, text.p[i] == '\n' ? 'n' : text.p[i]);
+    }
+}
+
+void pl_metric_sample(struct pl_wr *w, const char *name, const struct pl_label *labels, int64_t v)
+{
+    pl_wr_str(w, name);
+    for (const struct pl_label *label = labels; label->name; label++) {
+        pl_wr_u8(w, label == labels ? '{' : ',');
+        pl_wr_str(w, label->name);
+        pl_wr_str(w, "=\"");
+        put_escaped(w, label->value);
+        pl_wr_u8(w, '"');
+    }
+    pl_wr_str(w, v < 0 ? "} -" : "} ");
+    pl_wr_decimal(w, v < 0 ? -(uint64_t)v : (uint64_t)v);
+    pl_wr_u8(w, '\n');
+}
