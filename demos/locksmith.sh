@@ -65,7 +65,7 @@ send=(pleiad secret send --to "$address" --profile app.profile --yes)
 pcr0=$(sed 's/.*"pcr0":\["\([0-9a-f]*\)".*/\1/' app.profile)
 # A sender that shares no code with Pleiad, and can misbehave. Its arguments: the position, and what to do wrong.
 faulty_sender() {
-    "$source_dir/tests/locksmith/sender.py" .caution/secrets/bundle.json "$address" .pleiad/authority/root.pem \
+    "$source_dir/tests/harness/shard_sender.py" .caution/secrets/bundle.json "$address" .pleiad/authority/root.pem \
         "$pcr0" "$@"
 }
 

@@ -1,4 +1,4 @@
-// tests/sdk/story.py runs these in the folder of its reference deployment.
+// tests/integrations/sdk/story.py runs these in the folder of its reference deployment.
 package pleiad_test
 
 import (

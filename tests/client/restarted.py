@@ -3,7 +3,7 @@ import shutil
 import signal
 import sys
 
-import world as w
+from harness import client_world as w
 
 
 class Hosts(w.World):

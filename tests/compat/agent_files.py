@@ -10,13 +10,12 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "agent"))
-import migration  # noqa: E402
-import native  # noqa: E402
-from released import Commands, Folder  # noqa: E402
-from world import Agent, b64, end, ok, play, read, vec, work  # noqa: E402
+from harness import vault_keys as migration
+from harness import native_socket as native
+from released import Commands, Folder
+from harness.agents import Agent, b64, end, ok, play, read, vec, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "3a76c412", "agent.tar.gz")
 FROM_VAULT = {name: made for name, made in json.loads(read(migration.RECORDED)).items() if name in ("chacha", "p256")}
 LARGE = b64(bytes(64 * 1024 + 1))  # the smallest plaintext that takes an envelope

@@ -12,12 +12,11 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", folder) for folder in ("e2e", "locksmith")]
-from gnupg import Holder, Home, keyring, stop_agents  # noqa: E402
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, work  # noqa: E402
+from harness.gnupg import Holder, Home, keyring, stop_agents
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "dd1b9ec1", "backup.tar.gz")
 NAMES = "Dee", "Eli"
 

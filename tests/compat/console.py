@@ -11,12 +11,11 @@ import sys
 import time
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / 'console'))
-from guards import PLEIAD, Console, ok, play, pleiad  # noqa: E402
-from outages import PASSKEY, Administrator, must, states, until  # noqa: E402
-from released import Folder  # noqa: E402
+from harness.consoles import PLEIAD, Console, ok, play, pleiad
+from harness.console_user import PASSKEY, Administrator, must, states, until
+from released import Folder
 
+HERE = Path(__file__).resolve().parent
 ARCHIVE = HERE / '8f3c2a0' / 'console.tar.gz'
 OPTIONS = '--data-owners', 'data'
 KEPT = 'home/console/principal.json', 'home/console/token', 'data/console.json'

@@ -12,12 +12,11 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, work  # noqa: E402
-from write_fixture import snapshots  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, work
+from write_fixture import snapshots
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "cf63db5", "copies.tar.gz")
 TRUST = ["--anchor", "anchor.json", "--dev-root", "home/authority/root.pem",
          "--collateral", "home/authority/collateral"]

@@ -17,12 +17,11 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder, secret  # noqa: E402
-from scene import ok, play, until, work  # noqa: E402
-from write_fixture import HEADER_BYTES, POLICY  # noqa: E402
+from released import Commands, Folder, secret
+from harness.e2e_scene import ok, play, until, work
+from write_fixture import HEADER_BYTES, POLICY
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 COMMIT, KIND = sys.argv[1:3]
 ARCHIVE = os.path.join(HERE, COMMIT, KIND + ".tar.gz")
 IS_TEAM, IS_REFERENCE = KIND != "owner", KIND == "reference"

@@ -1,7 +1,7 @@
 /* The proofs and certificates of rented vaults that commit 8d77d4b9 wrote still read.
  *
- * Never write them again. They are from the mocks of tests/image/providers.py. Beside the team's
- * authority.pem, each provider's folder has:
+ * Never write them again. They are from the mocks of tests/machines/image/providers.py. Beside the
+ * team's authority.pem, each provider's folder has:
  *
  *     request.bin, proof.bin   a request to /v1/enrolment/proof, and its response
  *     key.der                  the key that was being enrolled
@@ -9,7 +9,7 @@
  */
 #include "attest/ratls.h"
 #include "attest/tpm/provider.h"
-#include "tests/vendors/common.h"
+#include "tests/machines/vendors/common.h"
 
 #include <limits.h>
 #include <stdio.h>

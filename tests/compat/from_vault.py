@@ -13,11 +13,10 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, work  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "f8128cb4", "transit.tar.gz")
 HELLO, ROW = "aGVsbG8=", "cm93"
 
@@ -41,7 +40,7 @@ def agent(c):
 
 
 def write(c):
-    with open(os.path.join(HERE, "..", "agent", "from-vault.json")) as file:
+    with open(os.path.join(HERE, "..", "harness", "vault_keys.json")) as file:
         made = json.load(file)
     c.must("dev", "up", "--vaults", "2")
     with agent(c) as call:

@@ -13,11 +13,10 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import events, ok, play, until, work  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import events, ok, play, until, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "0b5f6c35", "generations.tar.gz")
 BEN = "--sign-with", "home/ben/identity.pem"
 

@@ -15,12 +15,11 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, until, work  # noqa: E402
-from write_fixture import snapshots  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, until, work
+from write_fixture import snapshots
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 DAY = 86400
 MESSAGE = b"a message"
 PLEIAD = os.environ["PLEIAD"]

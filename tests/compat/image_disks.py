@@ -9,19 +9,18 @@ That image ran in QEMU as docs/guides/image.md says, as the only vault of a team
     home/, signature   the desk's folder, and the signature of "text" by its key `release`
     manifest.json      the vault's id, and the digests that its boot extended into the selected PCRs
 
-Here those digests are extended again, so that the seal opens. tests/image/boot.py boots today's image from these disks.
+Here those digests are extended again, so that the seal opens. tests/machines/image/boot.py boots today's image
+from these disks.
 """
 import json
 import os
 import socket
 import subprocess
-import sys
+
+from released import Folder
+from harness.e2e_scene import WAIT_S, event, ok, path, play, until, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Folder  # noqa: E402
-from scene import WAIT_S, event, ok, path, play, until, work  # noqa: E402
-
 f = Folder(work, os.environ["PLEIAD"], os.path.join(HERE, "b2a7f388", "image.tar.gz"))
 SETTINGS = dict(line.split(" = ") for line in f.read("boot/vault.conf").decode().splitlines() if line[0] != "#")
 TPM, CERTIFICATE = "swtpm:path=" + path("socket"), "data/tpm/tpm.pem"

@@ -1,12 +1,11 @@
 #!/usr/bin/python3
 """A loss report of the first format, in a request that `pleiad constellation confirm` wrote, is still shown. TAP."""
 import os
-import sys
+
+from released import Commands
+from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands  # noqa: E402
-from scene import ok, play, work  # noqa: E402
 
 
 def test():

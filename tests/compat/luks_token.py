@@ -7,13 +7,11 @@ of a container after `pleiad luks bind`. Never write them again.
 import gzip
 import hashlib
 import os
-import sys
+
+from released import Commands
+from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands  # noqa: E402
-from scene import ok, play, work  # noqa: E402
-
 DESCRIPTOR_SHA256 = "35c82957c8a55cc8656d84c6301d776b948b5757ab0c4345df9072b193d67154"
 c = Commands(work, os.environ["PLEIAD"])
 

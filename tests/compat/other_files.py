@@ -21,13 +21,12 @@ import time
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", name) for name in ("e2e", "interop", "locksmith")]
-from gnupg import Holder, Home, keyring, stop_agents  # noqa: E402
-from released import Commands, Folder, secret  # noqa: E402
-from scene import event, ok, path, play, until, work  # noqa: E402
-from witness_client import Witnessd, request  # noqa: E402
+from harness.gnupg import Holder, Home, keyring, stop_agents
+from released import Commands, Folder, secret
+from harness.e2e_scene import event, ok, path, play, until, work
+from harness.witness_client import Witnessd, request
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "5eb86461", "other.tar.gz")
 SEED, ORIGIN, HOLDERS = bytes(range(32)), "log.example", ("Dee", "Eli")
 KEY = Ed25519PrivateKey.from_private_bytes(SEED)

@@ -13,11 +13,10 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, until, work  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, until, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "5e861090", "pins.tar.gz")
 AGENT = "--dir", "home/agent1"
 POLICY = "--policy", "home/policies/transit.json"

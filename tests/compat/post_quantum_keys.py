@@ -11,12 +11,11 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", name) for name in ("e2e", "keytypes")]
-import openssl35  # noqa: E402
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, work  # noqa: E402
+from harness import openssl35
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "70870e05", "post-quantum.tar.gz")
 SEED = bytes(range(32))
 

@@ -7,12 +7,10 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from released import Commands, secret  # noqa: E402
-from scene import ok, path, play, work  # noqa: E402
-from write_fixture import OWNER_EXPORTS, policy_file, split  # noqa: E402
+from released import Commands, secret
+from harness.e2e_scene import ok, path, play, work
+from write_fixture import OWNER_EXPORTS, policy_file, split
 
 BUILD = os.path.dirname(os.path.dirname(os.environ["PLEIAD"]))
 VAULTD = "pleiad-vaultd-sim"

@@ -10,11 +10,10 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, work  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 NEW = "--new" in sys.argv
 ARCHIVE = os.path.join(HERE, "4a2241a9" if NEW else "58247a4f", "kv.tar.gz")
 LARGE = {"text": "two parts " * 6600}

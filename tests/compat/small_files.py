@@ -23,14 +23,12 @@ import os
 import shutil
 import signal
 import ssl
-import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "agent"))
-from released import Folder  # noqa: E402
-from world import PLEIAD, Agent, b64, end, events, must, ok, play, read, run, start, until, work, write  # noqa: E402
+from released import Folder
+from harness.agents import PLEIAD, Agent, b64, end, events, must, ok, play, read, run, start, until, work, write
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 STORED = os.path.join(HERE, "9170f8e9")
 SEED, MESSAGE, WRITTEN_IN, DAY = bytes(range(32)), "a message", b"/tmp/fixture", 86400
 SNAPSHOT = "--snapshot-every", "16"

@@ -7,9 +7,8 @@ import json
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from released import Commands, Folder, secret  # noqa: E402
-from scene import ok, play, work  # noqa: E402
+from released import Commands, Folder, secret
+from harness.e2e_scene import ok, play, work
 
 YEAR = 365 * 86400
 # For these commands only the fields and their types are compared: the values describe running processes.

@@ -9,13 +9,11 @@ Never write them again. They are from `dev up --tee sgx,snp,sgx`, whose anchor, 
 """
 import json
 import os
-import sys
+
+from released import Folder
+from harness.agents import PLEIAD, end, ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "agent"))
-from released import Folder  # noqa: E402
-from world import PLEIAD, end, ok, play, work  # noqa: E402
-
 f = Folder(work, PLEIAD, os.path.join(HERE, "1f0bede0", "attestations.tar.gz"))
 
 

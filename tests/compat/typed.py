@@ -12,11 +12,10 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, work  # noqa: E402
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, work
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, sys.argv[1], "typed.tar.gz")
 MESSAGE = b"a message"
 # Commands whose output is the same every time, with MESSAGE as their input.

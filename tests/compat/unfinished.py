@@ -18,13 +18,12 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", "e2e"), os.path.join(HERE, "..", "e2e", "upgrade")]
-from custody import Constellation  # noqa: E402
-from released import Folder  # noqa: E402
-from scene import ok, path, play  # noqa: E402
-from write_fixture import SIGNER  # noqa: E402
+from harness.upgrades import Constellation
+from released import Folder
+from harness.e2e_scene import ok, path, play
+from write_fixture import SIGNER
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 WANTED = os.path.join(HERE, "35b00c69", "wanted.tar.gz")
 JOURNALS = os.path.join(HERE, "5eb86461", "journals.tar.gz")
 MESSAGE = b"a message"

@@ -12,13 +12,12 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "..", folder) for folder in ("e2e", "locksmith")]
-from gnupg import Holder, Home, keyring, stop_agents  # noqa: E402
-from released import Commands, Folder  # noqa: E402
-from scene import ok, play, until, work  # noqa: E402
-from write_fixture import snapshot  # noqa: E402
+from harness.gnupg import Holder, Home, keyring, stop_agents
+from released import Commands, Folder
+from harness.e2e_scene import ok, play, until, work
+from write_fixture import snapshot
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 ARCHIVE = os.path.join(HERE, "58247a4f", "unlock.tar.gz")
 NAMES = "dee", "eli"
 

@@ -6,13 +6,11 @@ The anchor and the list belong to the owner in the fixture of 49fe2ed. Never wri
 import json
 import os
 import shutil
-import sys
+
+from released import Folder, secret
+from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
-from released import Folder, secret  # noqa: E402
-from scene import ok, play, work  # noqa: E402
-
 STORED = os.path.join(HERE, "c7bb088")
 f = Folder(work, os.environ["PLEIAD"])
 

@@ -1,7 +1,7 @@
 /* Dealing and using the parts of a threshold RSA key. OpenSSL's exponentiation is trusted, so an
  * exponent is followed only until OpenSSL takes it. */
 #include "ct.h"
-#include "threshold/rsa_key.h"
+#include "deployment/threshold/rsa_key.h"
 
 #include <openssl/bn.h>
 #include <string.h>

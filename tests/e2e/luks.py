@@ -15,7 +15,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "client"))
 from world import Tap  # noqa: E402
-from killing import CHANGES, can_kill, kill  # noqa: E402
+from harness.killing import CHANGES, can_kill, kill  # noqa: E402
 
 PLEIAD = os.environ["PLEIAD"]
 EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "examples")

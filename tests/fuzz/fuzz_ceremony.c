@@ -10,8 +10,8 @@
 #include "vault_state.h"
 
 #include "threshold/frost.h"
-#include "threshold/guards/relay.h"
-#include "threshold/rsa_key.h"
+#include "deployment/threshold/guards/relay.h"
+#include "deployment/threshold/rsa_key.h"
 #include "vault/member/ceremony.h"
 
 #include <string.h>

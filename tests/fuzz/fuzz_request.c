@@ -14,7 +14,7 @@
 #include "vault_state.h"
 
 #include "crypto/hpke.h"
-#include "threshold/guards/relay.h"
+#include "deployment/threshold/guards/relay.h"
 
 #include <string.h>
 

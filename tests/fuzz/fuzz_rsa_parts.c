@@ -5,7 +5,7 @@
  * No changed announcement is accepted, and no other signature than the right one comes out. */
 #include "fuzz.h"
 
-#include "threshold/rsa_key.h"
+#include "deployment/threshold/rsa_key.h"
 
 static struct rsa_key honest;
 static uint8_t expected[RSA_BYTES];

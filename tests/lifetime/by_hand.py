@@ -3,9 +3,9 @@ import os
 import shutil
 
 from operators import Operators
-from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Host, policy, write
-from vault_host import program, start_machine
-from world import must
+from harness.reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Host, policy, write
+from harness.vault_host import program, start_machine
+from harness.agents import must
 
 
 class ByHand(Operators):

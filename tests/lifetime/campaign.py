@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import shrinking
 import timeline
 import waiting
-from reference import ok, skip
+from harness.reference import ok, skip
 
 SAFETY = 'lost', 'order', 'ended', 'quorum', 'log', 'crash'
 

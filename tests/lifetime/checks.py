@@ -6,15 +6,15 @@ import contextlib
 import itertools
 import re
 
-import advice
-import control
+import status_advice as advice
+from harness import simulator_control as control
 import judge
 import keepsakes
 import logs
 import smuggling
-from model import ACTIVE, DELETED, FROZEN, LOST, Violation
+from user_model import ACTIVE, DELETED, FROZEN, LOST, Violation
 from operators import node_of
-from reference import AGENTS, Failed
+from harness.reference import AGENTS, Failed
 
 
 def must_work(check, thing, action, *args):

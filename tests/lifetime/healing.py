@@ -3,13 +3,13 @@ import contextlib
 import re
 import time
 
-import advice
-import control
+import status_advice as advice
+from harness import simulator_control as control
 import on_hosts
-from history import CHECKED, Step
-from model import ACTIVE, FROZEN, Violation
+from history_text import CHECKED, Step
+from user_model import ACTIVE, FROZEN, Violation
 from operators import Broken
-from reference import Failed
+from harness.reference import Failed
 
 # When somebody reads the status, in seconds after the faults. They follow its advice except at 15 and at 300.
 READINGS_S = 15, 45, 90, 190, 300

@@ -2,7 +2,7 @@
 import re
 import signal
 
-from model import Violation
+from user_model import Violation
 from operators import NO_ANSWER, node_of
 from troubles import LOCAL_KINDS
 

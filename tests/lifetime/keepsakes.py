@@ -3,8 +3,8 @@ import shutil
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from model import Violation
-from reference import Host
+from user_model import Violation
+from harness.reference import Host
 
 
 class Keepsake(NamedTuple):

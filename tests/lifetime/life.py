@@ -6,16 +6,16 @@ import threading
 import time
 from collections import Counter
 
-import control
+from harness import simulator_control as control
 import judge
 import logs
 import waiting
 from checks import CHECKS
-from events import EVENTS
-from history import CHECKED, SETUP, Step
-from model import ACTIVE, FROZEN, LOST, SPOILED, Model, Violation
+from event_table import EVENTS
+from history_text import CHECKED, SETUP, Step
+from user_model import ACTIVE, FROZEN, LOST, SPOILED, Model, Violation
 from operators import Broken
-from reference import Failed
+from harness.reference import Failed
 from things import THINGS
 from troubles import Troubles
 

@@ -61,19 +61,17 @@ for folder in options.programs or options.build, *filter(None, [options.released
 
 os.environ['PLEIAD'] = options.build + '/tools/pleiad'  # The tables of things and events import the fixtures.
 sys.dont_write_bytecode = True
-sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
 CALLED_FROM = os.getcwd()
-from reference import ok, play, skip  # noqa: E402
+from harness.reference import ok, play, skip  # noqa: E402
 
-sys.path.insert(0, HERE)  # before the folders that the fixtures have added
-import launch  # noqa: E402
+from harness import simulator_launch as launch  # noqa: E402
 import plans  # noqa: E402
 import sweeps  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from campaign import Campaign, comment  # noqa: E402
-from events import TOURED  # noqa: E402
-from history import CHECKED, History  # noqa: E402
+from event_table import TOURED  # noqa: E402
+from history_text import CHECKED, History  # noqa: E402
 from runner import Runner  # noqa: E402
 from things import THINGS  # noqa: E402
 

@@ -2,8 +2,8 @@
 import json
 from collections import Counter
 
-from model import ACTIVE, Violation
-from reference import Failed, said
+from user_model import ACTIVE, Violation
+from harness.reference import Failed, said
 
 AUDITOR = 'ann'
 

@@ -1,8 +1,8 @@
 """Applications that change the same KV paths and Transit keys through both agents at once. The step's thing is the
 name, and its person is the agent."""
 import judge
-from model import Violation
-from reference import AGENTS, Failed, b64
+from user_model import Violation
+from harness.reference import AGENTS, Failed, b64
 from versions import Versions
 
 

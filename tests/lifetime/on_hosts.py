@@ -7,13 +7,13 @@ import signal
 from concurrent.futures import ThreadPoolExecutor, wait as wait_for
 from contextlib import contextmanager
 
-import advice
-import control
+import status_advice as advice
+from harness import simulator_control as control
 import on_things
-import vault_host
+from harness import vault_host
 from checks import agents_wait, must_work, report_is_true
-from model import ACTIVE, FROZEN, LOST, SPOILED, Violation
-from reference import AGENTS, CUSTODIANS, Failed, Host, said, write
+from user_model import ACTIVE, FROZEN, LOST, SPOILED, Violation
+from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
 EXCHANGES = 'replace', 'lose'

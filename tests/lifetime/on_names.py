@@ -4,7 +4,7 @@ import json
 import shutil
 
 from checks import must_refuse, must_work, outsider
-from reference import Failed, b64, write
+from harness.reference import Failed, b64, write
 
 
 def substitute(life, thing, admin):

@@ -1,7 +1,7 @@
 """Events that change the team's administrators."""
 import keepsakes
 import on_things
-from model import ACTIVE
+from user_model import ACTIVE
 
 
 def change_roster(life, admin, *change):

@@ -3,8 +3,8 @@ import re
 from contextlib import contextmanager
 
 from checks import ended_cases, must_refuse, outsider
-from model import ACTIVE, DELETED, FROZEN, Violation
-from reference import Build, Failed
+from user_model import ACTIVE, DELETED, FROZEN, Violation
+from harness.reference import Build, Failed
 
 SAME_POLICY = r'already in this state|approval sign .*\n.*FILE_MISSING'  # No request is written if nothing changes.
 MISSED_ONE = re.compile(r'failed at 1 of \d vaults|^1 key failed: vault \w+: [^;\n]*$', re.M)

@@ -8,10 +8,10 @@ import subprocess
 import time
 from collections import Counter
 
-import control
-import vault_host
-from reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said
-from services import Service
+from harness import simulator_control as control
+from harness import vault_host
+from harness.reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said
+from restarting import Service
 
 NO_ANSWER = 0  # the status of a request whose connection failed
 REST_S = 12  # longer than the agents keep a roster, and than the vaults wait before they dial a peer again

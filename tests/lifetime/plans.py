@@ -4,9 +4,9 @@ A plan only guesses which steps will be possible. The model skips a step that is
 import math
 import random
 
-from events import EVENTS, TOURED
-from history import CHECKED, SETUP, Fault, History, Step
-from reference import AGENTS, APP
+from event_table import EVENTS, TOURED
+from history_text import CHECKED, SETUP, Fault, History, Step
+from harness.reference import AGENTS, APP
 from things import THINGS, Served
 from troubles import KINDS, OLD_DISK
 

@@ -20,12 +20,12 @@ build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py "$bin/p
 tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
 # That release's repair must also leave a tracked descriptor alone.
-ci/meson.py build gcc tests/inventory/overwrite_record > /dev/null
-PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/inventory/overwrite_record \
-    PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 tests/inventory/records.py "$bin/pleiad"
+ci/meson.py build gcc tests/deployment/inventory/overwrite_record > /dev/null
+PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/deployment/inventory/overwrite_record \
+    PYTHONDONTWRITEBYTECODE=1 tests/deployment/inventory/records.py "$bin/pleiad"
 
-PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 \
-    tests/kv/deleted_key.py "$bin/pleiad"
+PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
+    tests/integrations/kv/deleted_key.py "$bin/pleiad"
 
-PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 \
-    tests/inventory/generations.py "$bin/pleiad"
+PLEIAD=$PWD/build/gcc/tools/pleiad PYTHONDONTWRITEBYTECODE=1 \
+    tests/deployment/inventory/generations.py "$bin/pleiad"

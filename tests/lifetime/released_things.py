@@ -5,7 +5,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from reference import Failed, policy, write
+from harness.reference import Failed, policy, write
 from things import THINGS, ApplicationKey, Attested, Cipher, Key
 
 

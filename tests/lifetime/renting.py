@@ -6,10 +6,10 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import on_hosts
-import vault_host
-from model import Violation
-from reference import Host, path, read, until
-from world import events, must, start
+from harness import vault_host
+from user_model import Violation
+from harness.reference import Host, path, read, until
+from harness.agents import events, must, start
 
 PROVIDER, INSTANCE = 'aws', 'i-0123456789abcdef0'
 OBJECTIONS = {2: 'keys of the default threshold alone', 3: 'another provider, or give --force'}  # of four vaults

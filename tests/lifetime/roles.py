@@ -1,7 +1,7 @@
 """A workload's role: it logs in at one agent, and uses a Transit key at the other."""
 import json
 
-from reference import AGENTS, b64, read, write
+from harness.reference import AGENTS, b64, read, write
 
 
 class Role:

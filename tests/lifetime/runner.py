@@ -7,8 +7,8 @@ import os
 import shutil
 from typing import NamedTuple
 
-import launch
-from history import History
+from harness import simulator_launch as launch
+from history_text import History
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))

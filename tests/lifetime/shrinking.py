@@ -3,8 +3,8 @@ import fnmatch
 import re
 from dataclasses import replace
 
-import launch
-from history import SETUP
+from harness import simulator_launch as launch
+from history_text import SETUP
 
 BUDGET_S = 240  # of processor time
 

@@ -10,21 +10,18 @@ import sys
 import threading
 import traceback
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
-from reference import PLEIAD, end, path  # noqa: E402
+from harness.reference import PLEIAD, end, path
 
-sys.path.insert(0, HERE)  # before the folders that the fixtures have added
-import control  # noqa: E402
-import healing  # noqa: E402
-import logs  # noqa: E402
-import operators  # noqa: E402
-import vault_host  # noqa: E402
-from by_hand import ByHand  # noqa: E402
-from checks import CHECKS  # noqa: E402
-from history import CHECKED, SETUP, History  # noqa: E402
-from life import Life  # noqa: E402
-from model import Violation  # noqa: E402
+from harness import simulator_control as control
+import healing
+import logs
+import operators
+from harness import vault_host
+from by_hand import ByHand
+from checks import CHECKS
+from history_text import CHECKED, SETUP, History
+from life import Life
+from user_model import Violation
 
 
 def abandon(_, error, *rest):

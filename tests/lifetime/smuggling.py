@@ -1,9 +1,9 @@
 """One administrator keeps a parcel, or delivers it without recording the copy."""
 import json
 
-from model import ACTIVE, Violation
-from reference import Failed, write
-from parcel import Courier, copies
+from user_model import ACTIVE, Violation
+from harness.reference import Failed, write
+from harness.parcel import Courier, copies
 
 
 class Smuggled:

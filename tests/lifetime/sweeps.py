@@ -3,8 +3,8 @@ import fnmatch
 import re
 from dataclasses import replace
 
-import launch
-from history import Fault, History
+from harness import simulator_launch as launch
+from history_text import Fault, History
 from shrinking import general
 
 # A fault at a request that only reads leaves the vaults as it would at the previous request that changes something.

@@ -1,24 +1,20 @@
 #!/usr/bin/python3
 """Tests the parts of the lifetime test that need no deployment: each rule with a case that it refuses."""
 import os
-import sys
 from types import SimpleNamespace
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 os.environ['PLEIAD'] = '/nonexistent'
-sys.path[1:1] = HERE + '/../fixture', HERE + '/../simulation'
-from reference import Failed, ok, play  # noqa: E402
+from harness.reference import Failed, ok, play  # noqa: E402
 
-sys.path.insert(0, HERE)  # before the folders that the fixtures have added
 import judge  # noqa: E402
-import launch  # noqa: E402
+from harness import simulator_launch as launch  # noqa: E402
 import on_hosts  # noqa: E402
 import plans  # noqa: E402
 import shrinking  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
-from history import Fault, History  # noqa: E402
-from model import Violation  # noqa: E402
+from history_text import Fault, History  # noqa: E402
+from user_model import Violation  # noqa: E402
 from runner import Outcome  # noqa: E402
 from versions import Versions  # noqa: E402
 

@@ -16,11 +16,11 @@ from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
-from model import Promises, Violation
-from reference import AGENTS, ANCHOR, APP, PLEIAD, Build, b64, policy, read, write
+from user_model import Promises, Violation
+from harness.reference import AGENTS, ANCHOR, APP, PLEIAD, Build, b64, policy, read, write
 from roles import Role
 from smuggling import Smuggled
-from world import must
+from harness.agents import must
 
 
 def decoded(text):

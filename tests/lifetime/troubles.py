@@ -4,8 +4,8 @@ import shutil
 import threading
 import time
 
-import control
-import vault_host
+from harness import simulator_control as control
+from harness import vault_host
 
 OLD_DISK = 'old-disk'
 KINDS = *control.KINDS, OLD_DISK

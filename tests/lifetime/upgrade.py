@@ -14,18 +14,16 @@ OLD, NEW = map(os.path.realpath, sys.argv[1:])
 OLD_VAULT, NEW_VAULT = (os.path.normpath(each + '/../../daemons/vaultd/pleiad-vaultd-sim') for each in (OLD, NEW))
 os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
-sys.path += [os.path.abspath(f'{os.path.dirname(__file__)}/../{name}')
-             for name in ('fixture', 'locksmith', 'maintain', 'simulation')]
-from reference import Agent, Build, Failed, Host, end, ok, play, policy, read, said, write  # noqa: E402
+from harness.reference import Agent, Build, Failed, Host, end, ok, play, policy, read, said, write  # noqa: E402
 
 from by_hand import ByHand  # noqa: E402
-from gnupg import Holder, keyring, stop_agents  # noqa: E402
-from model import Violation  # noqa: E402
+from harness.gnupg import Holder, keyring, stop_agents  # noqa: E402
+from user_model import Violation  # noqa: E402
 from operators import Operators  # noqa: E402
 from released_things import OutsideKey, create_all  # noqa: E402
 from things import Attested  # noqa: E402
 from upgrade_load import KINDS, Application, Client, Phase, User, check  # noqa: E402
-from watch import Service, eventually, is_safe  # noqa: E402
+from harness.maintainer import Service, eventually, is_safe  # noqa: E402
 
 
 class Team(ByHand):

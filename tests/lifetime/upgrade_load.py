@@ -4,8 +4,8 @@ import threading
 import time
 from functools import partial
 
-from model import Violation
-from reference import Failed, ok
+from user_model import Violation
+from harness.reference import Failed, ok
 from things import Disk, Secret
 
 HELLO = 'aGVsbG8='

@@ -1,6 +1,6 @@
 """Checks that the calls on one KV path are linearizable. Every write has a value of its own, and every answer names a
 version, so no search for an order is needed."""
-from model import Violation
+from user_model import Violation
 
 
 class Versions:

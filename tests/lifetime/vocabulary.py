@@ -1,10 +1,10 @@
 """The words that a history in a file may use. A mistyped one would leave a fault or a person out unnoticed."""
 import re
 
-from events import EVENTS
-from history import NODE_FIELDS
+from event_table import EVENTS
+from history_text import NODE_FIELDS
 from plans import ADMINS
-from reference import AGENTS, CUSTODIANS
+from harness.reference import AGENTS, CUSTODIANS
 from things import THINGS
 from troubles import KINDS
 

@@ -6,8 +6,9 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../bench'))
-from etcd import Cluster  # noqa: E402
+from harness.outside import load  # noqa: E402
+
+Cluster = load('bench/etcd.py').Cluster
 
 with tempfile.TemporaryDirectory(prefix='pleiad-etcd.') as folder:
     cluster = Cluster(folder)

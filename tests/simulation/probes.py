@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 
-import control
+from harness import simulator_control as control
 
 ECHO = '''
 import socket, sys, time

@@ -5,12 +5,11 @@ import os
 import shutil
 import sys
 
+from harness.e2e_scene import ok, path, play
+
+from harness import simulator_launch as launch
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, HERE + '/../e2e')
-from scene import ok, path, play  # noqa: E402
-
-import launch  # noqa: E402
-
 SIMULATOR = os.path.abspath(sys.argv[1])
 NOBODY = 65534
 EXPECTED = {

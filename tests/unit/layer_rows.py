@@ -1,14 +1,12 @@
 #!/usr/bin/python3
 """The rule for client/ and tools/ accepts what the architecture allows, and refuses each kind of violation."""
-import os
 import sys
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../ci/rules'))
-import rows  # noqa: E402
-from rule import Tap, text  # noqa: E402
+from harness.outside import load  # noqa: E402
 
-tap = Tap()
+rule, rows = load('ci/rules/rule.py'), load('ci/rules/rows.py')
+tap, text = rule.Tap(), rule.text
 
 
 def expect(refused, name, violations):

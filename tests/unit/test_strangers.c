@@ -39,7 +39,8 @@ static const char *body_of(const char *route, const char *request)
 /* A request on what stands behind "{handle}" in the route; false: the route names no key. */
 static bool key_call(size_t i, const struct pl_peer *peer, const char *path, pl_err *out)
 {
-    /* Terms that are well formed need other vaults; tests/threshold/guards has that case. */
+    /* Terms that are well formed need other vaults; tests/deployment/threshold/guards has that
+     * case. */
     const bool has_terms = strcmp(key_routes[i][2], "ceremony") == 0;
     const char *full = has_terms ? NULL : world_route(path, key_routes[i][1]);
     if (full)

@@ -1,4 +1,4 @@
-//! tests/sdk/story.py runs these in the folder of its reference deployment.
+//! tests/integrations/sdk/story.py runs these in the folder of its reference deployment.
 use pleiad::{json, Call, Client, Config, Format, KeySpec, Operation, Result, SecretOptions, SecretSpec};
 use std::{fs, thread, time::Duration};
 

@@ -6,8 +6,8 @@ import os
 import shutil
 import subprocess
 
-from members import SECRET, SIMD, Host, c, changes, end, usable
-from scene import ok, play, until
+from membership import SECRET, SIMD, Host, c, changes, end, usable
+from harness.e2e_scene import ok, play, until
 
 ADOPT = ["team", "init", "ann", "--adopt", "--no-passphrase", "--json"]
 

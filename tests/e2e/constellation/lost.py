@@ -8,8 +8,8 @@ import subprocess
 import sys
 import time
 
-from members import SECRET, SIMD, Host, c, changes, end, measurement, refused, usable
-from scene import events, ok, play, until
+from membership import SECRET, SIMD, Host, c, changes, end, measurement, refused, usable
+from harness.e2e_scene import events, ok, play, until
 
 APP = ["--as", "billing", "--measured", "anchor.json", "--", c.pleiad]
 BOTH = ["--sign-with", "ben/identity.pem"]

@@ -1,15 +1,15 @@
 test('vault_list', simulated, args: files('vault_list.py'), depends: typed_programs, suite: ['e2e', 'plain'],
   env: e2e_env + {'VAULTD_SIM': vaultd_sim.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, protocol: 'tap', timeout: 180)
 members_env = e2e_env + {'VAULTD_SIM': vaultd_sim.full_path(), 'SIMD': simd.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
-test('constellation', simulated, args: files('members.py'), depends: typed_programs, suite: ['e2e', 'plain'],
+test('constellation', simulated, args: files('membership.py'), depends: typed_programs, suite: ['e2e', 'plain'],
   env: members_env, protocol: 'tap', timeout: 300)
-test('constellation_ratings', simulated, args: [files('members.py'), '--ratings'], depends: typed_programs,
+test('constellation_ratings', simulated, args: [files('membership.py'), '--ratings'], depends: typed_programs,
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 300)
-test('constellation_minimum', simulated, args: [files('members.py'), '--minimum'], depends: typed_programs,
+test('constellation_minimum', simulated, args: [files('membership.py'), '--minimum'], depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 300)
-test('constellation_team_minimum', simulated, args: [files('members.py'), '--minimum', '--team'],
+test('constellation_team_minimum', simulated, args: [files('membership.py'), '--minimum', '--team'],
   depends: typed_programs, suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 300)
-test('constellation_long', simulated, args: [files('members.py'), '--long'], depends: typed_programs,
+test('constellation_long', simulated, args: [files('membership.py'), '--long'], depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_team', simulated, args: files('team.py'), depends: typed_programs, suite: ['e2e', 'plain', 'long'],
   env: members_env, protocol: 'tap', timeout: 600)

@@ -3,8 +3,8 @@
 import os
 import subprocess
 
-from members import SECRET, SIMD, Host, c, changes, end, refused, usable
-from scene import ok, play, until
+from membership import SECRET, SIMD, Host, c, changes, end, refused, usable
+from harness.e2e_scene import ok, play, until
 
 # It names the host to this test, and waits for the answer.
 ASK = 'echo "$PLEIAD_ENDPOINT"; read -r _ < patched'

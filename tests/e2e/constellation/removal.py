@@ -4,7 +4,7 @@ import json
 import os
 import sys
 
-from reference import APP, HOME, PLEIAD, Reference, end, ok, play, pleiad, policy, read, run, said, until, write
+from harness.reference import APP, HOME, PLEIAD, Reference, end, ok, play, pleiad, policy, read, run, said, until, write
 
 
 def hosts(kind='vaults'):

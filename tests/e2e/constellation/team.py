@@ -6,8 +6,8 @@ import os
 import shutil
 import subprocess
 
-from members import SECRET, SIMD, Host, c, changes, end, measurement, refused, usable
-from scene import ok, play, until
+from membership import SECRET, SIMD, Host, c, changes, end, measurement, refused, usable
+from harness.e2e_scene import ok, play, until
 
 
 def roster(desk="home"):

@@ -3,8 +3,8 @@
 import json
 import subprocess
 
-from members import SIMD, Host, c, changes, end, refused
-from scene import ok, play
+from membership import SIMD, Host, c, changes, end, refused
+from harness.e2e_scene import ok, play
 
 KEYS = {"signer": "ed25519", "data": "aes256_gcm"}
 TEXT = b"release 1.0"

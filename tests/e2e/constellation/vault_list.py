@@ -4,13 +4,11 @@ import glob
 import json
 import os
 import shutil
-import sys
+
+from harness.compat_released import Commands
+from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, ".."), os.path.join(HERE, "..", "..", "compat")]
-from released import Commands  # noqa: E402
-from scene import ok, play, work  # noqa: E402
-
 SECRET = b"the secret"
 c = Commands(work, os.environ["PLEIAD"])
 

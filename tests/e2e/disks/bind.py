@@ -17,9 +17,8 @@ import sys
 import tempfile
 import zlib
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from killing import CHANGES, can_kill, kill  # noqa: E402
-from luks import EXAMPLES, PLEIAD, Header, app, beside, digest, ok, opens, run, said, tap, traced_changes  # noqa: E402
+from harness.killing import CHANGES, can_kill, kill
+from harness.e2e_luks import EXAMPLES, PLEIAD, Header, app, beside, digest, ok, opens, run, said, tap, traced_changes
 
 CRYPTSETUP = shutil.which("cryptsetup", path=os.environ["PATH"] + ":/usr/sbin:/sbin")
 CHEAP = ("--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1001")

@@ -7,10 +7,8 @@ import pty
 import select
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'agent'))
-from world import PLEIAD, WAIT_S, Agent, end, must, ok, path, play, pleiad, read, run, start, until, write  # noqa: E402
+from harness.agents import PLEIAD, WAIT_S, Agent, end, must, ok, path, play, pleiad, read, run, start, until, write
 
 MODULE = '/usr/lib/softhsm/libsofthsm2.so'
 TYPES = {'ed25519': 'EC:edwards25519', 'ecdsa': 'EC:prime256v1'}

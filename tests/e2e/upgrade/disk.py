@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from custody import Constellation, ok, play, refused
+from harness.upgrades import Constellation, ok, play, refused
 
 c = Constellation()
 RESHARE = ("reshare", "--grant", "grant.json")

@@ -11,8 +11,8 @@ import signal
 import subprocess
 import sys
 
-from custody import Constellation, ok, play
-from killing import CHANGES, MESSAGES, can_kill, kill
+from harness.upgrades import Constellation, ok, play
+from harness.killing import CHANGES, MESSAGES, can_kill, kill
 
 c = Constellation()
 POINTS = {MESSAGES: "messages", CHANGES: "file changes"}

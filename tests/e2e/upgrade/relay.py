@@ -14,7 +14,7 @@ import subprocess
 import threading
 import time
 
-from custody import Constellation, ok, play, refused, unb64u
+from harness.upgrades import Constellation, ok, play, refused, unb64u
 
 c = Constellation()
 SOURCE, TARGET, OTHER, UNAPPROVED = 1, 2, 3, 4

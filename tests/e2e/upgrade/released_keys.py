@@ -3,7 +3,7 @@
 import json
 import os
 
-from custody import Folder, ok, play, refused, secret, work
+from harness.upgrades import Folder, ok, play, refused, secret, work
 
 f = Folder(work, os.environ["PLEIAD"])
 ids = []

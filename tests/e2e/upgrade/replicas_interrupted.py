@@ -6,8 +6,8 @@ import json
 import signal
 import subprocess
 
-from custody import Constellation, ok, play
-from killing import CHANGES, MESSAGES, can_kill, kill
+from harness.upgrades import Constellation, ok, play
+from harness.killing import CHANGES, MESSAGES, can_kill, kill
 
 c = Constellation()
 serial = itertools.count()

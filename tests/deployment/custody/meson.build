@@ -1,0 +1,33 @@
+# The custody loop: its plan on a model, and the programs on real vaults.
+test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'vaults.c',
+  '../../../client/custody/plan.c', '../../../client/custody/plan_apply.c', '../../../client/custody/plan_members.c',
+  '../../../client/custody/plan_formers.c', '../../../client/kinds/kinds.c',
+  c_args: test_args, include_directories: test_inc,
+  link_with: [lib_test] + core_libs), suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
+custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
+foreach name, run : {
+  'repair': ['repair.py', [], []],
+  'repair_long': ['repair.py', ['--long'], ['plain', 'release']],
+  'custody_guards': ['guards.py', [], ['plain', 'long']],
+  'custody_owners': ['owners.py', [], ['plain']],
+  'custody_histories': ['histories.py', ['20'], ['plain', 'long']],
+  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'release']],
+}
+  test(name, name == 'repair_long' ? unsimulated : simulated, args: [files(run[0]), run[1]], env: custody_env,
+    suite: ['e2e'] + run[2],
+    depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 900)
+endforeach
+pleiad_interrupted = executable('pleiad-interrupted', 'interrupted.c', c_args: test_args, include_directories: test_inc,
+  objects: pleiad.extract_all_objects(recursive: false), link_with: core_libs + [lib_platform], dependencies: tool_deps,
+  link_args: '-Wl,--wrap=pl_round_run')
+foreach name : ['frozen', 'missed', 'ceremonies', 'users', 'creations', 'passing_over', 'placement', 'declarations',
+                'frozen_midway', 'missed_policy', 'silent_members', 'older_vaults']
+  test('converge_' + name, name in ['ceremonies', 'passing_over', 'placement'] ? unsimulated : simulated,
+    args: [files('converge.py'), name],
+    env: reference_env + {'INTERRUPTED': pleiad_interrupted.full_path(), 'OLDER_VAULTD': vaultd_older.full_path()},
+    depends: reference_programs + [pleiad_interrupted, vaultd_older], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+    timeout: 600)
+endforeach
+test('converge_patience', simulated, args: files('patience.py'),
+  env: reference_env,
+  depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)

@@ -1,0 +1,276 @@
+#!/usr/bin/python3
+"""The team looks after its data owners' keys while the owners are offline. The argument names the story."""
+import contextlib
+import json
+import os
+import shutil
+import sys
+
+from harness.reference import (CUSTODIANS, HOME, PLEIAD, Host, constellation, end, ok, play, read, said, until,
+                               vault_host, write)
+from harness.parcel import copies
+from users import V1, PasskeyUser, Provider, User, use_fake_time
+
+
+class Operated(Provider):
+    def set_up(self, *options):
+        super().set_up(*options)
+        self.endpoints = {vault: about['endpoint'] for vault, about in constellation.vaults().items()}
+
+    def counts(self):
+        return {verdict: n for verdict, n in self.status()['data_owners']['notes'].items() if n}
+
+    def await_vaults(self):
+        until(lambda: self.at('ann', 'constellation', 'status').returncode == 0)
+
+    def first_holders(self, user):
+        return [host for host in self.hosts if host.endpoint in map(self.endpoints.get, user.holders)]
+
+    def new_host(self, **more):
+        return Host(len(vault_host.hosts) + 1, **more)
+
+    def replace(self, old, new, *options):
+        done = self.at('ann', 'constellation', 'add', '--yes', *(host.endpoint for host in new), *options,
+                       *(f'--replace={host.endpoint}' for host in old), *self.quorum())
+        if done.returncode == 0:
+            for host in old:
+                host.switch_off()
+            self.hosts = [host for host in self.hosts if host not in old] + new
+        return done
+
+    @contextlib.contextmanager
+    def without(self, host):
+        host.kill()
+        yield
+        host.start()
+        self.await_vaults()
+
+    def recover(self):
+        for who in CUSTODIANS[:2]:
+            self.join(who)
+            self.does(who, 'constellation', 'recover', '--backup', 'backups', '--yes')
+
+    def confirm(self):
+        done = self.at('ann', 'constellation', 'confirm', *self.quorum())
+        self.join(self.folder(V1))
+        return done
+
+    def restore(self):
+        self.recover()
+        done = self.confirm()
+        assert done.returncode == 0, said(done)
+        return said(done)
+
+    def lose(self, vaults):
+        numbers = [constellation.vaults()[vault]['number'] for vault in vaults]
+        for vault in vaults:
+            constellation.stop(vault)
+        self.does('ann', 'dev', 'up', *(f'--replace={number}' for number in numbers))
+
+    def next_build(self):
+        build = os.path.abspath(shutil.copy(vault_host.program('pleiad-vaultd-sim'), 'next-vaultd'))
+        with open(build, 'ab') as program:
+            program.write(b'\0')
+        return build, write('next.profile', self.does('ann', 'sim', 'measure', '--as', 'vault', '--', build))
+
+
+def is_refused_everywhere(team, user, grant, state):
+    """The application asks each vault first, with a grant from before the owner's decision. Three have the key."""
+    newest, user.grant = user.grant, grant
+    answers = [user.read(first=vault['vault_id']) for vault in team.status()['vaults']]
+    user.grant = newest
+    return all(done.returncode for done in answers) and sum(state in done.stderr for done in answers) >= 3
+
+
+def acceptance():
+    team = Operated()
+    alice, bob = User(team, 'alice').enrol(), User(team, 'bob').enrol()
+    bob.decides('--state', 'frozen')
+    shown = team.does('ann', 'status')
+    ok('the status has one row for the application',
+       'notes: 1 healthy, 1 frozen' in shown and 'no unaccounted' in shown and 'AT RISK' in shown, shown)
+    lost = next(vault for vault in alice.holders if vault in bob.holders)
+    team.does('ann', 'dev', 'up', '--replace', str(constellation.vaults()[lost]['number']))
+    planned = team.at('ann', 'repair', '--all', '--dry-run')
+    ok('a lost vault degrades both, and a dry run leaves that',
+       'replicas of 2 keys' in planned.stdout and team.counts() == {'degraded': 2}, said(planned))
+    team.does('maintainer', 'maintain', '--once', '--backup', 'backups', '--metrics', 'metrics')
+    wanted = [f'pleiad_data_owner_keys{{application="notes",status="{status}"}} 1' for status in ('ok', 'suspended')]
+    ok('the maintainer copies them, backs them up and counts them',
+       {*wanted, 'pleiad_not_backed_up 0'} <= set(read('metrics').splitlines()), read('metrics'))
+    team.does('ann', 'constellation', 'update', '--build', team.file(team.does('ann', 'dev', 'build')), *team.quorum(),
+              '--run', f'"{PLEIAD}" dev update $PLEIAD_ENDPOINT')
+    ok('an update keeps them', alice.readable())
+    team.does('ann', 'dev', 'up', *(f'--replace={vault["number"]}' for vault in constellation.vaults().values()))
+    team.restore()
+    ok('and so does a restore', alice.readable() and not bob.readable() and team.counts() == {'ok': 1, 'suspended': 1})
+
+
+def hosts():
+    team = Operated()
+    alice, bob, carol = (User(team, name).enrol() for name in ('alice', 'bob', 'carol'))
+    earlier = {user: user.grant for user in (bob, carol)}
+    team.take_over_hosts()
+    team.await_vaults()
+    with team.without(next(host for host in team.first_holders(bob) if host in team.first_holders(carol))):
+        bob.amend('--state', 'frozen').relay()
+        carol.amend('--state', 'deleted').relay()
+        done = team.at('ann', 'repair', '--all')
+        ok('no copy takes the place of a silent one', done.returncode and 'missing replicas' not in said(done), done)
+    done = team.at('ann', 'status')
+    ok('the status finds the copies that missed a grant',
+       done.returncode == 1 and '2 keys have a copy' in done.stdout, done)
+    team.does('ann', 'repair', '--all')
+    ok('a repair relays the deletion', is_refused_everywhere(team, carol, earlier[carol], 'deleted'))
+
+    order = sorted(team.hosts, key=lambda host: host not in team.first_holders(alice))
+    new = [team.new_host() for _ in order]
+    done = [team.replace([order[i]], [new[i]]) for i in range(3)]
+    ok('the last copy is not removed',
+       [one.returncode for one in done] == [0, 0, 1] and 'last current copy' in done[2].stderr, *map(said, done))
+    for i in 2, 3:
+        team.does('ann', 'repair', '--all')
+        assert alice.readable()
+        done = team.replace([order[i]], [new[i]])
+        assert done.returncode == 0, said(done)
+    team.does('ann', 'repair', '--all')
+    ok('the first descriptor works after all hosts were replaced', alice.readable(), alice.read())
+    ok('the freeze has followed, and the deleted key has not',
+       team.counts() == {'ok': 1, 'suspended': 1} and is_refused_everywhere(team, bob, earlier[bob], 'frozen'))
+
+
+def restore():
+    team = Operated()
+    alice, bob, carol, dave = (User(team, name).enrol() for name in ('alice', 'bob', 'carol', 'dave'))
+    earlier = {user: user.grant for user in (bob, carol, dave)}
+    team.take_over_hosts()
+    team.await_vaults()
+    dave.decides('--state', 'frozen')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    bob.decides('--state', 'frozen')
+    carol.decides('--state', 'deleted')
+    survivor = next(host for host in team.first_holders(bob) if host in team.first_holders(carol))
+    lost = [host for host in team.hosts if host is not survivor]
+    for host in lost:
+        host.kill()
+    done = team.replace(lost, [team.new_host() for _ in lost])
+    ok('an approved template alone causes no warning',
+       done.returncode == 0 and 'data owners' not in done.stderr, said(done))
+    report = team.restore()
+    ok('the report counts the keys that remain', 'notes (data owners): 3 keys found' in report, report)
+    ok('a restore brings the keys back', alice.readable() and team.counts() == {'ok': 1, 'suspended': 2},
+       team.at('ann', 'status').stdout)
+    for user, state in (bob, 'frozen'), (carol, 'deleted'), (dave, 'frozen'):
+        ok(f"{user.name}'s stays {state}", is_refused_everywhere(team, user, earlier[user], state))
+
+    template, roster = json.loads(read(team.first)), json.loads(team.does('ann', 'team', 'show', '--json'))['roster']
+    alice.decides('--policy', team.file({**template, 'vault_profiles': {'pinned': roster['vault_profiles'][0]}}))
+    update = 'constellation', 'update', '--build', team.next_build()[1], '--run', 'false', *team.quorum()
+    done, forced = team.at('ann', *update), team.at('ann', *update, '--force')
+    ok('only a forced update strands an owner who has pinned the build',
+       '1 of these keys' in done.stderr and 'updating' not in done.stderr and 'updating' in forced.stderr, done, forced)
+
+
+def destroyed():
+    use_fake_time()
+    team = Operated()
+    alice, bob = (PasskeyUser(team, name).enrol() for name in ('alice', 'bob'))
+    team.does('ann', 'constellation', 'backup', 'backups')
+    bob.decides(state='deleted')
+    team.restart_after(8)
+    until(lambda: 'has deleted the key' in bob.relay(team.file(bob.signed(serial=1))).stderr)
+    team.lose(set(constellation.vaults()) - {bob.holders[0]})
+    team.recover()
+    done = team.confirm()
+    ok('no restore is confirmed with a key that a survivor has destroyed',
+       done.returncode and 'has deleted the key' in said(done) and bob.handle in said(done), said(done))
+    bob.relay()
+    done = team.confirm()
+    ok('until the last grant is applied again',
+       done.returncode == 0 and alice.readable() and not bob.readable(), said(done))
+
+
+def restored_rival():
+    team = Operated()
+    jo = PasskeyUser(team, 'jo').enrol()
+    team.does('ann', 'constellation', 'backup', 'backups')
+    for vault in jo.holders[1:]:
+        team.lose([vault])
+    constellation.stop(jo.holders[0])
+    second = jo.misdated().enrol()
+    team.does('ann', 'dev', 'up')
+    jo.decides()
+    team.restore()
+    done = jo.amend(state='frozen').relay()
+    ok('a freeze reaches a key that was restored beside another from its grant',
+       'all 6 copies' in done.stdout and team.counts() == {'suspended': 2} and not second.readable(), said(done))
+
+
+def frozen_team_key():
+    team = Operated()
+    team.does('ann', 'key', 'create', '--type', 'aes256_gcm', '--name', 'cold', '--replicas', '3')
+    blob = team.does('ann', 'wrap', '--key', 'cold', input='data')
+    team.does('ann', 'key', 'freeze', '--key', 'cold')
+    for vault in copies(HOME + '/keys/cold.key'):
+        team.lose([vault])
+        team.does('maintainer', 'repair', '--all')
+    states = [copy['state'] for copy in json.loads(team.does('ann', 'key', 'list', '--json'))
+              if copy.get('name') == 'cold']
+    ok("like an owner's, the team's frozen key outlasts its hosts", states == ['frozen'] * 3, states)
+    approval = team.approval('ann', 'approval', 'request', '--op', 'unfreeze', '--key', 'cold')
+    team.does('ann', 'key', 'unfreeze', '--key', 'cold', *approval)
+    ok('and opens its data once it is unfrozen', team.does('ann', 'unwrap', '--key', 'cold', input=blob) == 'data')
+
+
+def sealed_successors():
+    team = Operated('--sealed')
+    User(team, 'alice').enrol()
+    for number in '1', '2':
+        team.does('ann', 'dev', 'up', '--replace', number)
+        team.does('ann', 'repair', '--all')
+    ok('`dev up --replace` keeps the vaults sealed', team.counts() == {'ok': 1}, team.counts())
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'own')
+    status = team.at('ann', 'status').stdout
+    ok('the status advises no backup that they would refuse',
+       'sealed vaults take none' in status and 'constellation backup' not in status, status)
+
+
+def sealed():
+    team = Operated('--sealed')
+    alice, bob = User(team, 'alice').enrol(), User(team, 'bob').enrol()
+    team.take_over_hosts()
+    team.await_vaults()
+    build, profile = team.next_build()
+    first, second, third, _ = team.hosts
+    done = team.replace([first], [team.new_host(sealed=True, build=build)], '--build', profile)
+    ok('a new build may join while three accepted vaults stay', done.returncode == 0, said(done))
+    team.does('ann', 'repair', '--all')
+    done = team.replace([second], [team.new_host()])
+    ok('an unlockable successor is refused', done.returncode == 1 and '2 of these keys' in done.stderr, said(done))
+    done = team.replace([second], [team.new_host(sealed=True)])
+    team.does('ann', 'repair', '--all')
+    ok('a sealed one of the old build needs no owner', done.returncode == 0 and team.counts() == {'ok': 2}, said(done))
+
+    template, successor = team.template(V1), team.new_host(sealed=True, build=build)
+    alice.decides('--policy', template)
+    done = team.replace([third], [successor])
+    ok('one owner who has not agreed stops the next replacement',
+       done.returncode == 1 and '1 of these keys' in done.stderr and 'strand' in done.stderr, said(done))
+    bob.decides('--policy', template)
+    _, request = team.approval('ann', 'constellation', 'add', '--yes', successor.endpoint, '--replace', third.endpoint)
+    bob.decides('--policy', team.first)
+    done = team.at('ann', 'team', 'apply', request)
+    ok('and so does one who withdraws while the request waits',
+       done.returncode == 1 and '1 of these keys' in done.stderr and 'strand' in done.stderr, said(done))
+    third.kill()
+    done = team.replace([third], [successor])
+    ok('but not that of a dead host', done.returncode == 0 and '1 of these keys' in done.stderr, said(done))
+    done = team.at('ann', 'repair', '--all')
+    ok('a repair leaves that key to its owner', done.returncode == 1 and '1 key has too few vaults' in said(done) and
+       team.counts() == {'ok': 1, 'degraded': 1}, done, team.counts())
+    bob.decides('--policy', template)
+    team.does('ann', 'repair', '--all')
+    ok('and copies it once they agree', team.counts() == {'ok': 2} and alice.readable() and bob.readable())
+
+
+play(globals()[sys.argv[1]], end)

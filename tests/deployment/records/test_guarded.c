@@ -1,0 +1,347 @@
+/* Each rule of guarded records, with a case that it refuses. test_model.c has random histories. */
+#include "client/records/guarded_internal.h"
+#include "deployment/records/abuse.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { ALL = 0xf };
+
+static struct pl_register agent, admin, user;
+static struct pl_cell cell;
+
+static void learn_roster(void)
+{
+    agent = desk(CREATOR, 'w');
+    admin = desk(ADMIN, 'a');
+    user = desk(USER, 'u');
+}
+
+static void begin(void)
+{
+    world_begin(ALL);
+    learn_roster();
+    cell = (struct pl_cell){.name = "x"};
+    CHECK_OK(fill(&(struct pl_filled){0}, &admin, PL_FOUND_NOW));
+}
+
+static void end(void)
+{
+    pl_cell_free(&cell);
+    world_end();
+}
+
+static void only_up(uint64_t vaults)
+{
+    for (size_t i = 0; i < VAULTS; i++)
+        world.vault[i].down = !(vaults >> i & 1);
+}
+
+static pl_err set_text(void *arg, struct pl_wr *out, const struct pl_value *now, unsigned attempt)
+{
+    (void)now, (void)attempt;
+    pl_wr_bytes(out, *(struct pl_span *)arg);
+    return PL_OK;
+}
+
+static pl_err put_as(struct pl_register *reg, struct pl_writer as, const char *name,
+                     const char *text)
+{
+    struct pl_cell own PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_span payload = pl_span_str(text);
+    snprintf(own.name, sizeof(own.name), "%s", name);
+    return pl_guarded_edit(reg, &own,
+                           &(struct pl_edit){.writer = as, .apply = set_text, .arg = &payload});
+}
+
+static pl_err put(const char *text) { return put_as(&agent, writer_of('p'), "x", text); }
+
+static bool reads(const char *text)
+{
+    return pl_guarded_read(&user, &cell, NULL) == PL_OK && cell.committed &&
+           pl_span_eq(cell.value.payload, pl_span_str(text));
+}
+
+static struct pl_value take_value(void)
+{
+    const struct pl_value v = cell.value;
+    cell.value = (struct pl_value){0};
+    return v;
+}
+
+static pl_err sweep_as(char policy)
+{
+    const struct pl_writer as = writer_of(policy);
+    return pl_guarded_sweep(&(struct pl_sweep){0}, &agent, &as);
+}
+
+static uint64_t records_at(size_t vault)
+{
+    return pl_guarded_used(world.vault[vault].state).records;
+}
+
+static pl_err put_plain(const struct pl_register *reg, const char *name)
+{
+    struct pl_cell own PL_CLEANUP(pl_cell_free) = {0};
+    snprintf(own.name, sizeof(own.name), "%s", name);
+    return pl_register_swap(
+        reg, &own,
+        &(struct pl_value){.id = {1}, .hold_s = PL_HOLD_FOREVER, .payload = PL_LIT("plain")});
+}
+
+/* Sends an accept under the policy q to these vaults, without asking what they have. */
+static void plant_rival(uint64_t vaults)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = {0};
+    const struct pl_writer other = writer_of('q');
+    struct pl_value v = {.name = "x", .policy = "q", .payload = PL_LIT("rival")};
+    struct pl_proposal p PL_CLEANUP(pl_proposal_free) = {
+        .reg = &admin, .cell = &cell, .writer = &other, .round = 1000};
+    CHECK_OK(pl_guarded_seal(&body, &admin, &v, &(struct pl_changes){.ids = PL_LIT("12345678")}));
+    CHECK_OK(pl_sets_join(&p.sets, &admin, (struct pl_span){0}, 0));
+    v.body = pl_wr_span(&body);
+    only_up(vaults);
+    CHECK(pl_proposal_accept(&p, &v) != PL_OK);
+    only_up(ALL);
+}
+
+TEST(a_read_takes_one_round_and_a_write_two)
+{
+    static _Atomic uint64_t hints[PL_ROUND_HINTS];
+    begin();
+    agent.hints = hints;
+    world.requests = 0;
+    CHECK(put("one") == PL_OK && put("two") == PL_OK && world.requests == 16);
+    CHECK(reads("two") && world.requests == 20);
+    only_up(0x3);
+    CHECK_ERR(pl_guarded_read(&user, &cell, NULL), RECORD_FEW);
+    CHECK_ERR(put("three"), RECORD_FEW);
+    end();
+}
+
+TEST(only_the_writers_of_its_policy_change_a_record)
+{
+    begin();
+    CHECK_OK(put("one"));
+    CHECK_ERR(put_as(&admin, writer_of('q'), "x", "two"), RECORD_WRITER);
+    CHECK_ERR(put_as(&admin, (struct pl_writer){"p", writer_of('q').policy}, "x", ""),
+              RECORD_WRITER);
+    CHECK(put_plain(&admin, "x") != PL_OK);
+    plant_rival(ALL);
+    CHECK(reads("one"));
+    CHECK_OK(put(""));
+    CHECK(put_as(&admin, writer_of('q'), "x", "two") == PL_OK && reads("two"));
+    end();
+}
+
+TEST(a_copy_needs_fresh_promises_for_the_newest_value)
+{
+    begin();
+    CHECK(put("old") == PL_OK && reads("old"));
+    struct pl_value old PL_CLEANUP(pl_value_free) = take_value();
+    only_up(0x7);
+    CHECK(put("new") == PL_OK && reads("new"));
+    only_up(ALL);
+    struct abuse tries[] = {{.value = &old, .shows = ALL},
+                            {.value = &old, .shows = 0x8},
+                            {.value = &old, .shows = ALL, .alters_promises = true},
+                            {.value = &cell.value, .shows = 0x3},
+                            {.value = &cell.value, .shows = ALL, .names_other_body = true},
+                            {.value = &cell.value, .shows = ALL, .raises_round = true},
+                            {.value = &cell.value, .shows = 0xe}};
+    for (size_t i = 0, n = sizeof(tries) / sizeof(*tries); i < n; i++) {
+        tries[i].round = 100 + 2 * i;
+        tries[i].prepares = tries[i].sends = ALL;
+        CHECK(abuse_copying(&admin, &tries[i]) == (i + 1 < n ? 0 : ALL));
+    }
+    world_publish(0x17, true);
+    learn_roster();
+    struct abuse early = {.value = &cell.value, .round = 2, .leaves_joint = true};
+    early.prepares = early.shows = early.sends = ALL;
+    CHECK(abuse_copying(&admin, &early) == 0 && reads("new"));
+    end();
+}
+
+TEST(spoilt_macs_and_high_promises_stop_no_writer)
+{
+    for (uint64_t spoilt = 1; spoilt <= ALL; spoilt = 2 * spoilt + 1) {
+        begin();
+        CHECK(put("one") == PL_OK && reads("one"));
+        struct abuse a = {.value = &cell.value,
+                          .round = PL_ROUND_CREATOR,
+                          .prepares = ALL,
+                          .shows = ALL,
+                          .sends = spoilt,
+                          .spoils_mac = true};
+        CHECK(abuse_copying(&admin, &a) == 0);
+        a.round = 1 << 29;
+        CHECK(abuse_copying(&admin, &a) == spoilt);
+        CHECK(reads("one") && put("two") == PL_OK && reads("two"));
+        end();
+    }
+}
+
+static void raise_ballot(size_t vault, struct pl_api_record_page *page)
+{
+    static struct pl_api_record_slot slot;
+    if (vault != 0 || !page->slots.n)
+        return;
+    slot = *page->slots.v;
+    slot.round += 100;
+    page->slots.v = &slot;
+}
+
+TEST(a_vault_cannot_make_an_old_value_look_new)
+{
+    begin();
+    CHECK_OK(put("old"));
+    only_up(0xe);
+    CHECK_OK(put("new"));
+    world.tamper = raise_ballot;
+    only_up(0x7);
+    CHECK_ERR(pl_guarded_read(&user, &cell, NULL), RECORD_ALTERED);
+    only_up(ALL);
+    CHECK(pl_guarded_copy(&user, &cell) == PL_OK && reads("new"));
+    end();
+}
+
+static void plant_plain(const char *name, uint64_t round)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.vaults = 1};
+    struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+    CHECK_OK(pl_value_make(&v, &(struct pl_value){.removed = true}, name,
+                           pl_span((uint8_t[1 + PL_VAULT_TAG]){1}, 1 + PL_VAULT_TAG),
+                           (struct pl_ballot){world.serial, round}));
+    CHECK(pl_value_send(&x, &admin, &v) == PL_OK && x.answer[0]->error == PL_OK);
+}
+
+TEST(nothing_that_an_empty_vault_is_given_displaces_a_record)
+{
+    enum { MARK, PLAIN, OTHER_POLICY };
+    for (int given = MARK; given <= OTHER_POLICY; given++) {
+        begin();
+        only_up(0xe);
+        CHECK_OK(put("one"));
+        only_up(ALL);
+        world_publish(ALL, true);
+        learn_roster();
+        if (given == OTHER_POLICY)
+            plant_rival(1);
+        else
+            plant_plain(given == MARK ? "" : "x", given == MARK ? 0 : 1000);
+        CHECK(reads("one"));
+        only_up(0x7);
+        CHECK(reads("one") || pl_guarded_read(&user, &cell, NULL) != PL_OK);
+        only_up(ALL);
+        CHECK_OK(fill(&(struct pl_filled){0}, &admin, PL_FOUND_NEVER));
+        only_up(0x7);
+        CHECK(reads("one") && put("two") == PL_OK);
+        end();
+    }
+}
+
+TEST(an_older_client_is_refused_and_never_sees_an_absence)
+{
+    begin();
+    CHECK(put_plain(&agent, "x") == PL_OK && reads("plain") && !*cell.value.policy);
+    CHECK(put("plain") == PL_OK && reads("plain") && *cell.value.policy);
+    for (size_t i = 0; i < 4; i++) {
+        while (i % 2 && vault_snapshot_step(i))
+            continue;
+        vault_restart(i);
+    }
+    CHECK_ERR(pl_register_read(&agent, &cell), RECORD_FEW);
+    char listing[128];
+    snprintf(listing, sizeof(listing), "{\"roster\":\"01%062d\"}", 0);
+    struct pl_hsm_result *answer PL_CLEANUP(pl_result_cleanup) =
+        deliver(0, &admin.by, PL_REGISTER_LIST, pl_span_str(listing));
+    CHECK_ERR(answer->error, RECORD_GUARDED);
+    CHECK_OK(put_plain(&admin, "key"));
+    CHECK_ERR(put_as(&agent, writer_of('p'), "key", "taken"), RECORD_DENIED);
+    end();
+}
+
+TEST(a_full_store_refuses_growth_and_a_sweep_frees_it)
+{
+    static char large[32768];
+    memset(large, 'l', sizeof(large) - 1);
+    begin();
+    world.allowance = (struct pl_allowance){8, sizeof(large)};
+    for (char name[] = "q"; *name <= 'x'; ++*name)
+        CHECK_OK(put_as(&agent, writer_of('p'), name, *name == 'q' ? "" : "one"));
+    CHECK_ERR(put_as(&agent, writer_of('p'), "y", "one"), SECRETS_FULL);
+    CHECK_ERR(put(large), SECRETS_FULL);
+    CHECK(reads("one") && put("two") == PL_OK && put_plain(&agent, "key") == PL_OK);
+    only_up(0x7);
+    CHECK_OK(put(""));
+    CHECK(sweep_as('p') == PL_OK && records_at(0) == 7); /* only the promise for q */
+    only_up(ALL);
+    world_publish(ALL, true);
+    learn_roster();
+    CHECK(sweep_as('q') == PL_OK && records_at(0) == 7);
+    CHECK(sweep_as('p') == PL_OK && records_at(0) == 6 && records_at(3) == 6 && reads(""));
+    struct pl_guarded_room room;
+    CHECK(pl_guarded_room(&room, &user) == PL_OK && room.records == 2 && room.supporting == ALL);
+    CHECK(put("three") == PL_OK && reads("three"));
+    end();
+}
+
+/* ---- An accept whose answers are lost, while another agent goes on --------------------------- */
+
+static void (*interlude)(void);
+
+static pl_err lose_answers(const struct pl_register *reg, struct pl_asked *x)
+{
+    if (x->op != PL_REGISTER_ACCEPT || !interlude)
+        return agent.exchange(reg, x);
+    x->heard = NULL;
+    PL_TRY(agent.exchange(reg, x));
+    interlude();
+    interlude = NULL;
+    return PL_OK;
+}
+
+static void write_once(void) { CHECK_OK(put("later")); }
+
+static void write_often(void)
+{
+    for (int i = 0; i < PL_CHANGES_KEPT; i++)
+        CHECK_OK(put(i % 2 ? "later" : "other"));
+}
+
+static void drop_and_write(void) { CHECK(sweep_as('p') == PL_OK && put("later") == PL_OK); }
+
+TEST(a_removal_never_removes_a_later_write)
+{
+    void (*const others[])(void) = {write_once, write_often, drop_and_write};
+    for (size_t i = 0; i < 3; i++) {
+        begin();
+        struct pl_register unlucky = agent;
+        unlucky.exchange = lose_answers;
+        interlude = others[i];
+        CHECK_OK(put("one"));
+        const pl_err e = put_as(&unlucky, writer_of('p'), "x", "");
+        CHECK(pl_err_code(e) == (i ? PL_E_RECORD_OUTCOME : PL_E_OK) && reads("later"));
+        end();
+    }
+}
+
+TEST(a_prepare_confirms_the_roster_only_for_its_own_accept)
+{
+    begin();
+    CHECK_OK(put(""));
+    const struct vault *v = world.vault;
+    struct pl_register_call call = {
+        .op = PL_REGISTER_ACCEPT, .by = agent.by, .m = {.has_id = true, .round = PL_ROUND_FIRST}};
+    CHECK_OK(pl_guarded_id(call.m.id, &agent, "x"));
+    CHECK(pl_register_is_confirmed(v->state, &call, v->entries));
+    CHECK(!pl_register_is_confirmed(v->state, &call, v->entries - 1));
+    call.by = admin.by;
+    CHECK(!pl_register_is_confirmed(v->state, &call, v->entries));
+    call.by = agent.by;
+    call.m.round++;
+    CHECK(!pl_register_is_confirmed(v->state, &call, v->entries));
+    end();
+}
+
+TEST_MAIN()

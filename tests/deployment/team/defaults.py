@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""Which keys are threshold keys by default, how large they are, and what their creators are told.
+
+Usage: defaults.py SCENARIO
+"""
+import json
+import os
+import re
+import sys
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
+from harness.reference import APP, HOME, Reference, b64, constellation, end, ok, play, policy, read, run, said, write
+
+from harness import kms_client as kms
+
+TEXT = b64(b'text')
+WHOLE = 'this key is whole in each of its 3 vaults, because '
+RESTORED_VERSIONS_MAX = 100
+CREATE, ED25519, AES = 2, 1, 4  # of agent_protocol.h
+
+
+class SoleOwner(Reference):
+    def set_up(self, *options):
+        self.does('ann', 'dev', 'up', *options)
+
+
+def size(name, folder=HOME):
+    """The threshold, which is 1 for a whole key, and the number of vaults."""
+    descriptor = json.loads(read(f'{folder}/keys/{name}.key'))
+    return descriptor.get('threshold', 1), len(descriptor['vaults'])
+
+
+def creates(title, team, options, wanted, warning=None, who='ann'):
+    """`options` start with the name and the type. Returns what the command said."""
+    name, kind, *rest = options.split()
+    done = team.at(who, 'key', 'create', '--name', name, '--type', kind, *rest)
+    warnings = re.findall('warning: (.*)', done.stderr)
+    ok(title, done.returncode == 0 and size(name, team.folder(who)) == wanted and
+       len(warnings) == bool(warning) and all(warning in line for line in warnings), said(done))
+    return said(done)
+
+
+def approved(team, kind):
+    return '--policy ' + write(kind + '.json',
+                               team.does('ann', 'policy', 'new', kind, '--client=ann', '--approver=ben'))
+
+
+def commands():
+    team = Reference('--tee', 'sgx,sgx,sgx,snp')
+    vendors = 'amd has 1 member, intel has 3; intel alone can use this key\n'
+    created = creates('a signing key is 2 of 4', team, 'signer ed25519', (2, 4))
+    creates("so is an application's key", team, 'own aes256_gcm --grant ' + policy('encryption'), (2, 4), who=APP)
+    creates('an ECDSA key is whole', team, 'ecdsa p256', (1, 3), WHOLE + 'its type has no threshold form')
+    creates('so is an exportable one', team, 'loose ed25519 --exportable', (1, 3), WHOLE + 'it is exportable')
+    creates('with approvals, any two sets of signers overlap', team, 'once ed25519 ' + approved(team, 'signing'),
+            (2, 3))
+    creates('four vaults are too few for that if the key encrypts', team,
+            'twice aes256_gcm ' + approved(team, 'encryption'), (2, 4), 'one approval is not one use')
+
+    status = team.at('ann', 'status').stdout
+    attestation = team.does('ann', 'key', 'attest', '--key', 'signer')
+    for command, text in {'creation': created, 'status': status,
+                          'a drill': team.does('ann', 'drill', '--key', 'signer'),
+                          'an attestation': team.does('ann', 'key', 'verify-attestation', input=attestation)}.items():
+        ok(f'{command} names the vendor that could use the key', vendors in text, text)
+    listed = team.does('ann', 'key', 'list')
+    ok('the list marks the whole keys', re.findall(r'(?m)^(\w+) .* whole$', listed) == ['ecdsa', 'loose'], listed)
+    ok('so does status', 'Custody   ecdsa, loose: whole' in status and
+       {item['name'] for item in team.status()['items'] if item['whole']} == {'ecdsa', 'loose'}, status)
+
+
+def restored(agent, folder):
+    key, nonce = os.urandom(32), os.urandom(12)
+    old = 'vault:v1:' + b64(nonce + AESGCM(key).encrypt(nonce, b'text', None))
+    for versions, wanted in (RESTORED_VERSIONS_MAX, (2, 4)), (RESTORED_VERSIONS_MAX + 1, (1, 3)):
+        name = f'moved-{versions}'
+        export = {'type': 'aes256-gcm96', 'keys': {v + 1: b64(key) for v in range(versions)}}
+        got = agent.http('PUT', '/v1/transit/restore/' + name, json.dumps({'export': export, 'ciphertext': old}))
+        ok(f'a key from Vault with {versions} versions is {wanted}, and decrypts', got[0] == 200 and
+           size(name, folder) == wanted and ('is whole' in str(got[1]['warnings'])) == (wanted[0] == 1) and
+           agent.put('decrypt/' + name, ciphertext=old)[1].get('plaintext') == TEXT, got)
+    private = Ed25519PrivateKey.from_private_bytes(key)
+    pair = b64(key + private.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw))
+    got = agent.put('restore/signer', export={'type': 'ed25519', 'keys': {1: pair, 2: pair}})
+    ok('a signing key from Vault is shared, and verifies its signatures', got[0] == 200 and
+       size('signer', folder) == (2, 4) and
+       all(agent.put('verify/signer', input=TEXT, signature=f'vault:v{v}:' + b64(private.sign(b'text')))[1]['valid']
+           for v in (1, 2)), got)
+
+
+def transit_uses(agent, other):
+    one, two = b64(b'one'), b64(b'two')
+    batch = agent.put('encrypt/derived', batch_input=[{'plaintext': TEXT, 'context': c} for c in (one, two)])[1]
+    first, second = (item['ciphertext'] for item in batch['batch_results'])
+    ok('another agent decrypts a batch, with the right context only',
+       other.put('decrypt/derived', ciphertext=second, context=two)[1]['plaintext'] == TEXT and
+       other.put('decrypt/derived', ciphertext=first, context=two)[0] == 400)
+    again = agent.put('rewrap/derived', ciphertext=first, context=one)[1]['ciphertext']
+    ok('a rewrapped ciphertext decrypts',
+       other.put('decrypt/derived', ciphertext=again, context=one)[1]['plaintext'] == TEXT)
+    data_key = agent.put('datakey/plaintext/cluster')[1]
+    ok('so does a data key',
+       other.put('decrypt/cluster', ciphertext=data_key['ciphertext'])[1]['plaintext'] == data_key['plaintext'])
+    tag = agent.put('hmac/index', input=TEXT)[1]['hmac']
+    ok('an HMAC verifies', other.put('verify/index', input=TEXT, hmac=tag)[1]['valid'])
+
+
+def agents():
+    team = Reference()
+    agent, folder = team.agent('agent1', '--kms-key', 'cluster', '--ssh-keys', 'login'), team.folder('agent1')
+    for route, body, cause in (('keys/derived', {'derived': True}, None), ('keys/login', {'type': 'ed25519'}, None),
+                               ('encrypt/cluster', {'plaintext': TEXT}, None),
+                               ('keys/index', {'type': 'hmac'}, 'its type has no threshold form'),
+                               ('keys/loose', {'exportable': True}, 'it is exportable')):
+        got = agent.http('PUT', '/v1/transit/' + route, json.dumps(body))
+        ok(f'{route} makes a {"whole key, and warns" if cause else "threshold key"}', got[0] == 200 and
+           (size(route.split('/')[1], folder),
+            got[1]['warnings']) == (((1, 3), [WHOLE + cause]) if cause else ((2, 4), None)),
+           got)
+    for name, kind in ('token-signer', ED25519), ('token-cipher', AES):
+        agent.native(CREATE, name, data=bytes([kind]))
+    ok('PKCS#11 makes a threshold signing key, and a whole AES key that the log names',
+       (size('token-signer', folder), size('token-cipher', folder)) == ((2, 4), (1, 3)) and
+       [event['key'] for event in agent.events('key-custody')] == ['index', 'loose', 'token-cipher'], read(agent.log))
+    restored(agent, folder)
+
+    constellation.stop(next(iter(constellation.vaults())))
+    transit_uses(agent, team.agent('agent2'))
+    client = kms.Client(agent)
+    sealed = client.call('Encrypt', kms.encode({1: bytes(32)}))[1]
+    ok('KMS encrypts and decrypts',
+       client.call('Decrypt', kms.encode({1: sealed[1], 3: sealed[2]})) == (0, {1: bytes(32)}))
+    os.environ['SSH_AUTH_SOCK'] = agent.env['SSH_AUTH_SOCK']
+    done = run('ssh-add', '-T', write('login.pub', run('ssh-add', '-L').stdout))
+    ok('ssh-agent signs', done.returncode == 0, said(done))
+
+
+def two_vaults():
+    team = Reference('--vaults', '2')
+    for kind in 'ed25519', 'aes256_gcm':
+        creates(f'an {kind} key has replicas', team, f'{kind} {kind}', (1, 2), 'threshold keys need three vaults')
+    creates('unless a threshold is given', team, 'pair ed25519 --threshold 2', (2, 2), 'needs all 2 of its members;')
+
+
+def seven_vaults():
+    team = Reference('--vaults', '7', '--tee', 'sgx,sgx,sgx,sgx,snp,snp,snp')
+    creates('a signing key is 2 of 4', team, 'signer ed25519', (2, 4))
+    creates('an AES key is 2 of 5', team, 'data aes256_gcm', (2, 5))
+    creates('or 3 of 6', team, 'more aes256_gcm --threshold 3', (3, 6))
+    creates('a signing key with approvals is 3 of 5', team, 'once ed25519 ' + approved(team, 'signing'), (3, 5))
+    creates('a size that is given stays', team, 'given ed25519 -n 6 --policy signing.json', (2, 6), 'spend it 3 times')
+    text = creates('a pair of two vendors', team, 'pair ed25519 -n 2 --diversity vendor:2', (2, 2), 'needs all 2')
+    ok('is within reach of the vendor that has most vaults',
+       'amd has 1 member, intel has 1; intel alone can use this key, because its vaults can open the others\n' in text,
+       text)
+    for vault in list(constellation.holders('data'))[:2]:
+        constellation.stop(vault)
+    ok('the AES key wraps without two members', team.at('ann', 'wrap', '--key', 'data', input='text').returncode == 0)
+    drilled = team.at('ann', 'drill', '--key', 'data').stdout
+    ok('whose vendors are unknown', '2 are in vaults that do not answer' in drilled, drilled)
+
+
+def sole_owner():
+    owner = SoleOwner('--vaults', '3', '--tee', 'sgx,snp,sgx')
+    creates('a key is whole, without a warning', owner, 'plain ed25519', (1, 1))
+    creates('three vaults are all needed to wrap', owner, 'data aes256_gcm --threshold 2', (2, 3),
+            'needs all 3 of its members to encrypt')
+    text = creates('a key that is 3 of 3', owner, 'all ed25519 --threshold 3', (3, 3), 'needs all 3')
+    ok("is out of one vendor's reach", 'vendors: amd has 1 member, intel has 2\n' in text, text)
+    ok('the list keeps its columns', owner.does('ann', 'key', 'list').splitlines()[0].endswith('MARGIN'))
+
+
+play(globals()[sys.argv[1]], end)

@@ -1,0 +1,294 @@
+"""Hosts on which the shell blocks of the deployment guides run as they stand, with the production programs.
+
+Each host has its own network and mount namespaces and its own swtpm. The programs in STAND_INS take the place of
+SSH, systemd, APT and the firmware: a boot restarts the TPM and measures the host's file `image` into it.
+"""
+import os
+import pty
+import re
+import shutil
+import subprocess
+from types import SimpleNamespace
+
+from harness.updates import all_serve, status
+
+from harness.custodians import PLEIAD, ok, read, roster, said, until, write
+from harness.agents import path
+
+from harness.reference import Reference
+from harness.maintainer import Service, eventually, is_safe
+
+ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', '..')
+GUIDES = 'deployment', 'operate', 'recover', 'maintenance'
+# The four steps that the guides abbreviate with the comment `# quorum`.
+QUORUM = '''quorum() {
+    rm -f request.json signed.json
+    "$@" --out request.json
+    PLEIAD_HOME=ben pleiad approval sign request.json --out signed.json
+    pleiad team apply signed.json
+    if [ "$2" = constellation ]; then "$@"; fi
+}
+'''
+HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
+STAND_INS = {
+    'ssh': '''host=$SCENE/$1; shift
+exec nsenter -t "$(cat "$host/pid")" -n -m env -C "$host" PLEIAD_TPM="swtpm:path=$host/tpm" \\
+    STATE_DIRECTORY="$host/state" sh -c "$*"''',
+    'systemctl': '''[ "$*" = 'restart pleiad-vaultd.service' ] || exit 0
+touch enabled running; : > start.log
+(while [ -e running ] && { sh -c 'echo $$ > vault.pid; exec pleiad-vaultd --system'; [ $? = 75 ]; }; do :; done) \\
+    < /dev/null 2>&1 | tee -a vault.log start.log > /dev/null 2>&1 &
+for _ in $(seq 600); do grep -qE '"event":"(ready|locked|waiting-for-witnesses)"' start.log && exit; sleep 0.1; done
+exit 1''',
+    'systemd-sysusers': '',
+    'systemd-tmpfiles': '',
+    'pleiad-hold': '',  # these hosts have no packages to hold
+    'apt-get': 'cp "$SCENE/archive" image',
+    'power-on': '''swtpm socket --tpm2 --tpmstate dir=chip --flags not-need-init,startup-clear \\
+    --server "type=unixio,path=$PWD/tpm" --ctrl "type=unixio,path=$PWD/tpm.ctrl" < /dev/null > /dev/null 2>&1 &
+echo $! > swtpm.pid
+until tpm2_pcrread -T "$PLEIAD_TPM" sha256:11 > /dev/null 2>&1; do sleep 0.05; done
+tpm2_pcrextend -T "$PLEIAD_TPM" "11:sha256=$(sha256sum < image | cut -c 1-64)"
+ip link set eth0 up
+[ ! -e enabled ] || systemctl restart pleiad-vaultd.service''',
+    'power-off': '''rm -f running
+[ "$1" != KILL ] || ip link set eth0 down
+for file in vault.pid swtpm.pid; do
+    [ -e $file ] || continue
+    kill -"$1" "$(cat $file)"
+    while kill -0 "$(cat $file)"; do sleep 0.05; done
+    rm $file
+done 2> /dev/null
+ip link set eth0 down''',
+    'reboot': '(power-off TERM; sleep 2; power-on) < /dev/null > reboot.log 2>&1 &',
+}
+
+
+def shell(command, env=None, **more):
+    return subprocess.run(['bash', '-euo', 'pipefail', '-c', command], text=True, capture_output=True, timeout=600,
+                          env={**os.environ, **(env or {})}, **more)
+
+
+def must(command):
+    done = shell(command)
+    if done.returncode:
+        raise RuntimeError(f'{command}: {done.stderr}')
+    return done.stdout
+
+
+def on(hosts, command):
+    must('; '.join(f"ssh {host} '{command}'" for host in hosts))
+
+
+def make_desk():
+    for folder in 'bin', 'etc', 'etc/pleiad':
+        os.mkdir(folder)
+    for name, body in STAND_INS.items():
+        write('bin/' + name, f'#!/bin/sh\n{body}\n', 0o700)
+    for program in PLEIAD, os.environ['VAULTD'], os.path.join(ROOT, 'packaging', 'pleiad-service'):
+        os.symlink(program, 'bin/' + os.path.basename(program))
+    os.environ.update(PATH=path('bin') + ':/usr/sbin:/usr/bin:/sbin:/bin', SCENE=path(),
+                      PLEIAD_PASSPHRASE_FILE=write(path('passphrase'), 'a long passphrase\n', 0o600))
+    for name in 'ld.so.cache', 'passwd':
+        shutil.copy('/etc/' + name, 'etc')
+    write('etc/nsswitch.conf', 'hosts: files\n')
+    write('etc/hosts', ''.join(f'203.0.113.{i} {host}\n' for i, host in enumerate(HOSTS, 1)))
+    must(f"mount --bind {path('etc')} /etc; ip link set lo up; ip link add lan type bridge;"
+         'ip address add 203.0.113.100/24 dev lan; ip link set lan up')
+
+
+def make_host(number, host):
+    shutil.copytree('etc', host + '/etc')
+    holder = subprocess.Popen(['unshare', '--net', '--mount', 'sh', '-ec', f'mount --bind {host}/etc /etc;'
+                               f'mount -t tmpfs run /run; mkdir -p /run/systemd/system; echo $$ > {host}/pid;'
+                               'exec sleep infinity'])
+    until(lambda: shell(f'test -s {host}/pid').returncode == 0)
+    must(f'ip link add {host} type veth peer name eth0 netns {holder.pid}; ip link set {host} master lan up')
+    on([host], f'ip link set lo up && ip address add 203.0.113.{number}/24 dev eth0')
+    install(host)
+
+
+def install(host):
+    on([host], 'mkdir -p -m 700 state chip etc/pleiad && apt-get && power-on')
+
+
+def lose(*hosts):
+    """Each burns down, and a new machine gets its name. The remains are in lost-HOST."""
+    on(hosts, 'power-off KILL')
+    for host in hosts:
+        must(f'rm -rf lost-{host}; mkdir lost-{host}; mv {host}/{{state,chip,etc/pleiad,image,enabled}} lost-{host}')
+        install(host)
+
+
+def follow(section, number=0, person=None, lines=slice(None), awaits_quorum=False):
+    """Runs a block of the guide at a terminal, where the user answers yes.
+
+    With `awaits_quorum`, one of its commands must stop and ask for a second signature, and the user types the rest."""
+    guide = ''.join(read(os.path.join(ROOT, 'docs', 'guides', name + '.md')) for name in GUIDES)
+    text = re.search(rf'^## {section}\n(.*?)(^##? |\Z)', guide, re.M | re.S)[1]
+    block = re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)[number]
+    functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b'yes\n' * 8)
+    script = ''.join(line for line in block.splitlines(True)[lines] if '# only without a maintainer' not in line)
+    script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', script, flags=re.M)
+    script = script.replace('approval sign', 'approval sign --yes')  # It asks at the controlling terminal.
+    done = shell('set +e\n' * awaits_quorum + functions + script, person and person.env, stdin=terminal)
+    os.close(keyboard)
+    os.close(terminal)
+    if ('nothing has changed yet' not in done.stderr) if awaits_quorum else done.returncode:
+        logs = shell('tail -n 6 host*/vault.log | cut -c 1-240').stdout
+        raise RuntimeError(block + done.stdout + done.stderr + logs)
+    return block, done
+
+
+def request_of(done):
+    """The file that a command wrote when it stopped for the quorum."""
+    return re.search(r'roster-\d+\.json', done.stderr)[0]
+
+
+class Team(Reference):
+    """The folders of the people and the maintainer. The guide founds the team."""
+
+    def set_up(self):
+        self.folders.update({who: who for who in ('ben', 'cy', 'maintainer')})
+
+    def colleague(self, admin):
+        """Cy signs Ben's request, because Ben makes one only when Ann has lost her key."""
+        return 'ben' if admin == 'ann' else 'cy'
+
+    def sign(self, request, signed):
+        self.does('ben', 'approval', 'sign', request, '--yes', '--out', signed)
+        return signed
+
+
+class Hosts:
+    """The steps that year.py takes."""
+
+    def __init__(self):
+        self.releases, self.team = 0, Team()
+        write('archive', '0')
+        make_desk()
+        for number, host in enumerate(HOSTS, 1):
+            make_host(number, host)
+
+    def set_up(self, custodians):
+        must('for who in ben cy; do pleiad identity new --out $who.pem; done')
+        _, done = follow('Set up')
+        ok('the set-up asks about the measurement', 'Type yes' in done.stderr, done.stderr)
+        follow('Set up', 1, SimpleNamespace(env={'PLEIAD_HOME': 'ben'}))
+        follow('Set up', 2)
+        for admin in 'ben', 'cy':
+            self.team.does(admin, 'join', 'invitation.json', '--identity', admin + '.pem')
+        for custodian in custodians:
+            custodian.join()
+            custodian.renew()
+        follow('Set up', 3)
+        follow('Back up and monitor')
+        self.install_maintainer()
+        follow('Back up and monitor', 1)
+        must('cp .pleiad/anchor.json first-anchor.json; cp .pleiad/tpm-ca.key kept-ca.key')
+
+    def install_maintainer(self):
+        shutil.copy(self.team.join('maintainer'), 'identity.pem.pub')
+        follow('Install the service', 1)
+        self.team.does('ann', 'team', 'apply', self.team.sign('request.json', 'keeper.json'))
+        self.maintainer = Service(self.team, '--backup=maintained')
+        self.await_maintainer('the maintainer starts, and all is backed up')
+
+    def await_maintainer(self, what):
+        ok(what, eventually(lambda: is_safe(self.team)), said(self.team.at('ann', 'status')), self.maintainer.log())
+
+    def change_team(self, admin, *args):
+        self.team.does(admin, 'team', 'apply', self.team.approval(admin, 'team', *args)[1])
+
+    def release(self):
+        self.releases += 1
+        write('archive', str(self.releases))
+        on(['test-host'], 'power-off TERM; apt-get && power-on')
+
+    def update(self):
+        self.release()
+        block, done = follow('Update')
+        ok('it took two commands for all hosts', len(block.splitlines()) == 2 and done.stderr.count('updating') == 4)
+        ok('an opened vault has its metrics',
+           'pleiad_log_' in must('ssh host1 curl --noproxy 127.0.0.1 -s 127.0.0.1:9443/metrics'))
+
+    def power_cut(self):
+        on(HOSTS[:4], 'power-off KILL')
+        on(HOSTS[:4], 'power-on')
+
+    def surprise(self, count):
+        self.release()
+        on(HOSTS[:count], 'power-off TERM; apt-get')
+        on(HOSTS[:count], 'power-on')
+
+    def accept(self):
+        follow('Update')
+
+    def open_locked(self, first, second):
+        follow('Open several locked vaults')
+        self.team.does('ben', 'join', 'invitation.json')
+        os.replace(self.team.sign('roster.json', 'signed-roster.json'), 'roster.json')
+        follow('Open several locked vaults', 1, first)
+        follow('Open several locked vaults', 1, second)
+
+    def new_laptop(self):
+        shutil.copy('kept-ca.key', '.pleiad/tpm-ca.key')
+
+    def replace_one(self):
+        lose('host2')
+        follow('Replace lost hosts')
+        self.await_maintainer('the maintainer fills the new vault')
+        self.check_lost_host()
+
+    def replace_two(self):
+        lose('host1', 'host3')
+        follow('Replace lost hosts', 1)
+        self.await_maintainer('the maintainer fills both new vaults')
+
+    def back_up(self):
+        self.await_maintainer('the maintainer has backed up everything')
+        must('rm -r backups; cp -r maintained backups; pleiad constellation backup --verify backups')
+
+    def restore(self, first, second):
+        lose(*HOSTS[:4])
+        _, done = follow('Restore a backup', awaits_quorum=True)
+        self.team.does('ben', 'join', 'invitation.json')
+        self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'new-vaults.json'))
+        follow('Restore a backup', lines=slice(-2, None))
+        follow('Restore a backup', 1, first)
+        follow('Restore a backup', 1, second)
+        _, done = follow('Restore a backup', 2, awaits_quorum=True)
+        self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'confirmed.json'))
+        follow('Restore a backup', 2)
+        self.await_maintainer('the maintainer backs up the restored vaults')
+
+    def check_lost_host(self):
+        on(['spare'], 'power-off TERM; rm -r state chip etc/pleiad')
+        must('mv lost-host2/pleiad spare/etc; mv lost-host2/* spare')
+        on(['spare'], 'power-on')
+        refusals = until(lambda: shell('grep \'"witness"\' spare/vault.log | tail -n 3 | grep -v cosigns').stdout)
+        done = shell('pleiad vault status spare:8443')
+        ok('the lost host does not serve when it comes back', refusals and 'WITNESSES_AWAITED' in done.stderr, done)
+        on(['spare'], 'power-off TERM')
+
+    def check_end(self):
+        ok('the quorum is still two', roster()['quorum'] == 2, roster())
+        ok('the maintainer has run throughout', self.maintainer.process.poll() is None, self.maintainer.log())
+        ok('the four hosts serve', all_serve() and sorted(v['endpoint'] for v in status()) ==
+           [host + ':8443' for host in HOSTS[:4]], status())
+        done = shell('pleiad key recover --key db | cmp - secret; pleiad key public --key release > release.pem;'
+                     'pleiad sign --key release --format raw secret > raw;'
+                     'openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in secret -sigfile raw')
+        ok("the guide's keys work, and OpenSSL verifies a signature", done.returncode == 0, done)
+        done = shell('mkdir -m 700 bare; cp -r .pleiad/roots bare;'
+                     'pleiad sign --dir bare --anchor first-anchor.json --identity .pleiad/identity.pem'
+                     ' --key .pleiad/keys/release.key --format raw secret > raw;'
+                     'openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in secret -sigfile raw')
+        ok('the first anchor finds the current vaults', done.returncode == 0, done)
+        before = must('cat .pleiad/*.json')
+        for address in 'spare', 'host3:1', 'host7':
+            done = shell('pleiad constellation add ' + address)
+            ok(f'the wrong address {address} is named, and changes nothing',
+               done.returncode and address in done.stderr and must('cat .pleiad/*.json') == before, done)

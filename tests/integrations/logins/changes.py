@@ -1,0 +1,105 @@
+#!/usr/bin/python3
+"""What becomes of tokens when the document, the issuer's keys, the agents and the vaults change."""
+import http.server
+import json
+import ssl
+import threading
+import time
+
+from harness.reference import end, ok, play, read, until
+from harness.workloads import DENIED, ISSUER, SECRET, STATIC, Issuer, Site
+from harness.agents import must
+
+WORKS, ENDED, UNAVAILABLE = [200, 200], [403, 403], [503, 503]
+
+
+def certificate(name):
+    must('openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=' + name, '-addext',
+         'subjectAltName=IP:127.0.0.1', '-keyout', name + '.key', '-out', name + '.crt')
+    return read(name + '.crt')
+
+
+class KeySet(http.server.BaseHTTPRequestHandler):
+    keys, requests = [], []
+
+    def do_GET(self):
+        self.requests.append(self.path)
+        body = json.dumps({'keys': self.keys}).encode() + b' ' * (1 << 18 if self.path == '/large' else 0)
+        self.send_response(200)
+        self.send_header('Content-Length', str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+def serve_keys(site):
+    ca, server = certificate('issuer'), http.server.HTTPServer(('127.0.0.1', 0), KeySet)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain('issuer.crt', 'issuer.key')
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    KeySet.keys = [site.issuer.jwk]
+    for name, trusted in ('fetched', ca), ('large', ca), ('untrusted', certificate('other')):
+        site.mounts[name] = {'type': 'jwt', 'issuer': ISSUER, 'roles': site.mounts['jwt']['roles'], 'ca': trusted,
+                             'jwks_url': f'https://127.0.0.1:{server.server_port}/{name}'}
+
+
+def document_changes(site):
+    secret_ids = site.mounts['approle']['roles']['nightly']['secret_ids']
+    second_id, entry = site.new_secret_id('host-2')
+    first = site.token('approle', role_id='nightly-id', secret_id=site.secret_id)
+    job, child = site.token('jwt', role='deploy', jwt=site.issuer.jwt()), site.child(first)
+    site.restart()
+    ok('tokens outlast a restart', site.statuses(first, SECRET) == site.statuses(job) == site.statuses(child) == WORKS)
+    secret_ids.append(entry)
+    site.document['policies']['shop'].pop(0)
+    site.mounts['jwt']['roles']['deploy']['claims']['sub'] = ['job-*']
+    site.approve()
+    ok('and a further secret id, but have the present policies',
+       site.statuses(first) == WORKS and site.statuses(first, SECRET) == ENDED)
+    ok("a token ends when its role's claims change", site.statuses(job) == ENDED and 'changed' in site.reason())
+    second = [site.token('approle', i, role_id='nightly-id', secret_id=second_id) for i in (0, 1)]
+    secret_ids.pop(0)
+    site.approve()
+    ok('removing a secret id ends only its tokens and their children',
+       site.statuses(first) == site.statuses(child) == ENDED and site.statuses(second[1]) == WORKS)
+    return second
+
+
+def fetched_keys(site, successor):
+    for mount, reason in ('large', 'too large'), ('untrusted', 'certificate'):
+        ok(f'a key set that is {mount} is not used',
+           site.log_in(mount, role='deploy', jwt=site.issuer.jwt()) == DENIED and reason in site.reason(),
+           site.reason())
+    ok('keys are fetched from jwks_url', site.log_in('fetched', role='deploy', jwt=site.issuer.jwt())[0] == 200)
+    KeySet.keys = [successor.jwk]
+    ok('but not twice in a minute',
+       site.log_in('fetched', role='deploy', jwt=successor.jwt()) == DENIED and KeySet.requests.count('/fetched') == 1)
+
+
+def test():
+    site, successor = Site(), Issuer('second')
+    serve_keys(site)
+    site.start()
+    tokens = document_changes(site)
+    fetched_keys(site, successor)
+    site.does('ann', 'dev', 'down')
+    time.sleep(61)
+    ok('after a minute without vaults, only static tokens are accepted',
+       site.statuses(tokens[0]) == UNAVAILABLE and site.statuses(STATIC) == WORKS)
+    site.does('ann', 'dev', 'up')
+    ok('until the vaults return', until(lambda: site.statuses(tokens[0]) == WORKS))
+    ok("the issuer's new key has now replaced the old one",
+       [site.log_in('fetched', role='deploy', jwt=by.jwt())[0] for by in (successor, site.issuer)] == [200, 403])
+    site.does('ann', 'team', 'remove', '--group', 'agents', 'agent2', *site.quorum())
+    ok('removing an agent ends the tokens that it signed',
+       until(lambda: site.statuses(tokens[1]) == [403, 503]) and site.statuses(tokens[0]) == [200, 503])
+    site.does('ann', 'team', 'remove', '--logins', 'main', *site.quorum())
+    ok('removing the document ends all', until(lambda: site.statuses(tokens[0]) == UNAVAILABLE))
+    for agent in site.agents:
+        ok('the agent ends cleanly', agent.stop(), read(agent.log))
+
+
+play(test, end)

@@ -1,0 +1,164 @@
+"""The table of events. The tour of all pairs takes them in this order, so each row must be possible after the last."""
+from typing import Callable, NamedTuple
+
+import checks
+import on_agents
+import on_hosts
+import on_names
+import on_people
+import on_things
+import renting
+import smuggling
+from user_model import ACTIVE, FROZEN, TOLERATED
+from things import THINGS
+
+
+def active(model, thing):
+    return thing.state == ACTIVE
+
+
+def usable(model, thing):
+    """A threshold key needs one more member to wrap than to survive."""
+    return active(model, thing) and thing.missing < TOLERATED
+
+
+def rotatable(model, thing):
+    return (usable if thing.derives else active)(model, thing) and not (thing.rotates_by_ceremony and thing.missing)
+
+
+def always(model, thing):
+    return True
+
+
+def spare(count):
+    """Whether everything survives the loss of so many more vaults."""
+    return lambda model, thing: model.missing() + count <= TOLERATED
+
+
+def whole(model, thing):
+    return not model.missing()
+
+
+def movable(model, thing):
+    return whole(model, thing) and active(model, thing)
+
+
+def never(model, thing):
+    return False
+
+
+def has_ended(model, thing):
+    return checks.ended_cases(model, thing)
+
+
+def by_ceremony(model, thing):
+    """A repair that the maintainer has made is a reshare too."""
+    return thing.rotates_by_ceremony or (thing.derives and bool(model.unrepaired))
+
+
+def names_its_vaults(model, thing):
+    """Whoever asks for as many shares as there are vaults gets no fewer, and an import keeps to its first vault."""
+    return thing.names_its_vaults
+
+
+class Event(NamedTuple):
+    happen: Callable  # gets the Life, the thing and the administrator
+    needs: str | None  # the attribute that the thing must have; None if the event concerns all things at once
+    when: Callable = active  # whether the model allows it now
+    needs_every_vault: Callable = never  # If so, it may fail with a temporary error while one is faulty.
+    is_change: bool = False  # Nobody else changes the thing meanwhile.
+    changes_rights: bool = False  # Meanwhile, and after a failure, the model cannot predict who may use the thing.
+    is_resumed: bool = False  # If it fails in a crowd, somebody makes the change after the faults.
+    is_shared: bool = False  # It concerns neither one thing of the model nor all of them.
+    can_omit: bool = False
+    includes: tuple = ()  # other events that are part of it, unless they are omitted
+    keeps_backup: bool = False  # whether an earlier backup can be restored without repeating this event
+    is_toured: bool = True
+
+    def concerns(self, kind):
+        return not self.needs or (kind in THINGS and bool(getattr(THINGS[kind][0], self.needs, None)))
+
+
+def change(happen, needs, when=active, **more):
+    return Event(happen, needs, when, is_change=True, **more)
+
+
+def change_of_rights(happen, needs, when=active, **more):
+    return change(happen, needs, when, changes_rights=True, is_resumed=True, **more)
+
+
+def of_all(happen, when=always, **more):
+    return Event(happen, None, when, needs_every_vault=always, **more)
+
+
+def of_agents(kind, action):
+    return Event(on_agents.shared(kind, action), None, always, is_shared=True, keeps_backup=True, is_toured=False)
+
+
+def is_ready(model, thing):
+    """An outage concerns the thing of its step most."""
+    return thing and whole(model, thing)
+
+
+REPAIR = 'repair', 'reshare'
+EVENTS = {
+    'create': change(on_things.create, 'create', always, needs_every_vault=names_its_vaults, is_resumed=True,
+                     keeps_backup=True),
+    'create-another': change(on_things.create, 'create', always, is_resumed=True, keeps_backup=True, is_toured=False),
+    'use': Event(on_things.unless_changed(on_things.use), 'use', usable, keeps_backup=True),
+    'verify': Event(on_things.unless_changed(on_things.verify), 'verify', keeps_backup=True, is_toured=False),
+    'attempt': Event(on_things.attempt, 'attempt', has_ended, keeps_backup=True, is_toured=False),
+    'rotate': change(on_things.rotate, 'rotate', rotatable, needs_every_vault=by_ceremony, keeps_backup=True),
+    'rotate-fresh': change(on_things.rotate_fresh, 'derives', movable, needs_every_vault=always),
+    'rotate-in-outage': change(on_hosts.rotate_in_outage, 'derives',
+                               lambda model, thing: movable(model, thing) and not thing.reshared),
+    'create-in-outage': change(on_hosts.create_in_outage, 'derives', movable),
+    'reshare': change(on_things.reshare, 'reshare', needs_every_vault=always),
+    'hide-copy': change(smuggling.hide_copy, 'seal',
+                        lambda model, thing: movable(model, thing) and not thing.has_hidden),
+    'keep-parcel': change(smuggling.keep_parcel, 'seal', movable),
+    'freeze': change_of_rights(on_things.freeze, 'freeze'),
+    'unfreeze': change_of_rights(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN,
+                                 needs_every_vault=always),
+    'unfreeze-many': change(on_things.unfreeze_many, 'is_named', movable),
+    'allow': change_of_rights(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,
+                              needs_every_vault=always),
+    'disallow': change_of_rights(on_things.disallow, 'disallow', lambda model, thing: thing.guests),
+    'promote': change_of_rights(on_things.promote, 'promote', needs_every_vault=always),
+    'retire': change_of_rights(on_things.retire, 'retire', lambda model, thing: thing.old_builds),
+    'widen-alone': change(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
+    'replace-alone': change(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
+    'destroy-alone': change(on_things.alone('destroy_alone'), 'destroy_alone', keeps_backup=True),
+    'substitute': change(on_names.substitute, 'has_named_shares', movable),
+    'plant': change(on_names.plant, 'is_created_on_demand', movable),
+    'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=always),
+
+    'kill': of_all(on_hosts.outage(on_hosts.killed), is_ready),
+    'silence': of_all(on_hosts.outage(on_hosts.silent), is_ready),
+    'fill': of_all(on_hosts.outage(on_hosts.full), is_ready),
+    'roll-back': of_all(on_hosts.outage(on_hosts.rolled_back), lambda *now: is_ready(*now) and active(*now)),
+    'update': of_all(on_hosts.update, keeps_backup=True),
+    'replace': of_all(on_hosts.replace, is_resumed=True, can_omit=True, includes=REPAIR),
+    'lose': of_all(on_hosts.lose(1), spare(1), is_resumed=True, can_omit=True, includes=REPAIR),
+    'lose-two': of_all(on_hosts.lose(2), spare(2), can_omit=True, includes=REPAIR),
+    'repair': of_all(on_hosts.repair, includes=REPAIR),
+    'lose-unattended': of_all(on_hosts.lose_unattended, spare(1), includes=('lose', *REPAIR)),
+    'maintain': of_all(on_hosts.maintain, whole, includes=('backup',), keeps_backup=True),
+    'backup': of_all(on_hosts.back_up, whole, keeps_backup=True),
+    'lose-all': of_all(on_hosts.lose_all, whole, includes=('backup',), keeps_backup=True),
+    'restore': of_all(on_hosts.restore, lambda model, thing: model.awaits_restore),
+    'join': of_all(on_people.join, is_resumed=True),
+    'leave': of_all(on_people.leave, lambda model, thing: not model.having(FROZEN)),
+    'lose-laptop': of_all(on_people.lose_laptop),
+    'restart-agent': of_all(on_hosts.restart_agents, keeps_backup=True),
+    'wait': of_all(on_hosts.wait, keeps_backup=True),
+    # `update` and `wait` know only simulated machines.
+    'rent': of_all(renting.rent, whole, includes=REPAIR, is_toured=False),
+
+    'status': Event(checks.status_is_true_in_a_crowd, None, always, is_shared=True, keeps_backup=True, is_toured=False),
+    'put': of_agents(on_agents.SharedPath, on_agents.SharedPath.put),
+    'get': of_agents(on_agents.SharedPath, on_agents.SharedPath.get),
+    'encrypt': of_agents(on_agents.SharedKey, on_agents.SharedKey.encrypt),
+    'rotate-shared': of_agents(on_agents.SharedKey, on_agents.SharedKey.rotate),
+}
+TOURED = {name: event for name, event in EVENTS.items() if event.is_toured}

@@ -1,0 +1,47 @@
+"""Does what `pleiad status` advises, word for word apart from its placeholders."""
+import re
+import shlex
+
+from user_model import ACTIVE
+from harness.reference import Failed, policy, said
+
+PIECES_MAX = 20
+
+
+def remedies(life):
+    return [piece for piece in life.team.status(life.admin())['advice'] if piece['command']]
+
+
+def track_all(life):
+    """The vaults cannot say whose copies are unaccounted."""
+    for thing in life.model.having(ACTIVE):
+        thing.follow_up(life.admin())
+
+
+def carry_out(life, piece):
+    """Returns what the command has said, if it was only one."""
+    team, admin, words = life.team, life.admin(), shlex.split(piece['command'])[1:]
+    if words[:2] == ['key', 'track']:
+        return track_all(life)
+    outside = [thing for thing in life.model.having(ACTIVE) if re.search(rf'\b{thing.label}\b', piece['text'])
+               and {'DISK', 'DESCRIPTOR'} & set(words)]
+    for thing in outside:
+        values = {'DISK': thing.key, 'DESCRIPTOR': thing.key, 'POLICY': policy('disk')}
+        team.does(thing.user if 'DISK' in words else admin, *[values.get(word, word) for word in words])
+        thing.follow_up(admin)
+    if not outside:  # A repair may fix this problem and fail for another, so the exit status says nothing.
+        folder = team.new_name('advised')
+        return said(team.at(piece['as'] or admin, *[folder if word == 'FOLDER' else word for word in words]))
+
+
+def follow_status(life):
+    left = remedies(life)
+    for _ in range(PIECES_MAX):
+        if not left:
+            return
+        piece = left[0]
+        output = carry_out(life, piece)
+        if piece in (left := remedies(life)):
+            raise Failed(1, f'the status still says: {piece["text"]}\nIts command is "{piece["command"]}", '
+                            f'which said: {output or "nothing"}')
+    raise Failed(1, f'the advice does not end: {left}')

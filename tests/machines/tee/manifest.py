@@ -1,0 +1,61 @@
+#!/usr/bin/python3
+"""The Gramine manifest, rendered as gramine-manifest renders it."""
+import os
+import re
+import tomllib
+
+import jinja2
+
+from harness.e2e_scene import ok, play
+
+SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+
+
+def text_of(name):
+    with open(os.path.join(SOURCE, name)) as f:
+        return f.read()
+
+
+def render(**settings):
+    template = jinja2.Template(text_of("packaging/gramine/pleiad-vaultd.manifest.template"),
+                               undefined=jinja2.StrictUndefined)
+    gramine = {"runtimedir": lambda: "/usr/lib/x86_64-linux-gnu/gramine/runtime/glibc"}
+    return tomllib.loads(template.render(gramine=gramine, **settings))
+
+
+def paths(manifest, kind):
+    return [os.path.normpath(uri.removeprefix("file:")) for uri in manifest["sgx"][kind + "_files"]]
+
+
+def under(path, folders):
+    return any(os.path.commonpath([path, folder]) == folder for folder in folders)
+
+
+def is_refused(**settings):
+    try:
+        render(**settings)
+    except jinja2.UndefinedError as error:
+        return next(iter(settings.values())) in str(error)
+    return False
+
+
+def test():
+    documented = dict(re.findall(r"-D(\w+)=(\S+)", text_of("docs/HARDWARE.md").replace("$PWD", "/etc/pleiad/gramine")))
+    for name, manifest in ("by default", render()), ("as documented", render(**documented)):
+        allowed, trusted = paths(manifest, "allowed"), paths(manifest, "trusted")
+        ok(f"{name}, no trusted file lies under an allowed path, which Gramine would not verify",
+           len(trusted) > 2 and not any(under(path, allowed) for path in trusted), trusted, allowed)
+    needed = ["/etc/pleiad/vaultd.conf", "/etc/pleiad/config.json", "/etc/pleiad/collateral/sgx/pck_crl.der",
+              "/var/lib/pleiad-vaultd/root.sealed", "/etc/hosts"]
+    mounts = [mount["path"] for mount in manifest["fs"]["mounts"]]
+    ok("the service's files are mounted and allowed", all(under(p, allowed) and under(p, mounts) for p in needed))
+    ok("DNS is configured", manifest["sys"]["enable_extra_runtime_domain_names_conf"])
+    for settings in ({"libraries": "/var/lib/pleiad-vaultd/lib"}, {"libraries": "/etc/pleiad/collateral"},
+                     {"vaultd": "/etc/pleiad/collateral/vaultd"}, {"state": "/usr"}, {"state": "/usr/lib/"},
+                     {"libraries": "/opt/../var/lib/pleiad-vaultd"}, {"libraries": "/var//lib/pleiad-vaultd"},
+                     {"state": "/usr/lib/x86_64-linux-gnu/glibc-hwcaps"}, {"libraries": "lib"}):
+        ok(f"{settings} is refused", is_refused(**settings))
+    ok("a name that only starts like an allowed one is not", render(libraries="/var/lib/pleiad-vaultd-libraries"))
+
+
+play(test, lambda: None)

@@ -1,0 +1,36 @@
+# The hardware back ends: against doubles of their devices, under a filter that answers as Gramine
+# does, and on real TPM software (swtpm).
+device_wraps = []
+foreach call : ['access', 'close', 'faccessat', 'ioctl', 'mkdir', 'open64', 'read', 'rmdir', 'statfs64', 'write']
+  device_wraps += '-Wl,--wrap=' + call
+endforeach
+lib_devices = static_library('pl_devices', 'devices.c', include_directories: test_inc)
+test_backends = executable('test_backends', 'test_backends.c', c_args: test_args,
+  include_directories: test_inc, link_with: [lib_test, lib_devices], dependencies: tee_hardware_dep,
+  link_args: device_wraps)
+test('tee_backends', test_backends, suite: 'unit', protocol: 'tap')
+
+vaultd_doubled = executable('pleiad-vaultd-doubled', 'choose_device.c', include_directories: test_inc,
+  link_whole: lib_vaultd, link_with: vaultd_libs + [lib_devices],
+  dependencies: vaultd_deps + [tee_hardware_dep], link_args: device_wraps)
+tee_env = {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd.full_path()}
+test('tee_vault_start', find_program('vault_start.py'),
+  env: tee_env + {'VAULTD': vaultd_doubled.full_path(), 'INVENTED_ROOT': invented_root.full_path()},
+  depends: [pleiad, vaultd_doubled, invented_root],
+  suite: ['e2e', 'plain', 'promise'], protocol: 'tap', timeout: 120)
+test('tee_tpm', find_program('tpm.py'), env: tee_env, depends: [pleiad, vaultd],
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('tee_container', find_program('container.py'), env: tee_env, depends: pleiad,
+  suite: ['long', 'plain'], protocol: 'tap', timeout: 240)
+test('tee_simulated_container', find_program('simulated_container.py'), env: reference_env,
+  depends: reference_programs, suite: ['long', 'plain'], protocol: 'tap', timeout: 120)
+test('tee_predict', find_program('predict.py'), env: tee_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
+test('tee_manifest', find_program('manifest.py'), env: tee_env, suite: ['e2e', 'plain', 'manual'], protocol: 'tap')
+
+if host_machine.cpu_family() == 'x86_64'
+  gramine_host = executable('gramine_host', 'gramine_host.c', include_directories: root_inc,
+    dependencies: tee_sim_dep)
+  test('tee_gramine', find_program('gramine.py'),
+    env: tee_env + {'SIMD': simd.full_path(), 'GRAMINE_HOST': gramine_host.full_path()},
+    depends: [pleiad, simd, vaultd, gramine_host], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+endif

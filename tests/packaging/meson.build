@@ -1,8 +1,0 @@
-# Services and installation. long.sh, in the release tier, builds and installs the packages.
-test('services', find_program('services.py'), depends: [pleiad, simd, vaultd_sim, registryd, witnessd],
-  env: tee_env + {'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee',
-                  'VAULTD': vaultd_sim.full_path(), 'SIMD': simd.full_path(),
-                  'REGISTRYD': registryd.full_path(), 'WITNESSD': witnessd.full_path()},
-  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('hold', find_program('hold.py'), suite: ['e2e', 'plain'], protocol: 'tap',
-  env: tee_env + {'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee'})
