@@ -2,15 +2,16 @@
 """Names: files and functions that the documents name are there.
 
 In README.md, CONTRIBUTING.md and docs/ a `path/with.ext` or `folder/` in backticks must exist; in
-ARCHITECTURE.md an `identifier_like_this` must also stand in the code, in the file that follows it
-in brackets if there is one."""
+ARCHITECTURE.md and docs/protocols/ an `identifier_like_this` must also stand in the code, in the file
+that follows it in brackets if there is one."""
+import functools
 import os
 import re
 from rule import Tap, code, files, text
 
 TOP = ('core/', 'platform/', 'daemons/', 'client/', 'tools/', 'integrations/', 'tests/', 'bench/', 'ci/', 'docs/',
        'include/', 'examples/')
-ARCHITECTURE = 'docs/ARCHITECTURE.md'
+ARCHITECTURE = ('docs/ARCHITECTURE.md', 'docs/protocols/')
 
 
 def quoted(name):
@@ -25,9 +26,14 @@ def paths(name):
             yield f'{name}:{line}: there is no {word}'
 
 
-def identifiers(name):
+@functools.cache
+def words_of_code():
     words = {n: set(re.findall(r'\w+', code(n))) for n in files('.c', '.h', '.def', whole=True)}
-    every = set().union(*words.values())
+    return words, set().union(*words.values())
+
+
+def identifiers(name):
+    words, every = words_of_code()
     for word, line, rest in quoted(name):
         if not re.fullmatch(r'[a-z]\w*_[\w*]+|[A-Z]+_[A-Z_]+', word):
             continue
@@ -45,8 +51,8 @@ def main():
     tap = Tap()
     documents = [f for f in files('.md') if f in ('README.md', 'CONTRIBUTING.md') or f.startswith('docs/')]
     tap.check('files that documents name exist', [v for f in documents for v in paths(f)])
-    tap.check('functions and tests that ARCHITECTURE.md names exist',
-              [v for f in documents if f == ARCHITECTURE for v in identifiers(f)])
+    tap.check('functions and tests that ARCHITECTURE.md and the protocols name exist',
+              [v for f in documents if f.startswith(ARCHITECTURE) for v in identifiers(f)])
     tap.end()
 
 
