@@ -215,19 +215,9 @@ static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
 }
 
 /* A tracked descriptor has no wanted state, from which a repair could finish a change. */
-static void say_partly_deleted(struct pl_problem *p)
+static void say_repeat(struct pl_problem *p, const char *text)
 {
-    say(p, "",
-        "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key delete` "
-        "with --out FOLDER, and otherwise have the quorum run `pleiad key restore`");
-    p->kind = PL_ADVICE_REPEAT;
-}
-
-static void say_partly_frozen(struct pl_problem *p)
-{
-    say(p, "",
-        "a freeze or unfreeze has missed a vault; repeat that command, since a repair cannot tell "
-        "which was meant");
+    say(p, "", "%s", text);
     p->kind = PL_ADVICE_REPEAT;
 }
 
@@ -235,9 +225,12 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
     if (e->key.outside && frozen_by(e, "request") && pl_tally(e).active)
-        say_partly_frozen(p);
+        say_repeat(p, "a freeze or unfreeze has missed a vault; repeat that command, since a "
+                      "repair cannot tell which was meant");
     else if (e->key.outside && pl_tally(e).deleted)
-        say_partly_deleted(p);
+        say_repeat(
+            p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
+               "delete` with --out FOLDER, and otherwise have the quorum run `pleiad key restore`");
     else if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));

@@ -1,5 +1,6 @@
 /* Planning and applying a change, and what the vaults answered. */
 #include "integrations/console/changes.h"
+#include "platform/failure.h"
 #include "pleiad/repair.h"
 #include "private/cleanup.h"
 
