@@ -113,8 +113,6 @@ pl_err pl_ls_channel_derive(struct pl_ls_channel *out, const uint8_t secret[stat
     return e;
 }
 
-void pl_ls_channel_wipe(struct pl_ls_channel *channel) { pl_wipe(channel, sizeof(*channel)); }
-
 void pl_ls_channel_mac(uint8_t out[static 32], const struct pl_ls_channel *channel,
                        struct pl_span text)
 {

@@ -28,7 +28,6 @@ struct pl_ls_channel {
 };
 PL_CHECKED pl_err pl_ls_channel_derive(struct pl_ls_channel *out, const uint8_t secret[static 32],
                                        const uint8_t peer[static 32]);
-void pl_ls_channel_wipe(struct pl_ls_channel *channel);
 void pl_ls_channel_mac(uint8_t out[static 32], const struct pl_ls_channel *channel,
                        struct pl_span text);
 

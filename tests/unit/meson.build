@@ -75,8 +75,7 @@ api = executable('test_api', 'test_api.c', c_args: test_args,
   include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs, dependencies: crypto_deps)
 test('api', api, suite: 'unit', protocol: 'tap')
 test('routes', executable('test_routes', 'test_routes.c', c_args: test_args, include_directories: test_inc,
-  objects: lib_test.extract_objects('test.c'), # for its main(), because the vault's library has one too
-  link_with: vaultd_libs, dependencies: vaultd_deps + [tee_hardware_dep],
+  link_with: [lib_test] + vaultd_libs, dependencies: vaultd_deps + [tee_hardware_dep],
   link_args: '-Wl,--wrap=pl_conn_user'), suite: ['unit', 'plain'], protocol: 'tap')
 api_docs = executable('api_docs', 'api_docs.c',
   include_directories: test_inc, link_with: [lib_test] + core_libs, dependencies: crypto_deps)

@@ -84,6 +84,7 @@ TEST(a_handler_gets_the_argument_and_the_query)
     CHECK(find(false, "GET", "/witness/ab/checkpoint?x=/y").serve == serve_cosigned);
     CHECK(pl_span_is(q.argument, "ab/checkpoint") && pl_span_is(q.query, "?x=/y"));
     CHECK(find(false, "GET", "/v1/status?post_quantum").serve == serve_status && q.query.n);
+    CHECK(find(false, "DELETE", KEY "/profiles/ID/").serve == serve_key);
     CHECK(pl_span_is(route_path(serve_generation), "/v1/team/generation/"));
 }
 
@@ -130,8 +131,8 @@ TEST(a_locked_vault_serves_three_routes)
     static const char *const served[] = {"GET /v1/unlock", "POST /v1/unlock/part",
                                          "GET /v1/enrolment/events", NULL};
     for (size_t i = 0; i < ROWS; i++)
-        CHECK(admit(true, table[i].method, table[i].path) ==
-              (is_listed(served, i) ? PL_OK : PL_FAIL(VAULT_LOCKED)));
+        CHECK(pl_err_code(admit(true, table[i].method, table[i].path)) ==
+              (is_listed(served, i) ? PL_E_OK : PL_E_VAULT_LOCKED));
     CHECK_ERR(admit(true, "GET", "/nothing"), VAULT_LOCKED);
 }
 
@@ -158,8 +159,8 @@ TEST(no_key_or_record_is_served_before_the_witnesses_have_answered)
     vd.open = false;
     config.authority.is_team = false;
     for (size_t i = 0; i < ROWS; i++)
-        CHECK(admit(false, table[i].method, table[i].path) ==
-              (is_listed(served, i) ? PL_OK : PL_FAIL(WITNESSES_AWAITED)));
+        CHECK(pl_err_code(admit(false, table[i].method, table[i].path)) ==
+              (is_listed(served, i) ? PL_E_OK : PL_E_WITNESSES_AWAITED));
     config.authority.is_team = true;
     CHECK_OK(admit(false, "PUT", "/v1/config"));
 }
@@ -192,3 +193,5 @@ TEST(a_body_in_a_session_must_be_json)
     request.content_type = PL_LIT("application/json; charset=utf-8");
     CHECK_OK(route_admit(&route, &q));
 }
+
+TEST_MAIN()
