@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 pleiad = os.environ["PLEIAD"]
 shared = os.environ.get("PL_SHARED") or sys.argv[1]
 vectors = os.path.join(shared, "vectors")
+synthetic = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "kat", "vectors", "dcap-synthetic")
 checks = failures = 0
 
 
@@ -171,14 +172,17 @@ def saved_forms(work):
 
 
 def folders(group, prefix=""):
-    base = f"{vectors}/{group}"
+    base = os.path.join(vectors, group)
     return [f"{base}/{d}" for d in sorted(os.listdir(base))
             if d.startswith(prefix) and os.path.isdir(f"{base}/{d}")]
 
 
+for f in folders(synthetic):
+    quote(f, synthetic, "custom-test_root")
 if not os.path.isdir(vectors):
-    print("1..0 # SKIP ../shared/vectors is not here")
-    sys.exit(0)
+    check(True, "the published vectors # SKIP ../shared/vectors is not here")
+    print(f"1..{checks}")
+    sys.exit(failures > 0)
 for tee in ("sgx", "tdx"):
     for f in folders(tee):
         own = os.path.exists(f"{f}/test_root.pem")
@@ -192,8 +196,6 @@ with tempfile.TemporaryDirectory() as d:
     outage(d)
     event_log(d)
     saved_forms(d)
-for f in folders("dcap-synthetic"):
-    quote(f, f"{vectors}/dcap-synthetic", "custom-test_root")
 for f in folders("ratls"):
     certificate(f)
 print(f"1..{checks}")

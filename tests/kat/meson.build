@@ -1,5 +1,5 @@
-# Known answers of others: each is tests/kat/test_<name>.c. Vectors stand in ../shared/vectors; tests
-# that need them say that they were skipped when they are not there.
+# Known answers of others: each is tests/kat/test_<name>.c. Pleiad's own vectors are in vectors/. Published
+# ones stand in ../shared/vectors; tests that need them say that they were skipped when they are not there.
 kat_tests = {
   'claims': [fixture_dep],
   'one_byte': [],

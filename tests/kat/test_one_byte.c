@@ -77,17 +77,24 @@ static void certificate(const char *dir)
     sweep(dir, &verifier, test_file(path), true);
 }
 
+TEST(no_changed_byte_of_a_synthetic_quote_gives_other_claims)
+{
+    const unsigned before = good;
+    vector_each_synthetic("", quote);
+    CHECK(good - before >= 27);
+}
+
 TEST(no_changed_byte_gives_other_claims)
 {
+    const unsigned before = good;
     if (vector_each("vectors/sgx", "", quote) == 0) {
         test_skip("../shared/vectors is not here");
         return;
     }
     vector_each("vectors/tdx", "", quote);
-    vector_each("vectors/dcap-synthetic", "", quote);
     vector_each("vectors/ratls", "", certificate);
     printf("# %u changes of %u good vectors\n", changes, good);
-    CHECK(good >= 45);
+    CHECK(good - before >= 18);
 }
 
 TEST_MAIN()

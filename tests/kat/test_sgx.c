@@ -87,23 +87,18 @@ TEST(sgx_of_real_machines)
         CHECK(n >= 9);
 }
 
-TEST(sgx_synthetic)
-{
-    unsigned n = vector_each("vectors/dcap-synthetic", "sgx-", one);
-    if (n == 0)
-        test_skip("../shared/vectors/dcap-synthetic is not here");
-    else
-        CHECK(n >= 44);
-}
+TEST(sgx_synthetic) { CHECK(vector_each_synthetic("sgx-", one) >= 44); }
 
-TEST(tdx_of_real_machines_and_synthetic)
+TEST(tdx_of_real_machines)
 {
     unsigned n = vector_each("vectors/tdx", "", one);
     if (n == 0)
         test_skip("../shared/vectors/tdx is not here");
     else
-        CHECK(n >= 13 && vector_each("vectors/dcap-synthetic", "tdx-", one) >= 19);
+        CHECK(n >= 13);
 }
+
+TEST(tdx_synthetic) { CHECK(vector_each_synthetic("tdx-", one) >= 19); }
 
 static void intel_root(const char *dir)
 {
@@ -118,8 +113,7 @@ static void intel_root(const char *dir)
 
 TEST(synthetic_fails_under_intels_root)
 {
-    if (vector_each("vectors/dcap-synthetic", "sgx- tdx-", intel_root) == 0)
-        test_skip("../shared/vectors/dcap-synthetic is not here");
+    CHECK(vector_each_synthetic("sgx- tdx-", intel_root) >= 63);
 }
 
 TEST_MAIN()

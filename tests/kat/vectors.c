@@ -131,11 +131,10 @@ static bool starts(const char *name, const char *prefixes)
     }
 }
 
-unsigned vector_each(const char *group, const char *prefixes, void (*f)(const char *dir))
+static unsigned each_in(const char *base, const char *prefixes, void (*f)(const char *dir))
 {
     char *names[256], path[1024];
     unsigned n = 0;
-    const char *base = test_shared(group);
     char root[600];
     snprintf(root, sizeof(root), "%s", base ? base : "");
     DIR *d = base ? opendir(root) : NULL;
@@ -151,6 +150,16 @@ unsigned vector_each(const char *group, const char *prefixes, void (*f)(const ch
         free(names[i]);
     }
     return n;
+}
+
+unsigned vector_each(const char *group, const char *prefixes, void (*f)(const char *dir))
+{
+    return each_in(test_shared(group), prefixes, f);
+}
+
+unsigned vector_each_synthetic(const char *prefixes, void (*f)(const char *dir))
+{
+    return each_in(PL_SOURCE_ROOT "/tests/kat/vectors/dcap-synthetic", prefixes, f);
 }
 
 pl_err vector_roots(const struct vector *v, struct pl_roots *out)

@@ -1,4 +1,4 @@
-/* Folders of ../shared/vectors as the attestation tests use them. */
+/* Folders of ../shared/vectors and tests/kat/vectors as the attestation tests use them. */
 #ifndef PL_TESTS_KAT_VECTORS_H
 #define PL_TESTS_KAT_VECTORS_H
 
@@ -26,6 +26,8 @@ bool vector_load(struct vector *v, const char *dir);
 /* Calls f for each folder below `group` (in ../shared) whose name starts with one
  * of the prefixes (space between them; "" is all), in order; the number of folders. */
 unsigned vector_each(const char *group, const char *prefixes, void (*f)(const char *dir));
+/* The same for the folders of tests/kat/vectors/dcap-synthetic. */
+unsigned vector_each_synthetic(const char *prefixes, void (*f)(const char *dir));
 /* Under these roots, at this time. */
 pl_err vector_verify(const struct vector *v, const struct pl_roots *roots, int64_t at,
                      struct pl_claims *out);

@@ -137,13 +137,9 @@ static void check_split(const json_t *split)
     CHECK_BYTES(pl_span(out, strlen(secret) / 2), test_hex(secret));
 }
 
-TEST(published_vectors)
+TEST(known_answers)
 {
-    const char *path = test_shared("vectors/shamir/gf256-0x11b.json");
-    if (!path) {
-        test_skip("no ../shared/vectors");
-        return;
-    }
+    const char *path = PL_SOURCE_ROOT "/tests/kat/vectors/shamir/gf256-0x11b.json";
     json_t *doc = json_load_file(path, 0, NULL), *item;
     size_t i;
     json_array_foreach(json_object_get(doc, "products"), i, item)
