@@ -1,6 +1,7 @@
 """Decides whether a call was allowed to fail. The model has not predicted a refusal of any call that gets here."""
 import re
 import signal
+from typing import Any, Callable, NamedTuple
 
 from user_model import Violation
 from operators import NO_ANSWER, node_of
@@ -15,28 +16,68 @@ def is_final(failure):
     return failure.status not in TEMPORARY + UNANSWERED
 
 
-def is_overtaken(troubles, changes, failure):
-    """An approval names its vaults, so it does not fit a copy that has moved since. Nor does an import's offer fit
-    another configuration. And the ballots of two rosters do not show whether a record was written and dropped in
-    between."""
-    if re.search(r'\[STATEMENT_TARGET\]|: import seal .*\[PROFILE_CONFIG_ROOT\]', failure.text, re.S):
-        return bool(troubles.changed) and not troubles.are_over
-    return bool(changes) and 'the record no longer shows what became of it' in failure.text
+class Call(NamedTuple):
+    troubles: Any
+    step: Any
+    changes: list
+    failure: Exception
+
+
+class Excuse(NamedTuple):
+    """Allows a failure of `command` (None is any) whose text has `code`, if `condition` holds for the Call."""
+    command: str | None
+    code: str
+    condition: Callable
+
+    def fits(self, failure):
+        command = f': {re.escape(self.command)} .*' if self.command else ''
+        return re.search(command + re.escape(self.code), failure.text, re.S)
+
+
+def has_changed(call):
+    return call.troubles.changed and not call.troubles.are_over
+
+
+def overlaps_change(call):
+    """A failure that also names an outdated statement is judged by that row alone."""
+    return call.changes and not any(row.fits(call.failure) for row in EXCUSES if row.condition is has_changed)
+
+
+def has_wrong_clock(call):
+    return 'clock-skew' in call.troubles.on(node_of(call.step.person))
+
+
+def waits_for_stopped_client(call):
+    return not is_final(call.failure) and call.step.event not in USES and call.troubles.clients()
+
+
+def meets_faulty_vault(call):
+    return not is_final(call.failure) and 'could not verify the one at' in call.failure.text and call.troubles.vaults()
+
+
+EXCUSES = [
+    # An approval names its vaults, so it does not fit a copy that has moved since.
+    Excuse(None, '[STATEMENT_TARGET]', has_changed),
+    # An import's offer does not fit another configuration.
+    Excuse('import seal', '[PROFILE_CONFIG_ROOT]', has_changed),
+    # The ballots of two rosters do not show whether a record was written and dropped in between.
+    Excuse(None, 'the record no longer shows what became of it', overlaps_change),
+    # A colleague refuses to sign a request from a computer whose clock is ahead.
+    Excuse(None, '[STATEMENT_EARLY]', has_wrong_clock),
+    # The lease of a client that has stopped lasts for a minute.
+    Excuse(None, 'DESCRIPTOR_BUSY', waits_for_stopped_client),
+    # A vault with a wrong clock could not follow a change of the team, so that is not made.
+    Excuse(None, '[RATLS_EXPIRED]', meets_faulty_vault),
+]
 
 
 def verdict(troubles, step, needs_every_vault, changes, thing, failure):
     """Returns the Violation, or None. `changes` are those of the team or its hosts that have overlapped the step."""
     own_faults = troubles.on(node_of(failure.who or ''))
-    if is_overtaken(troubles, changes, failure):
+    if any(row.fits(failure) and row.condition(Call(troubles, step, changes, failure)) for row in EXCUSES):
         return None
-    if '[STATEMENT_EARLY]' in failure.text and 'clock-skew' in troubles.on(node_of(step.person)):
-        return None  # A colleague refuses to sign a request from a computer whose clock is ahead.
     if is_final(failure):
         return None if set(own_faults) & set(LOCAL_KINDS) else Violation('refusal', thing, failure)
-    if 'DESCRIPTOR_BUSY' in failure.text and step.event not in USES and troubles.clients():
-        return None  # The lease of a client that has stopped lasts for a minute.
-    if 'could not verify the one at' in failure.text and '[RATLS_EXPIRED]' in failure.text and troubles.vaults():
-        return None  # A vault with a wrong clock could not follow a change of the team, so that is not made.
     if own_faults or len(troubles.vaults()) > 1 or (needs_every_vault and troubles.vaults(but=step)):
         return None
     return Violation('available', thing, failure)

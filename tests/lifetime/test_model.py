@@ -84,6 +84,11 @@ def test_judge():
             found = judge.verdict(troubles, None, False, changes, None, Failed(status, text, 'ann'))
             ok(f'{text!r} is allowed only during a change: {changes}',
                (found and found.invariant) == (None if changes else invariant))
+    troubles = SimpleNamespace(on=lambda node: [], changed=['replace'], are_over=False)
+    for command in 'import offer', 'sign --key release':
+        failure = Failed(1, f'ann: {command} --out file\n[PROFILE_CONFIG_ROOT]', 'ann')
+        found = judge.verdict(troubles, None, False, ['replace'], None, failure)
+        ok(f'a change does not excuse PROFILE_CONFIG_ROOT for {command}', found and found.invariant == 'refusal')
 
 
 def test_repairs_left():

@@ -641,11 +641,10 @@ def main():
         me, other, looker = world.caller(), world.caller(), world.caller()
         big = world.caller(9000), world.caller(65536)
         numbers = itertools.count()
-        fresh = lambda: world.vault(f"vault-{next(numbers)}", "--workers", str(WORKERS))
+        fresh = lambda *options: world.vault(f"vault-{next(numbers)}", "--workers", str(WORKERS), *options)
         run = lambda name, work, grows=ROOM: attack(tap, fresh(), me, name, work, grows)
         # On a busy machine, an attacker is too slow to exceed the default rate of work.
-        run_costly = lambda name, work: attack(tap, world.vault(f"vault-{next(numbers)}", "--workers", str(WORKERS),
-                                                                "--work-rate", "64"), me, name, work)
+        run_costly = lambda name, work: attack(tap, fresh("--work-rate", "64"), me, name, work)
         idlers = PLACES - 500 if LONG else 600
         run("nothing but one's own requests", lambda port: time.sleep(1))
         run_costly("one who looks at his keys all the time", lambda port: looks(port, looker))
