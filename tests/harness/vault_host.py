@@ -1,4 +1,4 @@
-"""A simulated host whose vault a test starts, signals and kills. Import it through reference.py."""
+"""A simulated host whose vault a test starts, signals and kills."""
 import os
 import signal
 import subprocess
@@ -8,6 +8,7 @@ import time
 from harness.agents import PLEIAD, events, free_port, pleiad, read, start
 
 HOME = '.pleiad'
+AUTHORITY = HOME + '/authority'
 ENDPOINTS = 'endpoints.json'  # of the vaults that `pleiad dev` had started, by their numbers
 RESTART, HOPELESS = 75, (0, 2, 78)
 START_S = 300
@@ -20,11 +21,11 @@ def program(name, folder=None):
     return os.path.realpath(f'{os.path.dirname(os.path.realpath(PLEIAD))}/../daemons/{folder}/{name}')
 
 
-def start_machine(number):
+def start_machine(number, *options, authority=AUTHORITY):
     folder = f'{HOME}/machine-{number}'
     os.makedirs(folder, 0o700, exist_ok=True)
     with open(f'machine-{number}.log', 'a') as log:
-        machine = start(program('pleiad-simd'), '--dir', folder, '--authority', HOME + '/authority', '--ready-fd', '1',
+        machine = start(program('pleiad-simd'), '--dir', folder, '--authority', authority, '--ready-fd', '1', *options,
                         stdout=subprocess.PIPE, stderr=log)
     if not machine.stdout.read(1):
         raise RuntimeError('the machine did not start: ' + read(log.name))
@@ -34,28 +35,31 @@ def start_machine(number):
 class Host:
     """A number that the folder has not used gives a new machine with an empty vault."""
     provider = None
-    restarts_after_failure = False
+    restarts_on_request, restarts_after_failure = True, False
 
-    def __init__(self, number, endpoint=None, build=None, admin_folder=HOME, sealed=False):
+    def __init__(self, number, endpoint=None, build=None, admin_folder=HOME, sealed=False, *, operator=None,
+                 authority=AUTHORITY, tee='sgx', tcb='UpToDate'):
         self.number, self.endpoint = number, endpoint or f'127.0.0.1:{free_port()}'
         self.node = self.place = f'vault-{number}'  # its name in the simulator, and that of the first host in its place
         self.build = build or program('pleiad-vaultd-sim')
         self.disk, self.log = f'{HOME}/vault-{number}', f'vault-{number}.log'
-        self.collateral = HOME + '/authority/collateral'
-        self.operator = pleiad('vault', 'operator', '--dir', admin_folder, *['--sealed'] * sealed).strip()
+        self.authority, self.collateral = authority, authority + '/collateral'
+        self.tee, self.tcb = tee, tcb
+        self.operator = operator or pleiad('vault', 'operator', '--dir', admin_folder, *['--sealed'] * sealed).strip()
         self.machine = self.switch_on()
         self.options = []  # further options of the vault, from its next start
-        self.lock, self.process = threading.Lock(), None
+        self.lock, self.process, self.status = threading.Lock(), None, None
         hosts.append(self)
         self.start()
 
     def switch_on(self):
         """Returns the machine's process."""
-        return start_machine(self.number)
+        return start_machine(self.number, '--tcb-status', self.tcb, authority=self.authority)
 
     def launcher(self):
         """The command that runs a program on this machine."""
-        return [PLEIAD, 'sim', 'run', '--as', 'vault', '--socket', f'{HOME}/machine-{self.number}/simd.sock', '--']
+        return [PLEIAD, 'sim', 'run', '--tee', self.tee, '--as', 'vault',
+                '--socket', f'{HOME}/machine-{self.number}/simd.sock', '--']
 
     def start(self):
         """Returns when the vault listens or has exited. It may still be locked, or wait for its witnesses."""
@@ -83,10 +87,20 @@ class Host:
         if has_failed:
             time.sleep(1)
         with self.lock:
-            if self.process is process and (status == RESTART or has_failed):
+            if self.process is process and (status == RESTART and self.restarts_on_request or has_failed):
                 self._spawn()
             elif self.process is process:
+                self.status = status
                 self.process = None
+
+    def wait(self):
+        """Returns the exit status, once the vault has exited by itself and is not restarted."""
+        deadline = time.monotonic() + START_S
+        while self.process:
+            if time.monotonic() > deadline:
+                raise RuntimeError('the vault did not exit: ' + read(self.log))
+            time.sleep(0.02)
+        return self.status
 
     def events(self, name):
         """Those since the last start()."""
@@ -110,6 +124,15 @@ class Host:
         self.kill()
         self.machine.kill()
         self.machine.wait()
+
+    def rate(self, tcb):
+        """Restarts the vault on the same machine, which now has another TCB status."""
+        self.kill()
+        self.machine.terminate()
+        self.machine.wait()
+        self.tcb = tcb
+        self.machine = self.switch_on()
+        self.start()
 
 
 def kill_all():

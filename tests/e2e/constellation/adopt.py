@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-from membership import SECRET, SIMD, Host, c, changes, end, usable
+from membership import SECRET, SIMD, c, changes, end, new_host, usable
 from harness.e2e_scene import ok, play, until
 
 ADOPT = ["team", "init", "ann", "--adopt", "--no-passphrase", "--json"]
@@ -52,7 +52,7 @@ def old_application():
 
 def terms(hosts):
     return {"min_svn": 1, "tcb": ["UpToDate"], "collateral_max_age": "90d",
-            "platforms": [c.json("vault", "verify", host.address)["platform"] for host in hosts]}
+            "platforms": [c.json("vault", "verify", host.endpoint)["platform"] for host in hosts]}
 
 
 def has_terms(name, profiles, wanted):
@@ -73,8 +73,8 @@ def set_up():
     done = c.run(*ADOPT)
     ok("a folder without vaults is not adopted", done.returncode == 2 and b"cannot be" in done.stderr, done.stderr)
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
-    four = [Host(operator) for _ in range(4)]
-    c.must("constellation", "add", *[h.address for h in four], "--yes")
+    four = [new_host(operator) for _ in range(4)]
+    c.must("constellation", "add", *[h.endpoint for h in four], "--yes")
     narrow_profile(four)
     make_keys()
     os.mkdir(c.path("app"), 0o700)
@@ -82,30 +82,31 @@ def set_up():
     c.write("old-anchor.json", c.read("home/anchor.json"))
     c.write("shared.key", c.read("home/keys/shared.key"))
     ok("a team is not founded there without --adopt", b"--adopt" in c.run("team", "init", "ann").stderr)
-    four[3].stop()
+    four[3].kill()
     done = c.run(*ADOPT)
     ok("a vault that is down stops the adoption before it begins",
        b"must serve" in done.stderr and not os.path.exists(c.path("home", "team.json")), done.stderr)
-    four[3].revive()
+    four[3].start()
     until(lambda: c.run("constellation", "status").returncode == 0)
     return four
 
 
 def adopt(four):
-    four[0].restarts = False
+    four[0].restarts_on_request = False
     with subprocess.Popen([c.pleiad, *ADOPT], env=c.env, cwd=c.directory, stderr=subprocess.DEVNULL) as first:
-        four[0].vault.wait()
+        four[0].wait()
         first.kill()
-    four[0].revive()
+    four[0].restarts_on_request = True
+    four[0].start()
     ok("an unfinished adoption allows no other change", b"--adopt" in c.run("constellation", "resume").stderr)
     descriptor = c.read("home/keys/plain.key")
     os.rename(c.path("home", "keys"), c.path("keys"))
     c.must(*ADOPT)
     shutil.copytree(c.path("keys"), c.path("home", "keys"), dirs_exist_ok=True)
-    four[1].stop()
+    four[1].kill()
     done = c.run(*ADOPT)
     ok("a key whose vault is down is left for later", done.returncode == 3 and outcomes(done)["db"] == "failed", done)
-    four[1].revive()
+    four[1].start()
     until(lambda: c.run("constellation", "status").returncode == 0)
     done = c.run(*ADOPT)
     ok("the same command finishes it, and names the key whose owner cannot change", done.returncode == 0 and
@@ -132,16 +133,16 @@ def maintain(members):
     c.must("team", "invite", "--out", "invitation.json")
     c.must("join", "invitation.json", "--dir", "other", "--identity", "home/identity.pem")
     holder = json.loads(c.read("home/keys/plain.key"))["vaults"][0]["vault_id"]
-    lost, new = next(h for h in members if h.id == holder), Host(operator)
+    lost, new = next(h for h in members if h.id == holder), new_host(operator)
     wanted = terms(members + [new])
-    lost.stop()
+    lost.kill()
     members = [h for h in members if h is not lost] + [new]
-    changes("the team replaces a vault", members, "add", new.address, "--replace", lost.address)
+    changes("the team replaces a vault", members, "add", new.endpoint, "--replace", lost.endpoint)
     roster = json.loads(c.read(glob.glob(c.path("home", "rosters.*.json"))[0]))["rosters"][-1]["roster"]
     has_terms("which keeps them too, and accepts the new machine", roster["vault_profiles"], wanted)
     ok("the old anchor follows", old_application())
     ok("and the new vault has the owner's list",
-       any(n.startswith("vault-list.") for n in os.listdir(new.dir + "/vault")))
+       any(n.startswith("vault-list.") for n in os.listdir(new.disk)))
     done = c.run("repair", "--key", "plain")
     ok("an adopted key is repaired", done.returncode == 0 and new.id.encode() in c.read("home/keys/plain.key"), done)
     c.write("limits.json", b'{"limits": {"log_days": 90}}')

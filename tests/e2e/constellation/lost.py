@@ -8,8 +8,8 @@ import subprocess
 import sys
 import time
 
-from membership import SECRET, SIMD, Host, c, changes, end, measurement, refused, usable
-from harness.e2e_scene import events, ok, play, until
+from membership import SECRET, SIMD, c, changes, end, measurement, new_host, refused, usable
+from harness.e2e_scene import ok, play, until
 
 APP = ["--as", "billing", "--measured", "anchor.json", "--", c.pleiad]
 BOTH = ["--sign-with", "ben/identity.pem"]
@@ -25,7 +25,7 @@ def config():
 
 def curl(host, path, body=None):
     put = ["-X", "PUT", "-H", "content-type: application/json", "--data-binary", "@-"] if body else []
-    done = subprocess.run(["curl", "--silent", "--insecure", "--http2", *put, f"https://{host.address}{path}"],
+    done = subprocess.run(["curl", "--silent", "--insecure", "--http2", *put, f"https://{host.endpoint}{path}"],
                           input=json.dumps(body or {}).encode(), capture_output=True)
     return json.loads(done.stdout or "{}")
 
@@ -36,9 +36,9 @@ def waits(host):
 
 def restart(*hosts):
     for host in hosts:
-        host.stop()
+        host.kill()
     for host in hosts:
-        host.revive()
+        host.start()
     for host in hosts:
         waits(host)
 
@@ -47,8 +47,9 @@ def found(*options):
     c.must("team", "init", "ann", "--no-passphrase")
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
-    four = [Host(operator) for _ in range(4)]
-    c.must("constellation", "add", *[h.address for h in four], "--measurement", measurement(four[0]), "--yes", *options)
+    four = [new_host(operator) for _ in range(4)]
+    c.must("constellation", "add", *[h.endpoint for h in four], "--measurement", measurement(four[0]), "--yes",
+           *options)
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
     c.must("key", "create", "--type", "ed25519", "--name", "release", "--replicas", "4")
     c.must("team", "invite", "--out", "invitation.json")
@@ -67,9 +68,9 @@ def add_ben():
 def lose(*hosts, keep_address=False):
     """Returns the new hosts, and the command that puts them in the place of these."""
     for host in hosts:
-        host.stop()
-    new = [Host(h.operator, address=h.address if keep_address else None) for h in hosts]
-    return new, ["add", *[h.address for h in new], *[word for h in hosts for word in ("--replace", h.address)]]
+        host.kill()
+    new = [new_host(h.operator, endpoint=h.endpoint if keep_address else None) for h in hosts]
+    return new, ["add", *[h.endpoint for h in new], *[word for h in hosts for word in ("--replace", h.endpoint)]]
 
 
 def holders(name):
@@ -90,14 +91,14 @@ def signs(*options):
 
 def copy_of(host):
     """Copies the directory of a stopped vault, and returns a function that puts the copy back."""
-    saved, own = f"{host.dir}.copy{time.monotonic_ns()}", host.dir + "/vault"
+    saved, own = f"{host.disk}.copy{time.monotonic_ns()}", host.disk
     subprocess.run(["cp", "-a", "--sparse=always", own, saved], check=True)
 
     def put_back():
-        host.stop()
+        host.kill()
         shutil.rmtree(own)
         subprocess.run(["cp", "-a", "--sparse=always", saved, own], check=True)
-        host.revive()
+        host.start()
         waits(host)
     return put_back
 
@@ -163,8 +164,8 @@ def running():
     add_ben()
     signature = signs().stdout
     new, command = lose(*four[:2])
-    refused("replacing one of two lost vaults", "remove it too", "add", new[0].address, "--replace", four[0].address)
-    refused("a removal", "add --replace", "remove", four[0].address, four[1].address, "--force", "--yes")
+    refused("replacing one of two lost vaults", "remove it too", "add", new[0].endpoint, "--replace", four[0].endpoint)
+    refused("a removal", "add --replace", "remove", four[0].endpoint, four[1].endpoint, "--force", "--yes")
     refused("an unconfirmed loss", "lost their quorum", *command)
     asked = c.must("constellation", *command, "--yes", "--out", "request.json")
     ok("the request shows the loss", asked.stderr.count(b"LOST") == 2 and b"WITHOUT THEIR WITNESSES" in asked.stderr,
@@ -187,9 +188,9 @@ def running():
     ok("a key with another owner is frozen", b"frozen" in c.run("key", "status", "--key", "shared").stdout)
 
     restart(*four[:2])
-    done = c.run("vault", "status", four[0].address)
+    done = c.run("vault", "status", four[0].endpoint)
     ok("lost vaults that come back do not serve", b"WITNESSES_AWAITED" in done.stderr and
-       until(lambda: any(e["code"] == "WITNESS_ORIGIN" for e in events(c.read(four[0].log).decode(), "witness"))),
+       until(lambda: any(e["code"] == "WITNESS_ORIGIN" for e in four[0].events("witness"))),
        done.stderr)
     curl(four[0], "/v1/team/roster", json.loads(c.read("signed.json"))["next"])
     answer = curl(four[0], "/v1/config", config())
@@ -207,7 +208,7 @@ def restarted():
     signature = signs().stdout
     new, command = lose(*four[:2], keep_address=True)
     restart(*four[2:])
-    done = c.run("vault", "verify", four[2].address)
+    done = c.run("vault", "verify", four[2].endpoint)
     ok("a survivor that waits still refuses other clients", b"WITNESSES_AWAITED" in done.stderr, done.stderr)
     shown = json.loads(c.run("team", "show", "--json").stdout)
     ok("and confirms no roster", shown["confirmed"] is False, shown)
@@ -250,22 +251,23 @@ def pending():
     c.must("approval", "sign", "request.json", "--dir", "ben", "--yes", "--out", "signed.json")
     c.must("team", "apply", "signed.json")
     new, command = lose(*four[:2])
-    c.run("constellation", "resume", "--wait", "0", "--skip", four[3].address)
-    ok("one survivor waits with a pending configuration", four[2].event("configuration-delivered") and waits(four[2]))
+    c.run("constellation", "resume", "--wait", "0", "--skip", four[3].endpoint)
+    ok("one survivor waits with a pending configuration", four[2].events("configuration-delivered") and waits(four[2]))
     members = four[2:] + new
     changes("both go on", members, *command, "--yes", *BOTH)
     ok("with the settings of the unfinished change", config()["config"]["limits"] == {"log_days": 90}, config())
     for host in members:
-        host.stop()
-        host.revive()
+        host.kill()
+        host.start()
     changes("and start again from their logs", members, "resume")
     usable("the secret is the same")
 
     new, command = lose(*new)
+    earlier = {h: h.events("quorum-recovered") for h in four[2:]}
     c.run("constellation", *command, "--yes", "--wait", "0", *BOTH)
-    until(lambda: all(len(events(c.read(h.log).decode(), "quorum-recovered")) == 2 for h in four[2:]))
+    until(lambda: all(h.events("quorum-recovered") != earlier[h] for h in four[2:]))
     for host in new:
-        host.stop()
+        host.kill()
     restart(*four[2:])
     new, command = lose(*new)
     changes("replacements that are lost at once are replaced again", four[2:] + new, *command, "--yes", *BOTH)
@@ -274,31 +276,31 @@ def pending():
 
 def rolled_back():
     four = found()
-    four[2].stop()
+    four[2].kill()
     old_copy = copy_of(four[2])
-    four[2].revive()
+    four[2].start()
     c.must("constellation", "resume")
     c.must("key", "freeze", "--key", "release")
     new, command = lose(*four[:2])
-    four[2].stop()
+    four[2].kill()
     newest_copy = copy_of(four[2])
     old_copy()
-    refused("a survivor that was rolled back", four[2].address + " lacks entries", *command, "--yes")
+    refused("a survivor that was rolled back", four[2].endpoint + " lacks entries", *command, "--yes")
     newest_copy()
     add = c.run("constellation", *command, "--yes", "--wait", "0")
     ok("its newest copy is accepted", "lost" in roster(), add.stderr)
     old_copy()
     done = c.run("constellation", "resume")
     ok("an older copy refuses the signed configuration", b"CONFIG_SURVIVOR" in done.stderr, done.stderr)
-    four[2].stop()
-    c.write(four[2].dir + "/vault/delivered-config.json", json.dumps(config()).encode())
-    four[2].revive()
-    ok("also if its host provides the file", four[2].vault.wait() == 1 and
-       four[2].event("configuration")["code"] == "CONFIG_SURVIVOR")
+    four[2].kill()
+    c.write(four[2].disk + "/delivered-config.json", json.dumps(config()).encode())
+    four[2].start()
+    ok("also if its host provides the file", four[2].wait() == 1 and
+       four[2].events("configuration")[-1]["code"] == "CONFIG_SURVIVOR")
     old_copy()
-    last = Host(four[2].operator)
-    changes("the others have a quorum, and replace it", four[3:] + new + [last], "add", last.address,
-            "--replace", four[2].address, "--force")
+    last = new_host(four[2].operator)
+    changes("the others have a quorum, and replace it", four[3:] + new + [last], "add", last.endpoint,
+            "--replace", four[2].endpoint, "--force")
     ok("the freeze has survived", signs().returncode != 0 and
        b"frozen" in c.run("key", "status", "--key", "release").stdout)
 
@@ -308,7 +310,7 @@ def pinned():
     new, command = lose(*four[:2])
     refused("a recovery with pinned witnesses", "CONFIG_PINNED", *command, "--yes")
     document = config()
-    log = c.json("vault", "verify", four[2].address)["log_key"]
+    log = c.json("vault", "verify", four[2].endpoint)["log_key"]
     document["config"].update(serial=9, vault_witnesses="rotating",
                               survivors=[{"log": log, "size": 1, "root": "00" * 32}])
     answer = curl(four[2], "/v1/config", document)
@@ -332,8 +334,8 @@ def killed():
         if run.returncode == 0:
             break
         for host in four[2:]:
-            host.stop()
-            host.revive()
+            host.kill()
+            host.start()
         until(lambda: all(curl(h, "/v1/status") for h in four[2:] + new))
     ok(f"the command ends after {attempt} interruptions", run.returncode == 0 and attempt > 0, said)
     repaired("a repair restores every copy", [h.id for h in four[2:] + new])

@@ -10,80 +10,26 @@ import re
 import shutil
 import subprocess
 import sys
-import threading
 
 from harness.compat_released import Commands
-from harness.e2e_scene import event, free_port, ok, play, until, work
+from harness.e2e_scene import ok, play, until, work
+from harness.vault_host import Host, hosts
 
-SIMD, VAULTD = os.environ["SIMD"], os.environ["VAULTD_SIM"]
+SIMD = os.environ["SIMD"]
 SECRET = b"the secret"
 c = Commands(work, os.environ["PLEIAD"])
-hosts = []
 
 
-class Host:
-    """A simulated machine whose vault is restarted after exit status 75, as its unit does."""
-
-    def __init__(self, operator, tee="sgx", address=None, tcb="UpToDate"):
-        self.dir, self.operator, self.tee = c.path(f"host{len(hosts)}"), operator, tee
-        self.address, self.log = address or f"127.0.0.1:{free_port()}", self.dir + ".log"
-        self.restarts, self.lock = True, threading.Lock()
-        os.mkdir(self.dir, 0o700)
-        self.power_on(tcb)
-        hosts.append(self)
-        self.start()
-        until(lambda: self.event("ready"))
-        self.id = self.event("ready")["vault_id"]
-
-    def power_on(self, tcb):
-        self.machine = self.spawn(SIMD, "--dir", self.dir, "--authority", c.path("home", "authority"),
-                                  "--tcb-status", tcb)
-        until(lambda: os.path.exists(self.dir + "/simd.sock"))
-
-    def rate(self, tcb):
-        """Restarts the vault on the same machine, which now has another TCB status."""
-        self.stop()
-        self.machine.terminate()
-        self.machine.wait()
-        self.power_on(tcb)
-        self.revive()
-
-    def spawn(self, *argv):
-        with open(self.log, "a") as log:
-            return subprocess.Popen(argv, stdout=log, stderr=log)
-
-    def event(self, name):
-        return event(c.read(self.log).decode(), name)
-
-    def start(self):
-        self.vault = self.spawn(c.pleiad, "sim", "run", "--tee", self.tee, "--as", "vault", "--socket",
-                                self.dir + "/simd.sock", "--", VAULTD, "--dir", self.dir + "/vault", "--workers", "1",
-                                "--listen", self.address, "--operator", self.operator,
-                                "--collateral", c.path("home", "authority", "collateral"))
-        threading.Thread(target=self.supervise, args=[self.vault], daemon=True).start()
-
-    def supervise(self, vault):
-        status = vault.wait()
-        with self.lock:
-            if status == 75 and self.restarts:
-                self.start()
-
-    def stop(self):
-        with self.lock:
-            self.restarts = False
-        self.vault.kill()
-        self.vault.wait()
-
-    def revive(self):
-        self.restarts = True
-        self.start()
+def new_host(operator, tee="sgx", endpoint=None, tcb="UpToDate"):
+    """A host whose empty vault is ready, and has the id `host.id`."""
+    host = Host(len(hosts) + 1, endpoint, operator=operator, authority=c.path("home", "authority"), tee=tee, tcb=tcb)
+    host.id = host.events("ready")[-1]["vault_id"]
+    return host
 
 
 def end():
     for host in hosts:
-        host.stop()
-        host.machine.kill()
-        host.machine.wait()
+        host.switch_off()
 
 
 def files():
@@ -109,7 +55,7 @@ def usable(name):
 
 
 def measurement(host):
-    return c.json("vault", "verify", host.address)["main_measurement"]
+    return c.json("vault", "verify", host.endpoint)["main_measurement"]
 
 
 def set_up():
@@ -117,23 +63,24 @@ def set_up():
     operator = c.json("constellation", "init")["operator"]
     ok("init can be repeated", c.json("constellation", "init")["operator"] == operator)
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
-    four = [Host(operator, tee) for tee in ("sgx", "sgx", "sgx", "snp")]
-    addresses = [h.address for h in four]
+    four = [new_host(operator, tee) for tee in ("sgx", "sgx", "sgx", "snp")]
+    addresses = [h.endpoint for h in four]
     trusted = ["--measurement", measurement(four[0]), "--measurement", measurement(four[3])]
-    stranger = Host("ab" * 32)
-    refused("another operator's vault", stranger.address + ": ", "add", *addresses, stranger.address, *trusted)
-    stranger.stop()
+    stranger = new_host("ab" * 32)
+    refused("another operator's vault", stranger.endpoint + ": ", "add", *addresses, stranger.endpoint, *trusted)
+    stranger.kill()
     refused("a malformed address", "not an address", "add", "a b", *trusted)
-    refused("an unexpected measurement", four[3].address + ": ", "add", *addresses, *trusted[:2])
+    refused("an unexpected measurement", four[3].endpoint + ": ", "add", *addresses, *trusted[:2])
     refused("a mix of builds without --measurement", "CONFIG_PROGRAM", "add", *addresses, "--yes")
     refused("an unconfirmed measurement", "--yes", "add", *addresses[:3], "--force")
     refused("a set of three", "fewer than 4", "add", *addresses[:3], *trusted)
 
-    four[2].restarts = False
+    four[2].restarts_on_request = False
     done = c.run("constellation", "add", *addresses, *trusted, "--wait", "0")
     ok("an interrupted set-up says how to go on", done.returncode == 3 and b"resume" in done.stderr, done.stderr)
-    four[2].vault.wait()
-    four[2].revive()
+    four[2].wait()
+    four[2].restarts_on_request = True
+    four[2].start()
     changes("the same command finishes it", four, "add", *addresses, *trusted)
     before = files()
     changes("and can be repeated", four, "add", *addresses)
@@ -176,20 +123,20 @@ def settings(four):
 
 def replace(operator, four):
     anchor, old_list = c.read("home/anchor.json"), c.read("home/vault-list.json")
-    four[0].stop()
-    rebuilt = Host(operator, address=four[0].address)
+    four[0].kill()
+    rebuilt = new_host(operator, endpoint=four[0].endpoint)
     done = c.run("constellation", "status", "--json")
     ok("status shows a lost vault", done.returncode == 3 and json.loads(done.stdout)["may_fail"] == 0, done.stdout)
-    refused("a new vault at a member's address", "--replace", "add", rebuilt.address)
+    refused("a new vault at a member's address", "--replace", "add", rebuilt.endpoint)
     members = four[1:] + [rebuilt]
     for name in "a rebuilt host replaces its vault", "which is not undone by a repetition":
-        changes(name, members, "add", rebuilt.address, "--replace", rebuilt.address)
+        changes(name, members, "add", rebuilt.endpoint, "--replace", rebuilt.endpoint)
     usable("no key is frozen")
     successors = c.json("vault-list", "show")["statement"]["successors"]
     ok("the new vault is the successor", successors == [{"from": four[0].id, "to": rebuilt.id}], successors)
 
     for host in members:  # as a host can, to replay an older list
-        for stored in glob.glob(host.dir + "/vault/vault-list.*"):
+        for stored in glob.glob(host.disk + "/vault-list.*"):
             os.remove(stored)
     os.mkdir(c.path("app"), 0o700)
     os.symlink(c.path("home", "authority"), c.path("app", "authority"))
@@ -204,26 +151,27 @@ def replace(operator, four):
 
 
 def remove(operator, members):
-    fifth = Host(operator)
+    fifth = new_host(operator)
     c.must("key", "create", "--type", "ed25519", "--name", "only", "--vault", members[0].id)
     refused("an unknown vault", "no vault of this", "remove", "0123456789")
-    refused("losing a key", "would be lost", "add", fifth.address, "--replace", members[0].address, "--yes")
-    sixth = Host(operator)
-    refused("a quorum that needs new vaults", "one vault at a time", "add", fifth.address, sixth.address)
-    sixth.stop()
-    changes("a fifth vault joins", members + [fifth], "add", fifth.address)
-    members[0].stop()
-    refused("losing a key to a vault that is only restarting", "would be lost", "remove", members[0].address)
-    members[0].revive()
+    refused("losing a key", "would be lost", "add", fifth.endpoint, "--replace", members[0].endpoint, "--yes")
+    sixth = new_host(operator)
+    refused("a quorum that needs new vaults", "one vault at a time", "add", fifth.endpoint, sixth.endpoint)
+    sixth.kill()
+    changes("a fifth vault joins", members + [fifth], "add", fifth.endpoint)
+    members[0].kill()
+    refused("losing a key to a vault that is only restarting", "would be lost", "remove", members[0].endpoint)
+    members[0].start()
     changes("which is still a member when it is back", members + [fifth], "resume")
-    fifth.restarts = False
+    fifth.restarts_on_request = False
     c.run("constellation", "set", "--allow", "cd" * 32, "--yes", "--wait", "0")
-    fifth.vault.wait()
-    done = c.run("constellation", "resume", "--skip", fifth.address, "--json")
+    fifth.wait()
+    done = c.run("constellation", "resume", "--skip", fifth.endpoint, "--json")
     status = json.loads(done.stdout)
     ok("a change finishes without a vault that died during it", not status["pending"] and status["serving"] == 4, done)
     refused("a further change while it is down", "must answer", "set", "--disallow", "cd" * 32)
-    fifth.revive()
+    fifth.restarts_on_request = True
+    fifth.start()
     changes("it catches up when it is back", members + [fifth], "resume")
     for name in "deleted", "destroyed":  # neither holds up the removal of its only vault
         c.must("key", "create", "--type", "ed25519", "--name", name, "--vault", members[1].id)
@@ -231,7 +179,7 @@ def remove(operator, members):
     c.must("key", "destroy", "--key", "destroyed", "--yes")
     refused("an unconfirmed removal", "--yes", "remove", members[1].id[:8])
     for sources in members[:2], members[1:2]:
-        options = [word for host in sources for word in ("--source", host.address)]
+        options = [word for host in sources for word in ("--source", host.endpoint)]
         c.write("home/anchor.json", c.must("vault-list", "anchor", *options).stdout)
         warned = b"last address" in c.run("constellation", "remove", members[1].id[:8]).stderr
         ok(f"it warns only if an anchor's last address goes, of {len(sources)}", warned == (len(sources) == 1))
@@ -239,11 +187,11 @@ def remove(operator, members):
     c.run("constellation", *removal, "--wait", "0")
     unfinished = c.read("home/constellation.next.json")
     changes("a running vault is removed", members[:1] + members[2:] + [fifth], *removal)
-    until(lambda: members[1].event("retires"))
-    ok("and serves no more", c.run("vault", "status", members[1].address).returncode != 0)
+    until(lambda: members[1].events("retires"))
+    ok("and serves no more", c.run("vault", "status", members[1].endpoint).returncode != 0)
     usable("the key is still usable")
     c.write("home/constellation.next.json", unfinished)
-    done = c.run("constellation", "resume", "--skip", members[0].address, "--skip", fifth.address)
+    done = c.run("constellation", "resume", "--skip", members[0].endpoint, "--skip", fifth.endpoint)
     ok("a vault that only waits for witnesses is not reported as retired",
        done.returncode == 0 and b"did not confirm" in done.stderr, done.stderr)
     c.must("constellation", "set", "--pin-witnesses", "--yes")
@@ -257,12 +205,12 @@ def remove(operator, members):
 
 def outage(members):
     for host in members[2:]:
-        host.stop()
+        host.kill()
     said = c.run("constellation", "status").stderr.decode()
     ok("status names a lost quorum, and the vaults to start",
-       "lost their quorum" in said and all(host.address in said for host in members[2:]), said)
+       "lost their quorum" in said and all(host.endpoint in said for host in members[2:]), said)
     for host in members[2:]:
-        host.revive()
+        host.start()
     until(lambda: set(states()) == {"serving"})
 
 
@@ -275,8 +223,8 @@ def ratings():
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
     bios = "ConfigurationAndSWHardeningNeeded"
-    old = [Host(operator, tcb=bios), Host(operator)]
-    first = ["add", *[h.address for h in old], "--yes", "--force"]
+    old = [new_host(operator, tcb=bios), new_host(operator)]
+    first = ["add", *[h.endpoint for h in old], "--yes", "--force"]
     refused("a host with BIOS settings that Intel warns of", "--tcb " + bios, *first)
     refused("the status Revoked", "other than Revoked", *first, "--tcb", "Revoked")
     changes("it joins with --tcb", old, *first, "--tcb", bios)
@@ -285,11 +233,11 @@ def ratings():
         host.rate("OutOfDate")
     ok("status reports hosts that became out of date", until(lambda: states() == ["unaccepted"] * 2), states())
     ok("and clients refuse them", b"PROFILE_TCB" in c.run("key", "recover", "--key", "db").stderr)
-    new = Host(operator)
-    refused("a change that leaves them unusable", "--tcb OutOfDate", "add", new.address, "--force")
+    new = new_host(operator)
+    refused("a change that leaves them unusable", "--tcb OutOfDate", "add", new.endpoint, "--force")
     changes("set --tcb accepts them", old, "set", "--tcb", "OutOfDate")
     usable("so that the key is usable")
-    changes("a patched host joins, and the choice stays", old + [new], "add", new.address, "--force")
+    changes("a patched host joins, and the choice stays", old + [new], "add", new.endpoint, "--force")
     c.must("profile", "stage", "--key", "db", "--vault", "--name", "patched", c.path("home", "vaults.profile"))
     review = c.run("profile", "review", "--key", "db", "patched").stdout.decode()
     c.must("profile", "promote", "--key", "db", *re.search("--yes .*", review)[0].split())
@@ -305,18 +253,18 @@ def minimum(team):
         c.must("team", "init", "ann", "--no-passphrase")
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
-    two, old = [Host(operator, "snp"), Host(operator)], Host(operator, "snp", tcb="OutOfDate")
-    version = c.json("vault", "verify", two[0].address)["tcb_snp"]
+    two, old = [new_host(operator, "snp"), new_host(operator)], new_host(operator, "snp", tcb="OutOfDate")
+    version = c.json("vault", "verify", two[0].endpoint)["tcb_snp"]
     option, force = ["--min-tcb", f"tcb_snp={version}"], ["--yes", "--force"]
     for text in "24", "vmpl=1", "tcb_snp", "tcb_snp=", "tcb_snp=256":
         refused("--min-tcb " + text, "as in tcb_snp=24", "set", "--min-tcb", text)
-    refused("a minimum without SEV-SNP", "no vault runs on it", "add", two[1].address, *option, *force)
+    refused("a minimum without SEV-SNP", "no vault runs on it", "add", two[1].endpoint, *option, *force)
     trusted = [word for host in two for word in ("--measurement", measurement(host))]
-    changes("vaults join with a minimum", two, "add", *[h.address for h in two], *option, *trusted, *force)
+    changes("vaults join with a minimum", two, "add", *[h.endpoint for h in two], *option, *trusted, *force)
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "2", stdin=SECRET)
     refused("a minimum above a member", f"tcb_snp={version}, below", "set", "--min-tcb", f"tcb_snp={version + 1}")
     changes("another component is set", two, "set", "--min-tcb", "tcb_tee=1")
-    refused("a new vault below the first minimum", f"minimum of {version}", "add", old.address, *force)
+    refused("a new vault below the first minimum", f"minimum of {version}", "add", old.endpoint, *force)
     two[0].rate("OutOfDate")
     ok("status reports older firmware", until(lambda: states() == ["unaccepted", "serving"]), states())
     done = c.run("key", "recover", "--key", "db")

@@ -1,6 +1,6 @@
 test('vault_list', simulated, args: files('vault_list.py'), depends: typed_programs, suite: ['e2e', 'plain'],
   env: e2e_env + {'VAULTD_SIM': vaultd_sim.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, protocol: 'tap', timeout: 180)
-members_env = e2e_env + {'VAULTD_SIM': vaultd_sim.full_path(), 'SIMD': simd.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
+members_env = e2e_env + {'SIMD': simd.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 test('constellation', simulated, args: files('membership.py'), depends: typed_programs, suite: ['e2e', 'plain'],
   env: members_env, protocol: 'tap', timeout: 300)
 test('constellation_ratings', simulated, args: [files('membership.py'), '--ratings'], depends: typed_programs,

@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-from membership import SECRET, SIMD, Host, c, changes, end, measurement, refused, usable
+from membership import SECRET, SIMD, c, changes, end, measurement, new_host, refused, usable
 from harness.e2e_scene import ok, play, until
 
 
@@ -43,15 +43,15 @@ def set_up():
     operator = c.json("constellation", "init")["operator"]
     refused("a setting for the folder", "team set", "init", "--replicas", "2")
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
-    four = [Host(operator, tee) for tee in ("sgx", "sgx", "sgx", "snp")]
+    four = [new_host(operator, tee) for tee in ("sgx", "sgx", "sgx", "snp")]
     trusted = ["--measurement", measurement(four[0]), "--measurement", measurement(four[3])]
-    stranger = Host("ab" * 32)
-    refused("another operator's vault", "CONFIG_OPERATOR", "add", *[h.address for h in four + [stranger]], *trusted)
-    stranger.stop()
+    stranger = new_host("ab" * 32)
+    refused("another operator's vault", "CONFIG_OPERATOR", "add", *[h.endpoint for h in four + [stranger]], *trusted)
+    stranger.kill()
     refused("a set-up without custodians, unless that is confirmed", "can destroy every key", "add",
-            *[h.address for h in four], *trusted)
-    changes("a team of one sets up its vaults", four, "add", *[h.address for h in four], *trusted, "--yes")
-    changes("which can be repeated", four, "add", *[h.address for h in four])
+            *[h.endpoint for h in four], *trusted)
+    changes("a team of one sets up its vaults", four, "add", *[h.endpoint for h in four], *trusted, "--yes")
+    changes("which can be repeated", four, "add", *[h.endpoint for h in four])
     ok("with one roster", roster()["serial"] == 2, roster())
     ok("and without a sole owner's files", not {"owner.pem", "operator.pem", "vault-list.json", "constellation.json",
                                                 "vaults"} & set(os.listdir(c.path("home"))))
@@ -78,13 +78,13 @@ def set_up():
 
 
 def replace(operator, four):
-    four[0].stop()
-    new = Host(operator)
-    members, command = four[1:] + [new], ["add", new.address, "--replace", four[0].address]
+    four[0].kill()
+    new = new_host(operator)
+    members, command = four[1:] + [new], ["add", new.endpoint, "--replace", four[0].endpoint]
     before = roster()["serial"]
     done = c.run("constellation", *command, "--dir", "ben")
     ok("one of two administrators gets a request", done.returncode == 1 and b"roster-" in done.stderr, done.stderr)
-    ok("and the vaults are as they were", b"unborn" in c.run("vault", "status", new.address).stdout and
+    ok("and the vaults are as they were", b"unborn" in c.run("vault", "status", new.endpoint).stdout and
        roster("ben")["serial"] == before)
     asked = agree("home", "ben", *command)
     ok("the request shows the change", b"Add the vault " + new.id.encode() in asked.stderr, asked.stderr)
@@ -105,21 +105,21 @@ def upgrade(operator, members):
     """The desk `fresh` has seen none of the configurations, and has a sole owner's stale files."""
     for name in "vaults", "vaults.profile", "config.json", "constellation.json", "constellation.next.json":
         c.write("fresh/" + name, b"{}")
-    old, new = members[0], Host(operator)
-    changes("a desk that only joined adds a vault", members + [new], "add", new.address, "--succeeds", old.address,
+    old, new = members[0], new_host(operator)
+    changes("a desk that only joined adds a vault", members + [new], "add", new.endpoint, "--succeeds", old.endpoint,
             "--dir", "fresh", "--sign-with", "home/identity.pem")
     ok("and keeps the settings", config("fresh")["limits"] == {"log_days": 90})
     done = c.run("key", "hand-over", "--key", "db", "--from", old.id, "--to", new.id, "--allow-unreachable")
     ok("one administrator hands a share over to the named successor", done.returncode == 0, done.stderr)
     c.must("key", "create", "--type", "ed25519", "--name", "only", "--replicas", "1", "--vault", members[1].id)
-    done = c.run("constellation", "remove", members[1].address, "--yes", "--dir", "fresh")
+    done = c.run("constellation", "remove", members[1].endpoint, "--yes", "--dir", "fresh")
     ok("a key that another desk made is not lost with its vault",
        b"only would be lost" in done.stderr and done.returncode, done)
-    agree("home", "fresh", "remove", old.address, "--yes")
+    agree("home", "fresh", "remove", old.endpoint, "--yes")
     shutil.rmtree(c.path("fresh"))
     members = members[1:] + [new]
     changes("the desk that applied a removal finishes it", members, "resume")
-    ok("and retires the vault", until(lambda: old.event("retires")))
+    ok("and retires the vault", until(lambda: old.events("retires")))
     usable("the key is still usable")
     return members
 

@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from membership import SIMD, Host, c, changes, end, refused
+from membership import SIMD, c, changes, end, new_host, refused
 from harness.e2e_scene import ok, play
 
 KEYS = {"signer": "ed25519", "data": "aes256_gcm"}
@@ -34,8 +34,8 @@ def keys_work(name, members):
 def sole_owner():
     operator = c.json("constellation", "init", "--threshold", "3")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
-    four = [Host(operator) for _ in range(4)]
-    c.must("constellation", "add", *[host.address for host in four], "--yes")
+    four = [new_host(operator) for _ in range(4)]
+    c.must("constellation", "add", *[host.endpoint for host in four], "--yes")
     ok("init sets the default", default() == 3)
     refused("a default that leaves no vault to spare", "needs 5 vaults", "set", "--threshold", "4")
     c.must("constellation", "set", "--threshold", "2")
@@ -63,12 +63,12 @@ def adoption(four):
 
 def loss(members, count):
     operator = c.json("constellation", "init")["operator"]
-    new = [Host(operator) for _ in range(count)]
+    new = [new_host(operator) for _ in range(count)]
     for host in members[:count]:
-        host.stop()
-    lost = [word for host in members[:count] for word in ("--replace", host.address)]
+        host.kill()
+    lost = [word for host in members[:count] for word in ("--replace", host.endpoint)]
     members = members[count:] + new
-    changes(f"{count} of four are replaced", members, "add", *[host.address for host in new], *lost, "--yes", *BEN)
+    changes(f"{count} of four are replaced", members, "add", *[host.endpoint for host in new], *lost, "--yes", *BEN)
     done = c.run("repair", "--all", "--dir", "ben")
     ok("one administrator repairs the keys", done.returncode == 0, done)
     c.must("key", "list")
@@ -77,21 +77,21 @@ def loss(members, count):
 
 
 def drain(members):
-    fifth = Host(c.json("constellation", "init")["operator"])
-    c.must("constellation", "add", fifth.address, "--succeeds", members[0].address, *BEN)
+    fifth = new_host(c.json("constellation", "init")["operator"])
+    c.must("constellation", "add", fifth.endpoint, "--succeeds", members[0].endpoint, *BEN)
     done = c.run("key", "hand-over", "--all", "--from", members[0].id, "--to", fifth.id)
     ok("one administrator drains a vault into its successor", done.returncode == 0, done)
     members, drained = members[1:] + [fifth], members[0]
-    changes("which is then removed", members, "remove", drained.address, "--yes", *BEN)
+    changes("which is then removed", members, "remove", drained.endpoint, "--yes", *BEN)
     keys_work("and the keys have four members", members)
     return members
 
 
 def removal(members):
     """An AES key's place passes only to a successor, unless the quorum agrees."""
-    fifth = Host(c.json("constellation", "init")["operator"])
-    c.must("constellation", "add", fifth.address, *BEN)
-    c.must("constellation", "remove", members[0].address, "--yes", *BEN)
+    fifth = new_host(c.json("constellation", "init")["operator"])
+    c.must("constellation", "add", fifth.endpoint, *BEN)
+    c.must("constellation", "remove", members[0].endpoint, "--yes", *BEN)
     done = c.run("repair", "--all")
     ok("without a successor, one administrator repairs only the signing key",
        b"done: signer" in done.stdout and b"key reshare --request" in done.stdout, done)
