@@ -12,7 +12,7 @@ from harness.e2e_scene import WAIT_S, events, free_port, ok, path, play, until, 
 
 PLEIAD = os.path.abspath(os.environ['PLEIAD'])
 AGENT = os.path.join(os.path.dirname(PLEIAD), 'pleiad-agent')
-LATER = os.path.abspath(os.environ.get('LATER', AGENT))  # see later.c
+LATER = os.path.abspath(os.environ.get('LATER', AGENT))  # see tests/integrations/agent/later.c
 EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'examples')
 CLONE_NEWNET = 0x40000000
 QUIET = {'SNOWFLAKE_DISABLE_PLATFORM_DETECTION': 'true', 'CHECKPOINT_DISABLE': '1',

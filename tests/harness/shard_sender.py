@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A holder's side of the shard protocol that shares no code with Pleiad. It uses gpg for OpenPGP.
 
-    sender.py BUNDLE HOST:PORT ROOT.pem PCR0 POSITION [corrupt | stranger]
+    shard_sender.py BUNDLE HOST:PORT ROOT.pem PCR0 POSITION [corrupt | stranger]
 
 GNUPGHOME has the holder's key. `corrupt` flips one bit of the shard, and `stranger` sends an invented shard.
 Prints the enclave's answer."""

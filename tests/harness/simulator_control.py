@@ -1,4 +1,6 @@
-"""What a test that runs under the simulator can tell it and ask it. README.md describes faults and their points."""
+"""What a test that runs under the simulator can tell it and ask it.
+
+tests/simulation/README.md describes faults and their points."""
 import ctypes
 import hashlib
 import os

@@ -1,7 +1,7 @@
 """Keys of HashiCorp Vault and what it did with them: live, or as recorded in vault_keys.json."""
 import os
 
-from harness.transit import HELLO
+from harness.transit_api import HELLO
 from harness.agents import b64
 
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'vault_keys.json')

@@ -13,8 +13,7 @@ from history_text import History
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 PROGRAMS = 'tools/pleiad*', 'daemons/*/pleiad-*', 'client/libpleiad*', 'integrations/locksmith/pleiad-*'
-SOURCES = [f'{ROOT}/tests/{pattern}.py' for pattern in
-           ('lifetime/*', 'simulation/control', 'fixture/*', 'custody/constellation', 'agent/world', 'e2e/scene')]
+SOURCES = [f'{ROOT}/tests/{pattern}.py' for pattern in ('lifetime/*', 'harness/*', 'e2e/scene')]
 SOURCES.append(HERE + '/waiting.tsv')  # A history goes on differently after a known fault.
 INSIDE = '/usr/bin/python3', HERE + '/simulated.py'
 LIMIT_S = 6 * 3600
@@ -51,7 +50,7 @@ class Runner:
                         **dict(zip(('build', 'released'), builds)), 'main': ROOT}
         self.env = {'PLEIAD': self.programs + '/tools/pleiad', 'RELEASED_PLEIAD': '/mnt/released/tools/pleiad'}
         self.is_scheduled = is_scheduled
-        self.archive = f'{self.cache}/{"un" * (not is_scheduled)}scheduled-{digest([f"{ROOT}/tests/fixture/*.py"])}.tar'
+        self.archive = f'{self.cache}/{"un" * (not is_scheduled)}scheduled-{digest([f"{ROOT}/tests/harness/*.py"])}.tar'
 
     def simulate(self, *words, **more):
         if not self.is_scheduled:

@@ -235,7 +235,7 @@ void arm_own_fault(void)
     give_up(message, text);
 }
 
-/* ---- What control.py calls ---- */
+/* ---- What simulator_control.py calls ---- */
 
 EXPORT int simulation_arm(const char *text);
 EXPORT int64_t simulation_fired(int fault);

@@ -1,4 +1,4 @@
-/* How a program joins the simulation, and the general functions that control.py calls. */
+/* How a program joins the simulation, and the general functions that simulator_control.py calls. */
 #include "preload.h"
 
 #include <linux/futex.h>
@@ -111,7 +111,7 @@ __attribute__((constructor)) static void start(int n, char **words)
     wait_until(world->now + 2 * MS, "starts");
 }
 
-/* ---- What control.py calls ---- */
+/* ---- What simulator_control.py calls ---- */
 
 EXPORT int64_t simulation_now(void);
 EXPORT int64_t simulation_crashes(void);

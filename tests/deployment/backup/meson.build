@@ -1,4 +1,4 @@
-# Backups of a team's vaults, restored by custodians with real gpg keys; see disaster.py.
+# Backups of a team's vaults, restored by custodians with real gpg keys; see tests/harness/disaster.py.
 foreach name, suites : {'restore': [], 'survivor': ['release'], 'guards': ['long'], 'interrupted': ['release'],
     'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['release']}
   test('backup_' + name, name in ['survivor', 'guards', 'threshold'] ? unsimulated : simulated,

@@ -1,4 +1,4 @@
-# A team's custodians, with real gpg keys; see people.py.
+# A team's custodians, with real gpg keys; see tests/harness/custodians.py.
 custodian_programs = typed_programs + [pleiad_secret]
 foreach name, suites : {'recover': ['long'], 'appoint': ['long'], 'guards': ['long'], 'changes': ['long'],
                         'interrupted': ['plain', 'release']}

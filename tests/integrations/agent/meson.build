@@ -1,4 +1,4 @@
-# The agent with the real programs that use it; see world.py.
+# The agent with the real programs that use it; see tests/harness/agents.py.
 agent_later = executable('pleiad-agent-later', 'later.c', objects: pleiad_agent.extract_all_objects(recursive: false),
   link_with: core_libs, dependencies: agent_dep, link_args: '-Wl,--wrap=time')
 foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']],

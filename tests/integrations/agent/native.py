@@ -7,7 +7,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
-from harness.transit import verifies
+from harness.transit_api import verifies
 from harness.agents import ok, pleiad, read, vec, write
 from harness.native_socket import (AES, CALLER_IV, CERTIFICATES, CERTIFIED, CREATE, DECRYPT, DENIED, DIGEST, ENCRYPT,
                                    EXISTS, INVALID, LIST, MAC, MAC_VERIFY, MISMATCH, NO_KEY, OK, P256, SIGN, STORE,

@@ -6,7 +6,7 @@ import time
 
 import hvac
 
-from harness.transit import HELLO
+from harness.transit_api import HELLO
 from harness.agents import PLEIAD, Agent, ok, read, run, until, write
 from harness.certificates import certify
 

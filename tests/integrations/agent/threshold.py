@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives import serialization  # noqa: E402
 import kms  # noqa: E402
 from harness import vault_keys  # noqa: E402
 import openssh  # noqa: E402
-from harness.transit import HELLO, payload, refused, verifies  # noqa: E402
+from harness.transit_api import HELLO, payload, refused, verifies  # noqa: E402
 from harness.agents import (PLEIAD, Agent, b64, end, free_port, must, ok, path, play, pleiad, read, run,  # noqa: E402
                             until, write)
 

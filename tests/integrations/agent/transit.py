@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, utils
 
 from harness.agents import PLEIAD, b64, must, ok, read, write
-from harness.transit import HELLO, payload, refused, verifies
+from harness.transit_api import HELLO, payload, refused, verifies
 
 
 def keys(agent):

@@ -4,7 +4,7 @@ import os
 
 import hvac
 
-from harness.transit import HELLO, refused
+from harness.transit_api import HELLO, refused
 from harness.agents import LATER, PLEIAD, Agent, b64, ok, read, run, write
 
 

@@ -4,7 +4,7 @@ import hmac
 import json
 import os
 
-from harness.transit import HELLO, refused
+from harness.transit_api import HELLO, refused
 from harness.agents import b64, ok, pleiad, read, until, write
 from harness.vault_keys import ASSOCIATED, CONTEXT, KEYS, RECORDED, accepts, use_of
 

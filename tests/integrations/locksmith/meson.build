@@ -1,4 +1,4 @@
-# The locksmith against real gpg, an independent sender and simulated hardware; see world.py.
+# The locksmith against real gpg, an independent sender and simulated hardware; see holders.py.
 test('locksmith_vectors', executable('test_locksmith_vectors', 'test_vectors.c', c_args: test_args,
   include_directories: test_inc, link_with: lib_test, dependencies: locksmith_dep), suite: 'kat', protocol: 'tap')
 foreach name, suites : {'unlock': ['e2e'], 'delivery': ['e2e'], 'guards': ['e2e', 'long'], 'foreign': ['e2e', 'long'],

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from harness.transit import verifies
+from harness.transit_api import verifies
 from harness.agents import PLEIAD, Agent, must, ok, pleiad, read, run, skip, start, write
 
 CLIENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'Client.java')
