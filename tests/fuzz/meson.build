@@ -8,8 +8,8 @@ agent_doubles = [
   'pl_guarded_read',
   'pl_kv_list', 'pl_register_close', 'pl_register_open', 'pl_register_read', 'pl_register_swap', 'pl_seal',
   'pl_sealed_discard', 'pl_unseal']
-lib_relay = static_library('pl_relay', '../deployment/threshold/guards/relay.c', '../deployment/threshold/guards/vaults.c',
-  c_args: test_args, include_directories: test_inc)
+lib_relay = static_library('pl_relay', '../deployment/threshold/guards/relay.c',
+  '../deployment/threshold/guards/vaults.c', c_args: test_args, include_directories: test_inc)
 # Each is fuzz_<name>.c with seeds in corpus/<name>/; see fuzz.h. What some need beside the core:
 fuzz_more = {
   'request': {'libs': [lib_relay], 'wraps': ['pl_hpke_open', 'pl_rsa_generate'], 'any_signature': true},

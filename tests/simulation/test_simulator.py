@@ -5,9 +5,8 @@ import os
 import shutil
 import sys
 
-from harness.e2e_scene import ok, path, play
-
 from harness import simulator_launch as launch
+from harness.e2e_scene import ok, path, play
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SIMULATOR = os.path.abspath(sys.argv[1])
@@ -40,15 +39,17 @@ EXPECTED = {
 
 def probe(name, folder=HERE, simulator=SIMULATOR, **more):
     """Returns what the probe saw, and the run."""
-    folders = {'built': os.path.dirname(simulator), 'probes': folder}
-    run = launch.simulate(simulator, '/usr/bin/python3', '-S', '/mnt/probes/probes.py', name, folders=folders, **more)
+    folders = {'built': os.path.dirname(simulator), 'tests': os.path.dirname(folder)}
+    run = launch.simulate(simulator, '/usr/bin/python3', '-S', '/mnt/tests/simulation/probes.py', name,
+                          folders=folders, **more)
     return json.loads(run.output.splitlines()[-1]) if run.status == 0 else None, run
 
 
 def test_repetition():
     seen, run = probe('chance')
     os.chmod(path(), 0o755)
-    copy = shutil.copytree(HERE, path('a-folder-with-another-name'))
+    copy = shutil.copytree(HERE, path('a-folder-with-another-name/simulation'), symlinks=True)
+    shutil.copytree(HERE + '/harness', path('a-folder-with-another-name/harness'))
     for name in 'simulate', 'libsimulation.so':
         shutil.copy(os.path.join(os.path.dirname(SIMULATOR), name), path())
     again, other = probe('chance', copy, path('simulate'))
