@@ -1,7 +1,7 @@
 #include "pleiad/key.h"
 #include "tools/job.h"
 #include "base/message.h"
-#include "tools/cli/tracked.h"
+#include "tools/cli/name.h"
 #include "tools/cli/failures.h"
 
 #include <stdlib.h>
@@ -26,7 +26,7 @@ static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
 
 enum tool_who tool_job_who(const struct tool *t, enum tool_who otherwise)
 {
-    const char *as = tool_text(t, "as");
+    const char *as = tool_nth_if_taken(t, "as", 0);
     return !as ? otherwise : strcmp(as, "owner") == 0 ? TOOL_OWNER : TOOL_APP;
 }
 
@@ -36,34 +36,6 @@ static void show(void *arg, const struct pl_report *r)
     for (size_t i = 0; i < r->vaults; i++)
         done += r->vault[i].step == PL_STEP_VERIFIED || r->vault[i].why;
     tool_progress(arg, "waiting for vaults, answered", done, r->vaults);
-}
-
-static int fetch_tracked(struct tool *t, enum tool_who who)
-{
-    static char path[PATH_MAX];
-    const char *name = tool_text(t, "key");
-    const pl_err e = who == TOOL_OWNER ? tool_tracked_fetch(path, t, name) : PL_FAIL(NAME_UNKNOWN);
-    if (e != PL_OK)
-        return tool_fail(t, name, e);
-    tool_replace_descriptor(t, path);
-    return -1;
-}
-
-/* A command that would change the key fails later if its record cannot be followed. */
-static int fetch_key(struct tool *t, const struct tool_job *j, enum tool_who who)
-{
-    const char *path =
-        tool_takes(t, "key") && tool_takes(t, "descriptor") ? tool_text(t, "descriptor") : NULL;
-    if (!path || (j->cached && tool_exists(path)))
-        return -1;
-    const pl_err e = pl_descriptor_sync(j->app, j->anchor, path);
-    if (!tool_text(t, "key") || tool_exists(path)) {
-        if (e != PL_OK)
-            tool_note(t, "the folder's descriptor is used: %s",
-                      pl_error_message(e, pl_app_detail(j->app)));
-        return -1;
-    }
-    return e == PL_OK ? fetch_tracked(t, who) : tool_app_fail(t, j->app, tool_text(t, "key"), e);
 }
 
 int tool_job_begin(struct tool *t, struct tool_job *j, enum tool_who who)
@@ -79,7 +51,7 @@ int tool_job_begin(struct tool *t, struct tool_job *j, enum tool_who who)
     pl_app_progress(j->app, show, t);
     e = open_anchor(t, j, who);
     if (e == PL_OK)
-        return fetch_key(t, j, who);
+        return tool_key_settle(t, j, who);
     int code = tool_app_fail(t, j->app, tool_text(t, "anchor"), e);
     if (who == TOOL_APP_STRICT && pl_err_code(e) == PL_E_FILE_MISSING)
         tool_note(t, "start it with the anchor as measured input (pleiad sim run --measured), or "

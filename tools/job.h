@@ -58,14 +58,11 @@ void tool_approvals_end(struct tool_approvals *a);
 /* --diversity: TEEs of how many vendors; 0 without it. False: it is none, and that was said. */
 bool tool_diversity(struct tool *t, unsigned *out_vendors);
 
-/* key_name.c. Sets --descriptor from --key, and --as owner when nothing identifies another caller.
- * Returns -1, or an exit code. */
+/* cli/defaults.c. Sets --descriptor from --key, and --as owner when nothing identifies another
+ * caller. Returns -1, or an exit code. */
 int tool_apply_defaults(struct tool *t);
 /* The path of the client key with which the owner requests and uses approvals by default. */
 const char *tool_owner_requester(const struct tool *t);
-/* Updates the time of the key's descriptor, so that an agent on the folder describes the key again.
- */
-void tool_key_changed(const struct tool *t);
 /* The key as the user named it: --key, or else --descriptor. */
 const char *tool_key_given(const struct tool *t);
 
@@ -94,7 +91,7 @@ int tool_key_describe(struct tool *t);
     {                                                                                              \
         .name = "key", .arg = TOOL_TEXT, .meta = "KEY", .required = (needed),                      \
         .unless = "descriptor",                                                                    \
-        .help = "the key's name in the folder, its descriptor file, or a LUKS2 container"          \
+        .help = "the name of a key, secret or disk, its descriptor file, or a LUKS2 container"     \
     }
 #define TOOL_DESCRIPTOR_OPT                                                                        \
     {                                                                                              \

@@ -1,58 +1,22 @@
-/* pleiad key: splitting and recovering a secret, and the state of any key. The verbs for typed keys
- * are in use/keys.c. */
+/* pleiad key: the table of its verbs, and splitting and recovering a secret. */
 #include "platform/platform.h"
-#include "platform/failure.h"
-#include "tools/cli/failures.h"
 #include "pleiad/team.h"
-#include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
-#include "tools/cli/each_change.h"
 #include "tools/import/import.h"
-#include "tools/seats.h"
 #include "tools/registry.h"
-#include "tools/key/expiry.h"
 #include "tools/status/status.h"
 #include "tools/use/use.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 enum { SECRET_MAX = 64 * 1024 };
 
-/* A command about the key of one descriptor. */
-struct job {
-    struct tool_job j; /* first */
-    struct pl_wr descriptor;
-    unsigned vendors; /* --diversity */
-    struct tool_approvals approvals;
-};
-
-static void job_end(struct job *j)
-{
-    tool_job_end(&j->j);
-    pl_wr_free(&j->descriptor);
-    tool_approvals_end(&j->approvals);
-}
-
-static int begin_with_descriptor(struct tool *t, struct job *j)
-{
-    j->j.identity = tool_text(t, "identity");
-    j->j.token = tool_text(t, "token");
-    int code = tool_job_begin(t, &j->j, tool_job_who(t, TOOL_APP));
-    if (code < 0)
-        code = tool_approvals_read(t, &j->approvals);
-    if (code >= 0)
-        return code;
-    pl_err e = tool_read(&j->descriptor, tool_text(t, "descriptor"), TOOL_FILE_MAX);
-    return e == PL_OK ? -1 : tool_fail(t, tool_text(t, "descriptor"), e);
-}
-
-static int ended(struct tool *t, const struct job *j, pl_err e)
+static int ended(struct tool *t, const struct tool_seats *j, pl_err e)
 {
     return tool_job_done(t, &j->j, tool_text(t, "descriptor"), e);
 }
@@ -79,7 +43,7 @@ static pl_err default_policy(struct pl_wr *out)
     return pl_wr_end(out);
 }
 
-static pl_err split_order(struct tool *t, struct job *j, struct pl_split_order *o,
+static pl_err split_order(struct tool *t, struct tool_seats *j, struct pl_split_order *o,
                           struct pl_wr *grant, struct pl_place *places)
 {
     const bool own = !tool_text(t, "grant");
@@ -101,12 +65,12 @@ static pl_err split_order(struct tool *t, struct job *j, struct pl_split_order *
         .owner_name = me ? me : "me",
         .auto_migrate = tool_flag(t, "auto-migrate"),
         .place = places,
-        .vendors = j->vendors,
         .deadline_ms = (unsigned)tool_number(t, "deadline", 0),
         /* What was drawn was given to nobody; the owner may drop what he made. */
         .anew = own || tool_flag(t, "anew") || tool_number(t, "generate", 0),
     };
     struct tool_ids listed = {.n = 0};
+    (void)tool_diversity(t, &o->vendors); /* split() has checked it */
     if (!own)
         PL_TRY(tool_ids_grant(&listed, j->j.app, pl_wr_span(grant)));
     if (tool_places_listed(t, j->j.anchor, places, &o->places))
@@ -116,7 +80,8 @@ static pl_err split_order(struct tool *t, struct job *j, struct pl_split_order *
 
 /* An interrupted split that was brought to its end has the secret that was given then: is it the
  * one that is given now? */
-static pl_err check_same(struct job *j, const struct pl_split_order *o, struct pl_secret *given)
+static pl_err check_same(struct tool_seats *j, const struct pl_split_order *o,
+                         struct pl_secret *given)
 {
     struct pl_secret kept PL_CLEANUP(pl_secret_free) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -132,7 +97,7 @@ static pl_err check_same(struct job *j, const struct pl_split_order *o, struct p
     return same ? PL_OK : PL_FAIL(SPLIT_EARLIER);
 }
 
-static pl_err do_split(struct tool *t, struct job *j, enum pl_resumed *how)
+static pl_err do_split(struct tool *t, struct tool_seats *j, enum pl_resumed *how)
 {
     static struct pl_place places[TOOL_IDS_MAX];
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
@@ -201,13 +166,13 @@ static int default_descriptor(struct tool *t)
 
 static int split(struct tool *t)
 {
-    struct job j PL_CLEANUP(job_end) = {0};
+    struct tool_seats j PL_CLEANUP(tool_seats_end) = {0};
     enum pl_resumed how = PL_RESUMED_NOTHING;
     if (tool_number(t, "k", 2) > tool_number(t, "n", 4))
         return tool_usage(t, "-k must not exceed -n");
     if (tool_text(t, "grant") && tool_text(t, "policy"))
         return tool_usage(t, "give either --grant, as an app, or --policy, as the owner");
-    if (!tool_diversity(t, &j.vendors))
+    if (!tool_diversity(t, &(unsigned){0}))
         return TOOL_USAGE;
     int code = tool_job_begin(t, &j.j, tool_text(t, "grant") ? TOOL_APP : TOOL_OWNER);
     if (code < 0)
@@ -222,23 +187,10 @@ static int split(struct tool *t)
     return ended(t, &j, e);
 }
 
-/* ---- recover, and acts at each vault ---- */
-
-static struct pl_recover_order recover_order(struct tool *t, const struct job *j)
-{
-    return (struct pl_recover_order){
-        .descriptor = j->descriptor.p,
-        .descriptor_bytes = j->descriptor.n,
-        .anchor = j->j.anchor,
-        .approval = j->approvals.file,
-        .approvals = j->approvals.n,
-        .name = tool_text(t, "name"),
-        .deadline_ms = (unsigned)tool_number(t, "deadline", 0),
-    };
-}
+/* ---- recover ---- */
 
 /* Another desk may have reshared a team's secret. */
-static bool has_newer_shares(struct tool *t, struct job *j, struct pl_recover_order *o)
+static bool has_newer_shares(struct tool *t, struct tool_seats *j, struct pl_recover_order *o)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = tool_text(t, "descriptor");
@@ -260,17 +212,19 @@ static bool has_newer_shares(struct tool *t, struct job *j, struct pl_recover_or
 static int recover(struct tool *t)
 {
     static struct pl_place places[TOOL_IDS_MAX];
-    struct job j PL_CLEANUP(job_end) = {.j.cached = true};
+    struct tool_seats j PL_CLEANUP(tool_seats_end) = {
+        .name = tool_text(t, "name"), .otherwise = TOOL_APP, .j.cached = true};
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
     if (isatty(STDOUT_FILENO))
         return tool_usage(t, "standard output is a terminal: send the secret to a file or program");
-    if (!tool_diversity(t, &j.vendors))
+    unsigned vendors;
+    if (!tool_diversity(t, &vendors))
         return TOOL_USAGE;
-    int code = begin_with_descriptor(t, &j);
+    int code = tool_seats_begin(t, &j);
     if (code >= 0)
         return code;
-    struct pl_recover_order o = recover_order(t, &j);
-    o.vendors = j.vendors;
+    struct pl_recover_order o = tool_seats_order(t, &j);
+    o.vendors = vendors;
     o.linger_ms = (unsigned)tool_number(t, "linger", 0);
     o.place = places;
     struct tool_ids listed = {.n = 0};
@@ -289,194 +243,16 @@ static int recover(struct tool *t)
     return ended(t, &j, e);
 }
 
-static pl_err states_json(struct tool *t, const struct pl_report *r)
-{
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(65536);
-    struct pl_jw j = pl_jw(&w);
-    pl_jw_open(&j, '[');
-    for (size_t i = 0; i < r->vaults; i++) {
-        const struct pl_report_vault *v = &r->vault[i];
-        pl_jw_open(&j, '{');
-        pl_jw_key(&j, "endpoint");
-        pl_jw_text(&j, v->endpoint);
-        pl_jw_key(&j, "error");
-        pl_jw_text(&j, v->why && !pl_ok(v->why) ? pl_error_name(v->why) : "");
-        pl_jw_key(&j, "pending");
-        pl_jw_bool(&j, v->pending);
-        pl_jw_key(&j, "policy_version");
-        pl_jw_u64(&j, v->policy_version);
-        pl_jw_key(&j, "state");
-        pl_jw_text(&j, v->state);
-        pl_jw_key(&j, "vault_id");
-        pl_jw_hex(&j, PL_ARR(v->vault_id));
-        pl_jw_close(&j, '}');
-    }
-    pl_jw_close(&j, ']');
-    PL_TRY(pl_wr_end(&w));
-    return tool_json(t, pl_wr_span(&w));
-}
-
-/* A vault denies a key that it does not have, and gives no reason. */
-static const char *state_text(const struct pl_report_vault *v, bool is_lost)
-{
-    if (!v->why || pl_ok(v->why))
-        return v->state;
-    const bool lacks_key = is_lost && pl_err_code(v->why) == PL_E_DENIED && !*v->detail;
-    return lacks_key ? "not found" : pl_error_text(v->why);
-}
-
-static pl_err print_states(struct tool *t, const struct pl_report *r, bool is_lost)
-{
-    if (t->json)
-        return states_json(t, r);
-    static const char *const heads[] = {"VAULT", "ENDPOINT", "STATE", "POLICY", "MS"};
-    struct tool_table tab = tool_table(5, heads);
-    for (size_t i = 0; i < r->vaults; i++) {
-        const struct pl_report_vault *v = &r->vault[i];
-        tool_cellf(&tab, "%02x%02x%02x%02x", v->vault_id[0], v->vault_id[1], v->vault_id[2],
-                   v->vault_id[3]);
-        tool_cell(&tab, v->endpoint);
-        tool_cellf(&tab, "%s%s", state_text(v, is_lost), tool_pending(v->pending));
-        if (v->policy_version)
-            tool_cellf(&tab, "version %llu", (unsigned long long)v->policy_version);
-        else
-            tool_cell(&tab, "");
-        tool_cellf(&tab, "%u", v->ms);
-    }
-    return tool_table_print(t, &tab);
-}
-
-/* Which key it is, for whoever holds the disk may have put another descriptor there. */
-static pl_err name_key(struct tool *t, const struct job *j, const struct pl_recover_order *o)
-{
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    pl_err e = pl_descriptor_verify(info, j->j.app, o);
-    if (e == PL_OK)
-        tool_note(t, "the key is called %s", TOOL_KEY_SHOWN(info->name));
-    if (e == PL_OK && info->k > 1 &&
-        strcmp(pl_hsm_descriptor_type(o->descriptor, o->descriptor_bytes), "raw_share") != 0)
-        tool_note(t, "it is a %u-of-%zu threshold key; `pleiad drill` checks its members' shares",
-                  (unsigned)info->k, info->vaults);
-    free(info);
-    return e;
-}
-
-static void tell_unfinished(struct tool *t, const struct job *j, const struct pl_recover_order *o)
-{
-    struct pl_admin *admin;
-    bool unfinished;
-    if (pl_admin_attach(&admin, j->j.app, o, tool_text(t, "descriptor")) !=
-        PL_OK) /* said already */
-        return;
-    const pl_err e = pl_admin_unfinished(admin, &unfinished);
-    pl_admin_close(admin);
-    if (unfinished)
-        tool_note(t, "a policy change has not reached all vaults; finish it with `pleiad policy "
-                     "set --resume`");
-    else if (e != PL_OK)
-        tool_note(t, "cannot tell whether a policy change is unfinished: %s", pl_error_text(e));
-}
-
-static void close_admin(struct pl_admin **admin) { pl_admin_close(*admin); }
-
-/* The folder's vaults tell which former copies can still be reached. */
-static pl_err change_state(struct tool *t, struct job *j, struct pl_recover_order o,
-                           enum pl_hsm_change change)
-{
-    static struct pl_place places[TOOL_IDS_MAX];
-    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
-    o.place = places;
-    if (!tool_places_listed(t, j->j.anchor, places, &o.places) &&
-        (!j->j.h.dir[0] || pl_hsm_folder_vaults(places, &o.places, j->j.h.dir) != PL_OK))
-        o.places = 0;
-    PL_TRY(pl_admin_attach(&admin, j->j.app, &o, tool_text(t, "descriptor")));
-    const pl_err e =
-        pl_admin_change(admin, change,
-                        &PL_ADMIN_OPTIONS(.approval = o.approval, .approvals = o.approvals,
-                                          .client_key = j->j.identity != NULL));
-    bool told = false;
-    j->j.report = *pl_admin_report(admin);
-    for (size_t i = 0; i < j->j.report.vaults; i++)
-        told |= j->j.report.vault[i].why != NULL;
-    if ((!told && *pl_hsm_detail()) || pl_failure_diagnosis(e).caveat == PL_CAVEAT_UNRECORDED)
-        tool_note(t, "%s", pl_hsm_detail());
-    return e;
-}
-
-/* Only a caller whom the key's policy names is given the reason for a denial. */
-static bool is_denied_for_a_reason(const struct pl_report *r)
-{
-    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
-        if (v->why && pl_err_code(v->why) == PL_E_DENIED && *v->detail)
-            return true;
-    return false;
-}
-
-static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl_err e)
-{
-    const bool is_lost =
-        tool_fail_if_key_lost(t, &j->j, e == PL_OK ? tool_all_answered(&j->j.report) : e);
-    if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
-        if (change)
-            tool_key_changed(t);
-        pl_err out = print_states(t, &j->j.report, is_lost);
-        e = out == PL_OK ? e : out;
-    }
-    if (is_lost)
-        return TOOL_REFUSED;
-    if (!change && j->j.report.vaults)
-        tool_warn_of_expiry(t, &j->j);
-    const int code = tool_seats_done(t, &j->j, e);
-    if (change == PL_HSM_DESTROY && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
-        tool_note(t, "a vault also denies this if it has already destroyed the key");
-    if (change && is_denied_for_a_reason(&j->j.report) && !tool_nth_if_taken(t, "approval", 0))
-        tool_note(t, "if others must approve this, write the request with --out FOLDER");
-    return code;
-}
-
-/* One change at each vault, or with 0 none. Where only some made it their states are shown all the
- * same. question: to be agreed to before; may be NULL. */
-static int at_each(struct tool *t, enum pl_hsm_change change, const char *question)
-{
-    struct job j PL_CLEANUP(job_end) = {.j.cached = change == PL_HSM_FREEZE};
-    if (tool_many_keys(t))
-        return tool_keys_change_state(t, change);
-    int code = begin_with_descriptor(t, &j);
-    if (code >= 0)
-        return code;
-    const struct pl_recover_order o = recover_order(t, &j);
-    pl_err e = name_key(t, &j, &o);
-    if (!question) /* a vault's part of the descriptor may be damaged: the others still obey */
-        e = PL_OK;
-    if (!change)
-        tell_unfinished(t, &j, &o);
-    if (e == PL_OK && question && !tool_agreed(t, question)) {
-        tool_note(t, "nothing was changed");
-        return TOOL_REFUSED;
-    }
-    if (e == PL_OK)
-        e = change ? change_state(t, &j, o, change) : pl_keys_status(j.j.app, &o, &j.j.report);
-    return conclude(t, &j, change, e);
-}
-
-static int status(struct tool *t) { return at_each(t, 0, NULL); }
-static int delete (struct tool *t) { return at_each(t, PL_HSM_DELETE, NULL); }
-static int freeze(struct tool *t) { return at_each(t, PL_HSM_FREEZE, NULL); }
+static int delete (struct tool *t) { return tool_key_change_state(t, PL_HSM_DELETE); }
+static int freeze(struct tool *t) { return tool_key_change_state(t, PL_HSM_FREEZE); }
 static int unfreeze(struct tool *t)
 {
     if (!tool_flag(t, "all") && tool_flag(t, "include-deliberate"))
         return tool_usage(t, "--include-deliberate goes with --all");
-    return tool_flag(t, "all") ? tool_key_unfreeze_all(t) : at_each(t, PL_HSM_UNFREEZE, NULL);
+    return tool_key_change_state(t, PL_HSM_UNFREEZE);
 }
-static int restore(struct tool *t) { return at_each(t, PL_HSM_RESTORE, NULL); }
-static int destroy(struct tool *t)
-{
-    if (!tool_many_keys(t))
-        tool_note(t, "a key's audit history goes with it, except in a team's `pleiad audit read "
-                     "--all`; `pleiad audit read --save` keeps a copy");
-    return at_each(t, PL_HSM_DESTROY, "The key can never be recovered afterwards. Destroy it?");
-}
+static int restore(struct tool *t) { return tool_key_change_state(t, PL_HSM_RESTORE); }
+static int destroy(struct tool *t) { return tool_key_change_state(t, PL_HSM_DESTROY); }
 
 /* ---- the table ---- */
 
@@ -674,7 +450,7 @@ const struct tool_cmd tool_key[] = {
      .args = "",
      .opts = status_opts,
      .example = "pleiad key status " ONE,
-     .run = status},
+     .run = tool_key_status},
     {.verb = "list",
      .summary = "list the keys that the owner may see at each vault",
      .args = "",

@@ -34,7 +34,6 @@ void tool_key_rows_free(struct tool_key_rows *r);
 const struct pl_key_health *tool_key_rows_find(const struct tool_key_rows *r, size_t item);
 /* "ok", "at_risk", "degraded" or "unavailable". */
 const char *tool_key_health_word(const struct pl_key_health *k);
-bool tool_copy_is_deleted(const struct pl_holder_health *v); /* or destroyed */
 /* One row for each named key, then one for each item without a name. */
 PL_CHECKED pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r);
 

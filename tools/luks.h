@@ -38,10 +38,6 @@ PL_CHECKED pl_err tool_luks_choose(const struct tool *t, const struct tool_disk 
 /* Writes a set of keyslots as a JSON array. */
 void tool_luks_put_keyslots(struct pl_jw *j, uint32_t keyslots);
 
-/* luks_key.c. Copies a container's descriptor to a file that other commands can read, and returns
- * that file's path in `out`. Returns -1, or an exit code. */
-int tool_luks_copy_descriptor(struct tool *t, const char *container, char out[static PATH_MAX]);
-
 extern const struct tool_opt tool_luks_bind_opts[], tool_luks_unbind_opts[], tool_luks_list_opts[],
     tool_luks_descriptor_opts[], tool_luks_passphrase_opts[];
 int tool_luks_bind(struct tool *t);

@@ -152,6 +152,10 @@ void tool_note(const struct tool *t, const char *text, ...)
     clear_progress(t);
     va_start(ap, text);
     fputs("pleiad: ", stderr);
+    if (t && t->about) {
+        tool_put(stderr, t->about);
+        fputs(": ", stderr);
+    }
     put_format(stderr, text, ap);
     va_end(ap);
     fputc('\n', stderr);

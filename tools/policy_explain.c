@@ -188,7 +188,9 @@ int tool_policy_explain_run(struct tool *t)
         code = tool_text(t, "refused") ? name_refusal(t, &j) : name_request(t, &j);
     if (code >= 0)
         return code;
-    const struct pl_admin_options options = tool_seats_options(&j.s);
+    const struct pl_admin_options options =
+        PL_ADMIN_OPTIONS(.approval = j.s.approvals.file, .approvals = j.s.approvals.n,
+                         .client_key = j.s.j.identity != NULL);
     pl_err e = pl_admin_explain(j.s.admin, &j.question, &options);
     j.s.j.report = *pl_admin_report(j.s.admin);
     if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME)

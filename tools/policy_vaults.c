@@ -2,7 +2,6 @@
 #include "tools/policy_vaults.h"
 #include "policy/change.h"
 #include "policy/statement.h"
-#include "tools/cli/keys.h"
 #include "tools/cli/each_change.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
@@ -10,12 +9,6 @@
 
 #include <stdio.h>
 #include <string.h>
-
-static int begin(struct tool *t, struct tool_seats *s)
-{
-    s->name = tool_text(t, "name");
-    return tool_seats_begin(t, s);
-}
 
 /* ---- telling ---- */
 
@@ -90,8 +83,8 @@ static int ended(struct tool *t, struct tool_seats *s, pl_err e)
 int tool_policy_show_run(struct tool *t)
 {
     const char *last = "";
-    struct tool_seats s PL_CLEANUP(tool_seats_end) = {0};
-    int code = begin(t, &s);
+    struct tool_seats s PL_CLEANUP(tool_seats_end) = {.name = tool_text(t, "name")};
+    int code = tool_seats_begin(t, &s);
     if (code >= 0)
         return code;
     const pl_err e = pl_admin_read_policy(s.admin);
@@ -186,29 +179,32 @@ static int read_policy(struct tool *t, struct pl_wr *out)
     return code;
 }
 
-static struct pl_policy_spec spec_of(const struct tool *t, const struct pl_wr *policy)
+/* An empty policy stands for what an interrupted change has left. */
+static pl_err plan(const struct tool_changing *k)
 {
-    return PL_POLICY_SPEC(.policy = {policy->p, policy->n}, .owner_name = tool_text(t, "owner"),
-                          .seen = tool_text(t, "seen"),
-                          .auto_migrate = tool_flag(t, "auto-migrate"));
+    const struct tool *t = k->each->t;
+    const struct pl_wr *policy = k->arg;
+    return pl_admin_plan_policy(
+        k->admin, &PL_POLICY_SPEC(.policy = {policy->p, policy->n},
+                                  .owner_name = tool_text(t, "owner"), .seen = tool_text(t, "seen"),
+                                  .auto_migrate = tool_flag(t, "auto-migrate")));
 }
 
-/* Plans the file, or what an interrupted change left. An exit code, or -1. */
-static int plan(struct tool *t, struct tool_seats *s)
+static int show(const struct tool_changing *k)
 {
-    struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
-    const int code = t->n_args ? read_policy(t, &policy) : -1;
-    if (code >= 0)
-        return code;
-    const struct pl_policy_spec spec = spec_of(t, &policy);
-    pl_err e = pl_admin_plan_policy(s->admin, &spec);
-    if (e == PL_OK)
-        e = tool_seats_load(s);
-    if (e == PL_OK)
-        return -1;
-    if (!tool_seats_answered(s))
+    struct tool *t = k->each->t;
+    struct tool_seats *s = k->seats;
+    char question[64];
+    pl_err e = k->error == PL_OK ? tool_seats_load(s) : k->error;
+    if (e != PL_OK && !tool_seats_answered(s))
         return tool_seats_finish(t, s, e);
-    return tool_app_fail(t, s->j.app, t->n_args ? t->args[0] : tool_text(t, "descriptor"), e);
+    if (e != PL_OK)
+        return tool_app_fail(t, s->j.app, t->n_args ? t->args[0] : tool_text(t, "descriptor"), e);
+    e = t->json ? PL_OK : show_changes(t, s);
+    if (e != PL_OK)
+        return tool_fail(t, "output", e);
+    snprintf(question, sizeof(question), "Change the policy at %zu vaults?", due(s));
+    return due(s) ? tool_confirm(t, question) : -1;
 }
 
 /* Repeating a refused change does not help, so only one that has begun is to be finished. */
@@ -221,10 +217,14 @@ static void tell_remedy(struct tool *t, const struct tool_seats *s, pl_err e)
         tool_note(t, "too few vaults responded to resume later; run the same command again");
 }
 
-static int apply(struct tool *t, struct tool_seats *s, bool changes)
+static int print(const struct tool_changing *k)
 {
-    const struct pl_admin_options options = tool_seats_options(s);
-    const pl_err e = tool_note_unsearched(t, pl_admin_apply(s->admin, &options));
+    struct tool *t = k->each->t;
+    struct tool_seats *s = k->seats;
+    const pl_err e = k->error;
+    bool changes = due(s) > 0;
+    for (size_t i = 0; i < s->vaults; i++)
+        changes |= pl_admin_vault_at(s->admin, i)->outcome == PL_ADMIN_CHANGED;
     if (!changes)
         return ended(t, s, e);
     tool_seats_overtaken(t, s);
@@ -269,61 +269,38 @@ static pl_err say_changes(struct pl_wr *out, struct tool_seats *s)
 }
 
 /* Applying a plan without changes confirms that every vault has the policy. */
-static pl_err plan_each(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                        void *spec)
+static pl_err sort(const struct tool_changing *k)
 {
+    struct pl_admin *admin = k->admin;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
-    PL_TRY(pl_admin_plan_policy(admin, spec));
+    PL_TRY(k->error);
     if (!tool_plan_is_due(admin)) {
         PL_TRY(pl_admin_apply(admin, NULL));
-        return tool_each_set(e, key, TOOL_KEY_ALREADY, "");
+        return tool_change_set(k, TOOL_KEY_ALREADY, "");
     }
     struct tool_seats s = {.admin = admin, .vaults = pl_admin_key(admin)->vaults};
     const pl_err why = say_changes(&text, &s);
     s.admin = NULL; /* it is the caller's */
     tool_seats_end(&s);
     PL_TRY(why);
-    return tool_each_set(e, key, TOOL_KEY_PLANNED, (const char *)text.p);
-}
-
-static int set_each(struct tool *t)
-{
-    struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
-    if (!t->n_args)
-        return tool_usage(t, "--resume is for one key; for several, give the policy again");
-    const int code = read_policy(t, &policy);
-    if (code >= 0)
-        return code;
-    struct pl_policy_spec spec = spec_of(t, &policy);
-    return tool_change_keys(t, plan_each,
-                            &(struct tool_change){.question = "Change the policy of these keys?",
-                                                  .done = "changed",
-                                                  .always_asks = true,
-                                                  .prepare = plan_each,
-                                                  .arg = &spec});
+    return tool_change_set(k, TOOL_KEY_PLANNED, (const char *)text.p);
 }
 
 int tool_policy_set_run(struct tool *t)
 {
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {0};
+    struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
     int code = check_usage(t);
-    if (code < 0)
-        code = tool_many_keys(t) ? set_each(t) : begin(t, &s);
-    if (code < 0)
-        code = plan(t, &s);
+    if (code < 0 && t->n_args)
+        code = read_policy(t, &policy);
     if (code >= 0)
         return code;
-    char question[64];
-    size_t left = due(&s);
-    pl_err e = t->json ? PL_OK : show_changes(t, &s);
-    if (e != PL_OK)
-        return tool_fail(t, "output", e);
-    snprintf(question, sizeof(question), "Change the policy at %zu vaults?", left);
-    if (left && !tool_agreed(t, question)) {
-        tool_note(t, "nothing was changed");
-        return TOOL_REFUSED;
-    }
-    return apply(t, &s, left > 0);
+    return tool_change_keys(
+        t, &(struct tool_change){.plan = plan,
+                                 .arg = &policy,
+                                 .one = {show, print, &s},
+                                 .list = {sort, "Change the policy of these keys?", "changed"},
+                                 .always_asks = true});
 }
 
 /* ---- options ---- */

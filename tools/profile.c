@@ -1,9 +1,7 @@
 /* pleiad profile: the upgrade gate. A new build of an app reaches a key once its owner promoted it.
  */
 #include "tools/profile.h"
-#include "tools/cli/keys.h"
 #include "tools/cli/each_change.h"
-#include "tools/team/templates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +9,7 @@
 
 /* ---- what stands ---- */
 
-static void profiles_end(struct tool_profiles **p)
+void tool_profiles_end(struct tool_profiles **p)
 {
     for (size_t i = 0; *p && i < PL_VAULTS_MAX; i++)
         pl_wr_free(&(*p)->at[i].text);
@@ -20,15 +18,12 @@ static void profiles_end(struct tool_profiles **p)
     free(*p);
 }
 
-static bool is_for_many(const struct tool *t) { return tool_flag(t, "all") || tool_many_keys(t); }
-
 static int begin(struct tool *t, struct tool_profiles **out)
 {
     struct tool_profiles *p = *out = calloc(1, sizeof(*p));
     if (!p)
         return tool_fail(t, "profile", PL_FAIL(NO_MEMORY));
-    if (tool_takes(t, "name") && !tool_takes(t, "app")) /* stage names the profile */
-        p->s.name = tool_text(t, "name");
+    p->s.name = tool_nth_if_taken(t, "name", 0);
     return tool_seats_begin(t, &p->s);
 }
 
@@ -59,7 +54,7 @@ static pl_err load(struct tool_profiles *p)
 
 pl_err tool_profile_review_text(char **out, const struct tool *t, struct pl_admin *admin)
 {
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = calloc(1, sizeof(*p));
+    struct tool_profiles *p PL_CLEANUP(tool_profiles_end) = calloc(1, sizeof(*p));
     size_t n;
     PL_REQUIRE(p, NO_MEMORY);
     PL_TRY(pl_crypto_new(&p->s.crypto));
@@ -74,16 +69,10 @@ pl_err tool_profile_review_text(char **out, const struct tool *t, struct pl_admi
     return fclose(f) == 0 ? e : PL_FAIL(NO_MEMORY);
 }
 
-typedef pl_err planner(struct pl_admin *admin, const char *name_or_id);
-
-/* Plans what is to happen to a profile. An exit code, or -1. */
-static int plan(struct tool *t, struct tool_profiles **out, planner *make, const char *which)
+int tool_profiles_load(struct tool *t, struct tool_profiles *p, const char *which, pl_err e)
 {
-    const int code = begin(t, out);
-    if (code >= 0)
-        return code;
-    struct tool_seats *s = &(*out)->s;
-    const pl_err e = make(s->admin, which), loaded = load(*out);
+    struct tool_seats *s = &p->s;
+    const pl_err loaded = load(p);
     if (e == PL_OK)
         return loaded == PL_OK ? -1 : tool_fail(t, which, loaded);
     if (!tool_seats_answered(s))
@@ -183,128 +172,11 @@ static pl_err print_states(struct tool *t, const struct tool_profiles *p)
 }
 
 /* After a change: the state at each vault, also when some stayed behind. */
-static int ended(struct tool *t, struct tool_profiles *p, pl_err e)
+int tool_profiles_print(struct tool *t, struct tool_profiles *p, pl_err e)
 {
     const bool reached = e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME;
     const pl_err printed = reached ? print_states(t, p) : PL_OK;
     return tool_seats_finish(t, &p->s, printed == PL_OK ? e : printed);
-}
-
-static int apply(struct tool *t, struct tool_profiles *p, bool retire_promoted)
-{
-    struct tool_templates templates PL_CLEANUP(tool_templates_free) = {0};
-    struct pl_admin_options options = tool_seats_options(&p->s);
-    options.retire_promoted = retire_promoted;
-    const pl_err e = tool_note_unsearched(t, pl_admin_apply(p->s.admin, &options));
-    tool_seats_overtaken(t, &p->s);
-    if (e == PL_OK)
-        tool_templates_add(&templates, t, p->s.admin);
-    (void)tool_templates_offer(&templates, t);
-    return ended(t, p, e);
-}
-
-/* ---- stage ---- */
-
-static int stage(struct tool *t)
-{
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    struct pl_wr profile PL_CLEANUP(pl_wr_free) = {0};
-    const char *claim[TOOL_VALUES_MAX];
-    unsigned claims = 0;
-    if (tool_flag(t, "vault") && tool_text(t, "app"))
-        return tool_usage(t, "give --app or --vault, not both");
-    pl_err e = tool_read(&profile, t->args[0], PL_STAGED_BYTES);
-    if (e != PL_OK)
-        return tool_fail(t, t->args[0], e);
-    while (claims < TOOL_VALUES_MAX && (claim[claims] = tool_nth(t, "claim", claims)))
-        claims++;
-    struct pl_stage_spec spec =
-        PL_STAGE_SPEC(.app = tool_text(t, "app"), .name = tool_text(t, "name"),
-                      .profile = {profile.p, profile.n}, .claim = claim, .claims = claims,
-                      .note = tool_text(t, "note"));
-    const int code = is_for_many(t) ? tool_profile_stage_all(t, &spec) : begin(t, &p);
-    if (code >= 0)
-        return code;
-    char id[65];
-    e = pl_admin_stage(p->s.admin, &spec, id);
-    return id[0] ? ended(t, p, e) : tool_app_fail(t, p->s.j.app, t->args[0], e);
-}
-
-/* ---- promote, revoke, retire ---- */
-
-/* Plans a promotion, and shows it to people. An exit code, or -1. */
-static int show(struct tool *t, struct tool_profiles **p)
-{
-    const int code = plan(t, p, pl_admin_plan_promote, t->args[0]);
-    if (code >= 0 || t->json)
-        return code;
-    const pl_err e = tool_profile_review(stdout, t, *p);
-    return e == PL_OK ? -1 : tool_fail(t, t->args[0], e);
-}
-
-/* Is it what was reviewed? By now another proposal may have its name, and the key another policy.
- * An exit code, or -1. */
-static int check_seen(struct tool *t, const struct tool_profiles *p)
-{
-    const char *seen = tool_text(t, "seen");
-    return !seen || strcmp(seen, pl_admin_planned(p->s.admin)->becomes) == 0
-               ? -1
-               : tool_fail_with(t, t->args[0], PL_FAIL(POLICY_VERSION),
-                                "the resulting policy would differ from %.16s; review it again",
-                                seen);
-}
-
-static int promote(struct tool *t)
-{
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    const bool reviewed = tool_text(t, "reviewed") != NULL;
-    if (is_for_many(t))
-        return tool_profile_promote_all(t);
-    if (!reviewed && tool_flag(t, "yes") && (strlen(t->args[0]) != 64 || !tool_text(t, "seen")))
-        return tool_fail_with(
-            t, t->args[0], PL_FAIL(STAGED_NONE),
-            "--yes needs the full id and --seen, as `pleiad profile review` prints them");
-    int code = show(t, &p);
-    if (code < 0)
-        code = check_seen(t, p);
-    if (code < 0 && reviewed)
-        code = tool_profile_check_pin(t, p->s.admin);
-    if (code >= 0)
-        return code;
-    if (!reviewed && !tool_agreed(t, "Let this build use the key?")) {
-        tool_note(t, "nothing was changed");
-        return TOOL_REFUSED;
-    }
-    return apply(t, p, false);
-}
-
-/* Whoever objects to a build wants it nowhere: where it was promoted meanwhile it is retired, too.
- * But that it still waits may be one vault's word, of a build that the app runs by now. */
-static bool agrees_to_retire(struct tool *t, const struct tool_profiles *p)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < p->s.vaults; i++)
-        n += pl_admin_vault_at(p->s.admin, i)->in_force;
-    if (n)
-        tool_note(t, "%zu of %zu vaults already let this build use the key", n, p->s.vaults);
-    return n && tool_agreed(t, "Retire it at those vaults?");
-}
-
-static int revoke(struct tool *t)
-{
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    if (tool_many_keys(t))
-        return tool_profile_revoke_all(t);
-    const int code = plan(t, &p, pl_admin_plan_drop, t->args[0]);
-    if (code < 0)
-        return apply(t, p, agrees_to_retire(t, p));
-    for (size_t i = 0; p && i < p->s.vaults; i++)
-        if (p->s.at[i].was && pl_policy_has_profile(p->s.at[i].was, t->args[0])) {
-            tool_note(t, "it was already promoted; withdraw it with `pleiad profile retire %s`",
-                      t->args[0]);
-            break;
-        }
-    return code;
 }
 
 static void put_names(struct pl_wr *w, const struct pl_policy *policy, const char *field)
@@ -318,8 +190,7 @@ static void put_names(struct pl_wr *w, const struct pl_policy *policy, const cha
     }
 }
 
-/* Returns whether it is unknown. */
-static bool note_if_unknown(const struct tool *t, const struct tool_profiles *p)
+bool tool_profiles_note_unknown(const struct tool *t, const struct tool_profiles *p)
 {
     struct pl_wr names PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     const struct pl_policy *policy = NULL;
@@ -340,21 +211,7 @@ static bool note_if_unknown(const struct tool *t, const struct tool_profiles *p)
     return true;
 }
 
-static int retire(struct tool *t)
-{
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    const int code =
-        is_for_many(t) ? tool_profile_retire_all(t) : plan(t, &p, pl_admin_plan_retire, t->args[0]);
-    if (code >= 0)
-        return code;
-    const bool unknown = note_if_unknown(t, p);
-    const int applied = apply(t, p, false); /* it also reaches the key's other generations */
-    const int mistyped =
-        unknown && applied == TOOL_DONE ? tool_profile_check_retired(t, p->s.admin) : -1;
-    return mistyped < 0 ? applied : mistyped;
-}
-
-/* ---- list, review ---- */
+/* ---- list ---- */
 
 static pl_err print_pending(struct tool *t, const struct tool_profiles *p)
 {
@@ -387,7 +244,7 @@ static pl_err print_pending(struct tool *t, const struct tool_profiles *p)
 
 static int list(struct tool *t)
 {
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
+    struct tool_profiles *p PL_CLEANUP(tool_profiles_end) = NULL;
     const int code = begin(t, &p);
     if (code >= 0)
         return code;
@@ -397,26 +254,11 @@ static int list(struct tool *t)
     return tool_seats_finish(t, &p->s, e == PL_OK ? print_pending(t, p) : e);
 }
 
-static int review(struct tool *t)
-{
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    int code = is_for_many(t) ? tool_profile_review_all(t) : show(t, &p);
-    if (code < 0)
-        code = tool_profile_write_pin(t, p->s.admin);
-    if (code >= 0)
-        return code;
-    const struct pl_admin_plan *planned = pl_admin_planned(p->s.admin);
-    if (!t->json)
-        printf("To promote this exact change later: --yes --seen %s %s\n", planned->becomes,
-               planned->id);
-    return tool_seats_finish(t, &p->s, t->json ? print_json(t, p) : PL_OK);
-}
-
 /* ---- for approvals ---- */
 
 int tool_profile_document(struct tool *t, enum pl_op op, const char *which, struct pl_wr *out)
 {
-    struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
+    struct tool_profiles *p PL_CLEANUP(tool_profiles_end) = NULL;
     *out = pl_wr_heap(2 * PL_STAGED_BYTES);
     struct pl_jw w = pl_jw(out);
     if (op == PL_OP_RETIRE) {
@@ -426,8 +268,11 @@ int tool_profile_document(struct tool *t, enum pl_op op, const char *which, stru
         pl_jw_close(&w, '}');
         return -1;
     }
-    const int code =
-        plan(t, &p, op == PL_OP_REVOKE ? pl_admin_plan_drop : pl_admin_plan_promote, which);
+    int code = begin(t, &p);
+    if (code < 0)
+        code = tool_profiles_load(
+            t, p, which,
+            (op == PL_OP_REVOKE ? pl_admin_plan_drop : pl_admin_plan_promote)(p->s.admin, which));
     if (code < 0)
         pl_wr_bytes(out, tool_span(pl_admin_planned(p->s.admin)->document));
     return code;
@@ -507,7 +352,7 @@ const struct tool_cmd tool_profile[] = {
      .opts = stage_opts,
      .example = "pleiad profile stage --app billing --name billing-v2 --identity ci.pem --anchor "
                 "anchor.json --descriptor backup.key v2.profile",
-     .run = stage},
+     .run = tool_profile_stage},
     {.verb = "list",
      .summary = "list the staged profiles at each vault",
      .args = "",
@@ -521,7 +366,7 @@ const struct tool_cmd tool_profile[] = {
      .max_args = 1,
      .opts = review_opts,
      .example = "pleiad profile review " ONE "2",
-     .run = review},
+     .run = tool_profile_review_run},
     {.verb = "promote",
      .summary = "add a staged profile to the policy, so that the build can use the key",
      .args = "PROFILE",
@@ -529,7 +374,7 @@ const struct tool_cmd tool_profile[] = {
      .max_args = 1,
      .opts = promote_opts,
      .example = "pleiad profile promote " ONE "2",
-     .run = promote},
+     .run = tool_profile_promote},
     {.verb = "retire",
      .summary = "remove a profile from the policy at once",
      .args = "PROFILE",
@@ -537,7 +382,7 @@ const struct tool_cmd tool_profile[] = {
      .max_args = 1,
      .opts = retire_opts,
      .example = "pleiad profile retire " ONE "1",
-     .run = retire},
+     .run = tool_profile_retire},
     {.verb = "revoke",
      .summary = "discard a staged profile",
      .args = "PROFILE",
@@ -545,6 +390,6 @@ const struct tool_cmd tool_profile[] = {
      .max_args = 1,
      .opts = revoke_opts,
      .example = "pleiad profile revoke " ONE "2",
-     .run = revoke},
+     .run = tool_profile_revoke},
     {0},
 };

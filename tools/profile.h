@@ -1,4 +1,5 @@
-/* pleiad profile: profile.c, profile_review.c for people, and custody/profiles.c for --all. */
+/* pleiad profile: profile.c shows one key, profile_review.c explains a promotion, and
+ * profile/profiles.c has the verbs that change keys. */
 #ifndef PL_TOOLS_PROFILE_H
 #define PL_TOOLS_PROFILE_H
 
@@ -26,15 +27,19 @@ PL_CHECKED pl_err tool_profile_review_text(char **out, const struct tool *t,
  */
 int tool_profile_document(struct tool *t, enum pl_op op, const char *which, struct pl_wr *out);
 
-/* custody/profiles.c. The first two return -1 to go on, or an exit code. */
-int tool_profile_write_pin(const struct tool *t, const struct pl_admin *admin); /* to --out */
-int tool_profile_check_pin(const struct tool *t, const struct pl_admin *admin); /* --reviewed */
-int tool_profile_stage_all(struct tool *t, struct pl_stage_spec *spec);
-int tool_profile_review_all(struct tool *t);
-int tool_profile_promote_all(struct tool *t);
-int tool_profile_revoke_all(struct tool *t);
-int tool_profile_retire_all(struct tool *t);
-/* For a retirement that finds no such profile: fails unless it is a repetition. */
-int tool_profile_check_retired(const struct tool *t, struct pl_admin *admin);
+void tool_profiles_end(struct tool_profiles **p);
+/* The printer of one key. After the plan for `which`, whose result is `e`, the first reads what the
+ * vaults have, and returns -1 or an exit code. The second prints the states after a change. */
+int tool_profiles_load(struct tool *t, struct tool_profiles *p, const char *which, pl_err e);
+int tool_profiles_print(struct tool *t, struct tool_profiles *p, pl_err e);
+/* If no vault has the profile of the command line, says which ones they have, and returns true. */
+bool tool_profiles_note_unknown(const struct tool *t, const struct tool_profiles *p);
+
+/* profile/profiles.c */
+int tool_profile_stage(struct tool *t);
+int tool_profile_review_run(struct tool *t);
+int tool_profile_promote(struct tool *t);
+int tool_profile_revoke(struct tool *t);
+int tool_profile_retire(struct tool *t);
 
 #endif

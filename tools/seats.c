@@ -1,19 +1,35 @@
 #include "tools/seats.h"
 #include "policy/change.h"
 #include "tools/policy_diff.h"
+#include "tools/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-static pl_err attach(struct pl_admin **out, const struct tool *t, const struct tool_seats *s)
+struct pl_recover_order tool_seats_order(const struct tool *t, const struct tool_seats *s)
 {
-    const struct pl_recover_order key = {.descriptor = s->descriptor.p,
-                                         .descriptor_bytes = s->descriptor.n,
-                                         .anchor = s->j.anchor,
-                                         .name = s->name,
-                                         .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
+    return (struct pl_recover_order){.descriptor = s->descriptor.p,
+                                     .descriptor_bytes = s->descriptor.n,
+                                     .anchor = s->j.anchor,
+                                     .approval = s->approvals.file,
+                                     .approvals = s->approvals.n,
+                                     .name = s->name,
+                                     .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
+}
+
+static pl_err attach(struct pl_admin **out, struct tool *t, const struct tool_seats *s)
+{
+    static struct pl_place places[TOOL_IDS_MAX];
+    struct pl_recover_order key = tool_seats_order(t, s);
+    key.approvals = 0;
+    if (s->with_vaults &&
+        (tool_places_listed(t, s->j.anchor, places, &key.places) ||
+         (s->j.h.dir[0] && pl_hsm_folder_vaults(places, &key.places, s->j.h.dir) == PL_OK)))
+        key.place = places;
+    else
+        key.places = 0;
     return pl_admin_attach(out, s->j.app, &key, tool_text(t, "descriptor"));
 }
 
@@ -35,9 +51,11 @@ int tool_seats_begin(struct tool *t, struct tool_seats *s)
 {
     s->j.identity = tool_text(t, "identity");
     s->j.token = tool_text(t, "token");
+    if (!s->otherwise)
+        s->otherwise = s->j.identity ? TOOL_APP : TOOL_OWNER;
     int code = tool_takes(t, "approval") ? tool_approvals_read(t, &s->approvals) : -1;
     if (code < 0)
-        code = tool_job_begin(t, &s->j, tool_job_who(t, s->j.identity ? TOOL_APP : TOOL_OWNER));
+        code = tool_job_begin(t, &s->j, tool_job_who(t, s->otherwise));
     return code < 0 ? tool_seats_attach(t, s) : code;
 }
 
@@ -52,12 +70,6 @@ void tool_seats_end(struct tool_seats *s)
     tool_job_end(&s->j);
     pl_crypto_free(s->crypto);
     pl_wr_free(&s->descriptor);
-}
-
-struct pl_admin_options tool_seats_options(const struct tool_seats *s)
-{
-    return PL_ADMIN_OPTIONS(.approval = s->approvals.file, .approvals = s->approvals.n,
-                            .client_key = s->j.identity != NULL);
 }
 
 static pl_err load(struct pl_policy **out, struct pl_crypto *c, struct pl_bytes text)
@@ -157,4 +169,12 @@ bool tool_agreed(struct tool *t, const char *question)
     }
     fprintf(stderr, "%s Type yes: ", question);
     return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "yes\n") == 0;
+}
+
+int tool_confirm(struct tool *t, const char *question)
+{
+    if (tool_agreed(t, question))
+        return -1;
+    tool_note(t, "nothing was changed");
+    return TOOL_REFUSED;
 }

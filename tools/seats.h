@@ -8,7 +8,9 @@
 #include "tools/job.h"
 
 struct tool_seats {
-    const char *name; /* that the key must have; NULL: any of the anchor's. Set it before */
+    const char *name;        /* that the key must have; NULL: any of the anchor's. Set it before */
+    enum tool_who otherwise; /* likewise: the caller without --as; 0: as below */
+    bool with_vaults; /* likewise: the folder's vaults tell which former copies can be reached */
     struct tool_job j;
     struct tool_approvals approvals;
     struct pl_crypto *crypto;
@@ -24,9 +26,9 @@ struct tool_seats {
 int tool_seats_begin(struct tool *t, struct tool_seats *s);
 /* The same for a job that has begun. */
 int tool_seats_attach(struct tool *t, struct tool_seats *s);
+/* The key, for a call that needs no handle. */
+struct pl_recover_order tool_seats_order(const struct tool *t, const struct tool_seats *s);
 void tool_seats_end(struct tool_seats *s);
-/* The options of a change: --approval, and the connection's key from --identity. */
-struct pl_admin_options tool_seats_options(const struct tool_seats *s);
 /* Compiles the policies of the handle's last call into s->at, to show them. */
 PL_CHECKED pl_err tool_seats_load(struct tool_seats *s);
 /* Whether any vault gave its policy in the last call. */
@@ -41,6 +43,7 @@ int tool_seats_finish(struct tool *t, struct tool_seats *s, pl_err e);
 int tool_seats_done(struct tool *t, const struct tool_job *as, pl_err e);
 /* --yes, or "yes" typed at a terminal; with --json the first alone. */
 bool tool_agreed(struct tool *t, const char *question);
+int tool_confirm(struct tool *t, const char *question); /* and otherwise refuses */
 
 static inline struct pl_span tool_span(struct pl_bytes b) { return pl_span(b.p, b.n); }
 

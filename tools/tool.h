@@ -82,6 +82,7 @@ struct tool {
     unsigned n_given;
     int64_t started_ms; /* monotonic, for progress */
     bool progress_shown;
+    const char *about; /* one of several keys, with whose name tool_note() begins; or NULL */
 };
 
 /* Is this one of the command's own options? */

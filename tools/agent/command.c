@@ -1,7 +1,8 @@
 /* The options of `pleiad agent`. */
 #include "tools/agent/command.h"
+#include "pleiad/replicas.h"
+#include "tools/cli/session.h"
 #include "tools/console/send.h"
-#include "tools/use/use.h"
 
 static const struct tool_opt opts[] = {
     {.name = "socket-dir",

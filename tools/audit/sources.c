@@ -1,10 +1,10 @@
 #include "tools/audit/sources.h"
 #include "pleiad/mounts.h"
 #include "pleiad/inventory.h"
-#include "pleiad/luks.h"
 #include "private/cleanup.h"
 #include "tools/audit_key.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/name.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -68,82 +68,68 @@ static pl_err add_retired(struct audit_sources *s, const char *name)
     return PL_OK;
 }
 
-/* `key` is a name or the path of a descriptor. */
-static pl_err add_key(struct audit_sources *s, struct pl_hsm *hsm, const char *key)
+static pl_err add_key(struct audit_sources *s, struct tool_finder *f, const char *key)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    char path[PL_HSM_PATH_SIZE];
-    bool named = false;
-    pl_err e = pl_hsm_key_find(path, &named, hsm, key);
+    struct tool_found found;
+    pl_err e = tool_key_resolve(&found, f, key);
     if (e == PL_OK)
-        e = tool_read(&text, path, TOOL_FILE_MAX);
+        e = tool_read(&text, found.path, TOOL_FILE_MAX);
+    const bool named = found.form == TOOL_FORM_NAME;
     const char *name = named ? TOOL_KEY_SHOWN(key) : key;
     PL_TRY(named ? add_retired(s, name) : PL_OK);
     return add(s, name, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named ? NAMED : OUTSIDE, e);
 }
 
-static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm,
-                          const char *pattern)
+static pl_err add_matches(struct audit_sources *s, struct tool_finder *f, const char *pattern)
 {
     struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     bool matches = false;
-    PL_TRY(pl_hsm_folder_list(&names, tool_home_name(t)));
+    PL_TRY(pl_hsm_folder_list(&names, tool_home_name(f->t)));
     for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
         const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
         if (fnmatch(pattern, TOOL_KEY_SHOWN(name), 0) != 0)
             continue;
         matches = true;
-        PL_TRY(add_key(s, hsm, name));
+        PL_TRY(add_key(s, f, name));
     }
     return matches || !s->items.n ? PL_OK
                                   : add(s, pattern, PL_LIT(""), NAMED, PL_FAIL(NAME_UNKNOWN));
 }
 
 /* Disks and applications keep their own descriptors, of which the inventory has copies. */
-static pl_err add_tracked(struct audit_sources *s, struct pl_hsm *hsm)
+static pl_err add_tracked(struct audit_sources *s, struct tool_finder *f)
 {
     struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_key_health *item;
-    PL_TRY(pl_inventory_take(&inventory, hsm, NULL));
+    PL_TRY(pl_inventory_take(&inventory, f->hsm, NULL));
     s->secrets = 0;
     for (size_t i = 0; (item = pl_health_key(inventory, i)); i++) {
         s->secrets += item->is_path;
         if (!item->is_path && !item->outside && pl_kv_is_key_name(item->name))
-            PL_TRY(add_key(s, hsm, item->name));
+            PL_TRY(add_key(s, f, item->name));
         if (item->descriptor.n)
             PL_TRY(add(s, item->name, tool_span(item->descriptor), OUTSIDE, PL_OK));
     }
     return PL_OK;
 }
 
-/* For one key, --descriptor is its file, or a copy of what a disk's header has. */
-static pl_err add_only_key(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    const char *given = tool_key_given(t);
-    if (!pl_luks_is_container(given))
-        return add_key(s, hsm, given);
-    PL_TRY(tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
-    return add(s, given, pl_wr_span(&text), OUTSIDE, PL_OK);
-}
-
-static pl_err add_selected(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
+static pl_err add_selected(struct audit_sources *s, struct tool_finder *f)
 {
     if (!s->items.n) {
-        PL_TRY(add_matches(s, t, hsm, "*"));
-        return add_tracked(s, hsm);
+        PL_TRY(add_matches(s, f, "*"));
+        return add_tracked(s, f);
     }
-    if (!tool_many_keys(t))
-        return add_only_key(s, t, hsm);
     for (size_t i = 0; i < s->items.n; i++) {
         const char *item = s->items.item[i];
-        PL_TRY(tool_key_is_pattern(item) ? add_matches(s, t, hsm, item) : add_key(s, hsm, item));
+        PL_TRY(tool_key_is_pattern(item) ? add_matches(s, f, item) : add_key(s, f, item));
     }
     return PL_OK;
 }
 
 pl_err audit_sources_update(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
 {
+    struct tool_finder f PL_CLEANUP(tool_finder_end) = {.t = t, .hsm = hsm};
     size_t kept = 0;
     for (size_t i = 0; i < s->n; i++) {
         s->source[i].listed = false;
@@ -155,6 +141,6 @@ pl_err audit_sources_update(struct audit_sources *s, const struct tool *t, struc
     s->n = kept;
     const pl_err synced = pl_hsm_sync(hsm, NULL);
     PL_TRY(tool_retired_list(&s->retired, t));
-    PL_TRY(add_selected(s, t, hsm));
+    PL_TRY(add_selected(s, &f));
     return !s->items.n || s->items.has_pattern ? synced : PL_OK;
 }

@@ -23,7 +23,19 @@ struct run {
     char requests[PATH_MAX]; /* the file or folder that they were written to */
 };
 
-static void changing_end(struct tool_changing *k) { tool_approvals_end(&k->approvals); }
+pl_err tool_change_set(const struct tool_changing *k, enum tool_outcome outcome, const char *text)
+{
+    return tool_each_set(k->each, k->key, outcome, text);
+}
+
+pl_err tool_change_file(char out[static PL_HSM_PATH_SIZE], const struct tool_changing *k)
+{
+    bool named;
+    if (!k->key->descriptor)
+        return pl_hsm_folder_find(out, &named, tool_home_name(k->each->t), k->path);
+    (void)snprintf(out, PL_HSM_PATH_SIZE, "%s", k->key->descriptor);
+    return PL_OK;
+}
 
 bool tool_plan_is_due(const struct pl_admin *admin)
 {
@@ -103,14 +115,19 @@ static pl_err fail_at_file(const struct tool_changing *k, const char *path, pl_e
 {
     char text[PATH_MAX + 512];
     (void)snprintf(text, sizeof(text), "%s: %s [%s]", path, pl_error_text(why), pl_error_name(why));
-    return tool_each_set(k->each, k->key, TOOL_KEY_FAILED, text);
+    return tool_change_set(k, TOOL_KEY_FAILED, text);
 }
 
-static pl_err request(struct run *r, const struct tool_changing *k)
+static pl_err request(struct run *r, struct tool_changing *k)
 {
     struct pl_approval *made PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
-    PL_TRY(r->change->request ? r->change->request(&text, k) : PL_OK);
+    k->text = &text;
+    const pl_err made_text = r->change->request ? r->change->request(k) : PL_OK;
+    k->text = NULL;
+    if (k->key->has_it && pl_err_code(made_text) == PL_E_CALL_ARGUMENT) /* nothing is left to do */
+        return tool_change_set(k, TOOL_KEY_ALREADY, "");
+    PL_TRY(made_text);
     if (k->key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
     PL_TRY(text ? tool_open_request(&made, k->each->t, pl_hsm_result_bytes(text, NULL))
@@ -122,6 +139,19 @@ static pl_err request(struct run *r, const struct tool_changing *k)
     r->approvals = k->key->approvals > r->approvals ? k->key->approvals : r->approvals;
     k->key->outcome = TOOL_KEY_REQUESTED;
     return PL_OK;
+}
+
+int tool_request_save(struct tool *t, const char *subject, pl_err e,
+                      const struct pl_hsm_result *text)
+{
+    struct pl_approval *made PL_CLEANUP(pl_approval_cleanup) = NULL;
+    if (e == PL_OK)
+        e = tool_open_request(&made, t, pl_hsm_result_bytes(text, NULL));
+    if (e != PL_OK)
+        return tool_use_fail(t, subject, e);
+    e = pl_file_write(tool_text(t, "request"), tool_span(pl_approval_bytes(made)), 0600,
+                      PL_FILE_NEW);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_text(t, "request"), e);
 }
 
 static void say_next(const struct run *r, const struct tool *t)
@@ -147,11 +177,12 @@ static void say_next(const struct run *r, const struct tool *t)
 
 /* ---- Applying -------------------------------------------------------------------------------- */
 
+/* A list counts a vault that has made the change before as done. For one key it is a refusal. */
 struct pl_admin_options tool_change_options(const struct tool_changing *k)
 {
-    return PL_ADMIN_OPTIONS(.approval = k->approvals.file, .approvals = k->approvals.n,
+    return PL_ADMIN_OPTIONS(.approval = k->approvals->file, .approvals = k->approvals->n,
                             .client_key = tool_text(k->each->t, "identity") != NULL,
-                            .resume = true);
+                            .resume = !k->each->alone);
 }
 
 /* What the files of --approval hold for one key. */
@@ -176,16 +207,18 @@ static pl_err read_approval(struct found *found, struct tool_approvals *all, con
 }
 
 /* The key fails if one of its files is damaged. */
-static pl_err read_approvals(struct found *found, struct tool_changing *k)
+static pl_err read_approvals(struct found *found, struct tool_approvals *all,
+                             const struct tool_changing *k)
 {
     const char *given;
-    for (unsigned i = 0; i < TOOL_APPROVALS && (given = tool_nth(k->each->t, "approval", i)); i++) {
+    for (unsigned i = 0;
+         i < TOOL_APPROVALS && (given = tool_nth_if_taken(k->each->t, "approval", i)); i++) {
         const char *folder = tool_is_folder(given) ? given : NULL;
         char path[PATH_MAX];
         PL_TRY(folder ? path_in(path, folder, k) : PL_OK);
         if (folder && !tool_exists(path))
             continue;
-        const pl_err why = read_approval(found, &k->approvals, folder ? path : given, folder);
+        const pl_err why = read_approval(found, all, folder ? path : given, folder);
         if (why != PL_OK)
             return fail_at_file(k, folder ? path : given, why);
     }
@@ -196,9 +229,15 @@ static pl_err read_approvals(struct found *found, struct tool_changing *k)
 static void touch_descriptor(const struct tool_changing *k)
 {
     char path[PL_HSM_PATH_SIZE];
-    bool named;
-    if (pl_hsm_folder_find(path, &named, tool_home_name(k->each->t), k->path) == PL_OK)
+    if (tool_change_file(path, k) == PL_OK)
         utimensat(AT_FDCWD, path, NULL, 0);
+}
+
+static void tell_warning(const struct tool_changing *k)
+{
+    if (k->key->warning)
+        tool_note(k->each->t, "%s", k->key->warning);
+    k->key->warning = NULL;
 }
 
 static pl_err send_change(const struct tool_change *c, const struct tool_changing *k)
@@ -247,8 +286,8 @@ static bool is_signed_by_requester(const struct pl_approval *request)
 static const char *cause_of(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
     struct pl_approval *a PL_CLEANUP(pl_approval_cleanup) = NULL;
-    if (!k->approvals.n || k->key->retired ||
-        pl_approval_open(&a, k->approvals.file[0].p, k->approvals.file[0].n) != PL_OK)
+    if (!k->approvals->n || k->key->retired ||
+        pl_approval_open(&a, k->approvals->file[0].p, k->approvals->file[0].n) != PL_OK)
         return NULL;
     if (c->leaves_no_state && was_refused(k->admin, why, PL_E_STATEMENT_SPENT))
         return "an earlier run has used this approval, so the key probably has the change; run "
@@ -267,50 +306,96 @@ static const char *cause_of(const struct tool_change *c, const struct tool_chang
                  "reason [DENIED]";
 }
 
-static pl_err explain_refusal(const struct tool_change *c, const struct tool_changing *k,
-                              pl_err why)
+static void explain_refusal(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
     tool_each_fail(k->each, k->key, k->admin, why);
     const char *cause = cause_of(c, k, why);
-    return cause ? tool_each_set(k->each, k->key, TOOL_KEY_FAILED, cause) : PL_OK;
+    if (cause)
+        tool_change_set(k, TOOL_KEY_FAILED, cause);
 }
 
-static pl_err apply(const struct tool_change *c, struct tool_changing *k, bool needs_others)
+static pl_err apply(const struct tool_change *c, const struct tool_changing *k,
+                    struct tool_approvals *approvals)
 {
+    const bool needs_others = k->key->approvals || !(c->counts_approvals || k->key->has_it);
     struct found found = {0};
-    PL_TRY(read_approvals(&found, k));
+    PL_TRY(read_approvals(&found, approvals, k));
     if (k->key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
-    if (needs_others && tool_text(k->each->t, "approval") && !found.signatures)
-        return tool_each_set(k->each, k->key, TOOL_KEY_FAILED,
-                             k->approvals.n
-                                 ? "nobody has signed the request; use `pleiad approval sign`"
-                                 : "the folder has no request for the key; write one with --out");
+    if (needs_others && tool_use_option(k->each->t, "approval") && !found.signatures)
+        return tool_change_set(k, TOOL_KEY_FAILED,
+                               k->approvals->n
+                                   ? "nobody has signed the request; use `pleiad approval sign`"
+                                   : "the folder has no request for the key; write one with --out");
     const bool marks = (c->leaves_no_state || c->removes) && *found.mark;
     if (marks && (c->leaves_no_state || k->key->has_it) && tool_exists(found.mark))
-        return tool_each_set(k->each, k->key, TOOL_KEY_ALREADY, "");
+        return tool_change_set(k, TOOL_KEY_ALREADY, "");
     const pl_err why = send_change(c, k);
     if (why != PL_OK)
-        return explain_refusal(c, k, why);
+        explain_refusal(c, k, why);
+    tell_warning(k);
+    touch_descriptor(k); /* some vaults may have the change even after a failure */
     if (k->key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
     k->key->outcome = TOOL_KEY_CHANGED;
-    touch_descriptor(k);
     if (marks) /* without the mark, a repetition is refused because its approval is spent */
         (void)!pl_file_write(found.mark, PL_LIT(""), 0600, PL_FILE_NEW);
     return PL_OK;
 }
 
-/* ---- The command ----------------------------------------------------------------------------- */
+/* ---- A list ---------------------------------------------------------------------------------- */
 
 static bool is_approved(const struct tool *t)
 {
-    return tool_text(t, "approval") || tool_use_option(t, "console");
+    return tool_use_option(t, "approval") || tool_use_option(t, "console");
 }
 
 static bool only_requests(const struct tool *t, const struct tool_change *c)
 {
-    return tool_text(t, "out") && !is_approved(t) && !c->counts_approvals;
+    return tool_use_option(t, "out") && !is_approved(t) && !c->counts_approvals;
+}
+
+static struct tool_changing changing(struct tool_each *e, struct tool_each_key *key,
+                                     struct pl_admin *admin, const struct tool_change *c)
+{
+    static const struct tool_approvals none;
+    const uint64_t minutes = e->alone ? TOOL_REQUEST_MINUTES : MINUTES;
+    e->t->about = e->alone || tool_each_names_one(e) ? NULL : key->health->name;
+    return (struct tool_changing){
+        .each = e,
+        .key = key,
+        .admin = admin,
+        .seats = c->one.seats,
+        .path = tool_each_path(key),
+        .subject = e->alone ? tool_key_given(e->t) : key->health->name,
+        .life_s =
+            tool_takes(e->t, "minutes") ? 60 * (int64_t)tool_number(e->t, "minutes", minutes) : 0,
+        .approvals = &none,
+        .error = PL_OK,
+        .arg = c->arg};
+}
+
+static void changing_end(struct tool_changing *k) { k->each->t->about = NULL; }
+
+static pl_err plan_and_sort(const struct tool_change *c, struct tool_changing *k)
+{
+    k->error = c->plan ? c->plan(k) : PL_OK;
+    return c->list.sort(k);
+}
+
+static pl_err plan_key(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                       void *arg)
+{
+    const struct run *r = arg;
+    struct tool_changing k PL_CLEANUP(changing_end) = changing(e, key, admin, r->change);
+    const pl_err why = plan_and_sort(r->change, &k);
+    tell_warning(&k);
+    return why;
+}
+
+void tool_change_plan(struct tool_each *e, const struct tool_change *change)
+{
+    tool_each_run(e, "reading keys", TOOL_KEY_OPEN, plan_key, &(struct run){.change = change});
 }
 
 static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
@@ -319,14 +404,11 @@ static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct p
     struct run *r = arg;
     const struct tool_change *c = r->change;
     const char *shown = key->text;
-    struct tool_changing k PL_CLEANUP(changing_end) = {
-        .each = e,
-        .key = key,
-        .admin = admin,
-        .path = tool_each_path(key),
-        .life_s = 60 * (int64_t)tool_number(e->t, "minutes", MINUTES),
-        .arg = c->arg};
-    PL_TRY(c->prepare ? c->prepare(e, key, admin, c->arg) : PL_OK);
+    struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
+    struct tool_changing k PL_CLEANUP(changing_end) = changing(e, key, admin, c);
+    k.approvals = &approvals;
+    PL_TRY(c->plan ? plan_and_sort(c, &k) : PL_OK);
+    key->warning = NULL; /* it was shown with the plan */
     if (key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
     if (key->text != shown)
@@ -334,7 +416,7 @@ static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct p
                              "the key has changed since its plan was shown; repeat the command");
     if (only_requests(e->t, c) || (key->approvals && !is_approved(e->t)))
         return request(r, &k);
-    return apply(c, &k, key->approvals || !(c->counts_approvals || key->has_it));
+    return apply(c, &k, &approvals);
 }
 
 /* Approvers would sign an earlier command's requests together with the new ones. */
@@ -352,14 +434,14 @@ static bool has_requests(const char *folder)
 static int check_files(const struct tool *t, const struct tool_change *c)
 {
     const char *path;
-    for (unsigned i = 0; (path = tool_nth(t, "approval", i)); i++) {
+    for (unsigned i = 0; (path = tool_nth_if_taken(t, "approval", i)); i++) {
         if (i == TOOL_APPROVALS)
             return tool_usage(t, "at most %d times --approval", (int)TOOL_APPROVALS);
         if (!tool_exists(path))
             return tool_fail(t, path, PL_FAIL(FILE_MISSING));
     }
-    if (only_requests(t, c) && has_requests(tool_text(t, "out")))
-        return tool_fail_with(t, tool_text(t, "out"), PL_FAIL(FILE_EXISTS),
+    if (only_requests(t, c) && has_requests(tool_use_option(t, "out")))
+        return tool_fail_with(t, tool_use_option(t, "out"), PL_FAIL(FILE_EXISTS),
                               "the folder has requests already; name a new one");
     return -1;
 }
@@ -368,12 +450,11 @@ static int confirm(struct tool_each *e, const struct tool_change *c)
 {
     const bool unnamed = !e->items.n || e->items.has_pattern;
     const bool asks = c->always_asks || (unnamed && !is_approved(e->t));
-    if (!asks || c->never_asks || only_requests(e->t, c)) {
-        tool_each_show(e, TOOL_KEY_PLANNED);
-        (void)fflush(stdout);
+    tool_each_show(e, TOOL_KEY_PLANNED);
+    (void)fflush(stdout);
+    if (!asks || c->never_asks || only_requests(e->t, c) || !tool_each_count(e, TOOL_KEY_PLANNED))
         return -1;
-    }
-    const int code = tool_each_ask(e, c->question);
+    const int code = tool_confirm(e->t, c->list.question);
     if (code >= 0 || !c->answered || tool_flag(e->t, "yes"))
         return code;
     const pl_err why = c->answered(e);
@@ -385,8 +466,8 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
     const struct tool *t = e->t;
     struct run r = {.change = change,
                     .one_file = !e->items.has_pattern && tool_each_to_request(e) == 1};
-    if (tool_text(t, "out"))
-        (void)snprintf(r.requests, sizeof(r.requests), "%s", tool_text(t, "out"));
+    if (tool_use_option(t, "out"))
+        (void)snprintf(r.requests, sizeof(r.requests), "%s", tool_use_option(t, "out"));
     int code = check_files(t, change);
     if (code < 0)
         code = confirm(e, change);
@@ -394,36 +475,124 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
         return code;
     tool_each_run(e, only_requests(t, change) ? "writing requests" : "changing keys",
                   TOOL_KEY_PLANNED, carry_out, &r);
-    code = tool_each_finish(e, change->done);
+    code = tool_each_finish(e, change->list.done);
     (void)fflush(stdout);
     if (tool_each_count(e, TOOL_KEY_REQUESTED))
         say_next(&r, t);
-    else if (e->denied && !change->counts_approvals && !is_approved(t) && !tool_text(t, "out"))
+    else if (e->denied && tool_takes(t, "out") && !change->counts_approvals && !is_approved(t) &&
+             !tool_use_option(t, "out"))
         tool_note(t, "if others must approve this, write the requests with --out FOLDER");
-    else if (e->items.n && code == TOOL_UNREACHABLE && tool_text(t, "approval"))
+    else if (e->items.n && code == TOOL_UNREACHABLE && tool_use_option(t, "approval"))
         tool_note(t, "when the vaults answer, the same command does what is left, until the "
                      "requests expire");
     return code;
 }
 
-int tool_change_keys(struct tool *t, tool_each_step *plan, const struct tool_change *change)
+static int survey(struct tool_each *e, const struct tool_change *c)
 {
-    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
+    const struct tool *t = e->t;
+    for (size_t i = 0; c->with_deleted && i < e->keys; i++)
+        if (e->key[i].deleted)
+            e->key[i].outcome = TOOL_KEY_OPEN;
+    tool_change_plan(e, c);
+    if (!c->removes || !pl_team_is_folder(tool_home_name(t)) ||
+        !(tool_text(t, "out") || is_approved(t)))
+        return -1;
+    const pl_err why = tool_each_add_retired(e);
+    if (why != PL_OK)
+        return tool_fail(t, tool_home_name(t), why);
+    tool_change_plan(e, c);
+    return -1;
+}
+
+static int change_list(struct tool_each *e, const struct tool_change *c, bool as_owner)
+{
+    const struct tool *t = e->t;
+    const char *approval = tool_use_option(t, "approval");
+    if (c->usage)
+        return tool_usage(t, "%s", c->usage);
+    if (tool_use_option(t, "resume") && !tool_each_names_one(e))
+        return tool_usage(t, "--resume is for one key; for several, give the policy again");
     if (tool_use_option(t, "request"))
         return tool_usage(t, "--request is for one key; give --out FOLDER instead");
-    const int code = tool_each_begin(&e, t);
+    if (approval && tool_exists(approval) && !tool_is_folder(approval))
+        return tool_usage(t, "an approval file is for one key; give the folder that --out wrote");
+    if (e->name && !tool_each_names_one(e))
+        return tool_usage(t, "--name goes with --key, for one key");
+    int code = tool_each_open(e, as_owner, tool_use_option(t, "identity"));
+    if (code < 0)
+        code = (c->survey ? c->survey : survey)(e, c);
+    return code >= 0 ? code : tool_change_planned(e, c);
+}
+
+/* ---- One key --------------------------------------------------------------------------------- */
+
+static int open_one(struct tool_each *e, const struct tool_change *c, bool as_owner)
+{
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    struct tool *t = e->t;
+    if (!c->one.seats && !c->has_caller) {
+        e->give_up = NULL; /* no earlier key has found a vault down */
+        const int code = tool_each_open(e, as_owner, tool_use_option(t, "identity"));
+        const pl_err why = code < 0 && e->name ? tool_each_admin(&admin, e, e->key) : PL_OK;
+        return why == PL_OK ? code : tool_use_fail(t, tool_key_given(t), why);
+    }
+    if (c->one.seats) {
+        c->one.seats->name = e->name;
+        c->one.seats->otherwise = c->caller;
+        const int code = tool_seats_begin(t, c->one.seats);
+        if (code >= 0)
+            return code;
+    }
+    e->key->descriptor = strdup(tool_text(t, "descriptor"));
+    return e->key->descriptor ? -1 : tool_fail(t, tool_key_given(t), PL_FAIL(NO_MEMORY));
+}
+
+/* The handle stays open during the prompt, so it applies the plan that was shown. */
+static int change_one(struct tool_each *e, const struct tool_change *c, bool as_owner)
+{
+    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
+    int code = open_one(e, c, as_owner);
+    if (code < 0 && !c->one.seats)
+        code = tool_approvals_read(e->t, &approvals);
     if (code >= 0)
         return code;
-    for (size_t i = 0; change->with_deleted && i < e.keys; i++)
-        if (e.key[i].deleted)
-            e.key[i].outcome = TOOL_KEY_OPEN;
-    tool_each_run(&e, "reading keys", TOOL_KEY_OPEN, plan, change->arg);
-    if (change->removes && pl_team_is_folder(tool_home_name(t)) &&
-        (tool_text(t, "out") || is_approved(t))) {
-        const pl_err why = tool_each_add_retired(&e);
-        if (why != PL_OK)
-            return tool_fail(t, tool_home_name(t), why);
-        tool_each_run(&e, "reading retired copies", TOOL_KEY_OPEN, plan, change->arg);
+    struct tool_changing k = changing(e, e->key, c->one.seats ? c->one.seats->admin : NULL, c);
+    k.approvals = c->one.seats ? &c->one.seats->approvals : &approvals;
+    k.error = c->plan ? c->plan(&k) : PL_OK;
+    tell_warning(&k);
+    code = c->one.show ? c->one.show(&k) : -1;
+    if (code >= 0)
+        return code;
+    if (tool_use_option(e->t, "request")) {
+        k.text = &text;
+        k.error = c->request(&k);
+        return tool_request_save(e->t, k.subject, k.error, text);
     }
-    return tool_change_planned(&e, change);
+    k.error = send_change(c, &k);
+    code = c->one.print(&k);
+    tell_warning(&k);
+    touch_descriptor(&k);
+    return code;
+}
+
+/* ---- The command ----------------------------------------------------------------------------- */
+
+int tool_change_run(struct tool_each *e, struct tool *t, const struct tool_change *change)
+{
+    const enum tool_who usual = tool_use_option(t, "identity") ? TOOL_APP : TOOL_OWNER;
+    const bool as_owner = tool_job_who(t, change->caller ? change->caller : usual) == TOOL_OWNER;
+    const int code = tool_each_begin(e, t);
+    if (code >= 0)
+        return code;
+    e->name = tool_takes(t, "app") ? NULL : tool_use_option(t, "name"); /* not that of a profile */
+    e->alone = e->items.n && !tool_many_keys(t);
+    return e->alone ? change_one(e, change, as_owner) : change_list(e, change, as_owner);
+}
+
+int tool_change_keys(struct tool *t, const struct tool_change *change)
+{
+    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
+    return tool_change_run(&e, t, change);
 }

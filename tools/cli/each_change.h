@@ -1,32 +1,72 @@
-/* One change of many keys, for which others may have to sign:
+/* Every change of keys: of one key, or of many, for which others may have to sign:
  *
  *     pleiad COMMAND --key ... --out FOLDER         writes a request for each key
  *     pleiad approval sign FOLDER                   by each approver
  *     pleiad COMMAND --key ... --approval FOLDER    applies them, and can be repeated
  *
  * The change always comes from the command line. The folder only supplies signatures, because
- * whoever signed it could also have added requests. Functions that return int give the exit code.
- */
+ * whoever signed it could also have added requests.
+ *
+ * A command supplies one plan and one call, and whatever they check or warn of holds for any number
+ * of keys. It also supplies two printers. A list is shown as groups of keys and a summary. A
+ * command line that names one key and no folder of requests shows what each vault answered, and has
+ * its own prompts and exit status. Functions that return int give -1 to go on, or the exit code. */
 #ifndef PL_TOOLS_CLI_EACH_CHANGE_H
 #define PL_TOOLS_CLI_EACH_CHANGE_H
 
 #include "pleiad/approval.h"
 #include "tools/cli/each_key.h"
+#include "tools/seats.h"
 
-/* One key whose change is being requested or applied. */
+enum { TOOL_REQUEST_MINUTES = 5 }; /* of --request; those of --out get 55 */
+
+/* One key whose change is being planned, requested or applied. */
 struct tool_changing {
     struct tool_each *each;
     struct tool_each_key *key;
-    struct pl_admin *admin;
-    const char *path; /* its name, or the path of its descriptor */
-    int64_t life_s;   /* of a request */
-    struct tool_approvals approvals;
+    struct pl_admin *admin;   /* NULL for one key without `seats` */
+    struct tool_seats *seats; /* of one key, if its change has them */
+    const char *path;         /* its name, or the path of its descriptor */
+    const char *subject;      /* what errors call it */
+    int64_t life_s;           /* of a request */
+    const struct tool_approvals *approvals;
+    struct pl_hsm_result **text; /* where a `request` puts its text; otherwise NULL */
+    pl_err error;                /* for the printers: the result of the plan or the call */
     void *arg;
 };
 
 struct tool_change {
-    const char *question, *done; /* "Delete these keys?", "deleted" */
-    bool always_asks;            /* also for keys that are named, or whose change is approved */
+    /* Reads the vaults and prepares the change; may be NULL. A list runs it again before the call.
+     */
+    pl_err (*plan)(const struct tool_changing *k);
+    /* Makes the text of a request, or sets an outcome. If it does neither or is NULL, the request
+     * is for `op`, or else for the plan of the handle. */
+    pl_err (*request)(const struct tool_changing *k);
+    const char *op;
+    /* Success means TOOL_KEY_CHANGED, unless it sets an outcome. NULL: pl_admin_apply(). */
+    pl_err (*apply)(const struct tool_changing *k);
+    void *arg;
+    enum tool_who caller; /* without --as; 0: the owner, unless --identity is given */
+
+    /* The printer of one key. That key is opened in `seats`, which needs neither a folder nor an
+     * intact descriptor, or else through the list's hsm, unless the command `has_caller` itself. */
+    struct {
+        int (*show)(const struct tool_changing *k);  /* the plan or its error, and asks; or NULL */
+        int (*print)(const struct tool_changing *k); /* the result of the call */
+        struct tool_seats *seats;
+    } one;
+    bool has_caller;
+
+    /* The printer of a list. */
+    struct {
+        pl_err (*sort)(
+            const struct tool_changing *k); /* gives a planned key its outcome and text */
+        const char *question, *done;        /* "Delete these keys?", "deleted" */
+    } list;
+    /* Takes the place of tool_change_plan(); may be NULL. */
+    int (*survey)(struct tool_each *e, const struct tool_change *change);
+    const char *usage; /* why this command line cannot be for a list; NULL: it can */
+    bool always_asks;  /* also for keys that are named, or whose change is approved */
     bool never_asks;
     bool with_deleted; /* patterns also select deleted keys */
     /* The change must also reach further copies. Retired copies get requests of their own, and the
@@ -37,19 +77,14 @@ struct tool_change {
     /* Plans say who must approve. Other keys are changed at once, and --out has a default. */
     bool counts_approvals;
     pl_err (*answered)(struct tool_each *e); /* runs after a person has agreed; may be NULL */
-    /* Runs just before the request or the change, and must leave the key planned. May be NULL. */
-    tool_each_step *prepare;
-    /* Makes the text of a request, or sets an outcome. If it does neither or is NULL, the request
-     * is for `op`, or else for the plan of the handle. */
-    pl_err (*request)(struct pl_hsm_result **out, const struct tool_changing *k);
-    const char *op;
-    /* Success means TOOL_KEY_CHANGED, unless it sets an outcome. NULL: pl_admin_apply(). */
-    pl_err (*apply)(const struct tool_changing *k);
-    void *arg;
 };
 
-/* Selects the keys of the command line, runs `plan` for each, and calls tool_change_planned(). */
-int tool_change_keys(struct tool *t, tool_each_step *plan, const struct tool_change *change);
+/* Runs the command for the keys of its command line. */
+int tool_change_keys(struct tool *t, const struct tool_change *change);
+/* The same for a caller that reads the list afterwards. End *e in any case. */
+int tool_change_run(struct tool_each *e, struct tool *t, const struct tool_change *change);
+/* Plans and sorts the keys of a list that have no outcome yet. */
+void tool_change_plan(struct tool_each *e, const struct tool_change *change);
 /* Shows the planned keys, asks if necessary, requests or applies their change, and sums up. */
 int tool_change_planned(struct tool_each *e, const struct tool_change *change);
 struct pl_admin_options tool_change_options(const struct tool_changing *k);
@@ -57,23 +92,23 @@ struct pl_admin_options tool_change_options(const struct tool_changing *k);
 PL_CHECKED pl_err tool_change_request(struct pl_approval **out, const struct tool_changing *k,
                                       const char *op);
 bool tool_plan_is_due(const struct pl_admin *admin); /* at any vault */
-
-/* tools/key/state.c */
-int tool_keys_change_state(struct tool *t, enum pl_hsm_change change);
-/* tools/key/copies.c */
-int tool_keys_rotate(struct tool *t);
-int tool_keys_hand_over(struct tool *t);
-int tool_keys_replicate(struct tool *t);
-int tool_keys_reshare(struct tool *t);
+/* tool_each_set() for the key. */
+pl_err tool_change_set(const struct tool_changing *k, enum tool_outcome outcome, const char *text);
+PL_CHECKED pl_err tool_change_file(char out[static PL_HSM_PATH_SIZE],
+                                   const struct tool_changing *k); /* its descriptor */
+/* Writes the file of --request, or reports `e`, the result of the call that made `text`. */
+int tool_request_save(struct tool *t, const char *subject, pl_err e,
+                      const struct pl_hsm_result *text);
 
 /* clang-format off */
 #define TOOL_REQUESTS_OUT_OPT \
     {.name = "out", .arg = TOOL_DIR, .meta = "FOLDER", \
      .help = "change nothing, and write a request for each key, for `pleiad approval sign`"}
+#define TOOL_MINUTES_OPT(text) \
+    {.name = "minutes", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 55, .help = (text)}
 #define TOOL_CHANGE_OPTS \
     TOOL_REQUESTS_OUT_OPT, \
-    {.name = "minutes", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 55, \
-     .help = "how long those requests are valid (default 55)"}, \
+    TOOL_MINUTES_OPT("how long those requests are valid (default 55)"), \
     TOOL_CLAIM_OPTS, \
     {.name = "approval", .arg = TOOL_FILE, .meta = "PATH", .repeats = true, \
      .help = "a signed request, or a folder of them; the caller must be their requester"}

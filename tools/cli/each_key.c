@@ -3,9 +3,6 @@
 #include "pleiad/changes.h"
 #include "pleiad/team.h"
 #include "tools/cli/tracked.h"
-#include "tools/key/custody.h"
-#include "tools/key_rows.h"
-#include "tools/seats.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -36,6 +33,11 @@ static void note_vault(struct tool_each *e, const struct pl_place *vault, pl_err
         memcpy(e->down[e->downs++], vault->vault_id, PL_ID_BYTES);
 }
 
+static bool is_deleted(const struct pl_holder_health *v)
+{
+    return strcmp(v->state, "deleted") == 0 || strcmp(v->state, "destroyed") == 0;
+}
+
 static void add_key(struct tool_each *e, const struct pl_key_health *health)
 {
     struct tool_each_key *key = &e->key[e->keys++];
@@ -44,8 +46,8 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
     for (size_t i = 0; i < health->holders; i++) {
         const struct pl_holder_health *v = pl_health_holder(health, i);
         note_vault(e, v->place, v->error);
-        deleted |= tool_copy_is_deleted(v);
-        live |= *v->state && !tool_copy_is_deleted(v);
+        deleted |= is_deleted(v);
+        live |= *v->state && !is_deleted(v);
     }
     key->deleted = deleted && !live;
     if (key->deleted)
@@ -54,25 +56,16 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
 
 void tool_each_init(struct tool_each *e, struct tool *t)
 {
-    *e = (struct tool_each){.t = t, .use = {.give_up = is_down, .give_up_arg = e}};
+    *e = (struct tool_each){.t = t, .give_up = is_down, .finder = {.t = t, .refreshes = true}};
 }
 
 int tool_each_begin(struct tool_each *e, struct tool *t)
 {
-    const char *identity = tool_use_option(t, "identity");
-    if (tool_use_option(t, "all") && (tool_text(t, "key") || tool_use_option(t, "descriptor")))
-        return tool_usage(t, "give either --key or --all");
-    if (tool_use_option(t, "approval") && tool_exists(tool_text(t, "approval")) &&
-        !tool_is_folder(tool_text(t, "approval")))
-        return tool_usage(t, "an approval file is for one key; give the folder that --out wrote");
-    if (!tool_takes(t, "app") && tool_use_option(t, "name"))
-        return tool_usage(t, "--name goes with --key, for one key");
-    const char *as = tool_use_option(t, "as");
-    return tool_each_open(e, t, as ? strcmp(as, "owner") == 0 : !identity, identity);
-}
-
-static int add_named(struct tool_each *e)
-{
+    tool_each_init(e, t);
+    if (tool_use_option(t, "all"))
+        return tool_text(t, "key") || tool_use_option(t, "descriptor")
+                   ? tool_usage(t, "give either --key or --all")
+                   : -1;
     const pl_err failed = tool_key_items_read(&e->items, e->t);
     if (failed != PL_OK)
         return tool_fail(e->t, "--key", failed);
@@ -81,15 +74,11 @@ static int add_named(struct tool_each *e)
     if (!e->named || !e->key)
         return tool_fail(e->t, "--key", PL_FAIL(NO_MEMORY));
     for (size_t i = 0; i < e->items.n; i++) {
-        struct tool_each_key *key = &e->key[e->keys];
         if (tool_key_is_pattern(e->items.item[i]))
             continue;
         e->named[i].name = e->items.item[i];
         add_key(e, &e->named[i]);
-        key->named = true;
-        const int code = tool_disk_descriptor(e->t, key->health->name, &key->descriptor);
-        if (code >= 0)
-            return code;
+        e->key[e->keys - 1].named = true;
     }
     return -1;
 }
@@ -100,57 +89,47 @@ static bool may_be_gone(const struct tool *t)
     return strcmp(t->cmd->verb, "destroy") == 0 && tool_use_option(t, "approval");
 }
 
-static pl_err read_tracked(struct tool_each *e)
-{
-    return e->tracked ? PL_OK : pl_inventory_of_keys(&e->tracked, e->use.hsm, REQUEST_MS);
-}
-
 static pl_err store_tracked(const struct tool_each *e, struct tool_each_key *key,
                             const struct pl_key_health *item)
 {
     char path[PATH_MAX];
-    PL_REQUIRE(item, NAME_UNKNOWN);
     PL_TRY(tool_tracked_store(path, e->t, item, item->former || key->retired));
     key->descriptor = strdup(path);
     PL_REQUIRE(key->descriptor, NO_MEMORY);
     return PL_OK;
 }
 
-/* Another member may have reshared or moved a key since this folder fetched its descriptor. */
-static void fetch_named(struct tool_each *e)
+/* In a list, a key that cannot be found fails when it is opened, and the others go on. */
+static int resolve(struct tool_each *e, struct tool_each_key *key)
 {
-    for (size_t i = 0; i < e->keys; i++) {
-        const char *name = e->key[i].health->name;
-        char path[PL_HSM_PATH_SIZE];
-        bool named;
-        tool_progress(e->t, "fetching descriptors", i, e->keys);
-        pl_err failed = pl_hsm_key_find(path, &named, e->use.hsm, name);
-        if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && tool_takes_tracked(e->t) &&
-            read_tracked(e) == PL_OK)
-            failed = store_tracked(e, &e->key[i], tool_tracked_find(e->t, e->tracked, name));
-        if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && may_be_gone(e->t))
-            tool_each_set(e, &e->key[i], TOOL_KEY_SKIPPED, "no such key exists any longer");
-        failed = failed == PL_OK && named ? pl_hsm_sync(e->use.hsm, name) : PL_OK;
-        if (failed != PL_OK)
-            tool_note(e->t, "%s: the folder's descriptor is used: %s", name,
-                      pl_error_message(failed, pl_hsm_detail()));
-    }
-    tool_progress_end(e->t);
+    struct tool_found found;
+    const char *name = key->health->name;
+    const int code = e->alone ? tool_key_find(&found, e->t, e->hsm, name) : -1;
+    const pl_err failed = e->alone ? PL_OK : tool_key_resolve(&found, &e->finder, name);
+    if (failed != PL_OK && found.form == TOOL_FORM_DISK)
+        return tool_key_fail(e->t, &found, failed);
+    if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && may_be_gone(e->t))
+        tool_each_set(e, key, TOOL_KEY_SKIPPED, "no such key exists any longer");
+    if (code >= 0 || failed != PL_OK || tool_key_locator(&found) == name)
+        return code;
+    key->descriptor = strdup(found.path);
+    return key->descriptor ? -1 : tool_fail(e->t, name, PL_FAIL(NO_MEMORY));
 }
 
-int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity)
+int tool_each_open(struct tool_each *e, bool as_owner, const char *identity)
 {
-    tool_each_init(e, t);
-    e->use.own_approvals = true;
-    int code = tool_use_option(t, "all") ? -1 : add_named(e);
-    if (code < 0)
-        code = tool_use_connect(t, &e->use, as_owner, identity);
-    if (code >= 0)
+    const struct pl_hsm_config config =
+        PL_HSM_CONFIG(.as_owner = as_owner, .give_up = e->give_up, .give_up_arg = e);
+    int code = tool_connect(&e->hsm, e->t, config, identity);
+    e->finder.hsm = e->hsm;
+    for (size_t i = 0; code < 0 && i < e->keys; i++) {
+        tool_progress(e->t, "fetching descriptors", i, e->keys);
+        code = resolve(e, &e->key[i]);
+    }
+    tool_progress_end(e->t);
+    if (code >= 0 || (e->items.n && !e->items.has_pattern))
         return code;
-    fetch_named(e);
-    if (e->items.n && !e->items.has_pattern)
-        return -1;
-    return tool_each_list(e, (unsigned)tool_number(t, "deadline", 0));
+    return tool_each_list(e, (unsigned)tool_number(e->t, "deadline", 0));
 }
 
 /* Returns whether the pattern matches any key. */
@@ -196,13 +175,13 @@ static pl_err add_tracked(bool *matches, struct tool_each *e, const char *patter
     const struct pl_key_health *item;
     if (!selects_tracked(e->t, pattern))
         return PL_OK;
-    PL_TRY(read_tracked(e));
-    struct tool_each_key *more =
-        reallocarray(e->key, e->keys + pl_health_keys(e->health) + pl_health_keys(e->tracked) + 1,
-                     sizeof(*more));
+    PL_TRY(tool_finder_read_tracked(&e->finder));
+    struct tool_each_key *more = reallocarray(
+        e->key, e->keys + pl_health_keys(e->health) + pl_health_keys(e->finder.tracked) + 1,
+        sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     e->key = more;
-    for (size_t i = 0; (item = pl_health_key(e->tracked, i)); i++) {
+    for (size_t i = 0; (item = pl_health_key(e->finder.tracked, i)); i++) {
         if (!matches_tracked(item, pattern ? pattern : "*"))
             continue;
         *matches = true;
@@ -236,8 +215,9 @@ static int add_selected(struct tool_each *e, const char *pattern)
 int tool_each_list(struct tool_each *e, unsigned deadline_ms)
 {
     struct tool *t = e->t;
+    e->finder.hsm = e->hsm;
     const pl_err failed =
-        pl_hsm_inventory(&e->health, e->use.hsm, deadline_ms ? deadline_ms : REQUEST_MS);
+        pl_hsm_inventory(&e->health, e->hsm, deadline_ms ? deadline_ms : REQUEST_MS);
     if (failed != PL_OK)
         return tool_use_fail(t, tool_home_name(t), failed);
     struct tool_each_key *more =
@@ -258,9 +238,9 @@ int tool_each_list(struct tool_each *e, unsigned deadline_ms)
 static pl_err add_earlier_than(struct tool_each *e, size_t *at, struct pl_bytes descriptor)
 {
     const struct pl_key_health *item;
-    PL_TRY(read_tracked(e));
-    for (size_t i = 0; (item = pl_health_key(e->tracked, i)); i++) {
-        if (!item->former || !pl_inventory_is_earlier(item, e->tracked, descriptor) ||
+    PL_TRY(tool_finder_read_tracked(&e->finder));
+    for (size_t i = 0; (item = pl_health_key(e->finder.tracked, i)); i++) {
+        if (!item->former || !pl_inventory_is_earlier(item, e->finder.tracked, descriptor) ||
             tool_each_find(e, item->name))
             continue;
         struct tool_each_key *more = reallocarray(e->key, e->keys + 1, sizeof(*more));
@@ -329,8 +309,8 @@ void tool_each_end(struct tool_each *e)
     tool_retired_free(&e->retired);
     tool_key_items_free(&e->items);
     pl_health_free(e->health);
-    pl_health_free(e->tracked);
-    tool_use_end(&e->use);
+    tool_finder_end(&e->finder);
+    pl_hsm_close(e->hsm);
 }
 
 static int by_name(const void *name, const void *key)
@@ -351,6 +331,21 @@ struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name
 const char *tool_each_path(const struct tool_each_key *key)
 {
     return key->descriptor ? key->descriptor : key->health->name;
+}
+
+pl_err tool_each_admin(struct pl_admin **out, const struct tool_each *e,
+                       const struct tool_each_key *key)
+{
+    PL_TRY(pl_admin_open(out, e->hsm, tool_each_path(key)));
+    const char *name = pl_admin_key(*out)->name;
+    PL_REQUIRE(!e->name || strcmp(e->name, name) == 0 || strcmp(e->name, TOOL_KEY_SHOWN(name)) == 0,
+               ANCHOR_KEY);
+    return PL_OK;
+}
+
+bool tool_each_names_one(const struct tool_each *e)
+{
+    return e->items.n == 1 && !e->items.has_pattern;
 }
 
 static const char *keep_text(struct tool_each *e, const char *text)
@@ -402,7 +397,7 @@ void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct
         (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
     }
     e->unreachable |= tool_exit_for(why) != TOOL_REFUSED;
-    if (of_vaults && tool_denial_is_loss(e->use.hsm, tool_each_path(key), report)) {
+    if (of_vaults && tool_denial_is_loss(e->hsm, tool_each_path(key), report)) {
         tool_each_set(e, key, TOOL_KEY_FAILED, "it is lost, unless a backup has it");
         return;
     }
@@ -420,13 +415,13 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
 {
     const size_t total = tool_each_count(e, from);
     size_t done = 0;
-    pl_restrictions_begin(total > 1 ? e->use.hsm : NULL);
+    pl_restrictions_begin(total > 1 ? e->hsm : NULL);
     for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
         struct pl_admin *admin;
         if (key->outcome != from)
             continue;
         tool_progress(e->t, doing, done++, total);
-        pl_err why = pl_admin_open(&admin, e->use.hsm, tool_each_path(key));
+        pl_err why = tool_each_admin(&admin, e, key);
         if (why == PL_OK)
             why = step(e, key, admin, arg);
         if (why != PL_OK)
@@ -437,7 +432,7 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
         pl_admin_close(admin);
     }
     tool_progress_end(e->t);
-    const pl_err missed = pl_restrictions_end(e->use.hsm);
+    const pl_err missed = pl_restrictions_end(e->hsm);
     if (missed != PL_OK) {
         (void)tool_use_fail(e->t, "a generation of a disk may have been missed", missed);
         e->incomplete = true;
@@ -495,21 +490,10 @@ void tool_each_show(const struct tool_each *e, enum tool_outcome outcome)
     }
 }
 
-int tool_each_ask(const struct tool_each *e, const char *question)
-{
-    tool_each_show(e, TOOL_KEY_PLANNED);
-    (void)fflush(stdout);
-    if (tool_each_count(e, TOOL_KEY_PLANNED) == 0 || tool_agreed(e->t, question))
-        return -1;
-    tool_note(e->t, "nothing was changed");
-    return TOOL_REFUSED;
-}
-
 static void put_text(struct pl_jw *j, const char *name, const char *text)
 {
-    if (!*text)
-        return;
-    pl_jw_put_text(j, name, text);
+    if (*text)
+        pl_jw_put_text(j, name, text);
 }
 
 static pl_err print_json(const struct tool_each *e)

@@ -1,4 +1,4 @@
-/* Commands that act on several keys of the folder, in one or more passes. Functions that return int
+/* The list of keys on which a command acts, in one or more passes. Functions that return int
  * give -1 to go on, or the exit code. */
 #ifndef PL_TOOLS_CLI_EACH_KEY_H
 #define PL_TOOLS_CLI_EACH_KEY_H
@@ -6,8 +6,9 @@
 #include "pleiad/admin.h"
 #include "pleiad/drill.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/name.h"
 #include "tools/cli/retired.h"
-#include "tools/use/use.h"
+#include "tools/cli/session.h"
 
 enum tool_outcome {
     TOOL_KEY_OPEN = 0, /* not looked at yet */
@@ -25,6 +26,7 @@ struct tool_each_key {
     char *descriptor; /* for a disk or a tracked item, the path of a copy of its descriptor */
     enum tool_outcome outcome;
     const char *text;      /* the plan or the reason; keys with equal texts share the pointer */
+    const char *warning;   /* a constant from its plan or change, which nobody has printed yet */
     char id[65], seen[65]; /* of a promotion */
     bool named;            /* by --key, and not through a pattern; `health` has only its name */
     bool deleted;
@@ -35,9 +37,12 @@ struct tool_each_key {
 
 struct tool_each {
     struct tool *t;
-    struct tool_use use;
+    bool alone;       /* the command line has the form for one key; see each_change.h */
+    const char *name; /* that the only key must have; NULL: any */
+    struct pl_hsm *hsm;
+    pl_give_up_callback *give_up; /* with this struct, for the hsm */
+    struct tool_finder finder;
     struct pl_health *health;
-    struct pl_health *tracked;   /* for the team's tracked items; NULL until they are needed */
     struct tool_key_items items; /* of --key; none with --all */
     struct pl_key_health *named; /* one for each item */
     struct tool_each_key *key;   /* in the order of the items, and otherwise by name */
@@ -53,19 +58,23 @@ struct tool_each {
     bool incomplete;  /* the tracked items could not be listed */
 };
 
-/* Connects, and selects the keys of --key or --all. Deleted keys are skipped unless they are named.
- * End *e in any case. */
+/* Starts the list with the keys that --key names, or with none. End *e in any case. */
 int tool_each_begin(struct tool_each *e, struct tool *t);
-/* The same for a command that chooses its caller. */
-int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity);
-/* The same in two steps, between which the caller opens e->use.hsm. */
+/* Connects, resolves those names, and adds the keys of patterns or --all. Deleted keys are skipped
+ * unless they are named. */
+int tool_each_open(struct tool_each *e, bool as_owner, const char *identity);
+/* Instead of both, for a caller that opens e->hsm between these two and takes every key. */
 void tool_each_init(struct tool_each *e, struct tool *t);
 int tool_each_list(struct tool_each *e, unsigned deadline_ms); /* 0: the default */
 /* Puts the retired copies of the keys that are planned or already done before all keys. */
 PL_CHECKED pl_err tool_each_add_retired(struct tool_each *e);
 void tool_each_end(struct tool_each *e);
 struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name); /* or NULL */
-const char *tool_each_path(const struct tool_each_key *key); /* for pl_admin_open() */
+const char *tool_each_path(const struct tool_each_key *key); /* for the library */
+/* Opens a key's handle, and checks e->name. Close *out in any case. */
+PL_CHECKED pl_err tool_each_admin(struct pl_admin **out, const struct tool_each *e,
+                                  const struct tool_each_key *key);
+bool tool_each_names_one(const struct tool_each *e); /* and has no pattern */
 
 /* Calls `step` for each key that has the outcome `from`. Unless it sets another outcome, the key
  * fails with the error that it returns. */
@@ -83,13 +92,8 @@ size_t tool_each_count(const struct tool_each *e, enum tool_outcome outcome);
 size_t tool_each_to_request(const struct tool_each *e); /* planned keys with `approvals` */
 /* Prints each distinct text of the keys with this outcome once, with their names. */
 void tool_each_show(const struct tool_each *e, enum tool_outcome outcome);
-/* Shows the plan, and asks whether to carry it out unless it is empty. */
-int tool_each_ask(const struct tool_each *e, const char *question);
 /* Prints the summary, in which `done` names the planned or changed keys. Returns the exit code. */
 int tool_each_finish(const struct tool_each *e, const char *done);
-
-/* unfreeze.c */
-int tool_key_unfreeze_all(struct tool *t);
 
 #define TOOL_ALL_KEYS_OPT                                                                          \
     {                                                                                              \

@@ -85,3 +85,17 @@ pl_err tool_note_unsearched(const struct tool *t, pl_err e)
         tool_note(t, "%s", pl_hsm_detail());
     return e;
 }
+
+void tool_advise_once(const struct tool *t, const char *text)
+{
+    static const char *given[8];
+    size_t i = 0;
+    for (; given[i]; i++)
+        if (given[i] == text)
+            return;
+    PL_ASSERT(i + 1 < sizeof(given) / sizeof(*given));
+    given[i] = text;
+    struct tool general = *t;
+    general.about = NULL;
+    tool_note(&general, "%s", text);
+}

@@ -24,6 +24,9 @@ bool tool_key_is_pattern(const char *item);
  */
 pl_err tool_note_unsearched(const struct tool *t, pl_err e);
 
+/* Prints advice that is the same for all keys, the first time. `text` is a constant. */
+void tool_advise_once(const struct tool *t, const char *text);
+
 bool tool_is_folder(const char *path); /* false for NULL */
 /* A filter for scandir() that selects the requests of a folder. */
 struct dirent;

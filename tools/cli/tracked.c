@@ -17,7 +17,8 @@ bool tool_takes_tracked(const struct tool *t)
     for (size_t i = 0; i < sizeof(rewriting) / sizeof(*rewriting); i++)
         if (strcmp(t->cmd->verb, rewriting[i]) == 0)
             return false;
-    return pl_team_is_folder(tool_home_name(t));
+    return pl_team_is_folder(tool_home_name(t)) &&
+           (strcmp(t->noun->name, "repair") != 0 || tool_flag(t, "give-up"));
 }
 
 static bool abbreviates(const char *name, const char *label)
@@ -50,22 +51,30 @@ const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct
     return fitting == 1 ? found : NULL;
 }
 
-/* The path is the same each time, since an unfinished policy change is recorded beside it. */
-pl_err tool_tracked_store(char out[static PATH_MAX], const struct tool *t,
-                          const struct pl_key_health *item, bool former)
+pl_err tool_copy_store(char out[static PATH_MAX], const struct tool *t, const char *file,
+                       struct pl_span text)
 {
+    struct pl_wr old PL_CLEANUP(pl_wr_free) = pl_wr_heap(text.n);
     struct tool_home home;
-    char id[2 * sizeof(pl_health_holder(item, 0)->handle) + 1];
-    PL_REQUIRE(item->holders, DESCRIPTOR_FORM);
     PL_TRY(tool_home(&home, t, false));
     tool_path(out, &home, "disks");
     if (mkdir(out, 0700) != 0 && errno != EEXIST)
         return pl_file_err(errno);
+    tool_path(out, &home, "disks/%s", file);
+    if (pl_file_read(&old, out, text.n) == PL_OK && pl_span_eq(pl_wr_span(&old), text))
+        return PL_OK;
+    return pl_file_write(out, text, 0600, PL_FILE_REPLACE);
+}
+
+pl_err tool_tracked_store(char out[static PATH_MAX], const struct tool *t,
+                          const struct pl_key_health *item, bool former)
+{
+    char id[2 * sizeof(pl_health_holder(item, 0)->handle) + 1], file[NAME_MAX];
+    PL_REQUIRE(item->holders, DESCRIPTOR_FORM);
     pl_hex(id, PL_ARR(pl_health_holder(item, 0)->handle));
-    tool_path(out, &home, "disks/%s.key%s%.*s", id, former ? ".retired-" : "",
-              former ? ID_DIGITS : 0, id);
-    return pl_file_write(out, pl_span(item->descriptor.p, item->descriptor.n), 0600,
-                         PL_FILE_REPLACE);
+    (void)snprintf(file, sizeof(file), "%s.key%s%.*s", id, former ? ".retired-" : "",
+                   former ? ID_DIGITS : 0, id);
+    return tool_copy_store(out, t, file, pl_span(item->descriptor.p, item->descriptor.n));
 }
 
 pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t, unsigned deadline_ms)
@@ -74,14 +83,4 @@ pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t, unsi
     PL_TRY(pl_hsm_open(
         &hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1)));
     return pl_inventory_of_keys(out, hsm, deadline_ms);
-}
-
-pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct tool *t, const char *name)
-{
-    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    PL_REQUIRE(tool_takes_tracked(t), NAME_UNKNOWN);
-    PL_TRY(tool_tracked_inventory(&h, t, 0));
-    const struct pl_key_health *item = tool_tracked_find(t, h, name);
-    PL_REQUIRE(item, NAME_UNKNOWN);
-    return tool_tracked_store(out, t, item, item->former);
 }

@@ -1,11 +1,9 @@
-/* Giving --key the name under which a team tracks a disk or another outside descriptor. */
+/* Descriptors that are kept outside the folder: in the records of a team, and in disks. */
 #ifndef PL_TOOLS_CLI_TRACKED_H
 #define PL_TOOLS_CLI_TRACKED_H
 
-#include "pleiad/inventory.h"
-#include "tools/tool.h"
-
-#include <limits.h>
+#include "pleiad/luks.h"
+#include "tools/cli/name.h"
 
 /* Whether the command may work on a copy of such a descriptor. */
 bool tool_takes_tracked(const struct tool *t);
@@ -13,16 +11,31 @@ bool tool_takes_tracked(const struct tool *t);
  * appends, if no other item then fits. */
 const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
                                               const char *name);
-/* Stores its descriptor in the folder. That of a former generation reaches only its own shares. */
+/* Writes a copy of a descriptor to this file in the folder's disks/, unless that has it. The name
+ * must be the same each time, since an unfinished policy change is recorded beside it. */
+PL_CHECKED pl_err tool_copy_store(char out[static PATH_MAX], const struct tool *t, const char *file,
+                                  struct pl_span text);
+/* Stores an item's descriptor there. That of a former generation reaches only its own shares. */
 PL_CHECKED pl_err tool_tracked_store(char out[static PATH_MAX], const struct tool *t,
                                      const struct pl_key_health *item, bool former);
-/* Both, as the folder's member. NAME_UNKNOWN. */
-PL_CHECKED pl_err tool_tracked_fetch(char out[static PATH_MAX], const struct tool *t,
-                                     const char *name);
-/* key/name.c. Gives --descriptor this path, which must stay valid. */
-void tool_replace_descriptor(struct tool *t, const char *path);
 /* pl_inventory_of_keys() as the member whose folder this is. */
 PL_CHECKED pl_err tool_tracked_inventory(struct pl_health **out, const struct tool *t,
                                          unsigned deadline_ms);
+
+/* disk.c. It loads libcryptsetup, which changes this process's measurement: open the caller first.
+ */
+struct tool_container {
+    struct pl_app *app;
+    struct pl_luks *luks;
+    struct pl_bytes descriptor;
+};
+/* Reads the descriptor of a LUKS2 container's only key, or of the one with this name. End a zeroed
+ * *out in any case. */
+PL_CHECKED pl_err tool_container_read(struct tool_container *out, const char *path,
+                                      const char *name);
+void tool_container_end(struct tool_container *c);
+
+/* Copies the descriptor of the container key->given to a file, and sets key->path. */
+PL_CHECKED pl_err tool_container_copy(struct tool_found *key, const struct tool *t);
 
 #endif

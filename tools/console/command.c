@@ -1,6 +1,6 @@
 /* The options of `pleiad console`. */
 #include "tools/console/command.h"
-#include "tools/use/use.h"
+#include "tools/cli/session.h"
 
 static const struct tool_opt opts[] = {
     {.name = "listen",

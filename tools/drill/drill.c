@@ -1,6 +1,7 @@
 /* pleiad drill. */
 #include "tools/status/status.h"
 #include "base/message.h"
+#include "tools/cli/tracked.h"
 
 #include <string.h>
 
@@ -19,17 +20,14 @@ static void drill_end(struct drill *d)
 
 static pl_err examine(struct tool *t, struct drill *d)
 {
-    const char *key = tool_text(t, "key");
-    char path[PL_HSM_PATH_SIZE];
-    bool named;
+    const char *key = tool_key_locator(&d->use.found);
     struct pl_drill_order order =
         PL_DRILL_ORDER(.key = key, .require_access = tool_flag(t, "require-access"),
                        .exercise = true);
     if (!key)
         return tool_inventory(&d->report, t, d->use.hsm);
-    PL_TRY(pl_hsm_key_find(path, &named, d->use.hsm, key));
-    if (!named && pl_luks_is_container(path)) {
-        PL_TRY(tool_container_read(&d->disk, key, tool_text(t, "name")));
+    if (d->use.found.form == TOOL_FORM_DISK) { /* its key must also be bound to this container */
+        PL_TRY(tool_container_read(&d->disk, d->use.found.given, tool_text(t, "name")));
         order.key = NULL;
         order.descriptor = d->disk.descriptor;
         order.bound = pl_luks_bound(d->disk.luks);
@@ -207,7 +205,8 @@ static int drill(struct tool *t)
     if (key && tool_text(t, "metrics"))
         return tool_usage(t, "--metrics goes with --all");
     const bool as_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
-    if (tool_use_connect(t, &d.use, as_owner, tool_text(t, "identity")) >= 0)
+    if (tool_use_connect(t, &d.use, as_owner, tool_text(t, "identity")) >= 0 ||
+        (key && tool_key_find(&d.use.found, t, d.use.hsm, key) >= 0))
         return TOOL_UNREACHABLE;
     int worst = TOOL_DONE;
     pl_err e = examine(t, &d);
@@ -224,10 +223,7 @@ static int drill(struct tool *t)
 }
 
 static const struct tool_opt drill_opts[] = {
-    {.name = "key",
-     .arg = TOOL_TEXT,
-     .meta = "KEY",
-     .help = "a key's name in the folder, its descriptor, or a LUKS2 container"},
+    TOOL_KEY_OPT(false),
     {.name = "all",
      .arg = TOOL_FLAG,
      .help = "instead: a quick check of every key, secret and tracked disk"},

@@ -39,7 +39,8 @@ int tool_access_begin(struct tool_each *e, struct tool *t, bool approved)
         if (failed != PL_OK)
             return tool_fail(t, identity, failed);
     }
-    return tool_each_open(e, t, as_owner, identity);
+    const int code = tool_each_begin(e, t);
+    return code >= 0 ? code : tool_each_open(e, as_owner, identity);
 }
 
 pl_err tool_access_failed(struct tool_each *e, struct tool_each_key *key, pl_err why)

@@ -37,7 +37,7 @@ static pl_err write_identity(struct pl_wr *out, const struct tool *t, const stru
     char path[PL_HSM_PATH_SIZE];
     const char *folder = tool_exists(tool_home_name(t)) ? tool_home_name(t) : NULL;
     bool named = false;
-    PL_TRY(pl_hsm_folder_find(path, &named, folder, u->subject));
+    PL_TRY(pl_hsm_folder_find(path, &named, folder, tool_key_locator(&u->found)));
     pl_wr_str(&fields, named ? u->subject : "");
     put_path(&fields, named ? NULL : path);
     put_path(&fields, folder);

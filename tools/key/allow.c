@@ -1,7 +1,6 @@
 /* pleiad key allow and disallow. */
 #include "tools/key/access.h"
 #include "private/cleanup.h"
-#include "tools/cli/keys.h"
 #include "tools/console/send.h"
 #include "tools/cli/each_change.h"
 #include "tools/team/team.h"
@@ -11,19 +10,23 @@ struct change {
     pl_err (*plan)(struct pl_admin *admin, const struct pl_access_spec *spec);
 };
 
-/* Applying a plan without changes confirms that every vault has the policy. */
-static pl_err plan(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                   void *arg)
+static pl_err plan(const struct tool_changing *k)
 {
-    struct change *c = arg;
-    pl_err why = c->plan(admin, &c->who.spec);
-    if (why == PL_OK && !tool_plan_is_due(admin))
-        why = pl_admin_apply(admin, NULL);
+    struct change *c = k->arg;
+    return c->plan(k->admin, &c->who.spec);
+}
+
+/* Applying a plan without changes confirms that every vault has the policy. */
+static pl_err sort(const struct tool_changing *k)
+{
+    const pl_err why = k->error == PL_OK && !tool_plan_is_due(k->admin)
+                           ? pl_admin_apply(k->admin, NULL)
+                           : k->error;
     if (why != PL_OK)
-        return tool_access_failed(e, key, why);
-    key->approvals = pl_admin_planned(admin)->approvals;
-    return tool_each_set(e, key, tool_plan_is_due(admin) ? TOOL_KEY_PLANNED : TOOL_KEY_ALREADY,
-                         pl_admin_planned(admin)->summary);
+        return tool_access_failed(k->each, k->key, why);
+    k->key->approvals = pl_admin_planned(k->admin)->approvals;
+    return tool_change_set(k, tool_plan_is_due(k->admin) ? TOOL_KEY_PLANNED : TOOL_KEY_ALREADY,
+                           pl_admin_planned(k->admin)->summary);
 }
 
 static pl_err apply_by_console(const struct tool_changing *k)
@@ -42,7 +45,7 @@ static pl_err apply_by_console(const struct tool_changing *k)
 static pl_err apply(const struct tool_changing *k)
 {
     const struct pl_admin_options options =
-        PL_ADMIN_OPTIONS(.approval = k->approvals.file, .approvals = k->approvals.n);
+        PL_ADMIN_OPTIONS(.approval = k->approvals->file, .approvals = k->approvals->n);
     const bool by_console = k->key->approvals && tool_text(k->each->t, "console");
     const pl_err e = by_console ? apply_by_console(k) : pl_admin_apply(k->admin, &options);
     return tool_access_failed(k->each, k->key, tool_note_unsearched(k->each->t, e));
@@ -60,19 +63,17 @@ static int run(struct tool *t, struct change *c, const char *done)
     if (code >= 0)
         return code;
     c->who.spec.operations = tool_text(t, "op");
-    tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, plan, c);
+    const struct tool_change change = {.plan = plan,
+                                       .apply = apply,
+                                       .arg = c,
+                                       .list = {sort, "Change these keys?", done},
+                                       .counts_approvals = true};
+    tool_change_plan(&e, &change);
     if (tool_each_to_request(&e) > 1 && tool_text(t, "console"))
         return tool_usage(t, "a console takes one key at a time; without --console, the requests "
                              "go into one folder that each approver signs at once");
     code = tool_access_check_skipped(&e);
-    if (code >= 0)
-        return code;
-    return tool_change_planned(&e, &(struct tool_change){.question = "Change these keys?",
-                                                         .done = done,
-                                                         .counts_approvals = true,
-                                                         .prepare = plan,
-                                                         .apply = apply,
-                                                         .arg = c});
+    return code >= 0 ? code : tool_change_planned(&e, &change);
 }
 
 int tool_key_allow(struct tool *t)
@@ -102,12 +103,7 @@ const struct tool_opt tool_key_allow_opts[] = {
      .arg = TOOL_FILE,
      .meta = "PATH",
      .help = "where to write the request if others must approve; a folder for several keys"},
-    {.name = "minutes",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .min = 1,
-     .max = 55,
-     .help = "how long that request is valid (default 55)"},
+    TOOL_MINUTES_OPT("how long that request is valid (default 55)"),
     TOOL_CLAIM_OPTS,
     {.name = "approval",
      .arg = TOOL_FILE,

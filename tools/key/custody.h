@@ -1,51 +1,55 @@
-/* What the commands that move keys between vaults share: `key reshare` and `key hand-over`, and
- * their counterparts for disks. Functions that return int give -1 to go on, or the exit code. */
+/* What the commands that change a key's copies share, also with their counterparts for disks.
+ * Functions that return int give -1 to go on, or the exit code. */
 #ifndef PL_TOOLS_KEY_CUSTODY_H
 #define PL_TOOLS_KEY_CUSTODY_H
 
 #include "pleiad/custody.h"
 #include "pleiad/threshold.h"
+#include "tools/cli/each_change.h"
 #include "tools/registry.h"
 #include "tools/use/use.h"
 
 struct tool_reshare {
     struct tool_job job;
     struct pl_app *exporter;
-    struct tool_approvals approvals;
     struct pl_wr grant;
     const char *replace[TOOL_VALUES_MAX], *add[TOOL_VALUES_MAX];
+    char descriptor[PL_HSM_PATH_SIZE];
     struct pl_reshare_order order;
     struct pl_reshare_outcome outcome;
+    struct pl_threshold_outcome of_threshold;
+    int code; /* the exit code of the last key */
 };
 /* Opens the caller and fills the order from TOOL_RESHARE_OPTS, except for its descriptor. An
  * application speaks as `as_app`. */
 int tool_reshare_begin(struct tool *t, struct tool_reshare *r, enum tool_who as_app);
-PL_CHECKED pl_err tool_reshare_run(const struct tool *t, struct tool_reshare *r);
-/* Prints the outcome or the error, and returns the exit code. */
-int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *subject, pl_err e);
+/* Reshares the order's split secret, and prints the error or what is left to do. */
+PL_CHECKED pl_err tool_reshare_run(struct tool *t, struct tool_reshare *r, const char *subject,
+                                   const struct tool_approvals *approvals);
+int tool_reshare_print(const struct tool *t, const struct tool_reshare *r); /* its outcome */
 void tool_reshare_end(struct tool_reshare *r);
 
-/* Fills the order from TOOL_HAND_OVER_OPTS, except for its approvals. */
+/* Fills the order from TOOL_HAND_OVER_OPTS, except for its approvals and their validity. */
 int tool_hand_over_order(const struct tool *t, struct pl_hand_over_order *order);
-/* Fills all of it, and opens the constellation as the owner. */
-int tool_hand_over_begin(struct tool *t, struct tool_use *u, struct pl_hand_over_order *order);
-/* These two report about one key, and return the exit code. The second takes the outcome of a call
- * that made the approval file of --request in u->result. */
+/* Reports about one key, and returns the exit code. */
 int tool_hand_over_done(struct tool *t, const char *subject, pl_err e, enum pl_handed_over how);
-int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const char *subject,
-                             pl_err e);
 
-/* The values of a repeated option; `out` has room for TOOL_VALUES_MAX. */
-size_t tool_collect(const struct tool *t, const char *option, const char **out);
+/* reshare_threshold.c: the call or request, and the printer for a threshold key. */
+PL_CHECKED pl_err tool_threshold_reshare(const struct tool_changing *k);
+int tool_threshold_print(const struct tool_changing *k);
+
+/* copies.c */
+bool tool_key_is_at(const struct pl_admin *admin, const char *vault);
 bool tool_is_threshold_key(const char *descriptor);
-/* Names the members that may have kept their old shares. */
-void tool_threshold_warn(const struct tool *t, const struct pl_threshold_outcome *o);
-int tool_threshold_reshare(struct tool *t, const char *descriptor);
+bool tool_key_is_threshold(const struct tool_changing *k);
+/* A pattern may match keys that the command is not for, but naming one is a mistake. */
+pl_err tool_key_leave_out(const struct tool_changing *k, const char *why);
 
-/* If `key` is a LUKS container and not the name of a key, sets *out to the path of a copy of its
- * descriptor, which the caller frees. This forks, so call it before connecting to the vaults. */
-int tool_disk_descriptor(struct tool *t, const char *key, char **out);
-
+int tool_key_status(struct tool *t);
+int tool_key_change_state(struct tool *t, enum pl_hsm_change change);
+/* unfreeze.c: the `survey` and `answered` of `unfreeze --all`. */
+int tool_unfreeze_survey(struct tool_each *e, const struct tool_change *change);
+PL_CHECKED pl_err tool_unfreeze_recheck(struct tool_each *e);
 int tool_key_reshare(struct tool *t);
 int tool_luks_reshare(struct tool *t);
 int tool_luks_hand_over(struct tool *t);
@@ -57,9 +61,14 @@ extern const struct tool_opt tool_key_reshare_opts[], tool_luks_reshare_opts[],
 #define TOOL_REQUEST_OPTS \
     {.name = "request", .arg = TOOL_FILE, .meta = "FILE", \
      .help = "change nothing, and write the approval request for this step to a new file"}, \
-    {.name = "minutes", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 55, \
-     .help = "how long that request is valid (default 5)"}, \
+    TOOL_MINUTES_OPT("how long that request is valid (default 5)"), \
     TOOL_CLAIM_OPTS
+#define TOOL_SIGNED_REQUEST_OPT \
+    {.name = "approval", .arg = TOOL_FILE, .meta = "FILE", .repeats = true, \
+     .help = "such a request, signed with `pleiad approval sign`"}
+#define TOOL_JOBS_OPT \
+    {.name = "jobs", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 256, \
+     .help = "with --all: keys in progress at a time (default 32)"}
 #define TOOL_RESHARE_OPTS \
     {.name = "k", .letter = 'k', .arg = TOOL_NUMBER, .meta = "K", .min = 2, .max = 64, \
      .help = "shares needed to recover (default: as now)"}, \
@@ -84,8 +93,7 @@ extern const struct tool_opt tool_key_reshare_opts[], tool_luks_reshare_opts[],
     {.name = "destroy-source", .arg = TOOL_FLAG, \
      .help = "after the move: destroy the frozen copy that the source keeps"}, \
     TOOL_REQUEST_OPTS, \
-    {.name = "approval", .arg = TOOL_FILE, .meta = "FILE", .repeats = true, \
-     .help = "such a request, signed with `pleiad approval sign`"}, \
+    TOOL_SIGNED_REQUEST_OPT, \
     {.name = "allow-unreachable", .arg = TOOL_FLAG, \
      .help = "proceed although a vault with another share is down and its machine unknown"}, \
     {.name = "token", .arg = TOOL_FILE, .meta = "FILE", .help = "OpenID Connect tokens, one a line"}, \

@@ -1,12 +1,10 @@
 /* pleiad key hand-over. */
-#include "platform/platform.h"
-#include "pleiad/luks.h"
-#include "private/cleanup.h"
-#include "tools/console/send.h"
 #include "tools/key/custody.h"
-#include "tools/cli/each_change.h"
 
 #include <stdio.h>
+
+static const char after_abort[] = "the target may have received a copy; `pleiad repair` removes "
+                                  "it, or names the command that does";
 
 struct tally {
     struct tool *t;
@@ -51,9 +49,7 @@ static int print_tally(const struct tally *tally)
             "%zu moved, %zu already at the target, %zu deleted or at neither vault, %zu failed\n",
             moved, already, absent, tally->failed);
     if (aborted)
-        tool_note(t,
-                  "the target may have received a copy; `pleiad repair` removes it, or names the "
-                  "command that does");
+        tool_advise_once(t, after_abort);
     return tally->code;
 }
 
@@ -67,24 +63,10 @@ int tool_hand_over_done(struct tool *t, const char *subject, pl_err e, enum pl_h
     return print_tally(&tally);
 }
 
-int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const char *subject,
-                             pl_err e)
-{
-    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
-    if (e == PL_OK)
-        e = tool_open_request(&request, t, pl_hsm_result_bytes(u->result, NULL));
-    if (e != PL_OK)
-        return tool_use_fail(t, subject, e);
-    e = pl_file_write(tool_text(t, "request"), pl_span_str(pl_approval_bytes(request).p), 0600,
-                      PL_FILE_NEW);
-    return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_text(t, "request"), e);
-}
-
 int tool_hand_over_order(const struct tool *t, struct pl_hand_over_order *order)
 {
     *order = PL_HAND_OVER_ORDER(.from = tool_text(t, "from"), .to = tool_text(t, "to"),
-                                .allow_unreachable = tool_flag(t, "allow-unreachable"),
-                                .life_s = (int64_t)tool_number(t, "minutes", 5) * 60);
+                                .allow_unreachable = tool_flag(t, "allow-unreachable"));
     if (tool_flag(t, "abort") && tool_flag(t, "destroy-source"))
         return tool_usage(t, "give --abort or --destroy-source, not both");
     if (tool_flag(t, "abort"))
@@ -94,68 +76,109 @@ int tool_hand_over_order(const struct tool *t, struct pl_hand_over_order *order)
     return -1;
 }
 
-int tool_hand_over_begin(struct tool *t, struct tool_use *u, struct pl_hand_over_order *order)
+/* Without requests, the library moves the keys of --all in parallel. */
+static int all_keys(struct tool *t, struct pl_hand_over_order order)
 {
-    int code = tool_hand_over_order(t, order);
-    if (code < 0)
-        code = tool_use_connect(t, u, true, NULL);
-    order->approval = u->approvals.file;
-    order->approvals = u->approvals.n;
-    return code;
-}
-
-static int all_keys(struct tool *t, struct pl_hsm *hsm, const struct pl_hand_over_order *order)
-{
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     struct tally tally = {.t = t, .code = TOOL_DONE};
-    const pl_err e = pl_hsm_hand_over_all(hsm, order, count, &tally);
+    if (tool_text(t, "request") || tool_text(t, "approval"))
+        return tool_usage(t, "an approval is for one key: give --key, or use --out FOLDER");
+    const int code = tool_use_connect(t, &u, true, NULL);
+    if (code >= 0)
+        return code;
+    order.jobs = (unsigned)tool_number(t, "jobs", 0);
+    const pl_err e = pl_hsm_hand_over_all(u.hsm, &order, count, &tally);
     tool_progress_end(t);
     if (e != PL_OK)
         tally.code = tool_use_fail(t, tool_home_name(t), e);
     return print_tally(&tally);
 }
 
-int tool_key_hand_over(struct tool *t)
-{
-    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+struct moving {
     struct pl_hand_over_order order;
-    enum pl_handed_over how;
-    const char *key = tool_text(t, "key");
-    if (!key == !tool_flag(t, "all"))
-        return tool_usage(t, "give either --key or --all");
-    if (tool_many_keys(t))
-        return tool_keys_hand_over(t);
-    if (!key && (tool_text(t, "request") || tool_text(t, "approval")))
-        return tool_usage(t, "an approval is for one key: give --key, or use --out FOLDER");
-    if (key && pl_luks_is_container(key))
-        return tool_usage(t, "this is a disk: use `pleiad luks hand-over`");
-    const int code = tool_hand_over_begin(t, &u, &order);
-    if (code >= 0)
-        return code;
-    order.any_bound = tool_flag(t, "disk");
-    order.jobs = (unsigned)tool_number(t, "jobs", 0);
-    if (!key)
-        return all_keys(t, u.hsm, &order);
-    if (tool_text(t, "request"))
-        return tool_hand_over_requested(t, &u, key,
-                                        pl_hsm_hand_over_request(&u.result, u.hsm, key, &order));
-    const pl_err e = pl_hsm_hand_over_key(&how, u.hsm, key, &order);
+    enum pl_handed_over how; /* of the last key */
+};
+
+static pl_err hand_over(const struct tool_changing *k)
+{
+    const struct tool *t = k->each->t;
+    struct pl_hand_over_order order = ((struct moving *)k->arg)->order;
+    enum pl_handed_over *how = &((struct moving *)k->arg)->how;
+    order.approval = k->approvals->file;
+    order.approvals = k->approvals->n;
+    order.life_s = k->life_s;
+    if (k->text)
+        return pl_hsm_hand_over_request(k->text, k->each->hsm, k->path, &order);
+    const pl_err e = pl_hsm_hand_over_key(how, k->each->hsm, k->path, &order);
     if (pl_err_code(e) == PL_E_ANCHOR_BOUND)
         tool_note(t, "this is a disk's key: use `pleiad luks hand-over`, or give --disk");
-    if (how == PL_HANDED_OVER_MOVED && order.any_bound)
+    if (*how == PL_HANDED_OVER_MOVED && order.any_bound)
         tool_note(t, "the disk still names the source: run `pleiad luks set-descriptor` there, or "
                      "name the successor in the vault list");
-    return tool_hand_over_done(t, key, e, how);
+    PL_TRY(e);
+    if (*how == PL_HANDED_OVER_ABORTED)
+        tool_advise_once(t, after_abort);
+    if (*how == PL_HANDED_OVER_ABSENT)
+        return tool_change_set(k, TOOL_KEY_SKIPPED, "the source has no such copy");
+    return *how == PL_HANDED_OVER_ALREADY ? tool_change_set(k, TOOL_KEY_ALREADY, "") : PL_OK;
+}
+
+static int show(const struct tool_changing *k)
+{
+    return k->key->descriptor
+               ? tool_usage(k->each->t, "this is a disk: use `pleiad luks hand-over`")
+               : -1;
+}
+
+static int print(const struct tool_changing *k)
+{
+    return tool_hand_over_done(k->each->t, k->subject, k->error, ((struct moving *)k->arg)->how);
+}
+
+static pl_err sort(const struct tool_changing *k)
+{
+    static const char *const effects[] = {
+        [PL_HAND_OVER_MOVE] = "Move them from the source to the target.",
+        [PL_HAND_OVER_ABORT] = "Give up their unfinished hand-over.",
+        [PL_HAND_OVER_DESTROY_SOURCE] = "Remove the copy that the source has kept."};
+    const struct pl_hand_over_order *order = &((struct moving *)k->arg)->order;
+    const bool at_source = tool_key_is_at(k->admin, order->from);
+    if (k->key->descriptor)
+        return tool_key_leave_out(k, "this is a disk; use `pleiad luks hand-over`");
+    if (!at_source && !tool_key_is_at(k->admin, order->to))
+        return tool_key_leave_out(k, "neither vault holds the key");
+    /* Only the call can tell a finished move from one to a listed successor that is still due. */
+    k->key->has_it = !at_source && order->action == PL_HAND_OVER_MOVE;
+    return tool_change_set(k, TOOL_KEY_PLANNED, effects[order->action]);
+}
+
+int tool_key_hand_over(struct tool *t)
+{
+    static const char *const done[] = {[PL_HAND_OVER_MOVE] = "moved",
+                                       [PL_HAND_OVER_ABORT] = "aborted",
+                                       [PL_HAND_OVER_DESTROY_SOURCE] = "removed at the source"};
+    struct moving m = {0};
+    if (!tool_text(t, "key") == !tool_flag(t, "all"))
+        return tool_usage(t, "give either --key or --all");
+    const int code = tool_hand_over_order(t, &m.order);
+    if (code >= 0)
+        return code;
+    m.order.any_bound = tool_flag(t, "disk");
+    if (tool_flag(t, "all") && !tool_text(t, "out") && !tool_is_folder(tool_text(t, "approval")))
+        return all_keys(t, m.order);
+    return tool_change_keys(
+        t, &(struct tool_change){.request = hand_over,
+                                 .apply = hand_over,
+                                 .arg = &m,
+                                 .one = {show, print, NULL},
+                                 .list = {sort, "Change these keys?", done[m.order.action]},
+                                 .leaves_no_state = m.order.action == PL_HAND_OVER_DESTROY_SOURCE});
 }
 
 const struct tool_opt tool_key_hand_over_opts[] = {
     TOOL_KEYS_OPT(false),
     {.name = "all", .arg = TOOL_FLAG, .help = "every key of the folder that the source holds"},
-    {.name = "jobs",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .min = 1,
-     .max = 256,
-     .help = "with --all: keys in progress at a time (default 32)"},
+    TOOL_JOBS_OPT,
     {.name = "disk",
      .arg = TOOL_FLAG,
      .help = "accept a copy of a disk's descriptor, for `pleiad luks set-descriptor`"},

@@ -1,9 +1,7 @@
 /* pleiad key replicate. */
 #include "pleiad/replicas.h"
-#include "tools/cli/keys.h"
+#include "private/cleanup.h"
 #include "tools/key/custody.h"
-#include "tools/cli/each_change.h"
-#include "tools/use/use.h"
 
 enum { JSON_BYTES = 8192 };
 
@@ -39,39 +37,67 @@ static pl_err print_json(const struct tool *t, const struct pl_hsm_key *key)
     return tool_json(t, pl_wr_span(&w));
 }
 
-int tool_key_replicate(struct tool *t)
+static pl_err replicate(const struct tool_changing *k)
 {
-    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    const char *key = tool_text(t, "key");
-    if (tool_many_keys(t))
-        return tool_keys_replicate(t);
-    const int code = tool_use_connect(t, &u, !tool_text(t, "identity"), tool_text(t, "identity"));
-    if (code >= 0)
-        return code;
+    struct pl_hsm_key **key = k->arg;
+    const struct tool *t = k->each->t;
     const struct pl_replicate_order order =
         PL_REPLICATE_ORDER(.replicas = tool_number(t, "replicas", 0), .to = tool_text(t, "to"),
                            .replace = tool_text(t, "replace"),
                            .update_policy = tool_flag(t, "update-policy"),
-                           .approval = u.approvals.file, .approvals = u.approvals.n,
-                           .life_s = 60 * (int64_t)tool_number(t, "minutes", 0));
-    if (tool_text(t, "request"))
-        return tool_hand_over_requested(
-            t, &u, key, pl_hsm_key_replicate_request(&u.result, u.hsm, key, &order));
-    pl_err e = pl_hsm_key_replicate(&u.key, u.hsm, key, &order);
-    if (e != PL_OK)
-        return tool_use_fail(t, key, e);
+                           .approval = k->approvals->file, .approvals = k->approvals->n,
+                           .life_s = k->life_s);
+    if (k->text)
+        return pl_hsm_key_replicate_request(k->text, k->each->hsm, k->path, &order);
+    pl_hsm_key_close(*key);
+    *key = NULL;
+    PL_TRY(pl_hsm_key_replicate(key, k->each->hsm, k->path, &order));
     if (order.replace)
         tool_note(t, "vault %.8s keeps its copy until `pleiad repair` can delete it",
                   order.replace);
+    return PL_OK;
+}
+
+static int print(const struct tool_changing *k)
+{
+    const struct tool *t = k->each->t;
+    const struct pl_hsm_key *key = *(struct pl_hsm_key **)k->arg;
+    if (k->error != PL_OK)
+        return tool_use_fail(t, k->subject, k->error);
     if (t->json) {
-        e = print_json(t, u.key);
+        const pl_err e = print_json(t, key);
         return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
     }
-    tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u.key)));
+    tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(key)));
     fputs(" is in ", stdout);
-    tool_put_replicas(u.key);
+    tool_put_replicas(key);
     putchar('\n');
     return TOOL_DONE;
+}
+
+static pl_err sort(const struct tool_changing *k)
+{
+    const struct tool *t = k->each->t;
+    if (pl_admin_key(k->admin)->k > 1)
+        return tool_key_leave_out(k, "the key has shares; use `pleiad key reshare`");
+    /* The call finds out whether that vault really has its copy. */
+    k->key->has_it = tool_key_is_at(k->admin, tool_text(t, "to")) &&
+                     !tool_key_is_at(k->admin, tool_text(t, "replace"));
+    return tool_change_set(k, TOOL_KEY_PLANNED, "Make the replicas that they lack.");
+}
+
+int tool_key_replicate(struct tool *t)
+{
+    struct tool_each e PL_CLEANUP(tool_each_end) = {0}; /* its hsm outlives the key */
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    return tool_change_run(
+        &e, t,
+        &(struct tool_change){.request = replicate,
+                              .apply = replicate,
+                              .arg = &key,
+                              .one = {NULL, print, NULL},
+                              .list = {sort, "Replicate these keys?", "replicated"},
+                              .leaves_no_state = true});
 }
 
 const struct tool_opt tool_key_replicate_opts[] = {
@@ -88,24 +114,10 @@ const struct tool_opt tool_key_replicate_opts[] = {
     {.name = "update-policy",
      .arg = TOOL_FLAG,
      .help = "first change the key's policy so that it allows these replicas"},
-    {.name = "request",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "change nothing, and write the approval request for --to to a new file"},
-    {.name = "minutes",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .min = 1,
-     .max = 55,
-     .help = "how long that request is valid (default 5)"},
-    TOOL_CLAIM_OPTS,
+    TOOL_REQUEST_OPTS,
     TOOL_REQUESTS_OUT_OPT,
     TOOL_YES_OPT,
-    {.name = "approval",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .repeats = true,
-     .help = "that request, signed by its approvers"},
+    TOOL_SIGNED_REQUEST_OPT,
     TOOL_OWN_ANCHOR_OPT,
     TOOL_IDENTITY_OPT,
     TOOL_TOKEN_OPT,

@@ -1,7 +1,6 @@
 /* pleiad key reshare. */
 #include "tools/cli/tracking.h"
 #include "tools/key/custody.h"
-#include "tools/cli/each_change.h"
 #include "pleiad/inventory.h"
 #include "pleiad/team.h"
 
@@ -9,13 +8,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-size_t tool_collect(const struct tool *t, const char *option, const char **out)
+static size_t collect(const struct tool *t, const char *option, const char **out)
 {
     unsigned n = 0;
-    while (n < TOOL_VALUES_MAX && tool_nth(t, option, n)) {
-        out[n] = tool_nth(t, option, n);
+    while (n < TOOL_VALUES_MAX && (out[n] = tool_nth(t, option, n)))
         n++;
-    }
     return n;
 }
 
@@ -58,54 +55,49 @@ static int find_vaults(struct tool *t, struct tool_reshare *r)
     return -1;
 }
 
-int tool_reshare_begin(struct tool *t, struct tool_reshare *r, enum tool_who as_app)
+static int read_order(struct tool *t, struct tool_reshare *r)
 {
     struct pl_reshare_order *o = &r->order;
-    r->outcome = PL_RESHARE_OUTCOME();
     *o = PL_RESHARE_ORDER(.k = (unsigned)tool_number(t, "k", 0),
                           .n = (unsigned)tool_number(t, "n", 0), .replace = r->replace,
-                          .replaced = tool_collect(t, "replace", r->replace), .add = r->add,
-                          .added = tool_collect(t, "to", r->add),
+                          .replaced = collect(t, "replace", r->replace), .add = r->add,
+                          .added = collect(t, "to", r->add),
                           .deadline_ms = (unsigned)tool_number(t, "deadline", 0));
     if (tool_flag(t, "retire") && (o->k || o->n || o->replaced || o->added))
         return tool_usage(t, "--retire makes no shares: leave out -k, -n, --replace and --to");
-    if (!tool_diversity(t, &o->vendors))
-        return TOOL_USAGE;
-    int code = open_callers(t, r, as_app);
-    if (code < 0 && !tool_many_keys(t))
-        code = tool_approvals_read(t, &r->approvals);
-    o->anchor = r->job.anchor;
-    o->exporter = r->exporter;
-    o->approval = r->approvals.file;
-    o->approvals = r->approvals.n;
-    return code < 0 ? find_vaults(t, r) : code;
+    return tool_diversity(t, &o->vendors) ? -1 : TOOL_USAGE;
 }
 
-pl_err tool_reshare_run(const struct tool *t, struct tool_reshare *r)
+int tool_reshare_begin(struct tool *t, struct tool_reshare *r, enum tool_who as_app)
 {
-    if (tool_flag(t, "retire"))
-        return pl_reshare_retire(r->job.app, &r->order, &r->outcome, &r->job.report);
-    return pl_reshare(r->job.app, &r->order, &r->outcome, &r->job.report);
+    int code = read_order(t, r);
+    if (code < 0)
+        code = open_callers(t, r, as_app);
+    r->order.anchor = r->job.anchor;
+    r->order.exporter = r->exporter;
+    return code < 0 ? find_vaults(t, r) : code;
 }
 
 void tool_reshare_end(struct tool_reshare *r)
 {
     tool_app_close(&r->exporter);
     tool_job_end(&r->job);
-    tool_approvals_end(&r->approvals);
     pl_wr_free(&r->grant);
 }
 
 static const char *boolean(bool value) { return value ? "true" : "false"; }
 
-static void print_outcome(const struct tool *t, const struct pl_reshare_outcome *o)
+int tool_reshare_print(const struct tool *t, const struct tool_reshare *r)
 {
+    const struct pl_reshare_outcome *o = &r->outcome;
+    if (r->code != TOOL_DONE)
+        return r->code;
     if (t->json) {
         printf("{\"changed\":%s,\"generation\":%" PRIu64 ",\"k\":%u,\"n\":%u,\"old_frozen\":%u,"
                "\"old_left\":%u,\"old_recoverable\":%s,\"resumed\":%s}\n",
                boolean(o->changed), o->generation, o->k, o->n, o->old_frozen, o->old_left,
                boolean(o->old_recoverable), boolean(o->resumed));
-        return;
+        return TOOL_DONE;
     }
     printf("the key is %s split %u-of-%u, generation %" PRIu64 "; ", o->changed ? "now" : "still",
            o->k, o->n, o->generation);
@@ -113,6 +105,7 @@ static void print_outcome(const struct tool *t, const struct pl_reshare_outcome 
         printf("old shares left: %u, of which %u frozen\n", o->old_left, o->old_frozen);
     else
         printf("no old share is left at the vaults that the descriptor named\n");
+    return TOOL_DONE;
 }
 
 static void name_deletions(const struct tool *t, const char *descriptor)
@@ -148,13 +141,20 @@ static void advise_on_old_shares(const struct tool *t, const struct tool_reshare
                   t->noun->name, r->order.descriptor);
 }
 
-int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *subject, pl_err e)
+pl_err tool_reshare_run(struct tool *t, struct tool_reshare *r, const char *subject,
+                        const struct tool_approvals *approvals)
 {
     const struct pl_reshare_outcome *o = &r->outcome;
-    const int code = tool_job_done(t, &r->job, subject, e);
-    if (e != PL_OK)
-        return code;
-    print_outcome(t, o);
+    r->outcome = PL_RESHARE_OUTCOME();
+    r->order.approval = approvals->file;
+    r->order.approvals = approvals->n;
+    const pl_err e = (tool_flag(t, "retire") ? pl_reshare_retire : pl_reshare)(
+        r->job.app, &r->order, &r->outcome, &r->job.report);
+    if (pl_err_code(e) == PL_E_ANCHOR_BOUND && !r->order.slot)
+        tool_note(t,
+                  "a disk's key is reshared with `pleiad luks reshare`, which rewrites its token");
+    r->code = tool_job_done(t, &r->job, subject, e);
+    PL_TRY(e);
     if (o->changed)
         tool_advise_tracking_split(t, &r->job, r->order.slot ? subject : r->order.descriptor);
     if (o->resumed)
@@ -163,7 +163,7 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
         tool_note(t,
                   "no vault of --replace holds a share; `pleiad key status` shows those that do");
     if (o->changed && pl_team_is_folder(tool_home_name(t)))
-        tool_note(
+        tool_advise_once(
             t,
             "earlier backups have only the old shares, so take a new one before those are deleted");
     if (o->old_recoverable)
@@ -171,33 +171,79 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
                   "WARNING: the old shares may still recover the secret, under their old policy");
     if (o->old_left)
         advise_on_old_shares(t, r);
-    return code;
+    return PL_OK;
+}
+
+static pl_err reshare(const struct tool_changing *k)
+{
+    struct tool_reshare *r = k->arg;
+    if (tool_key_is_threshold(k))
+        return tool_threshold_reshare(k);
+    if (k->text) /* the approvers sign a split secret's export */
+        return PL_OK;
+    PL_TRY(tool_change_file(r->descriptor, k));
+    r->order.descriptor = r->descriptor;
+    r->order.name = k->each->name;
+    PL_TRY(tool_reshare_run(k->each->t, r, k->subject, k->approvals));
+    return r->outcome.changed ? PL_OK : tool_change_set(k, TOOL_KEY_ALREADY, "");
+}
+
+static int check_split(const struct tool_changing *k)
+{
+    const struct tool *t = k->each->t;
+    if (tool_flag(t, "force") || tool_text(t, "request") || tool_text(t, "threshold"))
+        return tool_usage(t, "--threshold, --force and --request are for threshold keys");
+    return -1;
+}
+
+static int print_split(const struct tool_changing *k)
+{
+    return tool_reshare_print(k->each->t, k->arg);
+}
+
+static pl_err sort(const struct tool_changing *k)
+{
+    if (k->key->descriptor)
+        return tool_key_leave_out(k, "this is a disk; use `pleiad luks reshare`");
+    if (pl_admin_key(k->admin)->k < 2)
+        return tool_key_leave_out(k, "the key has no shares; use `pleiad key replicate`");
+    return tool_change_set(k, TOOL_KEY_PLANNED,
+                           tool_key_is_threshold(k)
+                               ? "Give their members new shares."
+                               : "Export these secrets to this process, and split them again.");
 }
 
 int tool_key_reshare(struct tool *t)
 {
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
-    if (tool_many_keys(t))
-        return tool_keys_reshare(t);
-    /* Only the team's record shows the kind of a key that the folder lacks. */
-    const bool fetches = tool_text(t, "key") && !tool_exists(tool_text(t, "descriptor"));
-    int code = fetches ? tool_reshare_begin(t, &r, TOOL_APP) : -1;
+    const char *descriptor = tool_text(t, "descriptor");
+    const bool for_one_split = tool_flag(t, "retire") || tool_text(t, "grant");
+    if (tool_text(t, "k") && tool_text(t, "threshold"))
+        return tool_usage(t, "give -k or --threshold, not both");
+    /* A split secret needs callers of its own. Opening them fetches a key that the folder lacks,
+     * whose kind is known only then. */
+    const int code =
+        tool_is_threshold_key(descriptor) ? read_order(t, &r) : tool_reshare_begin(t, &r, TOOL_APP);
     if (code >= 0)
         return code;
-    if (tool_is_threshold_key(tool_text(t, "descriptor")))
-        return tool_threshold_reshare(t, tool_text(t, "descriptor"));
-    if (tool_flag(t, "force") || tool_text(t, "request") || tool_number(t, "threshold", 0))
-        return tool_usage(t, "--threshold, --force and --request are for threshold keys");
-    code = fetches ? -1 : tool_reshare_begin(t, &r, TOOL_APP);
-    if (code >= 0)
-        return code;
-    r.order.descriptor = tool_text(t, "descriptor");
-    r.order.name = tool_text(t, "name");
-    const pl_err e = tool_reshare_run(t, &r);
-    if (pl_err_code(e) == PL_E_ANCHOR_BOUND)
-        tool_note(t,
-                  "a disk's key is reshared with `pleiad luks reshare`, which rewrites its token");
-    return tool_reshare_done(t, &r, tool_key_given(t), e);
+    const bool is_threshold = tool_is_threshold_key(descriptor);
+    if (is_threshold && for_one_split)
+        return tool_usage(t, "--retire and --grant are for split keys; `pleiad repair` removes "
+                             "what former members have left");
+    r.order.k = (unsigned)tool_number(t, "threshold", r.order.k);
+    return tool_change_keys(
+        t, &(struct tool_change){
+               .request = reshare,
+               .op = "export",
+               .apply = reshare,
+               .arg = &r,
+               .caller = TOOL_OWNER,
+               .one = {is_threshold ? NULL : check_split,
+                       is_threshold ? tool_threshold_print : print_split, NULL},
+               .list = {sort, "Reshare these keys?", "reshared"},
+               .has_caller = !is_threshold,
+               .usage = for_one_split ? "--retire and --grant take one key at a time" : NULL,
+               .leaves_no_state = true});
 }
 
 const struct tool_opt tool_key_reshare_opts[] = {

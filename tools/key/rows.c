@@ -25,11 +25,6 @@ const char *tool_key_health_word(const struct pl_key_health *k)
     return k->status == PL_HEALTH_DEGRADED ? "degraded" : "unavailable";
 }
 
-bool tool_copy_is_deleted(const struct pl_holder_health *v)
-{
-    return strcmp(v->state, "deleted") == 0 || strcmp(v->state, "destroyed") == 0;
-}
-
 static int compare(const struct pl_key_info *k, const uint8_t *handle, const uint8_t *vault_id)
 {
     const int order = memcmp(k->handle, handle, sizeof(k->handle));

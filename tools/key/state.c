@@ -1,7 +1,117 @@
-/* pleiad key freeze, unfreeze, delete, restore and destroy, for several keys. */
-#include "tools/cli/each_change.h"
+/* pleiad key status, freeze, unfreeze, delete, restore and destroy. */
+#include "tools/key/custody.h"
+#include "platform/failure.h"
+#include "private/cleanup.h"
+#include "tools/cli/failures.h"
+#include "tools/key/expiry.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+/* ---- One key's state at each vault ----------------------------------------------------------- */
+
+static pl_err states_json(struct tool *t, const struct pl_report *r)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(65536);
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '[');
+    for (size_t i = 0; i < r->vaults; i++) {
+        const struct pl_report_vault *v = &r->vault[i];
+        pl_jw_open(&j, '{');
+        pl_jw_put_text(&j, "endpoint", v->endpoint);
+        pl_jw_put_text(&j, "error", v->why && !pl_ok(v->why) ? pl_error_name(v->why) : "");
+        pl_jw_put_bool(&j, "pending", v->pending);
+        pl_jw_put_u64(&j, "policy_version", v->policy_version);
+        pl_jw_put_text(&j, "state", v->state);
+        pl_jw_put_hex(&j, "vault_id", PL_ARR(v->vault_id));
+        pl_jw_close(&j, '}');
+    }
+    pl_jw_close(&j, ']');
+    PL_TRY(pl_wr_end(&w));
+    return tool_json(t, pl_wr_span(&w));
+}
+
+/* A vault denies a key that it does not have, and gives no reason. */
+static const char *state_text(const struct pl_report_vault *v, bool is_lost)
+{
+    if (!v->why || pl_ok(v->why))
+        return v->state;
+    const bool lacks_key = is_lost && pl_err_code(v->why) == PL_E_DENIED && !*v->detail;
+    return lacks_key ? "not found" : pl_error_text(v->why);
+}
+
+static pl_err print_states(struct tool *t, const struct pl_report *r, bool is_lost)
+{
+    if (t->json)
+        return states_json(t, r);
+    static const char *const heads[] = {"VAULT", "ENDPOINT", "STATE", "POLICY", "MS"};
+    struct tool_table tab = tool_table(5, heads);
+    for (size_t i = 0; i < r->vaults; i++) {
+        const struct pl_report_vault *v = &r->vault[i];
+        tool_cellf(&tab, "%02x%02x%02x%02x", v->vault_id[0], v->vault_id[1], v->vault_id[2],
+                   v->vault_id[3]);
+        tool_cell(&tab, v->endpoint);
+        tool_cellf(&tab, "%s%s", state_text(v, is_lost), tool_pending(v->pending));
+        if (v->policy_version)
+            tool_cellf(&tab, "version %llu", (unsigned long long)v->policy_version);
+        else
+            tool_cell(&tab, "");
+        tool_cellf(&tab, "%u", v->ms);
+    }
+    return tool_table_print(t, &tab);
+}
+
+/* Says which key it is, because whoever holds a disk may have put another descriptor there. */
+static pl_err name_key(struct tool *t, const struct tool_seats *s)
+{
+    const struct pl_recover_order o = tool_seats_order(t, s);
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    PL_TRY(pl_descriptor_verify(info, s->j.app, &o));
+    tool_note(t, "the key is called %s", TOOL_KEY_SHOWN(info->name));
+    if (info->k > 1 &&
+        strcmp(pl_hsm_descriptor_type(o.descriptor, o.descriptor_bytes), "raw_share") != 0)
+        tool_note(t, "it is a %u-of-%zu threshold key; `pleiad drill` checks its members' shares",
+                  (unsigned)info->k, info->vaults);
+    return PL_OK;
+}
+
+/* Prints the states, also if only some vaults have obeyed. Returns whether the key is lost. */
+static bool conclude(pl_err *e, struct tool *t, const struct tool_job *j)
+{
+    const bool is_lost =
+        tool_fail_if_key_lost(t, j, *e == PL_OK ? tool_all_answered(&j->report) : *e);
+    const bool reached = *e == PL_OK || pl_err_code(*e) == PL_E_KEYS_SOME;
+    const pl_err printed = reached ? print_states(t, &j->report, is_lost) : PL_OK;
+    *e = printed == PL_OK ? *e : printed;
+    return is_lost;
+}
+
+int tool_key_status(struct tool *t)
+{
+    struct tool_seats s PL_CLEANUP(tool_seats_end) = {.name = tool_text(t, "name"),
+                                                      .otherwise = TOOL_APP};
+    bool unfinished;
+    const int code = tool_seats_begin(t, &s);
+    if (code >= 0)
+        return code;
+    (void)!name_key(t, &s); /* the vaults whose entries are intact still answer */
+    pl_err e = pl_admin_unfinished(s.admin, &unfinished);
+    if (unfinished)
+        tool_note(t, "a policy change has not reached all vaults; finish it with `pleiad policy "
+                     "set --resume`");
+    else if (e != PL_OK)
+        tool_note(t, "cannot tell whether a policy change is unfinished: %s", pl_error_text(e));
+    const struct pl_recover_order o = tool_seats_order(t, &s);
+    e = pl_keys_status(s.j.app, &o, &s.j.report);
+    if (conclude(&e, t, &s.j))
+        return TOOL_REFUSED;
+    if (s.j.report.vaults)
+        tool_warn_of_expiry(t, &s.j);
+    return tool_seats_done(t, &s.j, e);
+}
+
+/* ---- Changing it ----------------------------------------------------------------------------- */
 
 enum { ACTIVE = 1, FROZEN = 2, DELETED = 4, UNKNOWN = 8 };
 
@@ -48,47 +158,97 @@ static unsigned read_states(struct pl_admin *admin)
     return states;
 }
 
-static pl_err plan(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                   void *arg)
+static pl_err sort(const struct tool_changing *k)
 {
-    const enum pl_hsm_change *change = arg;
-    const struct state_change *c = &changes[*change];
-    const unsigned states = read_states(admin);
+    const enum pl_hsm_change change = *(const enum pl_hsm_change *)k->arg;
+    const struct state_change *c = &changes[change];
+    const unsigned states = read_states(k->admin);
     if (!(states & ~c->unfit))
-        return tool_each_set(e, key, TOOL_KEY_FAILED, c->obstacle);
-    key->has_it = !(states & ~c->reached);
+        return tool_change_set(k, TOOL_KEY_FAILED, c->obstacle);
+    k->key->has_it = !(states & ~c->reached);
     /* A freeze or deletion is sent again, because it also reaches copies that the descriptor does
      * not name, and an interrupted command may have missed those. */
     const bool resends =
-        *change == PL_HSM_FREEZE || (*change == PL_HSM_DELETE && tool_text(e->t, "approval"));
-    if (key->has_it && !resends)
-        return tool_each_set(e, key, TOOL_KEY_ALREADY, "");
-    return tool_each_set(e, key, TOOL_KEY_PLANNED, c->effect);
+        change == PL_HSM_FREEZE || (change == PL_HSM_DELETE && tool_text(k->each->t, "approval"));
+    if (k->key->has_it && !resends)
+        return tool_change_set(k, TOOL_KEY_ALREADY, "");
+    return tool_change_set(k, TOOL_KEY_PLANNED, c->effect);
 }
 
 static pl_err apply(const struct tool_changing *k)
 {
-    const enum pl_hsm_change *change = k->arg;
+    const enum pl_hsm_change change = *(const enum pl_hsm_change *)k->arg;
     const struct pl_admin_options options = tool_change_options(k);
-    if (k->key->has_it && *change == PL_HSM_DELETE && !options.approvals)
-        return tool_each_set(k->each, k->key, TOOL_KEY_ALREADY, "");
-    PL_TRY(pl_admin_change(k->admin, *change, &options));
-    if (*pl_hsm_detail())
-        tool_note(k->each->t, "%s: %s", k->key->health->name, pl_hsm_detail());
-    return k->key->has_it ? tool_each_set(k->each, k->key, TOOL_KEY_ALREADY, "") : PL_OK;
+    const struct pl_report *report = pl_admin_report(k->admin);
+    bool told = false;
+    if (k->key->has_it && change == PL_HSM_DELETE && !options.approvals)
+        return tool_change_set(k, TOOL_KEY_ALREADY, "");
+    const pl_err e = pl_admin_change(k->admin, change, &options);
+    for (size_t i = 0; e != PL_OK && i < report->vaults; i++)
+        told |= report->vault[i].why != NULL;
+    if ((!told && *pl_hsm_detail()) || pl_failure_diagnosis(e).caveat == PL_CAVEAT_UNRECORDED)
+        tool_note(k->each->t, "%s", pl_hsm_detail());
+    return e == PL_OK && k->key->has_it ? tool_change_set(k, TOOL_KEY_ALREADY, "") : e;
 }
 
-int tool_keys_change_state(struct tool *t, enum pl_hsm_change change)
+/* If one vault's entry in the descriptor is damaged, the others still obey, except to destroy. */
+static int show(const struct tool_changing *k)
 {
-    const struct state_change *c = &changes[change];
+    const bool destroys = *(const enum pl_hsm_change *)k->arg == PL_HSM_DESTROY;
+    struct tool *t = k->each->t;
+    if (destroys)
+        tool_note(t, "a key's audit history goes with it, except in a team's `pleiad audit read "
+                     "--all`; `pleiad audit read --save` keeps a copy");
+    const pl_err e = name_key(t, k->seats);
+    if (!destroys)
+        return -1;
+    if (e != PL_OK)
+        return tool_seats_done(t, &k->seats->j, e);
+    return tool_confirm(t, "The key can never be recovered afterwards. Destroy it?");
+}
+
+/* Only a caller whom the key's policy names is given the reason for a denial. */
+static bool is_denied_for_a_reason(const struct pl_report *r)
+{
+    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
+        if (v->why && pl_err_code(v->why) == PL_E_DENIED && *v->detail)
+            return true;
+    return false;
+}
+
+static int print(const struct tool_changing *k)
+{
+    const bool destroys = *(const enum pl_hsm_change *)k->arg == PL_HSM_DESTROY;
+    struct tool_job *j = &k->seats->j;
+    struct tool *t = k->each->t;
+    pl_err e = k->error;
+    j->report = *pl_admin_report(k->admin);
+    if (conclude(&e, t, j))
+        return TOOL_REFUSED;
+    const int code = tool_seats_done(t, j, e);
+    if (destroys && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
+        tool_note(t, "a vault also denies this if it has already destroyed the key");
+    if (is_denied_for_a_reason(&j->report) && !tool_text(t, "approval"))
+        tool_note(t, "if others must approve this, write the request with --out FOLDER");
+    return code;
+}
+
+int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
+{
+    const struct state_change *row = &changes[change];
+    struct tool_seats s PL_CLEANUP(tool_seats_end) = {.with_vaults = true};
+    const bool all = tool_use_option(t, "all") != NULL;
+    s.j.cached = change == PL_HSM_FREEZE;
     return tool_change_keys(
-        t, plan,
-        &(struct tool_change){.question = c->question,
-                              .done = c->done,
-                              .always_asks = change == PL_HSM_DESTROY,
-                              .with_deleted = !(c->unfit & DELETED),
-                              .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY,
-                              .op = c->op,
-                              .apply = apply,
-                              .arg = &change});
+        t, &(struct tool_change){.op = row->op,
+                                 .apply = apply,
+                                 .arg = &change,
+                                 .caller = TOOL_APP,
+                                 .one = {show, print, &s},
+                                 .list = {sort, row->question, row->done},
+                                 .survey = all ? tool_unfreeze_survey : NULL,
+                                 .answered = all ? tool_unfreeze_recheck : NULL,
+                                 .always_asks = change == PL_HSM_DESTROY,
+                                 .with_deleted = !(row->unfit & DELETED),
+                                 .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY});
 }

@@ -1,29 +1,10 @@
 /* pleiad key track. */
 #include "platform/platform.h"
 #include "private/cleanup.h"
+#include "tools/cli/tracked.h"
 #include "tools/status/status.h"
 
 #include <string.h>
-
-pl_err tool_container_read(struct tool_container *out, const char *path, const char *name)
-{
-    unsigned token;
-    PL_TRY(pl_app_open(&out->app, &(struct pl_app_config){.no_tee = true}));
-    PL_TRY(pl_luks_new(&out->luks, out->app, path, NULL));
-    PL_TRY(pl_luks_load(out->luks));
-    PL_TRY(pl_luks_find(out->luks, name, &token));
-    const enum pl_luks_state state = pl_luks_token_state(out->luks, token);
-    PL_REQUIRE(state != PL_LUKS_NO_KEYSLOT, LUKS_KEYSLOT);
-    PL_REQUIRE(state == PL_LUKS_BOUND || state == PL_LUKS_STALE, LUKS_TOKEN);
-    out->descriptor = pl_luks_token_descriptor(out->luks, token);
-    return PL_OK;
-}
-
-void tool_container_end(struct tool_container *c)
-{
-    pl_luks_free(c->luks);
-    pl_app_close(c->app);
-}
 
 static pl_err track(const struct tool *t, struct pl_hsm *hsm, const char *label)
 {

@@ -1,12 +1,10 @@
-/* pleiad key create, public, rotate and export. */
-#include "platform/failure.h"
+/* pleiad key create, public and export. */
 #include "pleiad/replicas.h"
 #include "base/message.h"
-#include "pleiad/team.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
 #include "tools/policy_set.h"
-#include "tools/cli/each_change.h"
+#include "tools/use/use.h"
 #include "tools/grant/data_owner.h"
 
 #include <string.h>
@@ -136,7 +134,7 @@ int tool_key_create(struct tool *t)
     return code;
 }
 
-/* ---- public, rotate, export ------------------------------------------------------------------ */
+/* ---- public, export -------------------------------------------------------------------------- */
 
 int tool_key_public_half(struct tool *t)
 {
@@ -164,52 +162,19 @@ int tool_key_public_half(struct tool *t)
     return e == PL_OK ? tool_use_print(t, &u, "public_key", how) : tool_use_fail(t, u.subject, e);
 }
 
-static int perform(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
-{
-    int code = tool_use_begin(t, u);
-    if (code < 0)
-        code = tool_use_prepare(t, u, op);
-    if (code >= 0)
-        return code;
-    const pl_err e = tool_note_unsearched(t, pl_hsm_run(u->key, &u->call, &u->result));
-    return e == PL_OK ? -1 : tool_use_fail(t, u->subject, e);
-}
-
-int tool_key_rotate(struct tool *t)
-{
-    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    if (tool_many_keys(t))
-        return tool_keys_rotate(t);
-    const int code = perform(t, &u, PL_HSM_ROTATE);
-    if (u.key)
-        tool_key_changed(t);
-    if (code >= 0)
-        return code;
-    if (pl_err_code(pl_failure_last()->error) == PL_E_REPLICA_LAGS)
-        tool_note(t, "%s; a repair gives it the version once its vault serves", pl_hsm_detail());
-    if (pl_hsm_result_is_fresh(u.result) && pl_team_is_folder(tool_home_name(t)))
-        tool_note(t,
-                  "no backup has this version yet, and none can derive it; unless the vaults are "
-                  "sealed, run `pleiad constellation backup` before data depends on it");
-    if (t->json)
-        return tool_use_print(t, &u, NULL, TOOL_OUT_NOTHING);
-    tool_put(stdout, TOOL_KEY_SHOWN(pl_hsm_key_name(u.key)));
-    printf(" is at version %u", (unsigned)pl_hsm_result_version(u.result));
-    if (u.options.min_version)
-        printf("; the versions below %u are retired", (unsigned)u.options.min_version);
-    if (strcmp(pl_hsm_result_bytes(u.result, NULL), PL_HSM_CAUGHT_UP) == 0)
-        fputs("; an unfinished rotation was completed, and no version was added", stdout);
-    putchar('\n');
-    return TOOL_DONE;
-}
-
 int tool_key_export(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     int code = tool_use_check_output(t, TOOL_OUT_BYTES);
     if (code < 0)
-        code = perform(t, &u, PL_HSM_EXPORT);
-    return code >= 0 ? code : tool_use_print(t, &u, "private_key", TOOL_OUT_BYTES);
+        code = tool_use_begin(t, &u);
+    if (code < 0)
+        code = tool_use_prepare(t, &u, PL_HSM_EXPORT);
+    if (code >= 0)
+        return code;
+    const pl_err e = tool_note_unsearched(t, pl_hsm_run(u.key, &u.call, &u.result));
+    return e == PL_OK ? tool_use_print(t, &u, "private_key", TOOL_OUT_BYTES)
+                      : tool_use_fail(t, u.subject, e);
 }
 
 /* ---- Options --------------------------------------------------------------------------------- */
@@ -250,15 +215,5 @@ const struct tool_opt tool_key_public_opts[] = {
     TOOL_USE_OPTS,
     {0},
 };
-const struct tool_opt tool_key_rotate_opts[] = {
-    TOOL_KEYS_OPT(true),
-    TOOL_MIN_VERSION_OPT,
-    {.name = "fresh",
-     .arg = TOOL_FLAG,
-     .help = "of a threshold key: generate independent material; every member must take part"},
-    TOOL_CHANGE_OPTS,
-    TOOL_YES_OPT,
-    TOOL_CALLER_OPTS,
-    {0}};
 const struct tool_opt tool_key_export_opts[] = {
     TOOL_KEY_OPT(true), TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS, {0}};

@@ -1,6 +1,5 @@
 /* pleiad key unfreeze --all: accepting a change of the vaults' configuration for every key. */
-#include "tools/cli/each_change.h"
-#include "tools/seats.h"
+#include "tools/key/custody.h"
 
 #include <string.h>
 
@@ -63,10 +62,10 @@ static void plan(struct tool_each *e, struct tool_each_key *key)
 }
 
 /* Somebody may have frozen a key while the question was open. */
-static pl_err plan_again(struct tool_each *e)
+pl_err tool_unfreeze_recheck(struct tool_each *e)
 {
     struct pl_health *now;
-    PL_TRY(pl_hsm_inventory(&now, e->use.hsm, 0));
+    PL_TRY(pl_hsm_inventory(&now, e->hsm, 0));
     for (size_t i = 0; i < pl_health_keys(now); i++) {
         const struct cause *cause = cause_of(pl_health_key(now, i));
         struct tool_each_key *key = tool_each_find(e, pl_health_key(now, i)->name);
@@ -77,25 +76,11 @@ static pl_err plan_again(struct tool_each *e)
     return PL_OK;
 }
 
-static pl_err unfreeze(const struct tool_changing *k)
+int tool_unfreeze_survey(struct tool_each *e, const struct tool_change *change)
 {
-    const struct pl_admin_options options = tool_change_options(k);
-    PL_TRY(pl_admin_change(k->admin, PL_HSM_UNFREEZE, &options));
-    return tool_each_set(k->each, k->key, TOOL_KEY_CHANGED, "");
-}
-
-int tool_key_unfreeze_all(struct tool *t)
-{
-    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
-    int code = tool_each_begin(&e, t);
-    for (size_t i = 0; code < 0 && i < e.keys; i++)
-        if (e.key[i].outcome == TOOL_KEY_OPEN)
-            plan(&e, &e.key[i]);
-    if (code >= 0)
-        return code;
-    return tool_change_planned(&e, &(struct tool_change){.question = "Unfreeze these keys?",
-                                                         .done = "unfrozen",
-                                                         .answered = plan_again,
-                                                         .op = "unfreeze",
-                                                         .apply = unfreeze});
+    (void)change;
+    for (size_t i = 0; i < e->keys; i++)
+        if (e->key[i].outcome == TOOL_KEY_OPEN)
+            plan(e, &e->key[i]);
+    return -1;
 }

@@ -16,19 +16,6 @@ struct token {
 
 static void token_end(struct token *k) { tool_luks_end(&k->disk); }
 
-int tool_disk_descriptor(struct tool *t, const char *key, char **out)
-{
-    char named[PL_HSM_PATH_SIZE], copy[PATH_MAX];
-    if (!pl_luks_is_container(key) ||
-        (pl_hsm_folder_file(named, tool_home_name(t), key, "key") == PL_OK && tool_exists(named)))
-        return -1;
-    const int code = tool_luks_copy_descriptor(t, key, copy);
-    if (code >= 0)
-        return code;
-    *out = strdup(copy);
-    return *out ? -1 : tool_fail(t, key, PL_FAIL(NO_MEMORY));
-}
-
 static pl_err save(void *arg, const void *descriptor, size_t bytes)
 {
     struct token *k = arg;
@@ -84,7 +71,10 @@ int tool_luks_reshare(struct tool *t)
 {
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
     struct token k PL_CLEANUP(token_end) = {0};
+    struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
     int code = tool_reshare_begin(t, &r, as_app(t));
+    if (code < 0)
+        code = tool_approvals_read(t, &approvals);
     if (code < 0)
         code = open_token(t, &k);
     if (code >= 0)
@@ -93,7 +83,8 @@ int tool_luks_reshare(struct tool *t)
     r.order.slot = &k.slot;
     r.order.bound = k.bound;
     r.order.name = tool_text(t, "key");
-    return tool_reshare_done(t, &r, t->args[0], tool_reshare_run(t, &r));
+    (void)!tool_reshare_run(t, &r, t->args[0], &approvals); /* it has reported any error */
+    return tool_reshare_print(t, &r);
 }
 
 int tool_luks_hand_over(struct tool *t)
@@ -102,16 +93,22 @@ int tool_luks_hand_over(struct tool *t)
     struct token k PL_CLEANUP(token_end) = {0};
     struct pl_hand_over_order order;
     enum pl_handed_over how;
-    int code = tool_hand_over_begin(t, &u, &order);
+    int code = tool_hand_over_order(t, &order);
+    if (code < 0)
+        code = tool_use_connect(t, &u, true, NULL);
     if (code < 0)
         code = open_token(t, &k);
     if (code >= 0)
         return code;
     order.slot = &k.slot;
     order.bound = k.bound;
-    if (tool_text(t, "request"))
-        return tool_hand_over_requested(
-            t, &u, t->args[0], pl_hsm_hand_over_request(&u.result, u.hsm, k.journal, &order));
+    order.approval = u.approvals.file;
+    order.approvals = u.approvals.n;
+    order.life_s = 60 * (int64_t)tool_number(t, "minutes", TOOL_REQUEST_MINUTES);
+    if (tool_text(t, "request")) {
+        const pl_err e = pl_hsm_hand_over_request(&u.result, u.hsm, k.journal, &order);
+        return tool_request_save(t, t->args[0], e, u.result);
+    }
     const pl_err e = pl_hsm_hand_over_key(&how, u.hsm, k.journal, &order);
     return tool_hand_over_done(t, t->args[0], e, how);
 }

@@ -1,1 +1,1 @@
-tool_sources += files('bind.c', 'custody.c', 'key.c', 'list.c', 'passphrase.c')
+tool_sources += files('bind.c', 'custody.c', 'list.c', 'passphrase.c')

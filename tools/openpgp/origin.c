@@ -47,7 +47,7 @@ int openpgp_origin_read(struct tool *t, struct tool_use *u, struct pl_import_ope
     char descriptor[PL_HSM_PATH_SIZE], path[PATH_SIZE];
     bool named = false;
     uint64_t created_s = 0;
-    if (pl_hsm_key_find(descriptor, &named, u->hsm, u->subject) != PL_OK)
+    if (pl_hsm_key_find(descriptor, &named, u->hsm, tool_key_locator(&u->found)) != PL_OK)
         return -1; /* the key was opened without a file */
     settings_path(path, descriptor);
     const pl_err e = pl_input_read_document(&text, path, SETTINGS_MAX);

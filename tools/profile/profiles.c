@@ -1,7 +1,8 @@
-/* pleiad profile for several keys, and the file in which a review pins a promotion. */
+/* pleiad profile stage, review, promote, retire and revoke, and the file in which a review pins a
+ * promotion. */
 #include "platform/platform.h"
 #include "pleiad/team.h"
-#include "tools/cli/keys.h"
+#include "private/cleanup.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
 #include "tools/team/templates.h"
@@ -28,7 +29,6 @@ static int write_pins(const struct tool *t, const struct tool_each_key *key, siz
     for (size_t i = 0; i < n; i++) {
         if (key[i].outcome != TOOL_KEY_PLANNED)
             continue;
-        PL_ASSERT(name || key[i].health);
         pl_jw_open(&j, '{');
         pl_jw_put_text(&j, "id", key[i].id);
         pl_jw_put_text(&j, "key", name ? name : key[i].health->name);
@@ -65,20 +65,33 @@ static bool read_member(char *out, size_t cap, size_t min, struct pl_span object
     return pl_json_str(&j, out, cap, min, &n);
 }
 
-/* Calls `take` for each key of --reviewed. */
-static int read_pins(const struct tool *t,
-                     void (*take)(void *arg, const char *name, const struct tool_each_key *pinned),
-                     void *arg)
+/* The review of a single key has the name in its descriptor, and not the team's name for it. */
+static void take_pin(struct tool_each *e, const char *only, const char *name,
+                     const struct tool_each_key *pinned)
 {
+    struct tool_each_key *key = strcmp(name, only) == 0 ? e->key : tool_each_find(e, name);
+    if (!key && !e->alone) {
+        tool_note(e->t, "%s was reviewed, but is not in the folder or not selected", name);
+    } else if (key && key->outcome == TOOL_KEY_OPEN) {
+        key->outcome = TOOL_KEY_PLANNED;
+        memcpy(key->id, pinned->id, sizeof(key->id));
+        memcpy(key->seen, pinned->seen, sizeof(key->seen));
+    }
+}
+
+/* Pins the keys of --reviewed. `only` is the handle of the list's only key, or NULL. */
+static int read_pins(struct tool_each *e, const struct pl_admin *only)
+{
+    const struct tool *t = e->t;
     const char *path = tool_text(t, "reviewed");
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct tool_each_key key = {0};
     char name[PATH_MAX];
     struct pl_span item;
     struct pl_json j;
-    const pl_err e = tool_read(&text, path, REVIEW_MAX);
-    if (e != PL_OK)
-        return tool_fail(t, path, e);
+    const pl_err why = tool_read(&text, path, REVIEW_MAX);
+    if (why != PL_OK)
+        return tool_fail(t, path, why);
     bool valid =
         read_member(name, sizeof(name), 1, pl_wr_span(&text), "typ") && !strcmp(name, review_typ);
     pl_json_init(&j, pl_json_member(pl_wr_span(&text), "keys"));
@@ -87,41 +100,12 @@ static int read_pins(const struct tool *t,
                 read_member(key.seen, sizeof(key.seen), 64, item, "seen") &&
                 read_member(name, sizeof(name), 1, item, "key");
         if (valid)
-            take(arg, name, &key);
+            take_pin(e, only ? pl_admin_key(only)->name : "", name, &key);
     }
     if (valid && pl_json_end(&j) == PL_OK)
         return -1;
     tool_fail_as(t, path, PL_FAIL(JSON_MISSING),
                  "this is not a review; write one with `pleiad profile review --out`");
-    return TOOL_REFUSED;
-}
-
-int tool_profile_write_pin(const struct tool *t, const struct pl_admin *admin)
-{
-    struct tool_each_key key = {.outcome = TOOL_KEY_PLANNED};
-    pin(&key, admin);
-    return write_pins(t, &key, 1, pl_admin_key(admin)->name);
-}
-
-struct lookup {
-    const struct pl_admin *admin;
-    bool pinned;
-};
-
-static void compare_pin(void *arg, const char *name, const struct tool_each_key *pinned)
-{
-    struct lookup *l = arg;
-    l->pinned |= strcmp(name, pl_admin_key(l->admin)->name) == 0 && is_pinned(pinned, l->admin);
-}
-
-int tool_profile_check_pin(const struct tool *t, const struct pl_admin *admin)
-{
-    struct lookup l = {.admin = admin};
-    const int code = read_pins(t, compare_pin, &l);
-    if (code >= 0 || l.pinned)
-        return code;
-    tool_fail_as(t, tool_text(t, "reviewed"), PL_FAIL(POLICY_VERSION),
-                 "this change of this key is not the one that was reviewed; review it again");
     return TOOL_REFUSED;
 }
 
@@ -134,7 +118,7 @@ static struct pl_span member_at(struct pl_span json, const char *first, const ch
 }
 
 struct census {
-    size_t answered, having;
+    size_t answered, having, in_force;
     size_t as_pinned; /* vaults whose policy is the one that the key is pinned to */
 };
 
@@ -145,6 +129,7 @@ static struct census count_vaults(const struct pl_admin *admin, const struct too
     const struct pl_admin_vault *v;
     for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++) {
         const struct pl_span policy = tool_span(v->policy);
+        n.in_force += v->in_force;
         if (!policy.n)
             continue;
         n.answered++;
@@ -155,55 +140,88 @@ static struct census count_vaults(const struct pl_admin *admin, const struct too
     return n;
 }
 
-static pl_err all_answered(const struct pl_admin *admin)
+/* ---- What the verbs share -------------------------------------------------------------------- */
+
+struct job {
+    struct tool_each each;
+    struct tool_profiles *one;
+    struct tool_templates templates;
+    const struct pl_stage_spec *spec;
+    size_t left_out;      /* keys that have failed because the review lacks them */
+    bool retire_promoted; /* the person has agreed to that for a revocation */
+};
+
+static void job_end(struct job *j)
 {
-    return tool_all_answered(pl_admin_report(admin));
+    tool_each_end(&j->each);
+    tool_profiles_end(&j->one);
+    tool_templates_free(&j->templates);
 }
 
-static pl_err settle(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin)
+static pl_err settle(const struct tool_changing *k)
 {
     const struct pl_admin_vault *v;
-    bool changed = false;
-    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
-        changed |= v->outcome != PL_ADMIN_ALREADY && v->outcome != PL_ADMIN_ABSENT;
-    return tool_each_set(e, key, changed ? TOOL_KEY_CHANGED : TOOL_KEY_ALREADY, "");
+    for (size_t i = 0; (v = pl_admin_vault_at(k->admin, i)); i++)
+        if (v->outcome != PL_ADMIN_ALREADY && v->outcome != PL_ADMIN_ABSENT)
+            return tool_change_set(k, TOOL_KEY_CHANGED, "");
+    return tool_change_set(k, TOOL_KEY_ALREADY, "");
 }
 
 static pl_err apply(const struct tool_changing *k)
 {
-    const struct pl_admin_options options = tool_change_options(k);
+    struct job *j = k->arg;
+    struct pl_admin_options options = tool_change_options(k);
+    options.retire_promoted = j->retire_promoted;
     PL_TRY(tool_note_unsearched(k->each->t, pl_admin_apply(k->admin, &options)));
-    if (k->arg)
-        tool_templates_add(k->arg, k->each->t, k->admin);
-    return settle(k->each, k->key, k->admin);
+    tool_templates_add(&j->templates, k->each->t, k->admin);
+    return settle(k);
 }
 
-static pl_err draft_template(struct pl_hsm_result **out, const struct tool_changing *k)
+static int load(const struct tool_changing *k)
 {
-    (void)out;
-    tool_templates_add(k->arg, k->each->t, k->admin);
+    return tool_profiles_load(k->each->t, ((struct job *)k->arg)->one, k->each->t->args[0],
+                              k->error);
+}
+
+static int print(const struct tool_changing *k)
+{
+    tool_seats_overtaken(k->each->t, k->seats);
+    return tool_profiles_print(k->each->t, ((struct job *)k->arg)->one, k->error);
+}
+
+/* Whoever names single keys may be trying a build out, so the template stays as it is. */
+static pl_err draft_template(const struct tool_changing *k)
+{
+    if (!k->each->items.n || k->each->items.has_pattern)
+        tool_templates_add(&((struct job *)k->arg)->templates, k->each->t, k->admin);
     return PL_OK;
 }
 
-/* Whoever names single keys may be trying a build out, so their requests leave the template alone.
- * The keys that a promotion has `left_out` count as failed, but do not hold the template back. */
-static int change_builds(struct tool_each *e, size_t left_out, struct tool_change change)
+/* The keys that a promotion has left out count as failed, but do not hold the template back. */
+static int change_templates(const struct job *j, int code)
 {
-    struct tool_templates templates PL_CLEANUP(tool_templates_free) = {0};
+    const struct tool_each *e = &j->each;
     struct tool *t = e->t;
-    change.request = !e->items.n || e->items.has_pattern ? draft_template : NULL;
-    change.arg = &templates;
-    const int code = tool_change_planned(e, &change);
-    const bool is_done =
-        code == TOOL_DONE || (left_out && !e->incomplete && !tool_each_count(e, TOOL_KEY_PLANNED) &&
-                              tool_each_count(e, TOOL_KEY_FAILED) == left_out);
-    int failure = -1;
+    const bool is_done = code == TOOL_DONE ||
+                         (j->left_out && !e->incomplete && !tool_each_count(e, TOOL_KEY_PLANNED) &&
+                          tool_each_count(e, TOOL_KEY_FAILED) == j->left_out);
     if (tool_each_count(e, TOOL_KEY_REQUESTED))
-        failure = tool_templates_request(&templates, t, tool_text(t, "out"));
-    else if (is_done && tool_text(t, "approval"))
-        failure = tool_templates_apply(&templates, t, tool_text(t, "approval"));
-    else
-        (void)tool_templates_offer(&templates, t);
+        return tool_templates_request(&j->templates, t, tool_text(t, "out"));
+    if (is_done && tool_text(t, "approval"))
+        return tool_templates_apply(&j->templates, t, tool_text(t, "approval"));
+    return tool_templates_offer(&j->templates, t);
+}
+
+static int run(struct tool *t, const struct pl_stage_spec *spec, struct tool_change change)
+{
+    struct job j PL_CLEANUP(job_end) = {.one = calloc(1, sizeof(*j.one)), .spec = spec};
+    if (!j.one)
+        return tool_fail(t, "profile", PL_FAIL(NO_MEMORY));
+    change.arg = &j;
+    change.one.seats = &j.one->s;
+    const int code = tool_change_run(&j.each, t, &change);
+    const int failure =
+        change.request ? change_templates(&j, code) : tool_templates_offer(&j.templates, t);
     return failure < 0 ? code : failure;
 }
 
@@ -223,105 +241,168 @@ static bool has_no_place(const struct pl_admin *admin, const char *app)
 }
 
 /* A platform may stage without the right to read the policy, so a failure to read is no error. */
-static pl_err stage(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                    void *arg)
+static pl_err sort_for_staging(const struct tool_changing *k)
 {
-    const struct pl_stage_spec *spec = arg;
-    if (pl_admin_read_policy(admin) == PL_OK && has_no_place(admin, spec->app))
-        return tool_each_set(e, key, TOOL_KEY_SKIPPED,
-                             spec->app ? "" : "the policy lets nobody add a vault profile");
-    PL_TRY(pl_admin_stage(admin, spec, key->id));
-    return settle(e, key, admin);
+    const char *app = ((struct job *)k->arg)->spec->app;
+    if (pl_admin_read_policy(k->admin) == PL_OK && has_no_place(k->admin, app))
+        return tool_change_set(k, TOOL_KEY_SKIPPED,
+                               app ? "" : "the policy lets nobody add a vault profile");
+    return tool_change_set(k, TOOL_KEY_PLANNED, "");
 }
 
-int tool_profile_stage_all(struct tool *t, struct pl_stage_spec *spec)
+static int survey_for_staging(struct tool_each *e, const struct tool_change *change)
 {
-    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
-    const int code = tool_each_begin(&e, t);
-    if (code >= 0)
-        return code;
-    tool_each_run(&e, "staging", TOOL_KEY_OPEN, stage, spec);
-    if (tool_each_count(&e, TOOL_KEY_SKIPPED) == e.keys)
-        tool_note(t, "the profile applies to no key of the folder");
-    return tool_each_finish(&e, "staged");
+    tool_change_plan(e, change);
+    if (tool_each_count(e, TOOL_KEY_SKIPPED) == e->keys)
+        tool_note(e->t, "the profile applies to no key of the folder");
+    return -1;
+}
+
+static pl_err stage(const struct tool_changing *k)
+{
+    PL_TRY(pl_admin_stage(k->admin, ((struct job *)k->arg)->spec, k->key->id));
+    return settle(k);
+}
+
+static int print_staged(const struct tool_changing *k)
+{
+    const struct tool *t = k->each->t;
+    return *k->key->id ? print(k) : tool_app_fail(t, k->seats->j.app, t->args[0], k->error);
+}
+
+int tool_profile_stage(struct tool *t)
+{
+    struct pl_wr profile PL_CLEANUP(pl_wr_free) = {0};
+    const char *claim[TOOL_VALUES_MAX];
+    if (tool_flag(t, "vault") && tool_text(t, "app"))
+        return tool_usage(t, "give --app or --vault, not both");
+    const pl_err e = tool_read(&profile, t->args[0], PL_STAGED_BYTES);
+    if (e != PL_OK)
+        return tool_fail(t, t->args[0], e);
+    unsigned claims = 0;
+    while (claims < TOOL_VALUES_MAX && (claim[claims] = tool_nth(t, "claim", claims)))
+        claims++;
+    const struct pl_stage_spec spec =
+        PL_STAGE_SPEC(.app = tool_text(t, "app"), .name = tool_text(t, "name"),
+                      .profile = {profile.p, profile.n}, .claim = claim, .claims = claims,
+                      .note = tool_text(t, "note"));
+    return run(t, &spec,
+               (struct tool_change){.apply = stage,
+                                    .one = {NULL, print_staged, NULL},
+                                    .list = {sort_for_staging, NULL, "staged"},
+                                    .survey = survey_for_staging,
+                                    .never_asks = true});
 }
 
 /* ---- review and promote ---------------------------------------------------------------------- */
 
 /* No vault that answered has the proposal, which is also so after its promotion. */
-static pl_err not_staged(struct tool_each *e, struct tool_each_key *key,
-                         const struct pl_admin *admin)
+static pl_err not_staged(const struct tool_changing *k)
 {
-    const struct census n = count_vaults(admin, key, e->t->args[0]);
-    const size_t done = key->seen[0] ? n.as_pinned : n.having;
-    if (!key->seen[0] && done == 0)
-        return tool_each_set(e, key, TOOL_KEY_SKIPPED,
-                             e->items.n ? "no such profile is staged" : "");
-    PL_TRY(all_answered(admin));
+    const struct census n = count_vaults(k->admin, k->key, k->each->t->args[0]);
+    const size_t done = k->key->seen[0] ? n.as_pinned : n.having;
+    if (!k->key->seen[0] && done == 0)
+        return tool_change_set(k, TOOL_KEY_SKIPPED,
+                               k->each->items.n ? "no such profile is staged" : "");
+    PL_TRY(tool_all_answered(pl_admin_report(k->admin)));
     if (done == n.answered)
-        return tool_each_set(e, key, TOOL_KEY_ALREADY, "");
-    return tool_each_set(e, key, TOOL_KEY_FAILED,
-                         "a vault has neither the proposal nor its result; stage it again");
+        return tool_change_set(k, TOOL_KEY_ALREADY, "");
+    return tool_change_set(k, TOOL_KEY_FAILED,
+                           "a vault has neither the proposal nor its result; stage it again");
 }
 
-static pl_err review(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                     void *arg)
+static pl_err plan_promotion(const struct tool_changing *k)
 {
-    char *text = NULL;
-    (void)arg;
-    pl_err why = pl_admin_plan_promote(admin, e->t->args[0]);
-    if (pl_err_code(why) == PL_E_STAGED_NONE)
-        return not_staged(e, key, admin);
-    PL_TRY(why);
-    pin(key, admin);
-    why = tool_profile_review_text(&text, e->t, admin);
-    if (why == PL_OK)
-        tool_each_set(e, key, TOOL_KEY_PLANNED, text);
-    free(text);
-    return why;
+    return pl_admin_plan_promote(k->admin, k->each->t->args[0]);
 }
 
-static pl_err plan_pinned(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                          void *arg)
+/* The review file or the first plan pins the key, and a later plan must be the same. */
+static pl_err sort_promotion(const struct tool_changing *k)
 {
-    (void)arg;
-    const pl_err why = pl_admin_plan_promote(admin, e->t->args[0]);
-    if (pl_err_code(why) == PL_E_STAGED_NONE)
-        return not_staged(e, key, admin);
-    PL_TRY(why);
-    if (!is_pinned(key, admin))
-        return tool_each_set(e, key, TOOL_KEY_FAILED,
-                             "the proposal or the policy has changed; review it again");
-    return PL_OK;
+    char *text PL_CLEANUP(pl_heap_cleanup) = NULL;
+    if (pl_err_code(k->error) == PL_E_STAGED_NONE)
+        return not_staged(k);
+    PL_TRY(k->error);
+    if (*k->key->id && is_pinned(k->key, k->admin))
+        return PL_OK;
+    if (*k->key->id)
+        return tool_change_set(k, TOOL_KEY_FAILED,
+                               "the proposal or the policy has changed; review it again");
+    pin(k->key, k->admin);
+    PL_TRY(tool_profile_review_text(&text, k->each->t, k->admin));
+    return tool_change_set(k, TOOL_KEY_PLANNED, text);
 }
 
-int tool_profile_review_all(struct tool *t)
+static int explain_promotion(const struct tool_changing *k)
 {
-    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
-    int code = tool_each_begin(&e, t);
+    const struct tool *t = k->each->t;
+    const int code = load(k);
+    if (code >= 0 || t->json)
+        return code;
+    const pl_err e = tool_profile_review(stdout, t, ((struct job *)k->arg)->one);
+    return e == PL_OK ? -1 : tool_fail(t, t->args[0], e);
+}
+
+static int review_one(const struct tool_changing *k)
+{
+    struct tool *t = k->each->t;
+    struct tool_profiles *p = ((struct job *)k->arg)->one;
+    int code = explain_promotion(k);
     if (code >= 0)
         return code;
-    tool_each_run(&e, "reviewing", TOOL_KEY_OPEN, review, NULL);
-    tool_each_show(&e, TOOL_KEY_PLANNED);
-    code = write_pins(t, e.key, e.keys, NULL);
-    return code >= 0 ? code : tool_each_finish(&e, "to promote");
+    pin(k->key, k->admin);
+    k->key->outcome = TOOL_KEY_PLANNED;
+    code = write_pins(t, k->key, 1, pl_admin_key(k->admin)->name);
+    if (code >= 0)
+        return code;
+    if (t->json)
+        return tool_profiles_print(t, p, PL_OK);
+    printf("To promote this exact change later: --yes --seen %s %s\n", k->key->seen, k->key->id);
+    return tool_seats_finish(t, &p->s, PL_OK);
 }
 
-static void take_pin(void *arg, const char *name, const struct tool_each_key *pinned)
+static int review_list(struct tool_each *e, const struct tool_change *change)
 {
-    struct tool_each *e = arg;
-    struct tool_each_key *key = tool_each_find(e, name);
-    /* The review of a single key has the name in its descriptor, and not the team's name for it. */
-    if (!key && e->keys == 1 && e->key->named &&
-        (e->key->descriptor || strchr(e->key->health->name, '/')))
-        key = e->key;
-    if (!key) {
-        tool_note(e->t, "%s was reviewed, but is not in the folder or not selected", name);
-    } else if (key->outcome == TOOL_KEY_OPEN) {
-        key->outcome = TOOL_KEY_PLANNED;
-        memcpy(key->id, pinned->id, sizeof(key->id));
-        memcpy(key->seen, pinned->seen, sizeof(key->seen));
-    }
+    tool_change_plan(e, change);
+    tool_each_show(e, TOOL_KEY_PLANNED);
+    const int code = write_pins(e->t, e->key, e->keys, NULL);
+    return code >= 0 ? code : tool_each_finish(e, "to promote");
+}
+
+/* Both printers end the command after the plan. */
+int tool_profile_review_run(struct tool *t)
+{
+    return run(t, NULL,
+               (struct tool_change){.plan = plan_promotion,
+                                    .one = {review_one, NULL, NULL},
+                                    .list = {sort_promotion, NULL, NULL},
+                                    .survey = review_list});
+}
+
+/* Since its review, another proposal may have got its name, and the key another policy. */
+static int ask_to_promote(const struct tool_changing *k)
+{
+    struct tool *t = k->each->t;
+    const char *seen = tool_text(t, "seen"), *reviewed = tool_text(t, "reviewed");
+    if (!reviewed && tool_flag(t, "yes") && (strlen(t->args[0]) != 64 || !seen))
+        return tool_fail_with(
+            t, t->args[0], PL_FAIL(STAGED_NONE),
+            "--yes needs the full id and --seen, as `pleiad profile review` prints them");
+    int code = explain_promotion(k);
+    if (code >= 0)
+        return code;
+    if (seen && strcmp(seen, pl_admin_planned(k->admin)->becomes) != 0)
+        return tool_fail_with(t, t->args[0], PL_FAIL(POLICY_VERSION),
+                              "the resulting policy would differ from %.16s; review it again",
+                              seen);
+    if (!reviewed)
+        return tool_confirm(t, "Let this build use the key?");
+    code = read_pins(k->each, k->admin);
+    if (code >= 0 || is_pinned(k->key, k->admin))
+        return code;
+    tool_fail_as(t, reviewed, PL_FAIL(POLICY_VERSION),
+                 "this change of this key is not the one that was reviewed; review it again");
+    return TOOL_REFUSED;
 }
 
 /* An application may have created a key since the review. Other keys still get the build. */
@@ -362,80 +443,92 @@ static size_t settle_unreviewed(struct tool_each *e)
     return left_out;
 }
 
-int tool_profile_promote_all(struct tool *t)
+static int survey_for_promotion(struct tool_each *e, const struct tool_change *change)
 {
-    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
+    const struct tool *t = e->t;
+    if (tool_text(t, "reviewed")) {
+        struct pl_admin *only PL_CLEANUP(pl_admin_cleanup) = NULL;
+        const bool opens = tool_each_names_one(e) && tool_each_admin(&only, e, e->key) == PL_OK;
+        const int code = read_pins(e, opens ? only : NULL);
+        if (code >= 0)
+            return code;
+    } else {
+        tool_change_plan(e, change);
+        if (tool_each_count(e, TOOL_KEY_SKIPPED) == e->keys)
+            return tool_fail(t, t->args[0], PL_FAIL(STAGED_NONE));
+    }
+    ((struct job *)change->arg)->left_out = settle_unreviewed(e);
+    return -1;
+}
+
+int tool_profile_promote(struct tool *t)
+{
+    static const char usage[] = "to promote without a question, write a review with `pleiad "
+                                "profile review --all --out FILE`, and give --reviewed FILE";
     /* An approver could have staged another build under the same name, but not the same id. */
     const bool pinned =
         tool_text(t, "reviewed") || (tool_text(t, "approval") && strlen(t->args[0]) == 64);
-    if (tool_text(t, "seen") || (tool_flag(t, "yes") && !pinned))
-        return tool_usage(t, "to promote without a question, write a review with `pleiad profile "
-                             "review --all --out FILE`, and give --reviewed FILE");
-    int code = tool_each_begin(&e, t);
-    if (code >= 0)
-        return code;
-    if (tool_text(t, "reviewed"))
-        code = read_pins(t, take_pin, &e);
-    else
-        tool_each_run(&e, "reviewing", TOOL_KEY_OPEN, review, NULL);
-    if (code >= 0)
-        return code;
-    const size_t concerned = tool_each_count(&e, TOOL_KEY_PLANNED) +
-                             tool_each_count(&e, TOOL_KEY_ALREADY) +
-                             tool_each_count(&e, TOOL_KEY_FAILED);
-    if (!concerned && !tool_text(t, "reviewed"))
-        return tool_fail(t, t->args[0], PL_FAIL(STAGED_NONE));
-    const size_t left_out = settle_unreviewed(&e);
-    return change_builds(&e, left_out,
-                         (struct tool_change){.question = "Promote it for these keys?",
-                                              .done = "promoted",
-                                              .always_asks = true,
-                                              .never_asks = pinned,
-                                              .prepare = plan_pinned,
-                                              .apply = apply});
+    const bool is_blind = tool_text(t, "seen") || (tool_flag(t, "yes") && !pinned);
+    return run(
+        t, NULL,
+        (struct tool_change){.plan = plan_promotion,
+                             .request = draft_template,
+                             .apply = apply,
+                             .one = {ask_to_promote, print, NULL},
+                             .list = {sort_promotion, "Promote it for these keys?", "promoted"},
+                             .survey = survey_for_promotion,
+                             .usage = is_blind ? usage : NULL,
+                             .always_asks = true,
+                             .never_asks = pinned});
 }
 
 /* ---- retire ---------------------------------------------------------------------------------- */
 
 /* A vault shows a policy in canonical form. */
-static const char *effect_of_retiring(struct pl_span policy, const char *build)
+static bool is_last_build(struct pl_span policy, const char *build)
 {
-    const size_t alone = strlen("{\"\":}") + strlen(build) + member_at(policy, "profiles", build).n;
-    return pl_json_member(policy, "profiles").n == alone
-               ? "That build can no longer use them. WARNING: it is their last build, so no "
-                 "application can until another is promoted."
-               : "That build can no longer use them.";
+    const size_t n = member_at(policy, "profiles", build).n;
+    return n && pl_json_member(policy, "profiles").n == strlen("{\"\":}") + strlen(build) + n;
 }
 
-static pl_err find_profile(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                           void *arg)
+static pl_err plan_retirement(const struct tool_changing *k)
 {
-    (void)arg;
-    PL_TRY(pl_admin_read_policy(admin));
+    const char *build = k->each->t->args[0];
     const struct pl_admin_vault *v;
-    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
-        if (v->policy.n && member_at(tool_span(v->policy), "profiles", e->t->args[0]).n)
-            return tool_each_set(e, key, TOOL_KEY_PLANNED,
-                                 effect_of_retiring(tool_span(v->policy), e->t->args[0]));
-    if (count_vaults(admin, key, e->t->args[0]).having)
-        return tool_each_set(e, key, TOOL_KEY_PLANNED,
-                             "They can no longer be moved or replicated to such vaults.");
-    PL_TRY(all_answered(admin)); /* a silent vault may have it */
-    if (key->descriptor) { /* and so may another generation, which an empty plan reaches too */
-        PL_TRY(pl_admin_plan_retire(admin, e->t->args[0]));
-        PL_TRY(pl_admin_apply(admin, NULL));
-    }
-    return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
+    PL_TRY(pl_admin_plan_retire(k->admin, build));
+    for (size_t i = 0; (v = pl_admin_vault_at(k->admin, i)); i++)
+        if (v->policy.n && is_last_build(tool_span(v->policy), build))
+            k->key->warning = "WARNING: this is the key's last build, so no application can use it "
+                              "until another is promoted";
+    return PL_OK;
 }
 
-static pl_err plan_retirement(struct tool_each *e, struct tool_each_key *key,
-                              struct pl_admin *admin, void *arg)
+static pl_err sort_retirement(const struct tool_changing *k)
 {
-    (void)key, (void)arg;
-    return pl_admin_plan_retire(admin, e->t->args[0]);
+    const struct tool *t = k->each->t;
+    const struct pl_admin_vault *v;
+    PL_TRY(k->error);
+    if (k->key->warning) {
+        k->key->warning = t->json ? k->key->warning : NULL; /* JSON shows no plan */
+        return tool_change_set(
+            k, TOOL_KEY_PLANNED,
+            "That build can no longer use them. WARNING: it is their last build, so no "
+            "application can until another is promoted.");
+    }
+    for (size_t i = 0; (v = pl_admin_vault_at(k->admin, i)); i++)
+        if (v->policy.n && member_at(tool_span(v->policy), "profiles", t->args[0]).n)
+            return tool_change_set(k, TOOL_KEY_PLANNED, "That build can no longer use them.");
+    if (count_vaults(k->admin, k->key, t->args[0]).having)
+        return tool_change_set(k, TOOL_KEY_PLANNED,
+                               "They can no longer be moved or replicated to such vaults.");
+    PL_TRY(tool_all_answered(pl_admin_report(k->admin))); /* a silent vault may have it */
+    if (k->key->descriptor) /* and so may another generation, which an empty plan reaches too */
+        PL_TRY(pl_admin_apply(k->admin, NULL));
+    return tool_change_set(k, TOOL_KEY_SKIPPED, "");
 }
 
-int tool_profile_check_retired(const struct tool *t, struct pl_admin *admin)
+/* For a retirement that finds no such profile: fails unless it is a repetition. */
+static int check_retired(const struct tool *t, struct pl_admin *admin)
 {
     const pl_err why = pl_admin_check_retired(admin, t->args[0]);
     if (pl_err_code(why) != PL_E_POLICY_NAME)
@@ -446,62 +539,85 @@ int tool_profile_check_retired(const struct tool *t, struct pl_admin *admin)
     return TOOL_REFUSED;
 }
 
-static int retire_nothing(const struct tool_each *e)
+static int survey_for_retirement(struct tool_each *e, const struct tool_change *change)
 {
-    struct pl_admin *admin = NULL;
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    tool_change_plan(e, change);
+    if (tool_each_count(e, TOOL_KEY_SKIPPED) < e->keys)
+        return -1;
     tool_note(e->t, "no key has a profile `%s`, so nothing is retired", e->t->args[0]);
     if (!e->keys || !pl_team_is_folder(tool_home_name(e->t)))
         return -1;
-    const pl_err why = pl_admin_open(&admin, e->use.hsm, tool_each_path(e->key));
-    const int code = why == PL_OK ? tool_profile_check_retired(e->t, admin)
-                                  : tool_use_fail(e->t, e->key->health->name, why);
-    pl_admin_close(admin);
-    return code;
+    const pl_err why = tool_each_admin(&admin, e, e->key);
+    return why == PL_OK ? check_retired(e->t, admin)
+                        : tool_use_fail(e->t, e->key->health->name, why);
 }
 
-int tool_profile_retire_all(struct tool *t)
+/* The call is made even for an unknown profile, since it reaches the key's other generations. */
+static int print_retired(const struct tool_changing *k)
 {
-    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
-    int code = tool_each_begin(&e, t);
-    if (code >= 0)
-        return code;
-    tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, find_profile, NULL);
-    if (tool_each_count(&e, TOOL_KEY_SKIPPED) == e.keys)
-        code = retire_nothing(&e);
-    if (code >= 0)
-        return code;
-    return change_builds(&e, 0,
-                         (struct tool_change){.question = "Retire the profile of these keys?",
-                                              .done = "retired",
-                                              .prepare = plan_retirement,
-                                              .apply = apply});
+    const bool unknown = tool_profiles_note_unknown(k->each->t, ((struct job *)k->arg)->one);
+    const int code = print(k);
+    const int mistyped = unknown && code == TOOL_DONE ? check_retired(k->each->t, k->admin) : -1;
+    return mistyped < 0 ? code : mistyped;
+}
+
+int tool_profile_retire(struct tool *t)
+{
+    return run(t, NULL,
+               (struct tool_change){
+                   .plan = plan_retirement,
+                   .request = draft_template,
+                   .apply = apply,
+                   .one = {load, print_retired, NULL},
+                   .list = {sort_retirement, "Retire the profile of these keys?", "retired"},
+                   .survey = survey_for_retirement});
 }
 
 /* ---- revoke ---------------------------------------------------------------------------------- */
 
-static pl_err plan_drop(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                        void *arg)
+static pl_err plan_drop(const struct tool_changing *k)
 {
-    (void)arg;
-    const pl_err why = pl_admin_plan_drop(admin, e->t->args[0]);
-    const struct pl_admin_vault *v;
-    bool promoted = why != PL_OK && count_vaults(admin, key, e->t->args[0]).having;
-    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
-        promoted |= v->in_force;
-    if (promoted)
-        return tool_each_set(e, key, TOOL_KEY_FAILED,
-                             "it was promoted; withdraw it with `pleiad profile retire`");
-    if (why == PL_OK)
-        return tool_each_set(e, key, TOOL_KEY_PLANNED, "Discard the staged profile.");
-    PL_TRY(pl_err_code(why) == PL_E_STAGED_NONE ? all_answered(admin) : why);
-    return tool_each_set(e, key, TOOL_KEY_SKIPPED, "no such profile is staged");
+    return pl_admin_plan_drop(k->admin, k->each->t->args[0]);
 }
 
-int tool_profile_revoke_all(struct tool *t)
+static pl_err sort_drop(const struct tool_changing *k)
 {
-    return tool_change_keys(t, plan_drop,
-                            &(struct tool_change){.question = "Revoke it for these keys?",
-                                                  .done = "revoked",
-                                                  .prepare = plan_drop,
-                                                  .apply = apply});
+    const struct census n = count_vaults(k->admin, k->key, k->each->t->args[0]);
+    if ((k->error != PL_OK && n.having) || n.in_force)
+        return tool_change_set(k, TOOL_KEY_FAILED,
+                               "it was promoted; withdraw it with `pleiad profile retire`");
+    if (k->error == PL_OK)
+        return tool_change_set(k, TOOL_KEY_PLANNED, "Discard the staged profile.");
+    PL_TRY(pl_err_code(k->error) == PL_E_STAGED_NONE ? tool_all_answered(pl_admin_report(k->admin))
+                                                     : k->error);
+    return tool_change_set(k, TOOL_KEY_SKIPPED, "no such profile is staged");
+}
+
+/* Whoever objects to a build also wants it retired where it was promoted meanwhile. They are asked,
+ * because a faulty vault could report as staged a build that the application already runs. */
+static int ask_to_retire(const struct tool_changing *k)
+{
+    struct tool *t = k->each->t;
+    struct job *j = k->arg;
+    const int code = load(k);
+    const struct census n = count_vaults(k->admin, k->key, t->args[0]);
+    if (code >= 0 && n.having)
+        tool_note(t, "it was already promoted; withdraw it with `pleiad profile retire %s`",
+                  t->args[0]);
+    if (code >= 0 || !n.in_force)
+        return code;
+    tool_note(t, "%zu of %zu vaults already let this build use the key", n.in_force,
+              k->seats->vaults);
+    j->retire_promoted = tool_agreed(t, "Retire it at those vaults?");
+    return code;
+}
+
+int tool_profile_revoke(struct tool *t)
+{
+    return run(t, NULL,
+               (struct tool_change){.plan = plan_drop,
+                                    .apply = apply,
+                                    .one = {ask_to_retire, print, NULL},
+                                    .list = {sort_drop, "Revoke it for these keys?", "revoked"}});
 }

@@ -8,7 +8,7 @@
 #include "private/cleanup.h"
 #include "tools/cli/tracked.h"
 #include "tools/key/custody.h"
-#include "tools/status/status.h"
+#include "tools/key/custody.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -177,22 +177,20 @@ static void print_summary(const struct tally *tally)
                   pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
 }
 
-/* A named key comes before a tracked item of the same name. */
-static const struct pl_key_health *find_tracked(const struct tool *t, const struct pl_health *h,
-                                                const char *key)
+/* The team's record of a key that was given by a tracked name, its container or its descriptor. */
+static const struct pl_key_health *find_tracked(const struct pl_health *h,
+                                                const struct tool_found *key)
 {
-    struct tool_container disk PL_CLEANUP(tool_container_end) = {0};
-    const bool is_disk =
-        pl_luks_is_container(key) && tool_container_read(&disk, key, NULL) == PL_OK;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const struct pl_key_health *item;
-    for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
-        if (!item->outside && strcmp(item->name, key) == 0)
-            return NULL;
-        if (is_disk && pl_span_eq(pl_span(item->descriptor.p, item->descriptor.n),
-                                  pl_span(disk.descriptor.p, disk.descriptor.n)))
+    if (key->item || key->form < TOOL_FORM_FILE ||
+        tool_read(&text, key->path, TOOL_FILE_MAX) != PL_OK)
+        return key->item;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
+        if (item->outside &&
+            pl_span_eq(pl_span(item->descriptor.p, item->descriptor.n), pl_wr_span(&text)))
             return item;
-    }
-    return tool_tracked_find(t, h, key);
+    return NULL;
 }
 
 /* The record may be the last copy of the descriptor, which a later restore would need. */
@@ -215,16 +213,18 @@ static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
         return tool_usage(t, "--give-up needs --key, and has no dry run");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_usage(t, "only the folder records this key; move its files out of keys/");
-    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
-    pl_err e = pl_inventory_of_keys(&h, hsm, 0);
+    struct tool_finder f PL_CLEANUP(tool_finder_end) = {.t = t, .hsm = hsm};
+    struct tool_found found;
+    pl_err e = pl_inventory_of_keys(&f.tracked, hsm, 0);
     if (e != PL_OK)
         return tool_use_fail(t, key, e);
-    const struct pl_key_health *item = find_tracked(t, h, key);
+    e = tool_key_resolve(&found, &f, key);
+    const struct pl_key_health *item = e == PL_OK ? find_tracked(f.tracked, &found) : NULL;
     if (item)
         return give_up_tracked(t, hsm, item);
-    if (pl_luks_is_container(key) && pl_hsm_awaits_restore(hsm)) /* its record may be missing */
+    if (found.form == TOOL_FORM_DISK && pl_hsm_awaits_restore(hsm)) /* its record may be missing */
         return tool_fail(t, key, PL_FAIL(RESTORE_AWAITED));
-    if (pl_luks_is_container(key))
+    if (found.form == TOOL_FORM_DISK)
         return tool_usage(t, "the team does not track this disk, so there is nothing to give up");
     e = pl_hsm_key_forget(hsm, key);
     if (e != PL_OK)
@@ -240,14 +240,17 @@ static int repair(struct tool *t)
     const char *key = tool_text(t, "key");
     if (!key == !tool_flag(t, "all"))
         return tool_usage(t, "give either --key or --all");
-    if (key && !tool_flag(t, "give-up") && pl_luks_is_container(key))
-        return tool_usage(t, "this is a disk: use `pleiad luks reshare --replace`");
-    const int code =
+    int code =
         tool_use_connect(t, &u, tool_job_who(t, TOOL_APP) == TOOL_OWNER, tool_text(t, "identity"));
     if (code >= 0)
         return code;
     if (tool_flag(t, "give-up"))
         return give_up(t, u.hsm, key);
+    code = key ? tool_key_find(&u.found, t, u.hsm, key) : -1;
+    if (u.found.form == TOOL_FORM_DISK)
+        return tool_usage(t, "this is a disk: use `pleiad luks reshare --replace`");
+    if (code >= 0)
+        return code;
     struct tally *tally PL_CLEANUP(free_tally) = calloc(1, sizeof(*tally));
     if (!tally)
         return tool_fail(t, key, PL_FAIL(NO_MEMORY));
@@ -267,10 +270,7 @@ static int repair(struct tool *t)
 }
 
 static const struct tool_opt repair_opts[] = {
-    {.name = "key",
-     .arg = TOOL_TEXT,
-     .meta = "KEY",
-     .help = "a key's name in the folder, or its descriptor"},
+    TOOL_KEY_OPT(false),
     {.name = "all", .arg = TOOL_FLAG, .help = "instead: every key and secret"},
     {.name = "dry-run", .arg = TOOL_FLAG, .help = "change nothing, and show what would be done"},
     {.name = "accept-loss",
@@ -280,12 +280,7 @@ static const struct tool_opt repair_opts[] = {
     {.name = "give-up",
      .arg = TOOL_FLAG,
      .help = "with --key: forget a team's key or tracked disk that no vault has"},
-    {.name = "jobs",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .min = 1,
-     .max = 256,
-     .help = "with --all: keys in progress at a time (default 32)"},
+    TOOL_JOBS_OPT,
     TOOL_CALLER_OPTS,
     {0},
 };

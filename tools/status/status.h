@@ -3,7 +3,6 @@
 #define PL_TOOLS_STATUS_STATUS_H
 
 #include "pleiad/inventory.h"
-#include "pleiad/luks.h"
 #include "tools/use/use.h"
 
 /* Takes an inventory, and shows its progress. */
@@ -16,17 +15,6 @@ static inline bool tool_is_hidden_path(const struct pl_key_health *k)
 {
     return k->is_path && k->verdict == PL_VERDICT_UNKNOWN;
 }
-
-struct tool_container {
-    struct pl_app *app;
-    struct pl_luks *luks;
-    struct pl_bytes descriptor;
-};
-/* Reads the descriptor of a LUKS2 container's only key, or of the one with this name. End a zeroed
- * *out in any case. */
-PL_CHECKED pl_err tool_container_read(struct tool_container *out, const char *path,
-                                      const char *name);
-void tool_container_end(struct tool_container *c);
 
 int tool_key_track(struct tool *t);
 extern const struct tool_opt tool_key_track_opts[];

@@ -246,15 +246,15 @@ static pl_err connect_twice(struct tool_each *e, struct keys *k, const struct to
     char owner[PATH_MAX], member[PL_HSM_PATH_SIZE];
     const struct pl_app_config both = {.owner_key = owner, .client_key = member};
     struct pl_hsm_config config =
-        PL_HSM_CONFIG(.folder = h->dir, .as_owner = true, .connections = 1,
-                      .give_up = e->use.give_up, .give_up_arg = e);
+        PL_HSM_CONFIG(.folder = h->dir, .as_owner = true, .connections = 1, .give_up = e->give_up,
+                      .give_up_arg = e);
     tool_path(owner, h, "owner.pem");
     PL_TRY(pl_folder_key_name(member, h->dir));
     PL_TRY(pl_crypto_new(&k->crypto));
     PL_TRY(tool_sole_owner(&k->owner, h));
     PL_TRY(pl_hsm_open(&k->as_member, &config));
     config.app = &both;
-    return pl_hsm_open(&e->use.hsm, &config);
+    return pl_hsm_open(&e->hsm, &config);
 }
 
 static void keys_end(struct keys *k)

@@ -1,6 +1,4 @@
 /* Opening the constellation and the key, and printing results. */
-#include "platform/platform.h"
-#include "pleiad/restore.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracking.h"
 #include "tools/use/use.h"
@@ -11,53 +9,20 @@
 
 enum { OUTPUT_MAX = 1 << 20 };
 
-const char *tool_use_option(const struct tool *t, const char *name)
-{
-    return tool_takes(t, name) ? tool_text(t, name) : NULL;
-}
-
-static void name_faulty(void *arg, const char *key_name, const struct pl_place *member)
-{
-    char id[2 * PL_ID_BYTES + 1];
-    pl_hex(id, PL_ARR(member->vault_id));
-    tool_note(arg,
-              "WARNING: vault %.8s sent a wrong part of %s, and was passed over; replace it with "
-              "`pleiad key reshare --replace`",
-              id, key_name);
-}
-
 int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity)
 {
-    const char *folder = tool_home_name(t), *anchor = tool_text(t, "anchor");
-    const struct pl_app_config app = {.client_key = identity,
-                                      .token = tool_nth_if_taken(t, "token", 0)};
-    /* An application needs only an anchor and a descriptor. */
-    const bool needs_folder = as_owner || !anchor || tool_text(t, "dir") || tool_exists(folder);
-    const struct pl_hsm_config config =
-        PL_HSM_CONFIG(.folder = needs_folder ? folder : NULL, .anchor = anchor,
-                      .as_owner = as_owner, .app = &app, .connections = 1, .give_up = u->give_up,
-                      .give_up_arg = u->give_up_arg,
-                      .deadline_ms = (unsigned)tool_number(t, "deadline", 0));
-    pl_err e = pl_hsm_open(&u->hsm, &config);
-    if (e == PL_OK)
-        e = pl_process_harden(); /* after the TEE has measured this process */
-    if (e != PL_OK)
-        return tool_use_fail(t, NULL, e);
-    pl_hsm_on_faulty(u->hsm, name_faulty, t);
-    if (pl_hsm_awaits_restore(u->hsm))
-        tool_note(t, "WARNING: the team awaits a restore, so keys are missing, and a new key or "
-                     "replica may take the place of one in the backup");
-    if (anchor && pl_hsm_attested(u->hsm) && !pl_hsm_anchor_measured(u->hsm))
-        tool_note(t, "%s is not measured input of this process: trusted as a file", anchor);
-    return tool_takes(t, "approval") && !u->own_approvals ? tool_approvals_read(t, &u->approvals)
-                                                          : -1;
+    const int code = tool_connect(&u->hsm, t, PL_HSM_CONFIG(.as_owner = as_owner), identity);
+    return code < 0 && tool_takes(t, "approval") ? tool_approvals_read(t, &u->approvals) : code;
 }
 
-int tool_use_open_key(struct tool *t, struct tool_use *u, const char *name_or_path)
+int tool_use_open_key(struct tool *t, struct tool_use *u, const char *given)
 {
-    u->subject = name_or_path;
-    const pl_err e = pl_hsm_key_open(&u->key, u->hsm, name_or_path);
-    return e == PL_OK ? -1 : tool_use_fail(t, name_or_path, e);
+    u->subject = given;
+    const int code = tool_key_find(&u->found, t, u->hsm, given);
+    if (code >= 0)
+        return code;
+    const pl_err e = pl_hsm_key_open(&u->key, u->hsm, tool_key_locator(&u->found));
+    return e == PL_OK ? -1 : tool_use_fail(t, given, e);
 }
 
 int tool_use_begin(struct tool *t, struct tool_use *u)
@@ -83,6 +48,7 @@ void tool_use_end(struct tool_use *u)
     if (u->clear_text)
         fclose(u->clear_text);
     tool_approvals_end(&u->approvals);
+    *u = (struct tool_use){0};
 }
 
 /* ---- Output ---------------------------------------------------------------------------------- */

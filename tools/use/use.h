@@ -4,18 +4,17 @@
 #define PL_TOOLS_USE_USE_H
 
 #include "pleiad/threshold.h"
-#include "tools/job.h"
+#include "tools/cli/name.h"
+#include "tools/cli/session.h"
 #include "tools/openpgp/packets.h"
 
 #include <stdio.h>
 
 struct tool_use {
-    pl_give_up_callback *give_up; /* set before connecting; may be NULL */
-    void *give_up_arg;
-    bool own_approvals; /* likewise: the command reads --approval itself */
     struct pl_hsm *hsm;
     struct pl_hsm_key *key;
     const char *subject; /* what errors are about: the key, as it was given */
+    struct tool_found found;
     struct tool_approvals approvals;
     struct pl_hsm_options options;
     struct pl_hsm_message *message; /* sign and verify */
@@ -29,16 +28,14 @@ struct tool_use {
 
 /* The functions that return int give -1 to go on, or the exit code after reporting the error. */
 
-/* The value of an option that the command may lack; NULL then. */
-const char *tool_use_option(const struct tool *t, const char *name);
-/* Opens the constellation as the options say. `identity` is the client key's file, or NULL. */
+/* tool_connect(), and the files of --approval. */
 int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity);
-int tool_use_open_key(struct tool *t, struct tool_use *u, const char *name_or_path);
+int tool_use_open_key(struct tool *t, struct tool_use *u, const char *given);
 /* Both of the above, from --as, --identity and --key. */
 int tool_use_begin(struct tool *t, struct tool_use *u);
 /* Reads the input and sets u->call. */
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op);
-void tool_use_end(struct tool_use *u);
+void tool_use_end(struct tool_use *u); /* leaves it zeroed */
 const struct pl_type_row *tool_use_row(const struct tool_use *u);
 enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise);
 
@@ -92,12 +89,6 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
     tool_key_export_opts[];
 
 /* clang-format off */
-#define TOOL_CALL_DEADLINE_OPT \
-    {.name = "deadline", .arg = TOOL_NUMBER, .meta = "MS", .min = 100, .max = 600000, \
-     .help = "give up after this time (default 15000, or 4000 if all vaults are down)"}
-#define TOOL_CALLER_OPTS \
-    TOOL_OWN_ANCHOR_OPT, TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, \
-    TOOL_CALL_DEADLINE_OPT, TOOL_HOME_OPT
 #define TOOL_USE_OPTS TOOL_APPROVAL_OPT, TOOL_CALLER_OPTS
 #define TOOL_KEY_SPEC_OPTS \
     {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .required = true, \
@@ -113,9 +104,6 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
 #define TOOL_NEW_DESCRIPTOR_OPT \
     {.name = "descriptor", .arg = TOOL_FILE, .meta = "FILE", \
      .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"}
-#define TOOL_REPLICAS_OPT(text) \
-    {.name = "replicas", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = PL_HSM_REPLICAS_MAX, \
-     .help = (text)}
 #define TOOL_THRESHOLD_OPTS \
     {.name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = PL_HSM_MEMBERS_MAX, \
      .help = "ed25519, x25519, RSA, aes256_gcm: no vault has the key, and any K members use it (1: a whole key)"}, \

@@ -1,12 +1,7 @@
-/* --key, and the defaults that let the owner leave out --anchor and --as. */
-#include "platform/sim/sim.h"
-#include "platform/tee/tee.h"
+/* The defaults that let the owner leave out --anchor and --as. */
 #include "pleiad/approval.h"
-#include "pleiad/key.h"
 #include "tools/cli/keys.h"
-#include "tools/cli/tracked.h"
-#include "tools/luks.h"
-#include "pleiad/team.h"
+#include "tools/cli/name.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -16,95 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char *container; /* the LUKS container that was given in place of a descriptor */
-
 static bool is_given(const struct tool *t, const char *name)
 {
     return tool_takes(t, name) && tool_text(t, name);
-}
-
-const char *tool_key_given(const struct tool *t)
-{
-    if (container)
-        return container;
-    return is_given(t, "key") ? tool_text(t, "key") : tool_text(t, "descriptor");
-}
-
-void tool_key_changed(const struct tool *t)
-{
-    char path[PL_HSM_PATH_SIZE];
-    bool named;
-    if (!container && tool_key_given(t) &&
-        pl_hsm_folder_find(path, &named, tool_home_name(t), tool_key_given(t)) == PL_OK)
-        utimensat(AT_FDCWD, path, NULL, 0);
-}
-
-static int fail_to_find(const struct tool *t, const char *name, pl_err e)
-{
-    if (pl_err_code(e) != PL_E_NAME_UNKNOWN || tool_exists(tool_home_name(t)))
-        return tool_fail(t, name, e);
-    return tool_fail_with(
-        t, name, e,
-        "there is no such descriptor file, and no folder %s with named keys; name "
-        "the constellation's folder with --dir or PLEIAD_HOME",
-        tool_home_name(t));
-}
-
-static bool is_in_tee(void)
-{
-    struct pl_tee_device *tee;
-    if (getenv(PL_SIM_FD_ENV)) /* that connection can be opened only once */
-        return true;
-    const pl_err e = pl_tee_open(&tee, NULL);
-    pl_tee_close(tee);
-    return pl_err_code(e) != PL_E_TEE_NONE;
-}
-
-/* An application's folder need not have joined the team, since its anchor names that. */
-static bool may_have_records(const struct tool *t)
-{
-    return pl_team_is_folder(tool_home_name(t)) ||
-           (is_given(t, "anchor") && tool_exists(tool_home_name(t)) && is_in_tee());
-}
-
-static int resolve_key(struct tool *t)
-{
-    static char path[PL_HSM_PATH_SIZE];
-    bool named;
-    if (!is_given(t, "key") || !tool_takes(t, "descriptor"))
-        return -1;
-    if (is_given(t, "descriptor"))
-        return tool_usage(t, "give --key or --descriptor, not both");
-    if (tool_many_keys(t))
-        return -1;
-    pl_err e = pl_hsm_folder_find(path, &named, tool_home_name(t), tool_text(t, "key"));
-    /* A team's key is fetched to its place once the command has connected. */
-    if (pl_err_code(e) == PL_E_NAME_UNKNOWN && may_have_records(t) &&
-        pl_hsm_folder_file(path, tool_home_name(t), tool_text(t, "key"), "key") == PL_OK)
-        e = PL_OK;
-    if (pl_err_code(e) == PL_E_NAME_UNKNOWN && tool_takes_tracked(t)) /* and so is a disk's */
-        return tool_default(t, "descriptor", tool_text(t, "key"));
-    return e == PL_OK ? tool_default(t, "descriptor", path)
-                      : fail_to_find(t, tool_text(t, "key"), e);
-}
-
-void tool_replace_descriptor(struct tool *t, const char *path)
-{
-    for (unsigned i = 0; i < t->n_given; i++)
-        if (strcmp(t->given[i].opt->name, "descriptor") == 0)
-            t->given[i].value = path;
-}
-
-/* Commands that write a new descriptor have no --key. */
-static int resolve_container(struct tool *t)
-{
-    static char copy[PATH_MAX];
-    if (!tool_takes(t, "key") || !is_given(t, "descriptor") ||
-        !pl_luks_is_container(tool_text(t, "descriptor")))
-        return -1;
-    container = tool_text(t, "descriptor");
-    tool_replace_descriptor(t, copy);
-    return tool_luks_copy_descriptor(t, container, copy);
 }
 
 /* Looks at the PEM label and the first header. */
@@ -163,7 +72,7 @@ static int default_caller(struct tool *t)
 {
     if (is_given(t, "as") || is_given(t, "identity") || is_given(t, "token"))
         return -1;
-    if (is_given(t, "anchor") && (is_given(t, "grant") || !has_owner_key(t) || is_in_tee()))
+    if (is_given(t, "anchor") && (is_given(t, "grant") || !has_owner_key(t) || tool_is_in_tee()))
         return -1;
     return tool_default(t, "as", "owner");
 }
@@ -220,9 +129,7 @@ static int default_requester(struct tool *t)
 
 int tool_apply_defaults(struct tool *t)
 {
-    int code = resolve_key(t);
-    if (code < 0)
-        code = resolve_container(t);
+    int code = tool_key_expect(t);
     if (code >= 0 || !tool_takes(t, "anchor") || !tool_takes(t, "as"))
         return code;
     code = default_anchor(t);
