@@ -1,0 +1,31 @@
+# Backups of a team's vaults, restored by custodians with real gpg keys; see tests/harness/disaster.py.
+foreach name, suites : {'restore': [], 'survivor': ['release'], 'guards': ['long'], 'interrupted': ['release'],
+    'unrecorded': ['long'], 'twice': ['long'], 'newest': ['long'], 'threshold': ['release']}
+  test('backup_' + name, name in ['survivor', 'guards', 'threshold'] ? unsimulated : simulated,
+    args: files(name + '.py'), env: custody_env + reference_env,
+    suite: ['e2e', 'plain'] + suites,
+    depends: custodian_programs, protocol: 'tap', timeout: 900)
+endforeach
+foreach story : ['total', 'stale', 'stale_old', 'taken', 'none', 'survived', 'versions', 'unrepaired', 'advice',
+    'frozen']
+  test('backup_losses_' + story, simulated, args: [files('losses.py'), story], env: reference_env,
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
+endforeach
+foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', 'deleted']
+  test('backup_aftermath_' + story, story in ['policy', 'policy_survivor'] ? unsimulated : simulated,
+    args: [files('aftermath.py'), story], env: reference_env,
+    suite: ['e2e', 'plain', story == 'policy_survivor' ? 'release' : 'long'], depends: reference_programs,
+    protocol: 'tap', timeout: 900)
+endforeach
+test('backup_contested', simulated, args: files('contested.py'),
+  env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
+  suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
+take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
+foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['--long']],
+    'writes': ['writes.py', []], 'load': ['writes.py', ['--load']]}
+  test('backup_' + name, name == 'keeping' ? unsimulated : simulated, args: [files(run[0]), run[1]],
+    suite: ['e2e', 'plain', name in ['writes', 'load'] ? 'release' : 'long'], protocol: 'tap',
+    env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
+    depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
+endforeach
