@@ -16,6 +16,10 @@ foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfini
     args: [files('many_keys.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain', name == 'commands' ? 'release' : 'long'], protocol: 'tap', timeout: 900)
 endforeach
+foreach name : ['warnings', 'rotation', 'names']
+  test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+endforeach
 test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e', 'plain'], depends: pleiad,
   protocol: 'tap', timeout: 300)
 test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e', 'long'],
