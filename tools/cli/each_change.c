@@ -315,9 +315,8 @@ static void explain_refusal(const struct tool_change *c, const struct tool_chang
 }
 
 static pl_err apply(const struct tool_change *c, const struct tool_changing *k,
-                    struct tool_approvals *approvals)
+                    struct tool_approvals *approvals, bool needs_others)
 {
-    const bool needs_others = k->key->approvals || !(c->counts_approvals || k->key->has_it);
     struct found found = {0};
     PL_TRY(read_approvals(&found, approvals, k));
     if (k->key->outcome != TOOL_KEY_PLANNED)
@@ -416,7 +415,7 @@ static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct p
                              "the key has changed since its plan was shown; repeat the command");
     if (only_requests(e->t, c) || (key->approvals && !is_approved(e->t)))
         return request(r, &k);
-    return apply(c, &k, &approvals);
+    return apply(c, &k, &approvals, key->approvals || !(c->counts_approvals || key->has_it));
 }
 
 /* Approvers would sign an earlier command's requests together with the new ones. */

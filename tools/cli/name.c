@@ -156,12 +156,13 @@ int tool_key_expect(struct tool *t)
     if (!tool_takes(t, "key") || !tool_takes(t, "descriptor"))
         return -1;
     const char *name = tool_text(t, "key"), *file = tool_text(t, "descriptor");
+    const char *given = name ? name : file;
     bool named;
     if (name && file)
         return tool_usage(t, "give --key or --descriptor, not both");
-    if ((!name && !file) || tool_many_keys(t))
+    if (!given || tool_many_keys(t))
         return -1;
-    the_key.given = name ? name : file;
+    the_key.given = given;
     const pl_err e =
         name ? pl_hsm_folder_find(the_key.path, &named, tool_home_name(t), name) : PL_OK;
     if (e != PL_OK && (pl_err_code(e) != PL_E_NAME_UNKNOWN || !may_have_records(t)))
