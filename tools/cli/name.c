@@ -14,21 +14,21 @@ pl_err tool_finder_read_tracked(struct tool_finder *f)
 {
     if (f->tracked)
         return PL_OK;
-    return f->hsm ? pl_inventory_of_keys(&f->tracked, f->hsm, INVENTORY_MS)
-                  : tool_tracked_inventory(&f->tracked, f->t, 0);
+    return !f->job ? pl_inventory_of_keys(&f->tracked, f->hsm, INVENTORY_MS)
+                   : tool_tracked_inventory(&f->tracked, f->t, 0);
 }
 
 /* Another member may have reshared or moved a key since this folder fetched its descriptor. A
  * command that would change the key fails later if its record cannot be followed. */
 static void refresh(const struct tool_found *key, const struct tool_finder *f)
 {
-    pl_err e = f->hsm ? PL_OK : pl_descriptor_sync(f->job->app, f->job->anchor, key->path);
-    if (f->hsm && key->form == TOOL_FORM_NAME)
+    pl_err e = !f->job ? PL_OK : pl_descriptor_sync(f->job->app, f->job->anchor, key->path);
+    if (!f->job && key->form == TOOL_FORM_NAME)
         e = pl_hsm_sync(f->hsm, key->given);
     if (e != PL_OK) /* only a list refreshes through an hsm, so it names the key */
-        tool_note(f->t, "%s%sthe folder's descriptor is used: %s", f->hsm ? key->given : "",
-                  f->hsm ? ": " : "",
-                  pl_error_message(e, f->hsm ? pl_hsm_detail() : pl_app_detail(f->job->app)));
+        tool_note(f->t, "%s%sthe folder's descriptor is used: %s", !f->job ? key->given : "",
+                  !f->job ? ": " : "",
+                  pl_error_message(e, !f->job ? pl_hsm_detail() : pl_app_detail(f->job->app)));
 }
 
 static pl_err take_file(struct tool_found *key, const struct tool_finder *f, bool named)
@@ -47,7 +47,7 @@ static pl_err fetch_record(struct tool_found *key, const struct tool_finder *f)
 {
     const char *folder = tool_home_name(f->t);
     bool named;
-    if (f->hsm)
+    if (!f->job)
         return pl_hsm_key_find(key->path, &named, f->hsm, key->given);
     PL_REQUIRE(pl_hsm_folder_file(key->path, folder, key->given, "key") == PL_OK, NAME_UNKNOWN);
     PL_TRY(pl_descriptor_sync(f->job->app, f->job->anchor, key->path));
@@ -84,7 +84,7 @@ pl_err tool_key_resolve(struct tool_found *out, struct tool_finder *f, const cha
         out->form = TOOL_FORM_NAME;
     else
         (void)snprintf(out->detail, sizeof(out->detail), "%s",
-                       f->hsm ? pl_hsm_detail() : pl_app_detail(f->job->app));
+                       !f->job ? pl_hsm_detail() : pl_app_detail(f->job->app));
     return e;
 }
 

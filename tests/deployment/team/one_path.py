@@ -107,7 +107,8 @@ def names():
     says('repair refuses a disk', 2, 'this is a disk', 'repair', '--key', 'data.img')
     disk('data', 'twin.img')
     for key, cause in ('disk/data', 'is ambiguous'), ('disk/dat', 'NAME_UNKNOWN'), ('./nothing', 'NAME_UNKNOWN'):
-        commands = *readers(key), ('key', 'freeze', '--key', key), ('key', 'public', '--key', key), ('repair', '--key', key)
+        others = ('key', 'freeze'), ('key', 'public'), ('repair',)
+        commands = readers(key) + [(*command, '--key', key) for command in others]
         wrong = [said(done) for done in (team.at('ann', *command) for command in commands)
                  if done.returncode == 0 or cause not in said(done)]
         ok(f'every command refuses {key}', not wrong, '\n'.join(wrong))
