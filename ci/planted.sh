@@ -116,6 +116,10 @@ group() {
             echo "ok - planted $name # SKIP the patch no longer applies"
             continue
         fi
+        if [[ $command == ci/proof.py* ]] && ! command -v frama-c > /dev/null; then
+            echo "ok - planted $name # SKIP Frama-C is not installed"
+            continue
+        fi
         why=${clean:-$(try "$name" "$command" "$regex")}
         verdict "$name" "$why" "$tree.out" || failed=1
         [[ $clean ]] || restore || failed=1

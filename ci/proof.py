@@ -10,6 +10,7 @@ Functions without a body must have a contract that is listed in KNOWN.
 """
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -106,6 +107,9 @@ def prove(driver, defines, sources):
 
 
 def main():
+    if not shutil.which('frama-c'):
+        print('ok 1 - the proofs # SKIP Frama-C is not installed', '1..1', sep='\n')
+        return
     tap, asked = Tap(), tuple(sys.argv[1:] or [''])
     for name, driver, defines, sources in ROWS:
         if name.startswith(asked):

@@ -17,9 +17,11 @@ show_progress() {
     while IFS= read -r line; do printf '\e[K%.76s\r' "$line"; done
     printf '\e[K'
 }
-# prepare: installs the packages and builds the programs. Their output goes to a log.
+# prepare: installs the packages on Debian, looks for their contents elsewhere, and builds the programs. The output
+# goes to a log.
 prepare() {
-    local log=build/log/demo-setup.log groups=(check build demo "${packages-}")
+    local log=build/log/demo-setup.log groups=(build demo ${packages:+"$packages"})
+    require_groups "${groups[@]}"
     mkdir -p build/log
     if [[ -n $(missing_packages "${groups[@]}") ]]; then
         echo "Installing Debian packages and building Pleiad, which takes a few minutes. The log is $log."
