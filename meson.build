@@ -15,6 +15,9 @@ add_project_arguments(cc.get_supported_arguments([
   '-ffile-prefix-map=' + meson.project_build_root() + '=.',
 ]), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DPL_VERSION="' + meson.project_version() + '"', language: 'c')
+if host_machine.cpu_family() != 'x86_64' # the tests run there, where a plain char is signed
+  add_project_arguments('-fsigned-char', language: 'c')
+endif
 if get_option('fuzz') # everything, so that libFuzzer sees the coverage of the libraries
   fuzz_flags = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all']
   add_project_arguments(fuzz_flags, '-fno-omit-frame-pointer', language: 'c')
