@@ -23,5 +23,6 @@ storageClass: ""
 
 resources:
   requests: {cpu: 100m, memory: 128Mi}
-nodeSelector: {}
+# An image has one architecture, amd64 or arm64, and the pods must run on nodes of that one.
+nodeSelector: {kubernetes.io/arch: amd64}
 tolerations: []
