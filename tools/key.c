@@ -461,7 +461,7 @@ static int at_each(struct tool *t, enum pl_hsm_change change, const char *questi
 }
 
 static int status(struct tool *t) { return at_each(t, 0, NULL); }
-static int delete (struct tool *t) { return at_each(t, PL_HSM_DELETE, NULL); }
+static int delete(struct tool *t) { return at_each(t, PL_HSM_DELETE, NULL); }
 static int freeze(struct tool *t) { return at_each(t, PL_HSM_FREEZE, NULL); }
 static int unfreeze(struct tool *t)
 {

@@ -37,7 +37,7 @@ struct pl_run {
         bool answered, witnessed;
         uint8_t operator_id[32];
         char detail[PL_DETAIL_SIZE];
-    } * vault;                   /* one for each place; NULL until pl_run_probe() */
+    } *vault;                    /* one for each place; NULL until pl_run_probe() */
     struct pl_claims *claims;    /* likewise */
     bool synced;                 /* the folder has followed all of its team's records */
     struct pl_store_index files; /* read by pl_each_key_run() */

@@ -208,7 +208,7 @@ struct pl_listing {
         uint8_t address[32];
         uint64_t promised;
         bool altered; /* otherwise it has only a promise, or is a confirmed backup's */
-    } * stray;
+    } *stray;
     size_t strays;
     /* The records that vaults have restored from a backup, sorted by name. */
     struct pl_inherited {
@@ -220,7 +220,7 @@ struct pl_listing {
         bool admin, claim, removed;
         bool doubted;                           /* a pin of its name is not of its vault's value */
         const struct pl_inherited *first, *end; /* all that have its name */
-    } * inherited;
+    } *inherited;
     size_t inheritances;
     pl_err failure;              /* of a vault; NULL: none */
     pl_err error[PL_VAULTS_MAX]; /* of each vault */

@@ -102,7 +102,7 @@ struct pl_restoring {
     struct pl_restore_secrets {
         struct pl_shares shares;
         uint8_t key[PL_PART_BYTES];
-    } * secrets; /* zeroed and locked memory of the caller */
+    } *secrets; /* zeroed and locked memory of the caller */
     struct pl_parts parts;
     bool opened;
 

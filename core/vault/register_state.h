@@ -39,7 +39,7 @@ struct cells {
     struct listed {
         uint64_t changed;
         struct cell *cell; /* NULL: it has changed again, or is gone */
-    } * order;
+    } *order;
     size_t n, capacity;
     uint64_t bytes; /* of all values */
     size_t bare;    /* the cells without one */

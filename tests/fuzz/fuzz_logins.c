@@ -9,7 +9,7 @@
 
 static struct pl_span rest;
 
-FUZZ_DOUBLE(time_t, time, (time_t * out))
+FUZZ_DOUBLE(time_t, time, (time_t *out))
 {
     FUZZ_CHECK(!out);
     return 1000;

@@ -192,7 +192,7 @@ FUZZ_DOUBLE(int, poll, (struct pollfd * fds, nfds_t n, int timeout_ms))
     return n ? __real_poll(fds, n, timeout_ms) : 0;
 }
 
-FUZZ_DOUBLE(pl_err, pl_clock_wall, (int64_t * out_s))
+FUZZ_DOUBLE(pl_err, pl_clock_wall, (int64_t *out_s))
 {
     *out_s = NOW_S;
     return PL_OK;

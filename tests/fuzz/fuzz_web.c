@@ -223,7 +223,7 @@ FUZZ_DOUBLE(json_t *, record_list, (const struct console *c, const char *kind))
 
 FUZZ_DOUBLE(int64_t, console_now, (void)) { return NOW_S; }
 
-FUZZ_DOUBLE(pl_err, pl_clock_wall, (int64_t * out_s))
+FUZZ_DOUBLE(pl_err, pl_clock_wall, (int64_t *out_s))
 {
     *out_s = NOW_S;
     return PL_OK;

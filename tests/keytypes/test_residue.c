@@ -17,7 +17,7 @@ static struct {
     struct pl_hpke_private hpke;
     uint8_t patterns[SECRETS_MAX * FORMS * SECRET];
     size_t patterns_n;
-} * own;
+} *own;
 static uint8_t *regions[2][2]; /* start and end of the heap and of the stack */
 
 /* As it is, as a little-endian number, and as HMAC pads it. */

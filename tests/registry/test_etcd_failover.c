@@ -27,7 +27,7 @@ static struct {
         size_t n;
         bool listed;
     } vault[VAULTS];
-} * shared;
+} *shared;
 
 static struct entry_hw hw;
 static struct entry_vault vaults[VAULTS];

@@ -8,7 +8,7 @@
 struct tool_retired {
     struct tool_retired_file {
         char *key, *path; /* `key` is the name of their key */
-    } * file;
+    } *file;
     size_t n;
 };
 

@@ -86,7 +86,7 @@ static bool is_revived(const struct secret *s, uint32_t number)
 {
     const struct kv_version *old = kv_version_find(&s->old, number);
     const struct kv_version *new = kv_version_find(&s->new, number);
-    return old && new &&kv_version_is_readable(old) &&
+    return old && new && kv_version_is_readable(old) &&
            old->created_us ==
                new->created_us &&new->destroyed &&new->deleted_us &&new->deleted_us !=
                old->deleted_us;
