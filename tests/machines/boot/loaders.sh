@@ -5,6 +5,10 @@ if [[ $(id -u) != 0 || ! -e /dev/net/tun ]] || ! unshare -mn true 2> /dev/null; 
     printf '%s\n' 'ok - loaders # SKIP it needs root, namespaces and /dev/net/tun' 1..1
     exit
 fi
+if ! grep -qx VERSION_CODENAME=bookworm /etc/os-release; then # the guest runs the programs that were built here
+    printf '%s\n' "ok - loaders # SKIP only Debian 12's boot loaders are predicted" 1..1
+    exit
+fi
 . tests/machines/packaging/root.sh
 set -e
 

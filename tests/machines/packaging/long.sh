@@ -1,5 +1,5 @@
 #!/bin/bash
-# Pleiad as users install it, on a clean Debian 12: from its packages, and from a clone with meson.
+# Pleiad as users install it, on a clean Debian of this machine's release: from its packages, and from a clone with meson.
 # usage: long.sh [packages|bindings|boot|source|measurement|kubernetes]...
 cd "$(dirname "$0")/../../.." || exit 1
 unshare -m true 2> /dev/null || { echo 'ok - installation # SKIP nothing can be mounted here' && exit; }

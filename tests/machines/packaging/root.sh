@@ -10,16 +10,17 @@ in_root() {
         PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:2}"
 }
 
-# base_root: makes build/debroot, a minimal Debian 12 from this machine's mirror, unless it exists.
+# base_root: makes build/debroot, a minimal Debian of this machine's release and from its mirror, unless it exists.
 base_root() {
-    local mirror
+    local mirror release
     [[ -e build/debroot/etc/debian_version ]] && return
+    release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
     # shellcheck disable=SC2016 # a field of apt's
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Codename: bookworm' | sed -n 1p)
-    [[ -n $mirror ]] || { echo "# apt knows no mirror of Debian 12; run apt-get update" && return 1; }
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' "Codename: $release" | sed -n 1p)
+    [[ -n $mirror ]] || { echo "# apt knows no mirror of Debian $release; run apt-get update" && return 1; }
     rm -rf build/debroot.new
     mkdir -p build
-    unshare --mount debootstrap --variant=minbase bookworm build/debroot.new "$mirror" > build/debroot.log 2>&1 ||
+    unshare --mount debootstrap --variant=minbase "$release" build/debroot.new "$mirror" > build/debroot.log 2>&1 ||
         { tail -n 5 build/debroot.log | sed 's/^/# /' && return 1; }
     printf '#!/bin/sh\nexit 101\n' > build/debroot.new/usr/sbin/policy-rc.d
     chmod +x build/debroot.new/usr/sbin/policy-rc.d

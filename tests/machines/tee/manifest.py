@@ -2,6 +2,7 @@
 """The Gramine manifest, rendered as gramine-manifest renders it."""
 import os
 import re
+import subprocess
 import tomllib
 
 import jinja2
@@ -16,11 +17,17 @@ def text_of(name):
         return f.read()
 
 
+def ldd(_):
+    """Gramine's function of this name, which here always looks at the vault that was built."""
+    said = subprocess.run(["ldd", os.environ["VAULTD"]], capture_output=True, text=True, check=True).stdout
+    return sorted(re.findall(r"=> (/\S+)", said))
+
+
 def render(**settings):
     template = jinja2.Template(text_of("packaging/gramine/pleiad-vaultd.manifest.template"),
                                undefined=jinja2.StrictUndefined)
     gramine = {"runtimedir": lambda: "/usr/lib/x86_64-linux-gnu/gramine/runtime/glibc"}
-    return tomllib.loads(template.render(gramine=gramine, **settings))
+    return tomllib.loads(template.render(gramine=gramine, ldd=ldd, **settings))
 
 
 def paths(manifest, kind):
@@ -45,6 +52,10 @@ def test():
         allowed, trusted = paths(manifest, "allowed"), paths(manifest, "trusted")
         ok(f"{name}, no trusted file lies under an allowed path, which Gramine would not verify",
            len(trusted) > 2 and not any(under(path, allowed) for path in trusted), trusted, allowed)
+    linked, libraries = {os.path.basename(path) for path in ldd(None)}, documented["libraries"]
+    ok("each library that the vault links is trusted, except the C library, for which Gramine has its own",
+       "libcrypto.so.3" in linked and {path for path in trusted if under(path, [libraries])} ==
+       {f"{libraries}/{name}" for name in linked - {"libc.so.6", "libm.so.6"}}, trusted, linked)
     needed = ["/etc/pleiad/vaultd.conf", "/etc/pleiad/config.json", "/etc/pleiad/collateral/sgx/pck_crl.der",
               "/var/lib/pleiad-vaultd/root.sealed", "/etc/hosts"]
     mounts = [mount["path"] for mount in manifest["fs"]["mounts"]]
