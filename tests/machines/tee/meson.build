@@ -25,7 +25,7 @@ test('tee_container', find_program('container.py'), env: tee_env, depends: pleia
 test('tee_simulated_container', find_program('simulated_container.py'), env: reference_env,
   depends: reference_programs, suite: ['long', 'plain'], protocol: 'tap', timeout: 120)
 test('tee_predict', find_program('predict.py'), env: tee_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
-test('tee_manifest', find_program('manifest.py'), env: tee_env + {'VAULTD': vaultd.full_path()}, depends: vaultd,
+test('tee_manifest', find_program('manifest.py'), env: tee_env, depends: vaultd,
   suite: ['e2e', 'plain', 'manual'], protocol: 'tap')
 
 if host_machine.cpu_family() == 'x86_64'
