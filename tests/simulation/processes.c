@@ -119,6 +119,18 @@ EXPORT int posix_spawnp(pid_t *out, const char *name, const posix_spawn_file_act
                  (char *const *const[]){words, variables});
 }
 
+/* Python 3.13 closes a child's descriptors in this way. The launcher's must stay open. */
+EXPORT int posix_spawn_file_actions_addclosefrom_np(posix_spawn_file_actions_t *files, int first)
+{
+    int error = 0;
+    for (int fd = first; !error && fd < WORLD_FD; fd++)
+        error = posix_spawn_file_actions_addclose(files, fd);
+    if (error)
+        return error;
+    const int rest = first > LAST_OWN_FD ? first : LAST_OWN_FD + 1;
+    return REAL(posix_spawn_file_actions_addclosefrom_np)(files, rest);
+}
+
 EXPORT pid_t wait4(pid_t pid, int *out, int how, struct rusage *usage)
 {
     int ending = 0;
