@@ -199,6 +199,8 @@ TEST(keys_with_leading_zeros_work)
         struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PGP_DERIVED_MAX);
         struct pl_wr cert PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PGP_DERIVED_MAX);
         struct pl_wr signer PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PGP_DERIVED_MAX);
+        struct pl_wr holder PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PGP_DERIVED_MAX);
+        struct pl_wr shard PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
         struct pl_wr message PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
         struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
         struct pl_pgp_cert key PL_CLEANUP(pl_pgp_cert_free) = {0};
@@ -212,8 +214,13 @@ TEST(keys_with_leading_zeros_work)
         CHECK_OK(pl_pgp_derived_key(&secret, &account, PL_PGP_QUORUM_KEY, true));
         CHECK_OK(pl_pgp_derived_key(&cert, &account, PL_PGP_QUORUM_KEY, false));
         CHECK_OK(pl_pgp_derived_key(&signer, &account, PL_PGP_SHARD_SIGNER, true));
-        const struct pl_pgp_encryption how = {.recipients = pl_wr_span(&cert),
-                                              .signer = pl_wr_span(&signer)};
+        /* As in a shard file, the signer writes to another key. `cert` has the signer's own primary
+         * key, and librnp would merge the two. */
+        CHECK_OK(pl_pgp_derived_key(&holder, &child, PL_PGP_QUORUM_KEY, false));
+        const struct pl_pgp_encryption signing = {.recipients = pl_wr_span(&holder),
+                                                  .signer = pl_wr_span(&signer)};
+        CHECK_OK(pl_pgp_encrypt(&shard, &signing, PL_LIT("value")));
+        const struct pl_pgp_encryption how = {.recipients = pl_wr_span(&cert)};
         NEED(CHECK_OK(pl_pgp_encrypt(&message, &how, PL_LIT("value"))));
         NEED(CHECK_OK(pl_pgp_cert_load(&key, pl_wr_span(&secret))));
         CHECK_OK(pl_pgp_decrypt(&plain, &file, &key, pl_wr_span(&message)));
