@@ -132,9 +132,30 @@ EXPORT unsigned alarm(unsigned seconds)
     return left > 0 ? (unsigned)((left + SEC - 1) / SEC) : 0;
 }
 
-/* The kernel's timers would follow the real clock. Without them, timeout(1) uses alarm(). */
+/* The kernel's timers would follow the real clock. The only timer here is that of timeout(1), which
+ * sends SIGALRM once after a duration, and so can be the thread's alarm. */
 EXPORT int timer_create(clockid_t clock, struct sigevent *event, timer_t *out)
 {
-    (void)clock, (void)event, (void)out;
-    return status(-ENOSYS);
+    (void)clock;
+    *out = NULL;
+    return status(event ? -ENOSYS : 0);
+}
+
+EXPORT int timer_settime(timer_t timer, int flags, const struct itimerspec *times,
+                         struct itimerspec *old)
+{
+    (void)timer;
+    attach();
+    if (flags || old || times->it_interval.tv_sec || times->it_interval.tv_nsec)
+        return status(-ENOSYS);
+    me->alarm =
+        times->it_value.tv_sec || times->it_value.tv_nsec ? time_after(&times->it_value) : 0;
+    return 0;
+}
+
+EXPORT int timer_delete(timer_t timer)
+{
+    (void)timer;
+    alarm(0);
+    return 0;
 }
