@@ -72,7 +72,7 @@ def p11tool():
 
 def certificates():
     must('openssl', 'req', *ENGINE, '-keyform', 'engine', '-key', uri('ca'), '-x509', '-subj', '/CN=Test CA',
-         '-out', 'ca.crt')
+         '-addext', 'keyUsage=keyCertSign', '-out', 'ca.crt')
     ok("openssl req certifies the vault's key through the engine",
        must('openssl', 'x509', '-in', 'ca.crt', '-noout', '-pubkey') == read(public_key('ca'))
        and run('openssl', 'verify', '-check_ss_sig', '-CAfile', 'ca.crt', 'ca.crt').returncode == 0)
