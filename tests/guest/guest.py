@@ -3,6 +3,7 @@
 The guest is what init.sh does, on an initramfs of this machine's own files and two disks that outlive a boot. Nothing
 is downloaded but Debian's kernel package, by apt, into build/guest. With 1 as argument the machine boots once."""
 import glob
+import lzma
 import os
 import re
 import subprocess
@@ -59,17 +60,18 @@ def deb():
 
 
 def kernel(path, modules):
-    """The kernel's image, and the modules by their names."""
+    """The kernel's image, and those of the named modules that are not built into it."""
     found = {}
     unpack = subprocess.Popen(['dpkg-deb', '--fsys-tarfile', path], stdout=subprocess.PIPE)
     with tarfile.open(fileobj=unpack.stdout, mode='r|') as tar:
         for member in tar:
-            name = os.path.basename(member.name)
-            if name.startswith('vmlinuz-') or name in [m + '.ko' for m in modules]:
-                found[name.split('-')[0] if name.startswith('vmlinuz') else name[:-3]] = tar.extractfile(member).read()
+            name = re.sub(r'(?<=^vmlinuz)-.*|\.ko(\.xz)?$', '', os.path.basename(member.name))
+            if member.isfile() and name in ['vmlinuz', 'modules.builtin', *modules]:
+                data = tar.extractfile(member).read()
+                found[name] = lzma.decompress(data) if member.name.endswith('.xz') else data
     if unpack.wait():
         raise RuntimeError(f'{path} does not open')
-    return found['vmlinuz'], [found[m] for m in modules]
+    return found['vmlinuz'], [found[m] for m in modules if f'/{m}.ko'.encode() not in found['modules.builtin']]
 
 
 # ---- the initramfs ----
