@@ -47,7 +47,7 @@ agent_signs() {
     read -r < ready && "$PLEIAD" key public --key ed25519 --format ssh > key.pub &&
         run 0 env SSH_AUTH_SOCK=run/ssh.sock ssh-keygen -Y sign -f key.pub -n file < message
     status=$?
-    kill $! && wait $! && return $status
+    kill $! && wait $! && return "$status"
 }
 
 ok "a root for cross builds is made" cross_root
