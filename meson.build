@@ -15,15 +15,15 @@ add_project_arguments(cc.get_supported_arguments([
   '-ffile-prefix-map=' + meson.project_build_root() + '=.',
 ]), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DPL_VERSION="' + meson.project_version() + '"', language: 'c')
-if host_machine.cpu_family() != 'x86_64' # the tests run there, where a plain char is signed
-  add_project_arguments('-fsigned-char', language: 'c')
-endif
 if get_option('fuzz') # everything, so that libFuzzer sees the coverage of the libraries
   fuzz_flags = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all']
   add_project_arguments(fuzz_flags, '-fno-omit-frame-pointer', language: 'c')
   add_project_link_arguments(fuzz_flags, language: 'c')
 elif get_option('optimization') != '0' and get_option('b_sanitize') == 'none'
   add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
+endif
+if host_machine.cpu_family() != 'x86_64' # a plain char is signed there, which is what the tests check
+  add_project_arguments('-fsigned-char', language: 'c')
 endif
 add_project_link_arguments(cc.get_supported_link_arguments([
   '-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', '-Wl,--build-id=sha1',
