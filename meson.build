@@ -23,6 +23,9 @@ if get_option('fuzz') # everything, so that libFuzzer sees the coverage of the l
 elif get_option('optimization') != '0' and get_option('b_sanitize') == 'none'
   add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'c')
 endif
+if host_machine.cpu_family() != 'x86_64' # a plain char is signed there, which is what the tests check
+  add_project_arguments('-fsigned-char', language: 'c')
+endif
 add_project_link_arguments(cc.get_supported_link_arguments([
   '-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', '-Wl,--build-id=sha1',
 ]), language: 'c')
