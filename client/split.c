@@ -523,11 +523,11 @@ static pl_err after_undo(struct split *s)
 
 static bool step(struct pl_work *w)
 {
-    static pl_err (*const after[])(struct split *s) = {[FIND] = after_find,
-                                                       [CREATE] = after_create,
-                                                       [ACTIVATE] = after_activate,
-                                                       [UNDO] = after_undo,
-                                                       [CARDS] = after_cards};
+    static pl_err (*const after[])(struct split * s) = {[FIND] = after_find,
+                                                        [CREATE] = after_create,
+                                                        [ACTIVATE] = after_activate,
+                                                        [UNDO] = after_undo,
+                                                        [CARDS] = after_cards};
     struct split *s = (struct split *)(void *)w;
     pl_fan_step(&w->fan);
     if (s->phase == FIND || chosen_settled(s)) {

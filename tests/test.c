@@ -83,7 +83,7 @@ static void keep(void *p)
     static struct kept {
         struct kept *next;
         void *p;
-    } *all;
+    } * all;
     struct kept *one = p ? malloc(sizeof(*one)) : NULL;
     if (one)
         *one = (struct kept){all, p};

@@ -237,7 +237,7 @@ static pl_err say_change(struct pl_wr *w, const struct pl_statement_draft *d)
 
 pl_err pl_statement_display(struct pl_wr *out, const struct pl_statement_draft *d)
 {
-    static void (*const say[PL_TYP_COUNT])(struct pl_wr *w, const struct pl_statement_draft *d) = {
+    static void (*const say[PL_TYP_COUNT])(struct pl_wr * w, const struct pl_statement_draft *d) = {
         [PL_TYP_REQUEST] = say_request,
         [PL_TYP_GRANT] = say_grant,
         [PL_TYP_APPROVAL] = say_approval};

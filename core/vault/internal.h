@@ -352,7 +352,7 @@ struct order {
     struct chunk {
         unsigned n; /* never 0 while it is listed */
         struct record *at[ORDER_CHUNK];
-    } **chunk, *spare;
+    } * *chunk, *spare;
     size_t chunks, cap;
 };
 PL_CHECKED pl_err pl_order_reserve(struct order *o);
@@ -735,7 +735,7 @@ struct pl_turn {
         uint8_t token[PL_PROOF_BYTES]; /* strings of the connection's */
         struct counted counted[COUNTED_MAX];
         uint8_t charges[CHARGES_BYTES];
-    } *proofs; /* as many of each as said above; not cleared for each turn, being 150 KiB */
+    } * proofs; /* as many of each as said above; not cleared for each turn, being 150 KiB */
     uint8_t consent[PL_STATEMENTS_MAX][32];
     struct pl_signer token;           /* the connection's; its form NONE: there is none */
     const struct pl_statement *grant; /* among the statements, that covers; NULL: none */

@@ -83,7 +83,7 @@ static pl_err put_away(struct vaultd *vd, struct pl_crypto *c, int64_t *before_s
     size_t files = 0;
     if (n > 0 && *before_s == 0)
         *before_s = archive_before(vd, spare, now);
-    for (size_t i = 0; i < n && *before_s > 0; i++) {
+    for (size_t i = 0; i<n && * before_s> 0; i++) {
         int64_t ended_s;
         const pl_err e = until(vd, c, spare[i].end, &ended_s);
         if (pl_err_class(e) == PL_C_CORRUPT) /* the next file is damaged: a later one tells */

@@ -67,7 +67,7 @@ struct pl_worker {
         struct pl_conn *conn;
         uint32_t generation;
         uint32_t next_free;
-    } *slots; /* conns_max of them */
+    } * slots; /* conns_max of them */
     uint32_t free_slot;
     uint64_t weight[NET_PEERS];         /* of an address; pl_conn_relieve */
     bool woken, stopping, told_to_stop; /* woken: atomic; told_to_stop: atomic, by main */

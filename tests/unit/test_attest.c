@@ -605,7 +605,7 @@ static void batch_of(uint32_t n)
     const struct pl_span part[] = {pl_span("pleiad session batch 1", 23), PL_ARR(root)};
     CHECK_OK(pl_sha512(crypto(), direct, part, 2));
     CHECK_BYTES(PL_ARR(data), PL_ARR(direct));
-    for (uint32_t i = 0; i < n; i += n > 40 ? 37 : 1) {
+    for (uint32_t i = 0; i<n; i += n> 40 ? 37 : 1) {
         struct pl_batch_proof p;
         pl_batch_proof(&b, i, &p);
         binding_of(binding, i);

@@ -514,7 +514,7 @@ static pl_err trust_of(struct pl_log_trust *out, const char *text)
             pl_wr_u8(&w, (uint8_t)*text);
             continue;
         }
-        const uint8_t from[32] = {(uint8_t)*++text};
+        const uint8_t from[32] = {(uint8_t) * ++text};
         struct pl_note_key key = *text == 'L' ? log_key : key_of(PL_NOTE_COSIGN, "w", from);
         pl_note_key_write(&w, &key);
     }

@@ -581,12 +581,13 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
 int tool_change_run(struct tool_each *e, struct tool *t, const struct tool_change *change)
 {
     const enum tool_who usual = tool_use_option(t, "identity") ? TOOL_APP : TOOL_OWNER;
-    const bool as_owner = tool_job_who(t, change->caller ? change->caller : usual) == TOOL_OWNER;
     const int code = tool_each_begin(e, t);
     if (code >= 0)
         return code;
     e->name = tool_takes(t, "app") ? NULL : tool_use_option(t, "name"); /* not that of a profile */
     e->alone = e->items.n && !tool_many_keys(t);
+    const bool as_owner =
+        tool_job_who(t, e->alone && change->caller ? change->caller : usual) == TOOL_OWNER;
     return e->alone ? change_one(e, change, as_owner) : change_list(e, change, as_owner);
 }
 

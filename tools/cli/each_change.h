@@ -46,7 +46,9 @@ struct tool_change {
     /* Success means TOOL_KEY_CHANGED, unless it sets an outcome. NULL: pl_admin_apply(). */
     pl_err (*apply)(const struct tool_changing *k);
     void *arg;
-    enum tool_who caller; /* without --as; 0: the owner, unless --identity is given */
+    /* Who changes one key if --as is not given. For 0, and for any list, that is the owner unless
+     * --identity is given. Scripts rely on both defaults. */
+    enum tool_who caller;
 
     /* The printer of one key. That key is opened in `seats`, which needs neither a folder nor an
      * intact descriptor, or else through the list's hsm, unless the command `has_caller` itself. */

@@ -71,6 +71,9 @@ def advice():
     says('and the key of a request', 1, 'ANCHOR_KEY', *delete, 't2', '--out', 'wrong')
     says('which is written for the right name', 0, '1 waiting for approval', *delete, 't1', '--out', 'right')
     says('it cannot pin several keys', 2, 'for one key', 'key', 'freeze', '--key', 't1,t2', '--name', 't1')
+    freeze = 'key', 'freeze', '--token', write('token', 'e30.e30.AA\n'), '--key'
+    says('with --token alone, one key is changed as a client', 1, 'DENIED', *freeze, 't1')
+    says('and a list as the owner, which is its released default', 0, '2 frozen', *freeze, 't1,t2')
 
 
 def warnings():
