@@ -290,7 +290,7 @@ pl_err evidence_leaf(struct vaultd *vd)
 {
     pl_err e = renew_leaf(vd, vd->crypto);
     if (e != PL_OK)
-        pl_event_error("evidence", pl_tee_detail(), e);
+        pl_event_error("evidence", pl_failure_detail(e), e);
     return e;
 }
 

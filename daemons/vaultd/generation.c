@@ -160,7 +160,7 @@ pl_err generation_start(struct vaultd *vd)
     }
     const pl_err e = reserve(&job);
     if (e != PL_OK)
-        pl_event_error("generation", pl_tee_detail(), e);
+        pl_event_error("generation", pl_failure_detail(e), e);
     PL_TRY(e);
     return generation_begin(&job);
 }

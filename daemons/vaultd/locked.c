@@ -292,6 +292,6 @@ pl_err locked_wait(struct vaultd *vd)
     if (e == PL_OK)
         pl_event(PL_LOG_INFO, "opened", "by", pl_api_unlock_word(way), NULL);
     else if (pl_err_code(e) != PL_E_NET_CANCELLED)
-        pl_event_error("locked", *pl_tee_detail() ? pl_tee_detail() : "root.parts", e);
+        pl_event_error("locked", *pl_failure_detail(e) ? pl_failure_detail(e) : "root.parts", e);
     return e;
 }

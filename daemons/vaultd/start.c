@@ -68,7 +68,7 @@ static pl_err fail(const char *event, const char *what, pl_err e)
 /* fail, with what the TEE says about its last error if it says anything. */
 static pl_err fail_tee(const char *event, const char *otherwise, pl_err e)
 {
-    return fail(event, *pl_tee_detail() ? pl_tee_detail() : otherwise, e);
+    return fail(event, *pl_failure_detail(e) ? pl_failure_detail(e) : otherwise, e);
 }
 
 /* The place of damage, as an operator can use it. */

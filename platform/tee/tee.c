@@ -37,7 +37,7 @@ static pl_err end_call(pl_err e, const struct pl_failure *before)
 {
     if (e == PL_OK)
         (void)pl_failure_restore(before);
-    return e;
+    return pl_failure_set(e, pl_failure_last()->detail, (struct pl_diagnosis){0});
 }
 
 void pl_tee_files_free(struct pl_tee_files *f)
@@ -87,7 +87,7 @@ pl_err pl_tee_open(struct pl_tee_device **out, const char *name)
     }
     if (e != PL_OK) {
         free(t);
-        return e;
+        return end_call(e, &earlier);
     }
     *out = t;
     return end_call(PL_OK, &earlier);

@@ -19,6 +19,7 @@
 #define PL_PLATFORM_TEE_TEE_H
 
 #include "base/base.h"
+#include "platform/failure.h"
 
 enum {
     PL_TEE_REPORT_DATA_BYTES = 64,
@@ -76,8 +77,8 @@ PL_CHECKED pl_err pl_tee_files_add(struct pl_tee_files *f, const char *path);
 PL_CHECKED pl_err pl_tee_files_digest(const struct pl_tee_files *f,
                                       uint8_t out[static PL_TEE_DIGEST_BYTES]);
 
-/* The file, setting or command that this thread's last failed call concerned, or "". The text is
- * valid until the thread's next call. */
+/* Right after a call has failed: the file, setting or command that it concerned, or "". For an
+ * error that may have another origin, use pl_failure_detail(). */
 const char *pl_tee_detail(void);
 
 struct pl_tee_device;

@@ -3,6 +3,7 @@
 #include "platform/input/input.h"
 
 #include <dirent.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -56,6 +57,15 @@ static pl_err add(struct tool_key_items *items, struct pl_span item)
     return PL_OK;
 }
 
+/* Without a slash, the folder's key of the same name would take the file's place. */
+static pl_err add_file(struct tool_key_items *items, const char *path)
+{
+    char item[PATH_MAX];
+    const int n = snprintf(item, sizeof(item), "%s%s", strchr(path, '/') ? "" : "./", path);
+    PL_REQUIRE(n > 0 && n < PATH_MAX, FILE_KIND);
+    return add(items, pl_span_str(item));
+}
+
 pl_err tool_key_items_read(struct tool_key_items *out, const struct tool *t)
 {
     const char *value;
@@ -67,7 +77,7 @@ pl_err tool_key_items_read(struct tool_key_items *out, const struct tool *t)
         }
     }
     value = tool_text(t, "key") ? NULL : tool_nth_if_taken(t, "descriptor", 0);
-    PL_TRY(value ? add(out, pl_span_str(value)) : PL_OK);
+    PL_TRY(value ? add_file(out, value) : PL_OK);
     PL_REQUIRE(out->n > 0, NAME_UNKNOWN);
     return PL_OK;
 }

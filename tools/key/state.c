@@ -188,7 +188,10 @@ static pl_err apply(const struct tool_changing *k)
         told |= report->vault[i].why != NULL;
     if ((!told && *pl_hsm_detail()) || pl_failure_diagnosis(e).caveat == PL_CAVEAT_UNRECORDED)
         tool_note(k->each->t, "%s", pl_hsm_detail());
-    return e == PL_OK && k->key->has_it ? tool_change_set(k, TOOL_KEY_ALREADY, "") : e;
+    PL_TRY(e);
+    if (tool_use_option(k->each->t, "all")) /* its plan says why the key was frozen */
+        return tool_change_set(k, TOOL_KEY_CHANGED, "");
+    return k->key->has_it ? tool_change_set(k, TOOL_KEY_ALREADY, "") : PL_OK;
 }
 
 /* If one vault's entry in the descriptor is damaged, the others still obey, except to destroy. */

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Commands warn alike for one key and for many, and take the same forms of --key. The argument names the part."""
 import json
+import os
 import sys
 
 from harness.constellation import holders, stop
@@ -67,6 +68,10 @@ def advice():
                 *team.approval('ann', *reshare))
     ok('once', done.stderr.count('does not shut out') == 1, said(done))
     says('--name pins a threshold key', 1, 'ANCHOR_KEY', 'key', 'reshare', '--key', 't1', '--name', 't2')
+    write('t2', read(f'{HOME}/keys/t1.key'))
+    says("--descriptor means the file, even if the folder has a key of the file's name", 1, 'ANCHOR_KEY',
+         'key', 'reshare', '--descriptor', 't2', '--name', 't2')
+    os.remove('t2')
     delete = 'key', 'delete', '--descriptor', f'{HOME}/keys/t1.key', '--name'
     says('and the key of a request', 1, 'ANCHOR_KEY', *delete, 't2', '--out', 'wrong')
     says('which is written for the right name', 0, '1 waiting for approval', *delete, 't1', '--out', 'right')
