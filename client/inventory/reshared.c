@@ -80,20 +80,24 @@ static bool is_of_same_application(const struct pl_health *h, const struct pl_he
            other.generation == later->lineage.generation;
 }
 
-/* Returns whether there is one. Later shares that are lost replace nothing. */
+/* Returns whether there is one. Later shares that are lost replace nothing. Nor do deleted ones,
+ * but frozen shares do not get their name, because they may have a policy that was withdrawn. */
 static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
 {
     bool found = false;
     for (size_t i = 0; i < h->entries; i++) {
-        const struct pl_health_entry *later = h->entry[i];
+        struct pl_health_entry *later = h->entry[i];
         if (!pl_entry_precedes(e, later) || !later->key.outside ||
-            later->history.stage != PL_SPLIT_IN_USE || later->ended ||
+            later->history.stage != PL_SPLIT_IN_USE ||
+            (later->ended && (e->ended || pl_tally(e).active)) ||
             !pl_entries_share_secret(later, e) || !may_succeed(later, e) ||
             pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK ||
             !is_of_same_application(h, later, e))
             continue;
         found = true;
-        if (later->key.verdict == PL_VERDICT_LOST)
+        e->outlasts_successor |= later->ended;
+        later->is_outlasted |= later->ended;
+        if (later->ended || later->key.verdict == PL_VERDICT_LOST)
             continue;
         e->reshared = true;
         e->replaced |= same_id(later->history.replaces, e->lineage.id);
@@ -122,7 +126,7 @@ static void place_generation(struct pl_health *h, struct pl_health_entry *e)
     if (find_successors(h, e) || unused)
         e->key.name =
             pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
-    if (e->reshared || unused)
+    if (e->reshared || e->outlasts_successor || unused)
         mark_former(h, e);
 }
 

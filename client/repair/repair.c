@@ -646,7 +646,8 @@ static void untrack_deleted(struct repair *r)
 {
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {
         struct job j = {.repair = r, .event.key = e->key.name};
-        if ((e->ended || !pl_tally(e).possible) && !pl_entry_may_be_prepared(e) &&
+        if ((e->ended || !pl_tally(e).possible) && !e->is_outlasted &&
+            !pl_entry_may_be_prepared(e) &&
             (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
             report(&j, PL_REPAIR_ACTION, "record", NULL, "stop tracking copies that are deleted",
                    NULL);

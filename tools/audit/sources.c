@@ -4,7 +4,7 @@
 #include "private/cleanup.h"
 #include "tools/audit_key.h"
 #include "tools/cli/keys.h"
-#include "tools/cli/name.h"
+#include "tools/cli/tracked.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -81,6 +81,27 @@ static pl_err add_key(struct audit_sources *s, struct tool_finder *f, const char
     return add(s, name, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named ? NAMED : OUTSIDE, e);
 }
 
+/* As for a change, a pattern with a slash includes the disks and outside secrets of applications.
+ */
+static pl_err add_tracked_matches(bool *matches, struct audit_sources *s, struct tool_finder *f,
+                                  const char *pattern)
+{
+    const struct pl_key_health *item;
+    if (!strpbrk(pattern, "/@") || !tool_takes_tracked(f->t))
+        return PL_OK;
+    if (tool_finder_read_tracked(f) != PL_OK) {
+        tool_advise_once(f->t,
+                         "the team's disks are left out, because its records could not be listed");
+        return PL_OK;
+    }
+    for (size_t i = 0; (item = pl_health_key(f->tracked, i)); i++)
+        if (item->descriptor.n && fnmatch(pattern, item->name, 0) == 0) {
+            *matches = true;
+            PL_TRY(add(s, item->name, tool_span(item->descriptor), OUTSIDE, PL_OK));
+        }
+    return PL_OK;
+}
+
 static pl_err add_matches(struct audit_sources *s, struct tool_finder *f, const char *pattern)
 {
     struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
@@ -93,6 +114,7 @@ static pl_err add_matches(struct audit_sources *s, struct tool_finder *f, const 
         matches = true;
         PL_TRY(add_key(s, f, name));
     }
+    PL_TRY(add_tracked_matches(&matches, s, f, pattern));
     return matches || !s->items.n ? PL_OK
                                   : add(s, pattern, PL_LIT(""), NAMED, PL_FAIL(NAME_UNKNOWN));
 }

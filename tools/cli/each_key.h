@@ -30,6 +30,7 @@ struct tool_each_key {
     char id[65], seen[65]; /* of a promotion */
     bool named;            /* by --key, and not through a pattern; `health` has only its name */
     bool deleted;
+    uint8_t vault_id[PL_ID_BYTES], handle[16]; /* of its first copy, once it is planned */
     bool retired;       /* it stands for the retired copies of another key of the list */
     bool has_it;        /* it seems to have the change, so it may lack a request */
     unsigned approvals; /* that its change needs, if the plan tells */

@@ -5,6 +5,7 @@
 #include "tools/cli/tracked.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum { INVENTORY_MS = 5000 };
 
@@ -64,6 +65,10 @@ static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
                   "the team has only a copy of the descriptor of %s, and this command would "
                   "rewrite it; give the original file, or use `pleiad luks` for a disk",
                   item->name);
+    if (!item && strcmp(f->t->cmd->verb, "restore") == 0)
+        tool_note(
+            f->t,
+            "a deleted disk or outside secret has no name; give --key its image or descriptor");
     PL_REQUIRE(item && tool_takes_tracked(f->t), NAME_UNKNOWN);
     key->form = TOOL_FORM_TRACKED;
     key->item = item;
@@ -77,6 +82,8 @@ pl_err tool_key_resolve(struct tool_found *out, struct tool_finder *f, const cha
     pl_err e = pl_hsm_folder_find(out->path, &named, tool_home_name(f->t), given);
     if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
         return e == PL_OK ? take_file(out, f, named) : e;
+    if (tool_key_is_pattern(given))
+        tool_note(f->t, "this command takes one key, and no pattern");
     e = fetch_record(out, f);
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
         return fetch_tracked(out, f);

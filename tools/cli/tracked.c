@@ -28,27 +28,54 @@ static bool abbreviates(const char *name, const char *label)
            strspn(label + n + 1, "0123456789abcdef") == ID_DIGITS;
 }
 
-static bool fits(const struct pl_key_health *item, const char *name)
+/* Of a former generation, whether it had this name before its reshare. */
+static bool had_name(const struct pl_key_health *item, const char *name)
 {
+    const size_t n = strlen(name);
+    return (strncmp(item->name, name, n) == 0 && item->name[n] == '@') ||
+           abbreviates(name, item->name);
+}
+
+static bool fits(const struct pl_key_health *item, const char *name, bool former)
+{
+    if (former)
+        return item->descriptor.n && item->former && had_name(item, name);
     return item->descriptor.n &&
            (strcmp(item->name, name) == 0 || (!item->former && abbreviates(name, item->name)));
+}
+
+static size_t count_fitting(const struct pl_key_health **out, const struct pl_health *h,
+                            const char *name, bool former)
+{
+    const struct pl_key_health *item;
+    size_t n = 0;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
+        if (fits(item, name, former) && !n++)
+            *out = item;
+    return n;
+}
+
+/* Repeating such a command must reach the earlier shares that it has left. */
+static bool only_restricts(const struct tool *t)
+{
+    return strcmp(t->cmd->verb, "delete") == 0 || strcmp(t->cmd->verb, "destroy") == 0 ||
+           strcmp(t->cmd->verb, "freeze") == 0;
 }
 
 const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
                                               const char *name)
 {
     const struct pl_key_health *item, *found = NULL;
-    size_t fitting = 0;
-    for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
-        if (!fits(item, name))
-            continue;
-        found = item;
-        fitting++;
-    }
-    for (size_t i = 0; fitting > 1 && (item = pl_health_key(h, i)); i++)
-        if (fits(item, name))
-            tool_note(t, "%s is ambiguous; one full name is %s", name, item->name);
-    return fitting == 1 ? found : NULL;
+    const bool former = !count_fitting(&found, h, name, false);
+    if (count_fitting(&found, h, name, former) == 1 && (!former || only_restricts(t)))
+        return found;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
+        if (fits(item, name, former))
+            tool_note(t,
+                      former ? "%s has no present shares; earlier ones are called %s"
+                             : "%s is ambiguous; one full name is %s",
+                      name, item->name);
+    return NULL;
 }
 
 pl_err tool_copy_store(char out[static PATH_MAX], const struct tool *t, const char *file,

@@ -8,7 +8,8 @@
 /* Whether the command may work on a copy of such a descriptor. */
 bool tool_takes_tracked(const struct tool *t);
 /* The tracked item of this name, or NULL. The name may omit the id that an application's own record
- * appends, if no other item then fits. */
+ * appends, if no other item then fits. If only earlier shares are left, just a freeze, deletion or
+ * destruction finds them by the name that they had. */
 const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
                                               const char *name);
 /* Writes a copy of a descriptor to this file in the folder's disks/, unless that has it. The name

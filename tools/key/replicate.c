@@ -82,7 +82,8 @@ static pl_err sort(const struct tool_changing *k)
         return tool_key_leave_out(k, "the key has shares; use `pleiad key reshare`");
     /* The call finds out whether that vault really has its copy. */
     k->key->has_it = tool_key_is_at(k->admin, tool_text(t, "to")) &&
-                     !tool_key_is_at(k->admin, tool_text(t, "replace"));
+                     !tool_key_is_at(k->admin, tool_text(t, "replace")) &&
+                     pl_admin_key(k->admin)->n >= tool_number(t, "replicas", 0);
     return tool_change_set(k, TOOL_KEY_PLANNED, "Make the replicas that they lack.");
 }
 

@@ -16,7 +16,7 @@ foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfini
     args: [files('many_keys.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain', name == 'commands' ? 'release' : 'long'], protocol: 'tap', timeout: 900)
 endforeach
-foreach name : ['warnings', 'rotation', 'names']
+foreach name : ['warnings', 'rotation', 'names', 'selection']
   test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach

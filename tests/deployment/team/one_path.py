@@ -123,10 +123,50 @@ def names():
     says('the full name still finds one of the two', 0, 'frozen', 'key', 'status', '--key', full)
 
 
+def audit_patterns():
+    disk('logs')
+    says('an audit by pattern includes disks', 0, 'disk/logs', 'audit', 'read', '--key', 'disk/*')
+    says('and refuses a pattern that fits nothing', 1, 'NAME_UNKNOWN', 'audit', 'read', '--key', 'disk/x*')
+    says('a command for one key says that it takes no pattern', 1, 'takes one key', 'key', 'status', '--key', 'disk/*')
+
+
+def given_twice():
+    create('twice', '--threshold', '1', '--replicas', '2')
+    create('twin', '--threshold', '1', '--replicas', '2')
+    says('a key that a list has by name and by file is rotated once', 0, '2 changed',
+         'key', 'rotate', '--key', 'twi*', '--key', f'{HOME}/keys/twice.key', '--yes')
+    holder = json.loads(team.does('ann', 'key', 'status', '--key', 'twin', '--json'))[0]['vault_id']
+    done = team.at('ann', 'key', 'replicate', '--key', 'twin', '--replicas', '3', '--to', holder, '--out', 'more')
+    ok('a key that lacks a replica is not called done', '1 already done' not in said(done), said(done))
+
+
+def deleted_disk():
+    """A deletion misses the shares from before a reshare, which have an older policy."""
+    disk('data')
+    team.does(APP, 'luks', 'reshare', '--grant', policy('disk'), 'data.img')
+    key = '--key', 'disk/data'
+    says('only the present shares are deleted', 3, 'only frozen', 'key', 'delete', *key,
+         *team.approval('ann', 'approval', 'request', '--op', 'delete', *key))
+    team.at('ann', 'repair', '--all')
+    for command in ('key', 'unfreeze', '--out', 'thaw'), ('key', 'restore', '--out', 'undo'), ('drill',):
+        done = team.at('ann', *command, *key)
+        ok(f'{" ".join(command[:2])} does not take the earlier shares for the disk',
+           done.returncode and 'earlier ones are called' in said(done), said(done))
+    says('a restore says what to give instead', 1, 'its image or descriptor', 'key', 'restore', *key)
+    ok('the status names the cause', 'replaced these are deleted' in said(team.at('ann', 'status')))
+    says('a repeated deletion reaches them', 0, '1 deleted', 'key', 'delete', *key, *team.approval('ann', 'key', 'delete', *key))
+
+
+def selection():
+    audit_patterns()
+    given_twice()
+    deleted_disk()
+
+
 def test():
     global team
     team = Reference()
-    {'warnings': warnings, 'rotation': rotation, 'names': names}[sys.argv[1]]()
+    {'warnings': warnings, 'rotation': rotation, 'names': names, 'selection': selection}[sys.argv[1]]()
 
 
 play(test, end)
