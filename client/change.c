@@ -126,7 +126,7 @@ static pl_err next_update(struct pl_policy **out, struct pl_crypto *c, struct pl
                           struct pl_span document, const struct pl_policy *was,
                           struct pl_refusal *why)
 {
-    uint8_t mem[1024];
+    _Alignas(max_align_t) uint8_t mem[1024];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     struct pl_api_in in = {.body = document, .scratch = &scratch};
@@ -180,7 +180,7 @@ static pl_err next_retired(struct pl_policy **out, struct pl_crypto *c, struct p
                            struct pl_span document, const struct pl_policy *was,
                            struct pl_refusal *why)
 {
-    uint8_t mem[256];
+    _Alignas(max_align_t) uint8_t mem[256];
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     struct pl_api_in in = {.body = document, .scratch = &scratch};
     struct pl_api_retire m;

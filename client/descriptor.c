@@ -240,7 +240,7 @@ static pl_err compare(const struct pl_api_key_statement *m, const struct pl_expe
 pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,
                               struct pl_span carrier, const struct pl_expected *want)
 {
-    uint8_t mem[8 * 1024];
+    _Alignas(max_align_t) uint8_t mem[8 * 1024];
     struct pl_api_key_statement m;
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     PL_TRY(read_statement(c, &m, &scratch, out_signer, carrier));
@@ -250,7 +250,7 @@ pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,
 pl_err pl_owner_cert_bind(struct pl_wr *out, struct pl_crypto *c, const struct pl_priv *root,
                           struct pl_span certificate, struct pl_span statement)
 {
-    uint8_t mem[8 * 1024];
+    _Alignas(max_align_t) uint8_t mem[8 * 1024];
     struct pl_api_key_statement m;
     struct pl_pub signer;
     struct pl_owner_cert cert;
@@ -270,7 +270,7 @@ pl_err pl_owner_cert_bind(struct pl_wr *out, struct pl_crypto *c, const struct p
 pl_err pl_key_statement_peek(struct pl_crypto *c, uint8_t out_handle[static 16],
                              uint8_t out_policy[static 32], struct pl_span carrier)
 {
-    uint8_t mem[8 * 1024];
+    _Alignas(max_align_t) uint8_t mem[8 * 1024];
     struct pl_api_key_statement m;
     struct pl_pub signer;
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));

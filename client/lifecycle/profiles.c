@@ -17,7 +17,8 @@ enum { ID_DIGITS_MIN = 8, PATH_SIZE = 80 };
 /* A document must be canonical and match its id; otherwise the vault is faulty. */
 static pl_err check_document(struct pl_crypto *c, const struct pl_api_pending_profile *p)
 {
-    uint8_t id[32], strings[PL_STAGED_BYTES + 1024];
+    uint8_t id[32];
+    _Alignas(max_align_t) uint8_t strings[PL_STAGED_BYTES + 1024];
     struct pl_wr same PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_STAGED_BYTES);
     struct pl_arena scratch = pl_arena(strings, sizeof(strings));
     struct pl_api_in in = {.body = p->document, .scratch = &scratch};

@@ -205,7 +205,7 @@ pl_err pl_vault_leave_make(struct pl_crypto *c, struct pl_wr *out,
 static pl_err read_leave(struct pl_crypto *c, struct pl_api_vault_leave *out,
                          const struct pl_pub *registry, struct pl_span carrier)
 {
-    uint8_t buf[1024];
+    _Alignas(max_align_t) uint8_t buf[1024];
     struct pl_pub signer;
     struct pl_arena scratch = pl_arena(buf, sizeof(buf));
     struct pl_api_in in = {.scratch = &scratch};

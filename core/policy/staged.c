@@ -100,7 +100,8 @@ static pl_err splice_vault_profile(struct pl_wr *out, const struct pl_policy *wa
 pl_err pl_policy_promote(struct pl_policy **out, struct pl_crypto *c, const struct pl_policy *was,
                          struct pl_span document, struct pl_refusal *why)
 {
-    uint8_t strings[2 * PL_STAGED_BYTES]; /* each with its NUL, and their spans */
+    /* Room for each string with its NUL, and for their spans. */
+    _Alignas(max_align_t) uint8_t strings[2 * PL_STAGED_BYTES];
     struct pl_arena scratch = pl_arena(strings, sizeof(strings));
     struct pl_api_in in = {.body = document, .scratch = &scratch};
     struct pl_api_staged m;
