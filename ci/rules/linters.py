@@ -48,7 +48,7 @@ def compile_flags() -> dict[str, list[str]]:
             sys.exit('\n'.join(failure))
     flags: dict[str, list[str]] = {}
     for entry in json.loads(database.read_text()):
-        words = shlex.split(entry['command'])
+        words = shlex.split(entry['command'].replace(' -isystem ', ' -isystem'))
         flags.setdefault(os.path.relpath(BUILD / entry['file']), [
             f'-I{BUILD / word[2:]}' if word.startswith('-I') else word
             for word in words if word.startswith(('-I', '-D', '-isystem'))])
