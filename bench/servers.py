@@ -70,7 +70,8 @@ class Servers(contextlib.ExitStack):
     def __init__(self, bench: Any, pinned: bool = True) -> None:
         super().__init__()
         self.b, self.w = bench, bench.w
-        self.cpu, self.load_cpu = (bench.cpu(SERVER_CPU), bench.cpu(LOAD_CPU)) if pinned else (None, None)
+        self.cpu = bench.cpu(SERVER_CPU) if pinned else None
+        self.load_cpu = bench.cpu(LOAD_CPU) if pinned else None
         self.ms, self.rounds = (QUICK_MS, 1) if bench.quick else (ROUND_MS, ROUNDS)
         self.home = self.enter_context(deployment.reference(self.w))
         self.folder = f'{self.home}/agent1'
