@@ -77,8 +77,8 @@ def advice():
     says('which is written for the right name', 0, '1 waiting for approval', *delete, 't1', '--out', 'right')
     says('it cannot pin several keys', 2, 'for one key', 'key', 'freeze', '--key', 't1,t2', '--name', 't1')
     freeze = 'key', 'freeze', '--token', write('token', 'e30.e30.AA\n'), '--key'
-    says('with --token alone, one key is changed as a client', 1, 'DENIED', *freeze, 't1')
-    says('and a list as the owner, which is its released default', 0, '2 frozen', *freeze, 't1,t2')
+    says('with --token alone, the caller for one key is a client, which learns nothing', 1, 'DENIED', *freeze, 't1')
+    says("and for a list it is the owner, who is told the token's fault", 1, 'JWT_ALG', *freeze, 't1,t2')
 
 
 def warnings():
@@ -136,8 +136,8 @@ def given_twice():
     says('a key that a list has by name and by file is rotated once', 0, '2 changed',
          'key', 'rotate', '--key', 'twi*', '--key', f'{HOME}/keys/twice.key', '--yes')
     holder = json.loads(team.does('ann', 'key', 'status', '--key', 'twin', '--json'))[0]['vault_id']
-    done = team.at('ann', 'key', 'replicate', '--key', 'twin', '--replicas', '3', '--to', holder, '--out', 'more')
-    ok('a key that lacks a replica is not called done', '1 already done' not in said(done), said(done))
+    says('a key that lacks a replica is not called done', 1, 'a target that lacks the key',
+         'key', 'replicate', '--key', 'twin', '--replicas', '3', '--to', holder, '--out', 'more')
 
 
 def deleted_disk():
