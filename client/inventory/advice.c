@@ -299,11 +299,7 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 
 static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (!e->reshared && e->outlasts_successor)
-        say(p, "",
-            "the shares that replaced these are deleted; have the quorum delete these too, or "
-            "restore the others by their disk or descriptor");
-    else if (!e->reshared)
+    if (!e->reshared)
         say(p, "", "its reshare has not finished; unless that is still running, repeat it");
     else if (e->history.stage == PL_SPLIT_ABANDONED && !e->superseded)
         say(p, "",

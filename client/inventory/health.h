@@ -145,8 +145,7 @@ struct pl_health_entry {
     const char *undone;       /* what a restore has undone, and the remedy; may be NULL */
     int64_t created_s;        /* of a typed key; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
-    bool outlasts_successor;  /* these shares are frozen, and a later generation is deleted */
-    bool is_outlasted;        /* this is that generation, whose record must therefore stay */
+    bool is_outlasted;        /* it has ended, and frozen earlier shares remain */
     bool reshared;            /* it is tracked, and so are later shares of it */
     bool superseded;          /* and its own were frozen on request */
     bool replaced;            /* its own user has said that it uses other shares now */

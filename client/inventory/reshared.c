@@ -80,23 +80,22 @@ static bool is_of_same_application(const struct pl_health *h, const struct pl_he
            other.generation == later->lineage.generation;
 }
 
-/* Returns whether there is one. Later shares that are lost replace nothing. Nor do deleted ones,
- * but frozen shares do not get their name, because they may have a policy that was withdrawn. */
+/* Returns whether there is one. Later shares that are lost or deleted replace nothing. Frozen
+ * shares do not get the name of deleted ones, because they may have a policy that was withdrawn. */
 static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
 {
+    const bool is_frozen = !e->ended && (pl_tally(e).suspended || !pl_tally(e).active);
     bool found = false;
     for (size_t i = 0; i < h->entries; i++) {
         struct pl_health_entry *later = h->entry[i];
         if (!pl_entry_precedes(e, later) || !later->key.outside ||
-            later->history.stage != PL_SPLIT_IN_USE ||
-            (later->ended && (e->ended || pl_tally(e).active)) ||
+            later->history.stage != PL_SPLIT_IN_USE || (!is_frozen && later->ended) ||
             !pl_entries_share_secret(later, e) || !may_succeed(later, e) ||
             pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK ||
             !is_of_same_application(h, later, e))
             continue;
         found = true;
-        e->outlasts_successor |= later->ended;
-        later->is_outlasted |= later->ended;
+        later->is_outlasted = later->ended;
         if (later->ended || later->key.verdict == PL_VERDICT_LOST)
             continue;
         e->reshared = true;
@@ -126,7 +125,7 @@ static void place_generation(struct pl_health *h, struct pl_health_entry *e)
     if (find_successors(h, e) || unused)
         e->key.name =
             pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
-    if (e->reshared || e->outlasts_successor || unused)
+    if (e->reshared || unused)
         mark_former(h, e);
 }
 

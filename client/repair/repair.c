@@ -641,7 +641,8 @@ static size_t repair_all_tracked(struct repair *r)
     return n;
 }
 
-/* An entry that this caller cannot remove is left for an administrator's repair. */
+/* An entry that this caller cannot remove is left for an administrator's repair. One that is
+ * outlasted stays, because the earlier shares would get its name without it. */
 static void untrack_deleted(struct repair *r)
 {
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {

@@ -382,27 +382,29 @@ static pl_err plan_and_sort(const struct tool_change *c, struct tool_changing *k
     return c->list.sort(k);
 }
 
-/* A key may be given both by its name and by a descriptor, and must be changed only once. */
-static bool is_repeated(const struct tool_each *e, struct tool_each_key *key,
-                        const struct pl_admin *admin)
+/* A key may be given both by its name and by a file, and must be changed only once. The name is
+ * kept, because a copy of a descriptor has no record. */
+static void skip_repetition(struct tool_each *e, struct tool_each_key *key,
+                            const struct pl_admin *admin)
 {
     const struct pl_descriptor_place *first = pl_admin_key(admin)->vault;
     memcpy(key->vault_id, first->place.vault_id, sizeof(key->vault_id));
     memcpy(key->handle, first->handle, sizeof(key->handle));
-    for (const struct tool_each_key *other = e->key; !key->retired && other < key; other++)
+    for (struct tool_each_key *other = e->key; !key->retired && other < key; other++)
         if (other->named && !other->retired &&
             memcmp(other->handle, key->handle, sizeof(key->handle)) == 0 &&
             memcmp(other->vault_id, key->vault_id, sizeof(key->vault_id)) == 0)
-            return true;
-    return false;
+            tool_each_set(e, other->by_file ? other : key, TOOL_KEY_SKIPPED,
+                          "the list has this key twice");
 }
 
 static pl_err plan_key(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                        void *arg)
 {
     const struct run *r = arg;
-    if (is_repeated(e, key, admin))
-        return tool_each_set(e, key, TOOL_KEY_SKIPPED, "the list has this key already");
+    skip_repetition(e, key, admin);
+    if (key->outcome == TOOL_KEY_SKIPPED)
+        return PL_OK;
     struct tool_changing k PL_CLEANUP(changing_end) = changing(e, key, admin, r->change);
     const pl_err why = plan_and_sort(r->change, &k);
     tell_warning(&k);

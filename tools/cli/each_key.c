@@ -110,6 +110,7 @@ static int resolve(struct tool_each *e, struct tool_each_key *key)
         return tool_key_fail(e->t, &found, failed);
     if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && may_be_gone(e->t))
         tool_each_set(e, key, TOOL_KEY_SKIPPED, "no such key exists any longer");
+    key->by_file = found.form == TOOL_FORM_FILE || found.form == TOOL_FORM_DISK;
     if (code >= 0 || failed != PL_OK || tool_key_locator(&found) == name)
         return code;
     key->descriptor = strdup(found.path);
@@ -182,7 +183,8 @@ static pl_err add_tracked(bool *matches, struct tool_each *e, const char *patter
     PL_REQUIRE(more, NO_MEMORY);
     e->key = more;
     for (size_t i = 0; (item = pl_health_key(e->finder.tracked, i)); i++) {
-        if (!matches_tracked(item, pattern ? pattern : "*"))
+        if (!matches_tracked(item, pattern ? pattern : "*") ||
+            (strcmp(e->t->cmd->verb, "unfreeze") == 0 && tool_tracked_needs_own_name(e->t, item)))
             continue;
         *matches = true;
         if (pattern && tool_each_find(e, item->name))

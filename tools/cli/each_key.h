@@ -29,6 +29,7 @@ struct tool_each_key {
     const char *warning;   /* a constant from its plan or change, which nobody has printed yet */
     char id[65], seen[65]; /* of a promotion */
     bool named;            /* by --key, and not through a pattern; `health` has only its name */
+    bool by_file;          /* it was given as a descriptor or a disk */
     bool deleted;
     uint8_t vault_id[PL_ID_BYTES], handle[16]; /* of its first copy, once it is planned */
     bool retired;       /* it stands for the retired copies of another key of the list */

@@ -28,53 +28,53 @@ static bool abbreviates(const char *name, const char *label)
            strspn(label + n + 1, "0123456789abcdef") == ID_DIGITS;
 }
 
-/* Of a former generation, whether it had this name before its reshare. */
-static bool had_name(const struct pl_key_health *item, const char *name)
+/* Of earlier shares whose successors are lost or deleted, the length of the name without its
+ * @GENERATION. Otherwise 0. */
+static size_t outlasted_name(const struct pl_key_health *item)
 {
-    const size_t n = strlen(name);
-    return (strncmp(item->name, name, n) == 0 && item->name[n] == '@') ||
-           abbreviates(name, item->name);
+    const char *at = strrchr(item->name, '@');
+    const bool numbered = at && at[1] && !at[1 + strspn(at + 1, "0123456789")];
+    return numbered && !item->former ? (size_t)(at - item->name) : 0;
 }
 
-static bool fits(const struct pl_key_health *item, const char *name, bool former)
+/* Such shares may have a policy that was withdrawn. Only a command that restricts them finds them
+ * by their old name, since repeating it must reach what it has left. */
+bool tool_tracked_needs_own_name(const struct tool *t, const struct pl_key_health *item)
 {
-    if (former)
-        return item->descriptor.n && item->former && had_name(item, name);
+    const char *verb = t->cmd->verb;
+    return outlasted_name(item) && strcmp(t->noun->name, "repair") != 0 &&
+           strcmp(verb, "delete") != 0 && strcmp(verb, "destroy") != 0 &&
+           strcmp(verb, "freeze") != 0;
+}
+
+static bool fits(const struct pl_key_health *item, const char *name)
+{
+    const size_t n = outlasted_name(item);
     return item->descriptor.n &&
-           (strcmp(item->name, name) == 0 || (!item->former && abbreviates(name, item->name)));
-}
-
-static size_t count_fitting(const struct pl_key_health **out, const struct pl_health *h,
-                            const char *name, bool former)
-{
-    const struct pl_key_health *item;
-    size_t n = 0;
-    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
-        if (fits(item, name, former) && !n++)
-            *out = item;
-    return n;
-}
-
-/* Repeating such a command must reach the earlier shares that it has left. */
-static bool only_restricts(const struct tool *t)
-{
-    return strcmp(t->cmd->verb, "delete") == 0 || strcmp(t->cmd->verb, "destroy") == 0 ||
-           strcmp(t->cmd->verb, "freeze") == 0;
+           (strcmp(item->name, name) == 0 || (n && pl_span_is(pl_span(item->name, n), name)) ||
+            (!item->former && abbreviates(name, item->name)));
 }
 
 const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
                                               const char *name)
 {
     const struct pl_key_health *item, *found = NULL;
-    const bool former = !count_fitting(&found, h, name, false);
-    if (count_fitting(&found, h, name, former) == 1 && (!former || only_restricts(t)))
+    size_t fitting = 0;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
+        if (!fits(item, name))
+            continue;
+        found = item;
+        fitting++;
+    }
+    for (size_t i = 0; fitting > 1 && (item = pl_health_key(h, i)); i++)
+        if (fits(item, name))
+            tool_note(t, "%s is ambiguous; one full name is %s", name, item->name);
+    if (fitting != 1)
+        return NULL;
+    if (strcmp(found->name, name) == 0 || !tool_tracked_needs_own_name(t, found))
         return found;
-    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
-        if (fits(item, name, former))
-            tool_note(t,
-                      former ? "%s has no present shares; earlier ones are called %s"
-                             : "%s is ambiguous; one full name is %s",
-                      name, item->name);
+    tool_note(t, "the present shares of %s are deleted or lost; earlier ones are called %s", name,
+              found->name);
     return NULL;
 }
 

@@ -8,10 +8,11 @@
 /* Whether the command may work on a copy of such a descriptor. */
 bool tool_takes_tracked(const struct tool *t);
 /* The tracked item of this name, or NULL. The name may omit the id that an application's own record
- * appends, if no other item then fits. If only earlier shares are left, just a freeze, deletion or
- * destruction finds them by the name that they had. */
+ * appends, if no other item then fits. */
 const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,
                                               const char *name);
+/* Whether the item is only the earlier shares of a key, which this command must not take for it. */
+bool tool_tracked_needs_own_name(const struct tool *t, const struct pl_key_health *item);
 /* Writes a copy of a descriptor to this file in the folder's disks/, unless that has it. The name
  * must be the same each time, since an unfinished policy change is recorded beside it. */
 PL_CHECKED pl_err tool_copy_store(char out[static PATH_MAX], const struct tool *t, const char *file,

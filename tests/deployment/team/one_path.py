@@ -133,8 +133,10 @@ def audit_patterns():
 def given_twice():
     create('twice', '--threshold', '1', '--replicas', '2')
     create('twin', '--threshold', '1', '--replicas', '2')
-    says('a key that a list has by name and by file is rotated once', 0, '2 changed',
-         'key', 'rotate', '--key', 'twi*', '--key', f'{HOME}/keys/twice.key', '--yes')
+    copy = write('copy.key', read(f'{HOME}/keys/twice.key'))
+    done = says('a key that a list has by name and by file is rotated once', 0, '2 changed',
+                'key', 'rotate', '--key', 'twi*', '--key', copy, '--yes')
+    ok('and by its name', 'twice\n  copy.key' in said(done), said(done))
     holder = json.loads(team.does('ann', 'key', 'status', '--key', 'twin', '--json'))[0]['vault_id']
     says('a key that lacks a replica is not called done', 1, 'a target that lacks the key',
          'key', 'replicate', '--key', 'twin', '--replicas', '3', '--to', holder, '--out', 'more')
@@ -153,7 +155,9 @@ def deleted_disk():
         ok(f'{" ".join(command[:2])} does not take the earlier shares for the disk',
            done.returncode and 'earlier ones are called' in said(done), said(done))
     says('a restore says what to give instead', 1, 'its image or descriptor', 'key', 'restore', *key)
-    ok('the status names the cause', 'replaced these are deleted' in said(team.at('ann', 'status')))
+    says('nor does a pattern unfreeze them', 1, 'NAME_UNKNOWN', 'key', 'unfreeze', '--key', 'disk/da*', '--out', 'thaw')
+    earlier, = [item['name'] for item in team.status()['items'] if item['name'].startswith('disk/data')]
+    says('but their own name does', 0, '1 waiting for approval', 'key', 'unfreeze', '--key', earlier, '--out', 'thaw')
     says('a repeated deletion reaches them', 0, '1 deleted', 'key', 'delete', *key, *team.approval('ann', 'key', 'delete', *key))
 
 
