@@ -158,7 +158,8 @@ def deleted_disk():
     says('nor does a pattern unfreeze them', 1, 'NAME_UNKNOWN', 'key', 'unfreeze', '--key', 'disk/da*', '--out', 'thaw')
     earlier, = [item['name'] for item in team.status()['items'] if item['name'].startswith('disk/data')]
     says('but their own name does', 0, '1 waiting for approval', 'key', 'unfreeze', '--key', earlier, '--out', 'thaw')
-    says('a repeated deletion reaches them', 0, '1 deleted', 'key', 'delete', *key, *team.approval('ann', 'key', 'delete', *key))
+    says('a repeated deletion reaches them', 0, '1 deleted', 'key', 'delete', *key,
+         *team.approval('ann', 'key', 'delete', *key))
 
 
 def selection():
