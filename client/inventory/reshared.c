@@ -80,11 +80,17 @@ static bool is_of_same_application(const struct pl_health *h, const struct pl_he
            other.generation == later->lineage.generation;
 }
 
+static bool may_be_frozen(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return !e->ended && (t.suspended || !t.active);
+}
+
 /* Returns whether there is one. Later shares that are lost or deleted replace nothing. Frozen
  * shares do not get the name of deleted ones, because they may have a policy that was withdrawn. */
 static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
 {
-    const bool is_frozen = !e->ended && (pl_tally(e).suspended || !pl_tally(e).active);
+    const bool is_frozen = may_be_frozen(e);
     bool found = false;
     for (size_t i = 0; i < h->entries; i++) {
         struct pl_health_entry *later = h->entry[i];
