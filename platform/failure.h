@@ -15,6 +15,7 @@ enum pl_caveat {
     PL_CAVEAT_NONE = 0,
     PL_CAVEAT_UNSEARCHED, /* a vault or the records could not be asked for further copies */
     PL_CAVEAT_UNRECORDED, /* a vault has missed it, and no repair will know */
+    PL_CAVEAT_HELD,       /* a vault has missed it, and the others pass it on */
 };
 
 /* What is known of a failure, usually at one vault. Zero means that nothing is. */

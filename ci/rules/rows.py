@@ -12,7 +12,7 @@ CLIENT_ROWS = [
     'use_document.c use_document.h',
     'hsm/ vault_list/ anchor.c app.c approval.c approval.h ask.c ask.h change.c change.h fan.c grant.c kept.c keys.c '
     'list.c registry.c renew.c report.c token.c update.h vault.c work.c',
-    'records/ approve.c update.c',
+    'holds/ records/ approve.c update.c',
     'shares/ threshold/ recover.c resume.c split.c',
     'inventory/',
     'custody/',

@@ -403,6 +403,26 @@ const struct pl_admin_plan *pl_admin_planned(const struct pl_admin *admin)
     return admin->plan.op ? &admin->plan : NULL;
 }
 
+/* Leaves the handle. A hold may stand in for a vault that has missed the change. */
+static pl_err reach_other_copies(struct pl_admin *a, pl_err applied)
+{
+    uint8_t digest[32];
+    const bool has_result = !a->widens && has_begun(&a->update) && result_of(digest, a);
+    const struct pl_policy_order order = {.key = &a->key,
+                                          .path = a->path,
+                                          .restricted = !a->widens,
+                                          .result = has_result ? digest : NULL,
+                                          .report = &a->report};
+    pl_err e = pl_admin_leave(a, applied);
+    if ((a->update.op != PL_OP_UPDATE_POLICY && a->update.op != PL_OP_RETIRE) ||
+        (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME))
+        return e;
+    e = pl_custody_policy_changed(a->hsm, a->app, &order, e);
+    if (e != PL_OK && !a->hsm)
+        pl_app_say(a->app, pl_hsm_detail(), "");
+    return e;
+}
+
 pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *options)
 {
     struct pl_admin_options o;
@@ -415,19 +435,19 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     PL_TRY(pl_admin_enter(admin));
     pl_err e = pl_admin_check_members(admin);
     e = e == PL_OK ? apply_leased(admin, &o) : e;
-    if (e == PL_OK && admin->remains) {
-        pl_app_say(admin->app, "", admin->summary);
-        e = PL_FAIL(ACCESS_REMAINS);
-    }
     admin->apply = NULL;
-    PL_TRY(pl_admin_leave(admin, e));
+    PL_TRY(reach_other_copies(admin, e));
+    if (admin->remains) {
+        pl_app_say(admin->app, "", admin->summary);
+        return pl_hsm_explain(PL_FAIL(ACCESS_REMAINS), "%s", admin->summary);
+    }
+    struct pl_failure caveat;
+    pl_failure_keep(&caveat, pl_failure_last()->error);
     noted = noted || pl_admin_note_template(admin) == PL_OK;
-    if (!noted)
-        pl_hsm_enter();
-    if (admin->update.op != PL_OP_UPDATE_POLICY && admin->update.op != PL_OP_RETIRE)
-        return PL_OK;
-    e = pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path, admin->widens);
-    if (e == PL_OK && !noted && pl_admin_removes_build(admin))
+    pl_hsm_enter();
+    if (caveat.error)
+        (void)pl_failure_restore(&caveat);
+    if (!noted && pl_admin_removes_build(admin))
         e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
                            "the build has lost this key, but its retirement may not be recorded, "
                            "so it may still write the application's records; follow `pleiad "

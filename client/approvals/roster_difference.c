@@ -403,10 +403,23 @@ static void tell_token_issuers(const struct page *p)
     }
 }
 
+static void tell_rules(const struct page *p)
+{
+    if (pl_roster_takes_holds(p->is) && !pl_roster_takes_holds(p->was))
+        pl_display_line(p->w, "Let any one administrator suspend members or all keys, and have the "
+                              "vaults pass restrictions on. This cannot be undone, and release "
+                              "0.3.0 can then no longer request or sign a roster.");
+    if (p->is->strict && !p->was->strict)
+        pl_display_line(p->w,
+                        "Let only the quorum destroy a key before its seven days are over, or "
+                        "bring back a retired version. This cannot be undone.");
+}
+
 static void tell_annex(const struct page *p)
 {
-    if (pl_span_eq(p->was->annex, p->is->annex))
-        return;
+    /* tell_rules() and pl_display_holds() put these into words. */
+    static const char *const told[] = {"/holds", "/strict", NULL};
+    const size_t before = p->w->n;
     pl_display_line(
         p->w,
         pl_roster_has_annex(p->was)
@@ -414,7 +427,11 @@ static void tell_annex(const struct page *p)
             : "Have the vaults renew their secrets whenever the administrators change, keep each "
               "name "
               "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
-    pl_display_paths(p->w, p->was->annex, p->is->annex, NULL);
+    const size_t headed = p->w->n;
+    pl_display_paths(p->w, p->was->annex, p->is->annex, told);
+    if (p->w->n == headed)
+        p->w->n = before;
+    tell_rules(p);
     const struct pl_span logins = pl_json_member(p->is->annex, "logins");
     if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
         pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
@@ -539,6 +556,7 @@ pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                     (unsigned long long)r->current->m.serial, r->current->m.name,
                     hex(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
+    PL_TRY(pl_display_holds(out, c, r));
     tell_descent(&change);
     PL_TRY(tell_losses(&change));
     if (pl_roster_is_shown_whole(r->current, r->next)) {

@@ -32,6 +32,14 @@ struct pl_span pl_losses_among(struct pl_spans documents);
 PL_CHECKED pl_err pl_display_losses(struct pl_wr *w, struct pl_span report, size_t items);
 void pl_display_loss(struct pl_wr *w, const struct pl_api_loss_item *item);
 
+/* ---- roster_holds.c -------------------------------------------------------------------------- */
+
+/* Writes which holds the request ends. APPROVAL_FILE if it lacks the lists that show that. */
+struct pl_crypto;
+struct pl_roster_request;
+PL_CHECKED pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c,
+                                   const struct pl_roster_request *r);
+
 /* ---- roster_builds.c ------------------------------------------------------------------------- */
 
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */

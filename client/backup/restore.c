@@ -209,6 +209,7 @@ static pl_err restore_all(struct restoring *r)
     /* A wrong passphrase ends the command, instead of being asked for at each vault. */
     PL_TRY(pl_backup_reader_open(&file, &r->set, r->target[0].event.vault_id));
     PL_TRY(pl_custodian_check(r->custodian, &file.parts));
+    PL_TRY(pl_team_give_holds(r->team, r->set.path));
     r->failure = NULL;
     for (struct target *t = r->target; t < r->target + r->targets; t++) {
         pl_hsm_enter();

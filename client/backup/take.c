@@ -3,6 +3,7 @@
 #include "client/hsm/round.h"
 #include "client/hsm/older.h"
 #include "client/store/stored.h"
+#include "client/holds/holds.h"
 #include "client/team/documents.h"
 #include "client/backup/backup.h"
 
@@ -136,11 +137,25 @@ static pl_err add_annex(struct taking *t, const struct pl_roster *r)
     pl_annex_file_name(name, r->annex_sha256);
     if (pl_hsm_has_file(t->d.path, name))
         return PL_OK;
-    const struct pl_document_sources from = {pl_hsm_lock(t->d.hsm), t->d.hsm->folder,
-                                             &t->d.roster->m};
+    const struct pl_document_sources from = {
+        .app = pl_hsm_lock(t->d.hsm), .folder = t->d.hsm->folder, .vaults = &t->d.roster->m};
     PL_TRY(pl_hsm_unlock(t->d.hsm, pl_annex_obtain(&text, from, r)));
     PL_REQUIRE(text.n > 0, ROSTER_ANNEX);
     return add_file(t, name, pl_wr_span(&text));
+}
+
+/* A restore gives them to the new vaults before it sends any key. */
+static pl_err add_holds(struct taking *t)
+{
+    struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
+    PL_TRY(pl_hsm_holds(&set, t->d.hsm, 0));
+    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap((set.n + 1) * (PL_LIMIT_HOLD_BYTES + 1));
+    for (size_t i = 0; i < set.n; i++) {
+        pl_wr_bytes(&lines, set.at[i]->text);
+        pl_wr_u8(&lines, '\n');
+    }
+    PL_TRY(pl_wr_end(&lines));
+    return set.n ? add_file(t, PL_HOLDS_DIRECTORY "/all.jsonl", pl_wr_span(&lines)) : PL_OK;
 }
 
 static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
@@ -155,6 +170,7 @@ static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
     PL_TRY(add_file(t, path, pl_wr_span(&t->list->text)));
     for (size_t i = 0; i < t->list->chain.n; i++)
         PL_TRY(add_annex(t, t->list->chain.roster[i]));
+    PL_TRY(add_holds(t));
     PL_TRY(add_config(t));
     PL_TRY(pl_folder_each_trusted(t->d.hsm->folder, add_file, t));
     PL_TRY(pl_api_write_backup_manifest(&text, &t->manifest));

@@ -41,6 +41,7 @@ struct pl_run {
     struct pl_claims *claims;    /* likewise */
     bool synced;                 /* the folder has followed all of its team's records */
     struct pl_store_index files; /* read by pl_each_key_run() */
+    struct pl_missed *missed;    /* of a restriction; see missed.h. NULL: no hold is signed */
     bool blobs_known;
     uint64_t blobs; /* the places at which the folder has a wrapped_blob, one bit each */
 };
@@ -258,11 +259,18 @@ const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c);
  * replica, or if the key was destroyed. */
 PL_CHECKED pl_err pl_custody_require_searched(const struct pl_custody *c,
                                               enum pl_action_kind change);
-/* Opens the key and searches, after a change of its policy. `hsm` and `path` may be NULL. A change
- * that `only_widens` succeeds although a vault is silent. */
+struct pl_policy_order {
+    const struct pl_recover_order *key;
+    const char *path;         /* of the descriptor; NULL: none */
+    bool restricted;          /* the change may take something away */
+    const uint8_t *result;    /* of such a change: the new policy's common digest; NULL: unknown */
+    struct pl_report *report; /* of the change */
+};
+/* Opens the key and searches, after a change of its policy whose outcome was `applied`. It returns
+ * the outcome of both. `hsm` may be NULL. A change that only widens succeeds although a vault that
+ * should have no copy is silent. */
 PL_CHECKED pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
-                                            const struct pl_recover_order *key, const char *path,
-                                            bool only_widens);
+                                            const struct pl_policy_order *order, pl_err applied);
 
 /* ---- transfer.c ------------------------------------------------------------------------------ */
 

@@ -1,4 +1,5 @@
 #include "client/custody/generations.h"
+#include "client/custody/missed.h"
 #include "client/shares/tracking.h"
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
@@ -44,7 +45,11 @@ static _Thread_local struct {
     struct pl_health *inventory; /* NULL until a key needs it */
 } batch;
 
-void pl_restrictions_begin(const struct pl_hsm *hsm) { batch.hsm = hsm; }
+void pl_restrictions_begin(const struct pl_hsm *hsm)
+{
+    batch.hsm = hsm;
+    pl_missed_collect(hsm);
+}
 
 /* *out is the batch's inventory, or else a new one that the caller frees through *own. */
 static pl_err get_inventory(const struct pl_health **out, struct pl_health **own,
@@ -85,6 +90,7 @@ pl_err pl_restrictions_end(struct pl_hsm *hsm)
     struct pl_health *now PL_CLEANUP(pl_health_cleanup) = NULL;
     bool changed;
     memset(&batch, 0, sizeof(batch));
+    PL_TRY(pl_missed_flush(hsm));
     if (!before)
         return PL_OK;
     PL_TRY(pl_inventory_of_keys(&now, hsm, 0));
@@ -148,7 +154,7 @@ static pl_err freeze(struct pl_custody *g, const struct pl_health_entry *e)
 {
     PL_TRY(perform_where(g, PL_DO_FREEZE, is_open));
     PL_EACH_COPY(copy, &g->plan) {
-        if (copy->gone)
+        if (copy->gone || pl_custody_excuse(g, copy, true))
             continue;
         if (is_open(copy) || copy->pending || copy->state == PL_COPY_UNKNOWN ||
             may_be_prepared(e, copy))
@@ -199,7 +205,7 @@ static pl_err require_policy(struct pl_custody *c, const struct pl_custody *g,
     PL_EACH_COPY(copy, &g->plan)
         if (!copy->gone &&
             (pl_copy_is_live(copy) || !pl_copy_is_known(copy) || may_be_prepared(e, copy)) &&
-            !has_policy_of(&c->plan, copy))
+            !has_policy_of(&c->plan, copy) && !pl_custody_excuse(g, copy, false))
             return missed(g, e, copy, "it has another policy; repeat the command with that name");
     return PL_OK;
 }

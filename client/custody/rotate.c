@@ -1,6 +1,6 @@
 /* Rotation of a key with replicas. Each vault derives the same version from a secret that only the
  * replicas hold, so the loop only has to bring them all to the same number. */
-#include "client/custody/custody.h"
+#include "client/custody/missed.h"
 #include "client/custody/threshold.h"
 #include "client/records/kv_entry.h"
 #include "pleiad/access.h"
@@ -219,6 +219,15 @@ static pl_err confirm(struct pl_hsm_result **out, struct pl_custody *c, uint32_t
     return PL_OK;
 }
 
+static bool excuses_lagging(const struct pl_custody *c)
+{
+    bool all = true;
+    PL_EACH_COPY(copy, &c->plan)
+        if (lags(&c->plan, copy))
+            all &= pl_custody_excuse(c, copy, false);
+    return all;
+}
+
 static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct call *call)
 {
     const uint32_t newest = pl_plan_newest(&c->plan), min_version = call->options->min_version;
@@ -232,7 +241,9 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, struct ca
         PL_TRY(withdraw(c, newest));
     report_rotation(call->rotated.begun != 0, none);
     /* A server tells its client of a replica that lags, so it gets the error beside its report. */
-    PL_TRY(away && most_have_version(c) && !pl_change_report() ? PL_OK : e);
+    const bool passes = away && (min_version ? !none && excuses_lagging(c)
+                                             : most_have_version(c) && !pl_change_report());
+    PL_TRY(passes ? PL_OK : e);
     return confirm(out, c, min_version, call->rotated.begun || min_version ? "" : PL_HSM_CAUGHT_UP);
 }
 
@@ -383,6 +394,8 @@ static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
     const struct pl_hsm_options *options = call->options;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_missed missed PL_CLEANUP(pl_missed_free) = {
+        .result = {.subject = PL_API_HOLD_MIN_VERSION, .min_version = options->min_version}};
     struct describing describing = {key, &c};
     const struct pl_custody_order order = {
         .key = key->path,
@@ -397,6 +410,7 @@ static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
         .deadline_ms = options->deadline_ms};
     PL_TRY(pl_kv_require_unneeded(key->hsm, key->name, options->min_version));
     pl_run_begin(&run, key->hsm);
+    run.missed = options->min_version > 1 ? &missed : NULL;
     call->lazy = false;
     if (call->record)
         pl_sync_restart(call->record);
@@ -405,9 +419,14 @@ static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
     pl_sync_hurry(call->record, options->deadline_ms);
     PL_TRY(open_and_survey(&c, &run, order, call->record));
     c.while_advancing = (struct pl_meanwhile){describe_meanwhile, &describing};
-    const pl_err e = pl_plan_has_members(&c.plan) && !options->min_version
-                         ? rotate_jointly(out, &c, call)
-                         : rotate_each(out, &c, call);
+    pl_err e = pl_plan_has_members(&c.plan) && !options->min_version ? rotate_jointly(out, &c, call)
+                                                                     : rotate_each(out, &c, call);
+    const bool succeeded = e == PL_OK;
+    e = pl_missed_conclude(&missed, key->hsm, e);
+    if (succeeded && e != PL_OK) {
+        pl_hsm_result_free(*out);
+        *out = NULL;
+    }
     leave_to_report(&call->record, &c, e);
     return e;
 }

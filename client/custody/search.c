@@ -5,6 +5,7 @@
  * further copy that lacks the change is frozen. core/vault/confirm.h explains why none can arrive
  * later. */
 #include "client/custody/generations.h"
+#include "client/custody/missed.h"
 #include "client/custody/plan_shared.h"
 #include "client/store/kv_names.h"
 #include "pleiad/team.h"
@@ -197,7 +198,8 @@ static bool find_suspect(const struct pl_copy **out, const struct pl_custody *c)
 pl_err pl_custody_require_searched(const struct pl_custody *c, enum pl_action_kind change)
 {
     const struct pl_copy *silent = find_silent(c);
-    if (!silent || pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_PART)
+    if (!silent || pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_PART ||
+        pl_custody_excuse(c, silent, false))
         return PL_OK;
     const bool is_due = pl_custody_unsearched(c) != NULL;
     const bool fails = is_due && (change == PL_DO_DESTROY || find_suspect(&silent, c));
@@ -210,32 +212,49 @@ pl_err pl_custody_require_searched(const struct pl_custody *c, enum pl_action_ki
     return fails ? e : PL_OK;
 }
 
+static pl_err search_after(struct pl_custody *c, const struct pl_policy_order *o, pl_err applied)
+{
+    if (applied != PL_OK && !pl_custody_excuse_rows(c, o->report))
+        return applied;
+    pl_hsm_enter();
+    pl_err e = pl_custody_search(c, PL_DO_SET_POLICY);
+    if (!o->restricted)
+        return e;
+    if (e == PL_OK)
+        e = pl_custody_require_searched(c, PL_DO_SET_POLICY);
+    return pl_generations_reach(c, PL_DO_SET_POLICY, e);
+}
+
 pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
-                                 const struct pl_recover_order *key, const char *path,
-                                 bool only_widens)
+                                 const struct pl_policy_order *o, pl_err applied)
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
-    const struct pl_roster *roster = pl_anchor_roster(key->anchor);
-    const struct pl_custody_order order = {.key = path,
+    struct pl_missed missed PL_CLEANUP(pl_missed_free) = {.result.subject = PL_API_HOLD_POLICY};
+    const struct pl_recover_order *key = o->key;
+    const struct pl_custody_order order = {.key = o->path,
                                            .text = pl_span(key->descriptor, key->descriptor_bytes),
                                            .name = key->name,
                                            .mode = PL_CUSTODY_READING,
                                            .urgent = true,
                                            .as = PL_AS_OWNER,
                                            .deadline_ms = key->deadline_ms};
-    if (!pl_roster_has_annex(roster))
-        return PL_OK;
+    struct pl_failure failure;
+    pl_failure_keep(&failure, applied);
+    if (!pl_roster_has_annex(pl_anchor_roster(key->anchor)) || (applied != PL_OK && !o->result))
+        return applied;
     if (!hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
     pl_run_begin(&run, hsm ? hsm : borrowed);
-    PL_TRY(pl_custody_open(&c, &run, &order));
-    pl_err e = pl_custody_search(&c, PL_DO_SET_POLICY);
-    if (only_widens)
-        return e;
-    if (e == PL_OK)
-        e = pl_custody_require_searched(&c, PL_DO_SET_POLICY);
-    return pl_generations_reach(&c, PL_DO_SET_POLICY, e);
+    if (o->result) {
+        memcpy(missed.result.policy, o->result, sizeof(missed.result.policy));
+        run.missed = &missed;
+    }
+    pl_err e = pl_custody_open(&c, &run, &order);
+    e = e == PL_OK ? search_after(&c, o, applied) : e;
+    if (applied != PL_OK && e != PL_OK && (e == applied || !*missed.vault))
+        e = pl_failure_restore(&failure);
+    return pl_missed_conclude(&missed, run.hsm, e);
 }

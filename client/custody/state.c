@@ -2,6 +2,7 @@
  * descriptor's vaults without a survey, since the caller may not be allowed to describe the key.
  * The loop then gives it to the other copies, now or in a later repair. */
 #include "client/custody/generations.h"
+#include "client/custody/missed.h"
 #include "client/records/kv_entry.h"
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
@@ -227,6 +228,13 @@ static const char *remedy_for(const struct pl_plan *p, const struct pl_copy *cop
     return copy->retained ? how_to_delete(p, copy) : "";
 }
 
+/* The plan names only the first former copy that it has not reached, and a hold covers them all. */
+static bool is_excused(const struct pl_custody *c, const struct pl_left *left)
+{
+    return (left->obstacle == PL_LEFT_SILENT || left->obstacle == PL_LEFT_PENDING) &&
+           pl_custody_excuse(c, left->at, false);
+}
+
 /* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
@@ -234,7 +242,7 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
     if (!pl_is_narrowing(change))
         return PL_OK;
     PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
-    if (pl_custody_left(&left, c, PL_PART_NARROWING))
+    if (pl_custody_left(&left, c, PL_PART_NARROWING) && !is_excused(c, &left))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                               "a further copy in vault %s was not reached: %s%s",
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
@@ -330,17 +338,36 @@ static bool is_unrecorded(const struct pl_custody *c, pl_err e)
            (c->plan.owner && *c->path && !c->records);
 }
 
+/* The outcome of the change, from that of sending it and that of the rest, which is `e`. */
+static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
+                     const struct pl_failure *sent, pl_err e)
+{
+    if (sent->error == PL_OK || drop_empty_successors(o->report, c))
+        return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+    const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);
+    if (is_unrecorded(c, e))
+        return pl_failure_set(sent->error, PL_ADMIN_NOT_RECORDED,
+                              (struct pl_diagnosis){.caveat = PL_CAVEAT_UNRECORDED});
+    if (excused)
+        return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+    return pl_hsm_explain(sent->error, "%s", sent->detail);
+}
+
 pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const bool freezes = o->change == PL_HSM_FREEZE;
-    char detail[PL_DETAIL_SIZE], cause[PL_DETAIL_SIZE];
+    struct pl_missed missed PL_CLEANUP(pl_missed_free) = {
+        .result.subject = freezes ? PL_API_HOLD_FROZEN : PL_API_HOLD_DELETED};
+    char cause[PL_DETAIL_SIZE];
     struct pl_api_wanted before = {0};
+    struct pl_failure sent;
     bool wanted = false;
-    pl_err sent = freezes ? o->send(o->arg) : PL_OK; /* it waits for no lock and no disk */
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    pl_failure_keep(&sent,
+                    freezes ? o->send(o->arg) : PL_OK); /* it waits for no lock and no disk */
     pl_err e = open_to_change(&c, &run, hsm, o);
+    run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
     if (e == PL_OK)
@@ -350,15 +377,9 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
     if (!freezes) {
         PL_TRY(forbids(e) ? e : PL_OK);
-        sent = o->send(o->arg);
-        snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+        pl_failure_keep(&sent, o->send(o->arg));
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
     e = e == PL_OK ? follow_up(&c, o, wanted, &before) : unprepared(&c, o->change, e, cause);
-    if (sent != PL_OK && !drop_empty_successors(o->report, &c))
-        return is_unrecorded(&c, e)
-                   ? pl_failure_set(sent, PL_ADMIN_NOT_RECORDED,
-                                    (struct pl_diagnosis){.caveat = PL_CAVEAT_UNRECORDED})
-                   : pl_hsm_explain(sent, "%s", detail);
-    return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+    return pl_missed_conclude(&missed, hsm, sum_up(&c, o, &sent, e));
 }

@@ -1,4 +1,5 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
+#include "client/inventory/holds.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/vendors.h"
@@ -283,6 +284,10 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (e->undone)
         say(p, "", "%s", e->undone);
+    else if (pl_entry_awaits_resumption(e))
+        say(p, "pleiad team resume --keys",
+            "a copy is up to date, but has missed a restriction that was later undone or replaced, "
+            "so it serves only when the quorum says so");
     else if (pl_entry_missed_freeze(e) && e->key.maker)
         say(p, REPAIR, "a freeze has missed a vault");
     else if (e->survivor_ahead && !pl_tally(e).suspended)
@@ -395,6 +400,8 @@ static void advise(struct advisor *a, enum pl_health_status status, const char *
     say(&p, command, "%s", text);
     add(a, name, p);
 }
+
+static void add_problem(void *advisor, const struct pl_problem *p) { add(advisor, NULL, *p); }
 
 static void add_warning(void *advisor, const char *name, const char *text)
 {
@@ -520,6 +527,11 @@ static void advise_on_roster(struct advisor *a)
             "one administrator, or a former quorum, can get around this team's quorum; update all "
             "vaults to this release, and then upgrade the team",
             "pleiad team upgrade");
+    else if (!a->report->holds.roster && a->report->summary.serving)
+        advise(a, PL_HEALTH_OK, NULL,
+               "nobody can be suspended, and a vault that misses a freeze serves again when it "
+               "returns; update all vaults to this release, and then upgrade the team",
+               "pleiad team upgrade");
     for (size_t i = 0; i < roster->m.custodians.n; i++)
         if (!roster->m.custodians.v[i].has_signature)
             advise(a, PL_HEALTH_OK,
@@ -688,6 +700,7 @@ pl_err pl_health_advise(struct pl_health *h)
         (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
     PL_REQUIRE(a && advice, NO_MEMORY);
     a->report = h;
+    pl_health_suspensions(h, add_problem, a);
     advise_on_vaults(a);
     advise_on_hosts(a);
     advise_on_authorities(a);

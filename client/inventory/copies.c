@@ -144,6 +144,8 @@ void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i)
     pl_holder_fail(v, c->vault->error, c->vault->detail);
     if (v->ready && *v->state && strcmp(v->state, "active") != 0)
         pl_holder_fail(v, PL_FAIL(STATE), pl_health_text(h, "it is %s", v->state));
+    if (c->held)
+        pl_holder_fail(v, PL_FAIL(REPLICA_LAGS), "it has missed a restriction, and does not serve");
     if (v->ready && c->kek_state && strcmp(c->kek_state, "active") != 0)
         pl_holder_fail(v, PL_FAIL(STATE),
                        pl_health_text(h, "its key-encryption key is %s", c->kek_state));

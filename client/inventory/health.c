@@ -100,6 +100,7 @@ void pl_health_free(struct pl_health *h)
     for (size_t i = 0; i < h->vaults; i++)
         pl_wr_free(&h->vault[i]->held);
     pl_owners_free(h);
+    pl_hold_set_free(&h->holds);
     while (h->blocks) {
         struct pl_health_block *b = h->blocks;
         h->blocks = b->next;

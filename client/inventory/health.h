@@ -5,6 +5,7 @@
 #define PL_CLIENT_INVENTORY_HEALTH_H
 
 #include "client/base/steps.h"
+#include "client/holds/holds.h"
 #include "client/inventory/survey.h"
 #include "client/shares/kinds.h"
 #include "client/records/lineage.h"
@@ -42,6 +43,8 @@ struct pl_held {
     uint16_t epoch, epochs; /* as in struct pl_share_health */
     bool stale;             /* the team owns it, and a vault has left since it was made */
     bool explained;         /* by a descriptor */
+    bool is_holder;         /* which names it as a holder */
+    bool held;              /* a hold stops it */
 };
 
 /* What a vault has said of its host and its peers. What it has not said is zero. */
@@ -120,6 +123,7 @@ struct pl_copy_health {
     bool following;           /* it has yet to take a change that is in progress */
     bool undescribed;         /* a member has a share, but does not say of which sharing */
     bool version_due;         /* others have confirmed a change of versions, and it has not */
+    bool held;                /* a hold stops it */
     bool pin_unknown;         /* its name has a pin, but this vault has not shown its records */
     bool recoverable, backed_up;
     struct pl_cards_health cards;
@@ -219,6 +223,7 @@ struct pl_health {
     struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
     struct pl_build_memo *memos;      /* builds.c */
     struct pl_records_health records;
+    struct pl_hold_set holds;
     struct {
         struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
         struct pl_owned **key; /* by application and cohort, without those that have ended */

@@ -106,6 +106,7 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
                                .stale = c->team && c->vault_left,
                                .recoverable = c->recoverable,
                                .backed_up = c->backed_up,
+                               .held = c->held,
                                .cards = {.state = c->cards, .rebuildable = c->rebuildable},
                                .epoch = (uint16_t)c->epoch,
                                .epochs = (uint16_t)c->epochs,
@@ -252,7 +253,8 @@ static void take_item(struct pl_copy_health *c, const struct pl_api_key_item *it
 
 static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struct pl_held *held)
 {
-    held->explained = true;
+    held->explained = held->is_holder = true;
+    c->held = held->held;
     c->recoverable = held->recoverable;
     c->backed_up = held->backed_up;
     c->cards = held->cards;

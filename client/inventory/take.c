@@ -191,6 +191,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
     PL_TRY(only_keys ? PL_OK : pl_health_check_generations(h));
     for (size_t i = 0; i < h->summary.members; i++)
         h->vault[i]->member = true;
+    PL_TRY(only_keys ? PL_OK : pl_hsm_holds(&h->holds, h->hsm, h->deadline_ms));
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
     PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
     PL_TRY(pl_sources_reread(&s));

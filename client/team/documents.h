@@ -3,30 +3,19 @@
 #define PL_CLIENT_TEAM_DOCUMENTS_H
 
 #include "client/team/team.h"
-#include "policy/annex.h"
+#include "client/vault_list/documents.h"
 
-/* TEAM_CHANGE, with the cause, if a vault of this roster does not support annexes. */
+/* TEAM_CHANGE, with the cause, if a vault of this roster does not know the annex, which is
+ * PL_ANNEX_EMPTY or PL_ANNEX_FIRST. */
 PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
-                                         bool must_answer);
+                                         const char *annex, bool must_answer);
 
 /* draft.c. The annex of the next roster; empty if there is none, or if its text is not known. */
 struct pl_span pl_team_draft_annex(const struct pl_team *team);
 PL_CHECKED pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical);
 
-/* Where documents are looked for: in a folder, and then at the vaults of a roster. */
-struct pl_document_sources {
-    struct pl_app *app;
-    const char *folder;
-    const struct pl_api_roster *vaults;
-};
 struct pl_document_sources pl_team_sources(const struct pl_team *team);
-
-enum { PL_DOCUMENT_NAME_SIZE = 96 };
-/* The name of an annex's file in a folder or a backup, with a leading slash. */
-void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sha256[static 32]);
-/* These two leave *out empty if no source has the document. Free it in any case. */
-PL_CHECKED pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources from,
-                                  const struct pl_roster *of);
+/* Leaves *out empty if no source has the configuration. Free it in any case. */
 PL_CHECKED pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
                                    const struct pl_roster *of);
 /* Gives the team's rosters the annexes that can be found, and keeps those in the folder. The file

@@ -10,7 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MEMBERS_MAX = 256, LIST_MAX = 64, DOCUMENTS_MAX = LIST_MAX + PL_CUSTODIANS_MAX };
+enum {
+    MEMBERS_MAX = PL_ROSTER_MEMBERS,
+    LIST_MAX = 64,
+    DOCUMENTS_MAX = LIST_MAX + PL_CUSTODIANS_MAX
+};
 
 struct pl_roster_draft {
     struct pl_api_roster m; /* it borrows from the present roster, and from `kept` */
@@ -23,7 +27,9 @@ struct pl_roster_draft {
     struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
     struct pl_span lost[PL_VAULTS_MAX];
     struct pl_api_team_restore restore[PL_VAULTS_MAX];
-    struct pl_span document[DOCUMENTS_MAX + 2], config[2]; /* the last two: annexes */
+    struct pl_span
+        document[DOCUMENTS_MAX + 2 + PL_VAULTS_MAX]; /* with annexes and lists of holds */
+    struct pl_span config[2];
     size_t documents, configs;
     struct pl_span annex; /* empty: it stays as it is */
     bool new_basis;
@@ -436,14 +442,14 @@ pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical)
     return pl_wr_end(&team->draft->kept);
 }
 
-/* Unless it is `required`, a team whose vaults cannot take the annex goes on without one. */
-static pl_err upgrade(struct pl_team *team, bool required)
+/* Unless it is `required`, a team whose vaults cannot take this annex goes on without it. */
+static pl_err upgrade(struct pl_team *team, const char *annex, bool required)
 {
     if (team->info.upgraded || team->draft->annex.n)
         return PL_OK;
-    pl_err e = pl_team_supports_annex(team, &team->draft->m, true);
+    pl_err e = pl_team_supports_annex(team, &team->draft->m, annex, true);
     if (e == PL_OK)
-        e = set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
+        e = set_annex(team, pl_span_str(annex));
     if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
         return e;
     pl_hsm_enter();
@@ -479,8 +485,11 @@ static pl_err check_newcomers(const struct pl_team *team)
     for (size_t i = 0; i < d->m.vaults.n; i++)
         if (!pl_roster_vault(pl_anchor_roster(team->anchor), d->vault[i].vault_id))
             vault[added.vaults.n++] = d->vault[i];
-    return team->info.upgraded && added.vaults.n ? pl_team_supports_annex(team, &added, false)
-                                                 : PL_OK;
+    const bool holds = pl_roster_takes_holds(pl_anchor_roster(team->anchor));
+    return team->info.upgraded && added.vaults.n
+               ? pl_team_supports_annex(team, &added, holds ? PL_ANNEX_FIRST : PL_ANNEX_EMPTY,
+                                        false)
+               : PL_OK;
 }
 
 static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spec *spec)
@@ -635,7 +644,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
     PL_TRY(change_restore(team, &c));
-    PL_TRY(c.upgrade ? upgrade(team, true) : PL_OK);
+    PL_TRY(c.upgrade ? upgrade(team, PL_ANNEX_EMPTY, true) : PL_OK);
     d->new_basis |= c.new_basis;
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;
@@ -687,14 +696,41 @@ static pl_err number(struct pl_roster **next, const struct pl_team *team,
     return load_draft(next, team, &m);
 }
 
-static struct pl_spans list_documents(struct pl_roster_draft *d, const struct pl_roster *now)
+static struct pl_spans list_documents(struct pl_roster_draft *d, const struct pl_roster *now,
+                                      struct pl_span lists)
 {
     size_t n = d->documents;
+    for (struct pl_rd in = pl_rd(lists); pl_rd_left(&in);)
+        d->document[n++] = pl_rd_vec(&in, lists.n);
     if (d->annex.n)
         d->document[n++] = d->annex;
-    if (now->annex.n && !pl_span_is(now->annex, PL_ANNEX_EMPTY))
+    if (now->annex.n && !pl_annex_is_known(now->annex))
         d->document[n++] = now->annex;
     return (struct pl_spans){d->document, n};
+}
+
+/* Loads the draft as *next, with the annex that it needs. *next is NULL if it changes nothing. */
+static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_team *team,
+                       const struct pl_rivals *rivals)
+{
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    const struct pl_roster_draft *d = team->draft;
+    bool resumes = false;
+    /* An adopted owner's vaults have keys already, whose names an upgrade shows first. A vault
+     * whose rival roster has the annex would refuse one without. */
+    const bool is_new = now->m.vaults.n == 0 && !now->m.has_adopted;
+    PL_TRY(is_new ? upgrade(team, PL_ANNEX_FIRST, false) : PL_OK);
+    PL_TRY(is_new || rivals->has_annex ? upgrade(team, PL_ANNEX_EMPTY, false) : PL_OK);
+    PL_TRY(load_draft(next, team, &d->m));
+    const bool changes =
+        rivals->n || d->new_basis || !pl_span_eq((*next)->statement, now->statement);
+    PL_TRY(changes || team->resumed.any ? pl_team_draft_manifest(&resumes, lists, team, *next)
+                                        : PL_OK);
+    if (changes || resumes)
+        return number(next, team, rivals);
+    pl_roster_put(*next);
+    *next = NULL;
+    return PL_OK;
 }
 
 pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_approval **out)
@@ -702,24 +738,20 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     struct pl_roster *next PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    struct pl_wr lists PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)PL_VAULTS_MAX * PL_CARRIER_MAX);
     struct pl_rivals rivals;
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(pl_team_rivals(&rivals, team));
-    /* An adopted owner's vaults have keys already, whose names an upgrade shows first. A vault
-     * whose rival roster has the annex would refuse one without. */
-    if ((now->m.vaults.n == 0 && !now->m.has_adopted) || rivals.has_annex)
-        PL_TRY(upgrade(team, false));
-    PL_TRY(load_draft(&next, team, &d->m));
-    if (rivals.n == 0 && !d->new_basis && pl_span_eq(next->statement, now->statement))
+    PL_TRY(complete(&next, &lists, team, &rivals));
+    if (!next)
         return PL_OK;
-    PL_TRY(number(&next, team, &rivals));
     const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
                                             .current = now->text,
                                             .next = next->text,
-                                            .policies = list_documents(d, now),
+                                            .policies = list_documents(d, now, pl_wr_span(&lists)),
                                             .has_reason = reason && *reason,
                                             .reason = reason};
     const pl_err e = pl_api_write_roster_request(&text, &m);

@@ -228,11 +228,13 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     PL_TRY(pl_hsm_explain(pl_team_list_save(list, team->app->crypto, team->folder), "%s",
                           team->folder));
     pl_roster_draft_free(&team->draft);
+    team->resumed = (struct pl_resumption){0};
     struct pl_vault_list *taken = list;
     list = NULL;
     PL_TRY(pl_anchor_follow(team->anchor, team->app, taken));
     team->anchor->unconfirmed = false;
     PL_TRY(pl_team_keep_annexes(team));
+    PL_TRY(pl_team_give_holds(team, NULL));
     return pl_team_inform(team);
 }
 
@@ -255,5 +257,8 @@ pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
 {
     pl_hsm_enter();
     PL_TRY(pl_approval_use_roster(request, pl_anchor_roster(team->anchor)));
+    /* After a loss of vaults, a signer's folder may be the only one that has a hold. */
+    if (request->content->roster.next && pl_anchor_roster(team->anchor)->m.lost.n)
+        PL_TRY(pl_team_give_holds(team, NULL));
     return show_config(team, request);
 }

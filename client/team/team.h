@@ -6,12 +6,19 @@
 
 /* ---- draft.c, publish.c ---------------------------------------------------------------------- */
 
+/* The holds that the next roster is to end; see private/holds.h. */
+struct pl_resumption {
+    bool any, all, keys;
+    bool member[PL_ROSTER_MEMBERS]; /* in the order of the present roster */
+};
+
 struct pl_team {
     struct pl_app *app;
     char folder[PL_HSM_PATH_SIZE];
     struct pl_anchor *anchor;
     struct pl_team_info info;
     struct pl_roster_draft *draft; /* NULL: nothing was changed */
+    struct pl_resumption resumed;
 };
 void pl_roster_draft_free(struct pl_roster_draft **d);
 /* Replaces *r, which may be NULL, by the draft under the present serial. */
@@ -27,6 +34,12 @@ struct pl_rivals {
 PL_CHECKED pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team);
 /* peers.c: fails if the vaults that answer would not accept each other under `next`. */
 PL_CHECKED pl_err pl_team_check_peers(const struct pl_team *team, const struct pl_roster *next);
+/* manifest.c: rewrites the draft's manifest of holds, and appends a vec for each list that the
+ * signers need. `next` is the draft. *out_resumes: it ends a hold that team->resumed names. */
+PL_CHECKED pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *documents,
+                                         struct pl_team *team, const struct pl_roster *next);
+/* Gives the vaults the holds that the folder has, and those of a backup unless that is NULL. */
+PL_CHECKED pl_err pl_team_give_holds(const struct pl_team *team, const char *backup);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
 

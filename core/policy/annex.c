@@ -1,4 +1,5 @@
 #include "policy/annex.h"
+#include "policy/hold.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,41 @@ pl_err pl_annex_digest(struct pl_crypto *c, uint8_t out[static 32], struct pl_sp
 {
     const struct pl_span parts[] = {PL_LIT("pleiad annex 1\0"), canonical};
     return pl_sha256(c, out, parts, 2);
+}
+
+static const char *const known[] = {PL_ANNEX_FIRST, PL_ANNEX_EMPTY};
+
+pl_err pl_annex_known(struct pl_span *out, struct pl_crypto *c, const uint8_t sha256[static 32])
+{
+    uint8_t digest[32];
+    *out = (struct pl_span){0};
+    for (size_t i = 0; !out->n && i < sizeof(known) / sizeof(*known); i++) {
+        PL_TRY(pl_annex_digest(c, digest, pl_span_str(known[i])));
+        if (memcmp(digest, sha256, sizeof(digest)) == 0)
+            *out = pl_span_str(known[i]);
+    }
+    return PL_OK;
+}
+
+bool pl_annex_is_known(struct pl_span text)
+{
+    return pl_span_is(text, known[0]) || pl_span_is(text, known[1]);
+}
+
+/* A manifest that does not read leaves the roster without one, which pl_annex_follows() refuses. */
+static pl_err read_manifest(struct pl_roster *r, struct pl_span text)
+{
+    const size_t size = text.n + 64;
+    struct pl_api_hold_manifest m;
+    free(r->manifest_ids);
+    r->manifest_ids = malloc(size);
+    PL_REQUIRE(r->manifest_ids, NO_MEMORY);
+    struct pl_arena scratch = pl_arena(r->manifest_ids, size);
+    struct pl_api_in in = {.body = text, .scratch = &scratch};
+    if (pl_api_read_hold_manifest(&m, &in) == PL_OK && pl_is_ascending(m.kept, PL_HOLD_ID) &&
+        pl_is_ascending(m.lifted, PL_HOLD_ID))
+        r->manifest = (struct pl_manifest){true, m.floor, m.kept, m.lifted};
+    return PL_OK;
 }
 
 pl_err pl_annex_offer(struct pl_roster *r, struct pl_crypto *c, struct pl_span text)
@@ -20,6 +56,9 @@ pl_err pl_annex_offer(struct pl_roster *r, struct pl_crypto *c, struct pl_span t
     if (memcmp(digest, r->annex_sha256, sizeof(digest)) != 0)
         return PL_OK;
     PL_REQUIRE(text.n <= PL_ANNEX_BYTES && size <= PL_ROSTER_BYTES, ROSTER_ANNEX);
+    const struct pl_span manifest = pl_json_member(text, "holds");
+    PL_TRY(manifest.n ? read_manifest(r, manifest) : PL_OK);
+    r->strict = pl_span_is(pl_json_member(text, "strict"), "true");
     r->annexed = malloc(size);
     PL_REQUIRE(r->annexed, NO_MEMORY);
     struct pl_wr w = pl_wr_fixed(r->annexed, size);
@@ -47,6 +86,20 @@ static bool is_understood(struct pl_span text, struct pl_arena *scratch)
     return pl_api_read_annex(&m, &in) == PL_OK && strcmp(m.typ, PL_ANNEX_TYP) == 0;
 }
 
+static const char *find_weakening(const struct pl_roster *now, const struct pl_roster *next)
+{
+    if (!next->manifest.exists && pl_json_member(next->annex, "holds").n)
+        return "its manifest of holds is malformed";
+    if (next->manifest.floor >= next->m.serial)
+        return "its manifest would end the holds that are signed while it awaits signatures";
+    /* A vault that has a rival of the roster before `next` must still be able to follow. */
+    if (!now || (next->m.previous.n > 1 && !pl_span_eq(next->m.previous.v[0], PL_ARR(now->sha256))))
+        return NULL;
+    if (now->manifest.exists && !next->manifest.exists)
+        return "it drops the manifest of holds";
+    return now->strict && !next->strict ? "it drops the strict rules" : NULL;
+}
+
 static const char *find_fault(const struct pl_roster *now, const struct pl_roster *next,
                               struct pl_arena *scratch)
 {
@@ -61,7 +114,7 @@ static const char *find_fault(const struct pl_roster *now, const struct pl_roste
         return "it adds the annex without starting a new basis";
     if (!next->annex.n)
         return "the annex that it names is missing";
-    return is_understood(next->annex, scratch) ? NULL
+    return is_understood(next->annex, scratch) ? find_weakening(now, next)
                                                : "its annex has a member that this release lacks";
 }
 

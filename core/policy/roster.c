@@ -90,6 +90,16 @@ const struct pl_roster_member *pl_roster_by_credential(const struct pl_roster *r
     return c ? c->member : NULL;
 }
 
+size_t pl_roster_credentials(struct pl_span *out, size_t max, const struct pl_roster *r,
+                             const struct pl_roster_member *who)
+{
+    size_t n = 0;
+    for (size_t i = 0; r && i < r->credentials && n < max; i++)
+        if (r->credential[i].member == who)
+            out[n++] = PL_ARR(r->credential[i].spki_sha256);
+    return n;
+}
+
 enum pl_proof_form pl_roster_proof(uint8_t out_spki_sha256[static 32], const struct pl_roster *r,
                                    size_t i)
 {
@@ -401,7 +411,10 @@ static pl_err load_annex(const struct loader *l, struct pl_span given)
         r->text = pl_span_sub(r->text, comma, r->text.n - comma);
     }
     r->whole = r->text;
-    PL_TRY(pl_annex_offer(r, l->c, given.n ? given : PL_LIT(PL_ANNEX_EMPTY)));
+    struct pl_span known = given;
+    if (!given.n && r->annex_sha256)
+        PL_TRY(pl_annex_known(&known, l->c, r->annex_sha256));
+    PL_TRY(pl_annex_offer(r, l->c, known));
     PL_REQUIRE(r->annex.n || !given.n, ROSTER_ANNEX);
     return PL_OK;
 }
@@ -482,6 +495,7 @@ void pl_roster_put(struct pl_roster *r)
     free(r->scratch);
     free(r->copy);
     free(r->annexed);
+    free(r->manifest_ids);
     free(r);
 }
 

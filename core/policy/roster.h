@@ -34,6 +34,7 @@
 
 enum {
     PL_ROSTER_BYTES = 160 * 1024, /* with its proofs and its annex */
+    PL_ROSTER_MEMBERS = 256,
     PL_ROSTER_ADMINS = 16,
     PL_ROSTER_BUILDS = 8,
     PL_CHAIN_ROSTERS = 4096,
@@ -44,6 +45,13 @@ struct pl_roster_member {
     enum pl_api_role role;
     uint32_t admin_bit; /* 0 unless an administrator */
     bool maintains;
+};
+
+/* What a roster says about holds; see policy/hold.h. */
+struct pl_manifest {
+    bool exists;
+    uint64_t floor;
+    struct pl_span kept, lifted; /* ids, in ascending order */
 };
 
 struct pl_roster {
@@ -58,6 +66,9 @@ struct pl_roster {
      * `whole` is `text` with that annex, as vaults exchange and store it. */
     struct pl_span annex, whole;
     const uint8_t *annex_sha256; /* NULL: it names none */
+    /* From the annex, and zero while its text is not known. */
+    struct pl_manifest manifest;
+    bool strict;
 
     /* Private. */
     struct pl_roster_credential *credential;
@@ -65,7 +76,7 @@ struct pl_roster {
     struct pl_roster_proof *proof;
     size_t proofs;
     struct pl_profile *build;
-    void *scratch, *copy, *annexed;
+    void *scratch, *copy, *annexed, *manifest_ids;
 };
 
 /* Reads a signed_roster and verifies each of its proofs, however few there are. `why` may be NULL.
@@ -99,6 +110,12 @@ PL_CHECKED pl_err pl_roster_follows(const struct pl_roster *now, const struct pl
 
 /* Whether the roster names an annex (policy/annex.h). All that follow it then do. */
 static inline bool pl_roster_has_annex(const struct pl_roster *r) { return r && r->annex_sha256; }
+/* Whether the quorum has reserved early destruction, and the revival of versions, for itself. */
+static inline bool pl_roster_is_strict(const struct pl_roster *r) { return r && r->strict; }
+static inline bool pl_roster_takes_holds(const struct pl_roster *r)
+{
+    return r && r->manifest.exists;
+}
 const struct pl_roster_member *pl_roster_named(const struct pl_roster *r, struct pl_span name);
 /* The member whose key, and not passkey, has this SPKI hash. */
 const struct pl_roster_member *pl_roster_by_key(const struct pl_roster *r,
@@ -106,6 +123,9 @@ const struct pl_roster_member *pl_roster_by_key(const struct pl_roster *r,
 /* The member who has a key or a passkey with this SPKI hash. It proves nothing. */
 const struct pl_roster_member *pl_roster_by_credential(const struct pl_roster *r,
                                                        const uint8_t spki_sha256[static 32]);
+/* The SPKI hashes of a member's key and passkeys, at most `max`; returns how many. They borrow. */
+size_t pl_roster_credentials(struct pl_span *out, size_t max, const struct pl_roster *r,
+                             const struct pl_roster_member *who);
 /* The member whose key or passkey made this proof. */
 const struct pl_roster_member *pl_roster_by_signer(const struct pl_roster *r,
                                                    const struct pl_signer *s);

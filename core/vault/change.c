@@ -42,6 +42,8 @@
  *     CONFIG_CHANGE     vec the signed document that will be in force
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
  *     ROSTER            vec the signed roster
+ *     HOLD              vec the signed hold; if empty, 16 id of a hold, 8 tag of a key and u64 the
+ *                       entry that made the copy, which has made the hold's change
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
  *     LINE              32 the other vault's id, vec its line (vault/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
@@ -228,6 +230,16 @@ static void code_collateral(struct coder *k, struct change *ch)
         pl_code_u64(k, &ch->index);
 }
 
+static void code_hold(struct coder *k, struct change *ch)
+{
+    pl_code_vec(k, &ch->hold, PL_LIMIT_HOLD_BYTES);
+    if (ch->hold.n)
+        return;
+    pl_code_bytes(k, ch->freed.hold, sizeof(ch->freed.hold));
+    pl_code_bytes(k, ch->freed.tag, sizeof(ch->freed.tag));
+    pl_code_u64(k, &ch->freed.born);
+}
+
 static const char *kind_word(unsigned v)
 {
     return v ? pl_api_ceremony_kind_word((enum pl_api_ceremony_kind)v) : "";
@@ -298,6 +310,8 @@ static void code_change(struct coder *k, struct change *ch)
         pl_code_vec(k, &ch->cell, CELL_BYTES);
     else if (ch->kind == PL_ENTRY_COLLATERAL)
         code_collateral(k, ch);
+    else if (ch->kind == PL_ENTRY_HOLD)
+        code_hold(k, ch);
     else if (ch->kind == PL_ENTRY_KEEP)
         pl_code_bytes(k, ch->child, sizeof(ch->child));
     else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE ||

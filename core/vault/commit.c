@@ -196,6 +196,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_update(v, t));
     if (t->answered)
         return PL_OK;
+    PL_TRY(pl_holds_check(v, t));
     if (t->asked == PL_OP_CREATE || t->next)
         PL_REQUIRE(pl_vault_admits(v, (t->next ? t->next : t->policy)->policy), UNLOCK_POLICY);
     if (t->keeps)
@@ -212,7 +213,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
 /* What the request would get is told, and nothing of it happens: it is a look at the policy. */
 static pl_err only_explain(struct pl_turn *t, pl_err e)
 {
-    t->outcome = pl_err_code(e);
+    t->outcome = pl_err_code(e) == PL_E_SUSPENDED ? PL_E_DENIED : pl_err_code(e);
     t->change.spends = 0;
     t->change.has_grant = false;
     pl_policy_put(t->next);
@@ -390,6 +391,15 @@ static pl_err append(struct pl_turn *t, const struct pl_log *log, uint64_t *out_
     return PL_OK;
 }
 
+/* Whether the request can take a copy away from what a hold asks for. A freeze or a deletion
+ * cannot, and must work even if the log is locked. */
+static bool may_undo(const struct pl_turn *t)
+{
+    const enum pl_op op = t->call.op;
+    return t->record && pl_op_row(op)->changes && op != PL_OP_FREEZE && op != PL_OP_DELETE &&
+           op != PL_OP_DESTROY && op != PL_OP_REVOKE;
+}
+
 static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log, size_t item,
                       uint64_t *out_index)
 {
@@ -400,6 +410,7 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     if (t->has_parent && t->change.birth.typed.origin == PL_API_ORIGIN_DERIVED)
         PL_TRY(pl_mark_parent(v, t, log));
     PL_TRY(t->ceremony ? pl_check_ceremony(v, t) : pl_check_arrival(v, t));
+    PL_TRY(may_undo(t) ? pl_holds_note_freed(v, log, t->record, t->change.now) : PL_OK);
     PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);
@@ -549,6 +560,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
                       uint64_t *out_wait)
 {
     *out_wait = 0;
+    t->holds = pl_vault_holds_mark(v);
     PL_REQUIRE(v->config == t->config && pl_chain_head(&v->rosters) == t->roster, TURN_AGAIN);
     PL_REQUIRE(v->config, UNBORN);
     if (t->call.op == PL_OP_LIST)
@@ -557,6 +569,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         PL_REQUIRE(catch_up(t, pl_vault_find_called(v, &t->call)), TURN_AGAIN);
     if (pl_rebuild_tells_absence(t) && !pl_vault_find(v, t->call.handle))
         return pl_commit_absence(t, log, out_wait);
-    t->call.voucher = t->call.voucher && !pl_policy_voucher_is_barred(v, t);
+    t->call.voucher = t->call.voucher && !pl_policy_voucher_is_barred(v, t) &&
+                      !pl_copy_is_stopped(v, t->record);
     return commit_key(v, t, log, out_wait);
 }

@@ -419,7 +419,7 @@ static pl_err finish_list(const struct pl_turn *t, const struct pl_env *env, con
             .type = pl_key_type_word(r->birth.type),
         };
         memcpy(items[i].handle, r->handle, sizeof(items[i].handle));
-        PL_TRY(pl_list_details(&items[i], t, env, i));
+        PL_TRY(pl_list_details(&items[i], t, i));
         if (t->call.grants && t->list_facts[i].may_describe)
             PL_TRY(pl_owned_list(&items[i], &grants[i], env->crypto, r));
     }

@@ -145,6 +145,8 @@ pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struc
         if (t->holdings.shown[i]) {
             struct pl_api_holding *copy = &copies[m.copies.n++];
             PL_TRY(describe(copy, t, env, t->look[i]));
+            copy->has_held = copy->held =
+                t->holdings.held[i] && pl_features_have(t->call.features, PL_FEATURE_HOLDS);
             copy->key.v = &items[listed];
             copy->key.n = has_item;
             describe_epochs(copy, t->look[i]);

@@ -7,6 +7,7 @@
 #include "policy/staged.h"
 #include "vault/arrival.h"
 #include "vault/collateral.h"
+#include "vault/holds.h"
 #include "vault/map.h"
 #include "vault/quota.h"
 #include "vault/team.h"
@@ -137,6 +138,12 @@ struct logged_use {
     uint8_t operation[16];
 };
 
+/* A copy that has made the change which a hold asks for. */
+struct freed_copy {
+    uint8_t hold[PL_HOLD_ID], tag[PL_HOLD_TAG];
+    uint64_t born; /* of its record */
+};
+
 /* When a backup began: the size of the log, and the vault's time. A size of 0 means no backup. */
 struct backup_start {
     uint64_t size;
@@ -179,6 +186,8 @@ struct change {
     struct pl_span cell; /* RECORD: see register_state.c */
     struct pl_span
         config; /* CONFIG_CHANGE, CONFIG, ROSTER: the signed document; CONFIG: may be empty */
+    struct pl_span hold;    /* HOLD: the signed envelope; if empty, the entry notes a copy */
+    struct freed_copy freed;
     uint8_t random[16]; /* BOOT */
     struct birth birth; /* CREATE and RETURNED, and what follows */
     uint8_t sealed_sha256[32];
@@ -215,6 +224,7 @@ struct policy_ref {
     uint32_t refs;
     struct pl_policy *policy;
     struct pl_map *home; /* the table that names it; NULL: none yet */
+    uint8_t common[32];  /* pl_policy_common() */
 };
 
 /* Refusals since they were told last. */
@@ -405,6 +415,7 @@ struct holdings {
     struct milestones milestones;
     size_t copies;            /* that are shown */
     bool shown[PL_LIST_PAGE]; /* for each of pl_turn.look */
+    bool held[PL_LIST_PAGE];  /* likewise: pl_copy_lags() */
 };
 /* Sets t->holdings.all. DENIED unless the caller is a member or the sole operator. */
 PL_CHECKED pl_err pl_holdings_admit(struct pl_turn *t, struct pl_crypto *c);
@@ -417,6 +428,60 @@ const char *pl_record_frozen_by(const struct record *r);
 /* Appends a holdings_page. `items` has one for each of t->list. */
 PL_CHECKED pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t,
                                     const struct pl_env *env, const struct pl_api_key_item *items);
+
+/* ---- holds.c, holds_decide.c ----------------------------------------------------------------- */
+
+/* A hold that this vault obeys. It is counted under the mutex, because snapshots share it. */
+struct obeyed {
+    uint32_t refs;
+    struct pl_hold *hold;
+    int64_t since_s;  /* its date, or when the vault adopted it if that was earlier */
+    uint64_t freed[]; /* for each of its keys: `born` of the copy that made the change, or 0 */
+};
+enum { HOLD_FILTER_BYTES = 8192 };
+struct holds {
+    struct obeyed **at; /* in the order of their ids */
+    size_t n, capacity;
+    uint64_t adopted; /* by this process */
+    uint64_t wait;    /* entries up to the newest hold's; 0 if it came before this start */
+    /* The rest follows from these and the roster. */
+    uint32_t unkept[PL_ROSTER_ADMINS], flooded;
+    bool everything, members;
+    bool incomplete, unlisted;         /* a kept hold is missing; the roster lacks this vault */
+    uint8_t filter[HOLD_FILTER_BYTES]; /* a bit for the first two bytes of each key's tag */
+    bool digested;
+    uint8_t sha256[32];
+};
+void pl_obeyed_put(struct obeyed *o);
+void pl_holds_free(struct holds *h);
+/* After the newest roster has changed: discards the holds that it has ended. */
+void pl_holds_follow(struct pl_vault *v);
+/* A HOLD entry, in a replay. ENTRY_BODY. */
+PL_CHECKED pl_err pl_holds_replay(struct pl_vault *v, struct pl_crypto *c, const struct change *ch);
+/* The body of a snapshot's item, and its reader. SNAPSHOT_STATE. */
+void pl_obeyed_write(struct pl_wr *out, const struct obeyed *o);
+PL_CHECKED pl_err pl_obeyed_load(struct pl_vault *v, struct pl_crypto *c, struct pl_rd *in);
+struct obeyed *pl_holds_find(const struct holds *h, const uint8_t id[static PL_HOLD_ID]);
+/* Before a change of this record: logs which holds it satisfies now, so that undoing their change
+ * does not bring them back. */
+PL_CHECKED pl_err pl_holds_note_freed(struct pl_vault *v, const struct pl_log *log,
+                                      const struct record *r, struct pl_interval now);
+
+/* Whether a hold on keys may name this copy. False for nearly all that none names. */
+bool pl_holds_may_name(const struct holds *h, const struct record *r);
+/* Whether the copy is now as this hold on keys asks. */
+bool pl_copy_satisfies(const struct record *r, const struct pl_hold *hold);
+/* Whether this hold names the copy, and the copy has never made its change. */
+bool pl_obeyed_applies(const struct obeyed *o, const struct record *r);
+bool pl_copy_lags(const struct pl_vault *v, const struct record *r); /* for any hold */
+/* Whether any hold keeps this copy from being used by everybody. */
+bool pl_copy_is_stopped(const struct pl_vault *v, const struct record *r);
+/* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, STATE, STATEMENT_FROZEN. */
+PL_CHECKED pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t);
+/* Likewise for a change of a record. SUSPENDED, REPLICA_LAGS. */
+struct pl_register_call;
+PL_CHECKED pl_err pl_holds_check_record(const struct pl_vault *v,
+                                        const struct pl_register_call *call);
 
 /* ---- state.c ------------------------------------------------------------------------------------
  */
@@ -450,6 +515,7 @@ struct pl_vault {
     struct pl_config *config; /* NULL: unborn */
     struct pl_config *next;   /* takes its place once its witnesses saw that; NULL: none */
     struct pl_chain rosters;
+    struct holds holds;
     uint64_t roster_wait; /* entries up to the newest roster's; 0 if it came before this start */
     uint64_t since[PL_BELIEFS]; /* the entry from which on it believes whom it does; 0: birth */
     int64_t believed_s; /* the time of the last of them at the latest; INT64_MIN: not known */
@@ -567,7 +633,8 @@ PL_CHECKED pl_err pl_vault_next_record(const struct pl_vault *v, struct record *
 /* What the vault has under this digest already, not counted; NULL: nothing. */
 struct policy_ref *pl_vault_policy(const struct pl_vault *v, const uint8_t sha256[static 32]);
 /* Takes the policy over, also on error. */
-PL_CHECKED pl_err pl_policy_ref_new(struct policy_ref **out, struct pl_policy *policy);
+PL_CHECKED pl_err pl_policy_ref_new(struct policy_ref **out, struct pl_crypto *c,
+                                    struct pl_policy *policy);
 PL_CHECKED pl_err pl_policy_ref_load(struct policy_ref **out, struct pl_crypto *c,
                                      struct pl_span text, struct pl_refusal *why);
 /* `s` seconds after now at the latest; for ever when the time is not known. */
@@ -660,8 +727,7 @@ void pl_begin_list(struct pl_vault *v, struct pl_turn *t);
 PL_CHECKED pl_err pl_prepare_list(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
                                  uint64_t *out_wait);
-PL_CHECKED pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
-                                  const struct pl_env *env, size_t i);
+PL_CHECKED pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t, size_t i);
 
 /* number.c: what pl_turn_number put into a number, for this key; NUMBER_UNKNOWN when it did not. */
 struct number {
@@ -700,6 +766,7 @@ struct pl_turn {
     struct pl_config *config;
     struct pl_roster *roster;   /* counted; NULL: none */
     bool team_consents;         /* create */
+    uint64_t holds;             /* pl_vault_holds_mark() when it was decided */
     uint64_t since[PL_BELIEFS]; /* of the vault */
     int64_t believed_s;
     struct policy_ref *policy; /* of the record, the new one of a create, or the decoy; counted */

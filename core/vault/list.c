@@ -4,6 +4,8 @@
 #include "vault/holdings.h"
 #include "vault/member/member.h"
 
+#include <string.h>
+
 static bool allows(const struct record *r, struct pl_facts *f, enum pl_op op)
 {
     f->op = op;
@@ -101,6 +103,8 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     for (size_t i = 0; i < t->listed; i++)
         if (t->list_facts[i].may_describe && t->list[i]->birth.type == PL_KEY_WRAPPED_BLOB)
             find_kek(&t->list_facts[i], v, t->list[i]);
+    for (size_t i = 0; i < t->looked; i++)
+        t->holdings.held[i] = t->holdings.shown[i] && pl_copy_lags(v, t->look[i]);
     ch->kind = PL_ENTRY_LIST;
     ch->count = t->call.holdings ? t->holdings.copies : t->listed;
     if (t->call.holdings)
@@ -113,8 +117,7 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     return PL_OK;
 }
 
-pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
-                       const struct pl_env *env, size_t i)
+pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t, size_t i)
 {
     const struct record *r = t->list[i];
     const struct list_facts *facts = &t->list_facts[i];
@@ -133,5 +136,6 @@ pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
     item->has_policy_common = facts->may_read_policy;
     if (!facts->may_read_policy)
         return PL_OK;
-    return pl_policy_common(env->crypto, item->policy_common, pl_policy_text(r->policy->policy));
+    memcpy(item->policy_common, r->policy->common, sizeof(item->policy_common));
+    return PL_OK;
 }

@@ -10,7 +10,7 @@ lib_vault = static_library('pl_vault',
   'member/member.c',
   'generation.c', 'lines.c', 'member/open.c', 'member/signers.c', 'member/rounds.c', 'member/rsa.c', 'member/shares.c', 'member/subkeys.c', 'member/uses.c',
   'backup_changes.c', 'backup_contents.c', 'backup_rehearse.c',
-  'backup_pages.c', 'backup_receipt.c', 'backup_restore.c', 'holdings.c', 'register_pin.c',
+  'backup_pages.c', 'backup_receipt.c', 'backup_restore.c', 'holdings.c', 'holds.c', 'holds_decide.c', 'holds_share.c', 'register_pin.c',
   'rebuild/cards.c', 'rebuild/masks.c', 'rebuild/offers.c', 'rebuild/steps.c', 'rebuild/target.c',
   include_directories: core_inc)
 # What libpleiad needs to check a vault's description of a log entry, and the hash table.

@@ -1,5 +1,6 @@
 /* The log's entries back into state. Everything is checked again: a frame that opens was written by
  * this vault, but perhaps by another build of it. */
+#include "policy/change.h"
 #include "vault/internal.h"
 #include "vault/survivor.h"
 
@@ -19,7 +20,8 @@ static pl_err take_material(struct pl_vault *v, const struct pl_entry *entry)
     return pl_wr_end(&v->material);
 }
 
-pl_err pl_policy_ref_new(struct policy_ref **out, struct pl_policy *policy)
+static pl_err wrap_policy(struct policy_ref **out, struct pl_policy *policy,
+                          const uint8_t common[static 32])
 {
     struct policy_ref *ref = malloc(sizeof(*ref));
     *out = NULL;
@@ -27,9 +29,21 @@ pl_err pl_policy_ref_new(struct policy_ref **out, struct pl_policy *policy)
         pl_policy_free(policy);
         return PL_FAIL(NO_MEMORY);
     }
-    *ref = (struct policy_ref){1, policy, NULL};
+    *ref = (struct policy_ref){.refs = 1, .policy = policy};
+    memcpy(ref->common, common, sizeof(ref->common));
     *out = ref;
     return PL_OK;
+}
+
+pl_err pl_policy_ref_new(struct policy_ref **out, struct pl_crypto *c, struct pl_policy *policy)
+{
+    uint8_t common[32];
+    const pl_err e = pl_policy_common(c, common, pl_policy_text(policy));
+    if (e == PL_OK)
+        return wrap_policy(out, policy, common);
+    *out = NULL;
+    pl_policy_free(policy);
+    return e;
 }
 
 pl_err pl_policy_ref_load(struct policy_ref **out, struct pl_crypto *c, struct pl_span text,
@@ -38,7 +52,7 @@ pl_err pl_policy_ref_load(struct policy_ref **out, struct pl_crypto *c, struct p
     struct pl_policy *policy;
     *out = NULL;
     PL_TRY(pl_policy_load(&policy, c, text, why));
-    return pl_policy_ref_new(out, policy);
+    return pl_policy_ref_new(out, c, policy);
 }
 
 /* Most keys have the policy of an earlier key under a salt of their own. Compiling each again would
@@ -53,7 +67,7 @@ static pl_err load_like_recent(struct pl_vault *v, struct policy_ref **out, stru
         if (!pl_policy_is_resalted(recent[i]->policy->policy, text))
             continue;
         PL_TRY(pl_policy_resalt(&policy, c, recent[i]->policy->policy, text));
-        return pl_policy_ref_new(out, policy);
+        return wrap_policy(out, policy, recent[i]->policy->common);
     }
     return pl_policy_ref_load(out, c, text, NULL);
 }
@@ -209,6 +223,8 @@ static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
         return replay_config(v, c, ch, index);
     if (ch->kind == PL_ENTRY_ROSTER)
         PL_TRY(pl_vault_load_roster(v, c, ch->config, index));
+    if (ch->kind == PL_ENTRY_HOLD)
+        PL_TRY(pl_holds_replay(v, c, ch));
     return replay_change(v, c, ch, index);
 }
 

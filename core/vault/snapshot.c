@@ -23,6 +23,7 @@ enum tag {
     TAG_MILESTONES, /* may follow the head */
     TAG_RENEWED,    /* may follow a record */
     TAG_COLLATERAL, /* these come before the end */
+    TAG_HOLD,       /* these follow the rosters */
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -31,6 +32,7 @@ struct pl_frozen {
     int64_t floor_s, believed_s;
     struct pl_config *config, *next_config;
     struct pl_chain rosters;
+    struct holds holds; /* only `at` and `n` */
     struct milestones milestones;
     struct record *record[RECORDS_STEP]; /* counted */
     size_t records, next;
@@ -44,6 +46,17 @@ struct pl_frozen {
 };
 
 /* ---- taking ---- */
+
+static pl_err share_holds(struct holds *out, const struct holds *of)
+{
+    out->at = calloc(of->n + 1, sizeof(struct obeyed *));
+    PL_REQUIRE(out->at, NO_MEMORY);
+    for (; out->n < of->n; out->n++) {
+        out->at[out->n] = of->at[out->n];
+        out->at[out->n]->refs++;
+    }
+    return PL_OK;
+}
 
 pl_err pl_vault_freeze(struct pl_vault *v, struct pl_frozen **out)
 {
@@ -59,7 +72,9 @@ pl_err pl_vault_freeze(struct pl_vault *v, struct pl_frozen **out)
     f->config = pl_vault_config(v);
     f->next_config = pl_vault_next(v);
     f->at = TAG_HEAD;
-    const pl_err e = pl_chain_copy(&f->rosters, &v->rosters);
+    pl_err e = pl_chain_copy(&f->rosters, &v->rosters);
+    if (e == PL_OK)
+        e = share_holds(&f->holds, &v->holds);
     if (e != PL_OK) {
         pl_frozen_free(f);
         *out = NULL;
@@ -83,6 +98,7 @@ void pl_frozen_free(struct pl_frozen *f)
     pl_config_put(f->config);
     pl_config_put(f->next_config);
     pl_chain_free(&f->rosters);
+    pl_holds_free(&f->holds);
     free(f);
 }
 
@@ -290,20 +306,24 @@ static void take_milestones(struct pl_frozen *f)
     end_item(&f->item, from);
 }
 
-/* The head, and then one roster in each step; false when that was the last. */
+/* The head, and then one roster or hold in each step; false when that was the last. */
 static bool take_head(struct pl_frozen *f)
 {
     struct coder k = {.w = &f->item};
     struct pl_span config[] = {text_of(f->config), text_of(f->next_config)};
-    size_t from = begin_item(&f->item, f->part ? TAG_ROSTER : TAG_HEAD);
-    if (f->part)
+    const bool is_hold = f->part > f->rosters.n;
+    const enum tag later = is_hold ? TAG_HOLD : TAG_ROSTER;
+    size_t from = begin_item(&f->item, f->part ? later : TAG_HEAD);
+    if (is_hold)
+        pl_obeyed_write(&f->item, f->holds.at[f->part - f->rosters.n - 1]);
+    else if (f->part)
         pl_wr_bytes(&f->item, f->rosters.roster[f->part - 1]->whole);
     else
         code_head(&k, &f->boots, &f->applied, f->since, &f->believed_s, config);
     end_item(&f->item, from);
     if (!f->part)
         take_milestones(f);
-    f->part = f->part < f->rosters.n ? f->part + 1 : 0;
+    f->part = f->part < f->rosters.n + f->holds.n ? f->part + 1 : 0;
     return f->part > 0;
 }
 
@@ -487,6 +507,8 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
         return load_collateral(v, &k);
     if (tag == TAG_ROSTER)
         return pl_vault_load_roster(v, c, body, 0);
+    if (tag == TAG_HOLD)
+        return pl_obeyed_load(v, c, &k.r);
     if (tag == TAG_HEAD)
         PL_TRY(load_head(v, c, &k));
     else if (tag > TAG_RECORD && tag < TAG_END)

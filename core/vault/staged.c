@@ -158,7 +158,7 @@ static pl_err another_policy(struct pl_turn *t, const struct pl_env *env, const 
             own ? pl_time_reached(env->now, pl_staged_released(t->record, s)) : PL_FALSE;
         PL_TRY(pl_policy_promote(&next, env->crypto, was, s->document, &t->why));
     }
-    PL_TRY(pl_policy_ref_new(&t->next, next));
+    PL_TRY(pl_policy_ref_new(&t->next, env->crypto, next));
     t->change.policy = pl_policy_text(next);
     t->change.birth.consents = t->record->birth.consents; /* its owners are who they were */
     return PL_OK;

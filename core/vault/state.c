@@ -65,6 +65,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_config_put(v->config);
     pl_config_put(v->next);
     pl_chain_free(&v->rosters);
+    pl_holds_free(&v->holds);
     free(v);
 }
 
@@ -359,7 +360,7 @@ static void track_backups(struct pl_vault *v, const struct change *ch, uint64_t 
         fresh->renewed = index;
     if (fresh)
         pl_milestones_note(&v->milestones, fresh);
-    if (fresh || ch->kind == PL_ENTRY_RECORD || ch->kind == PL_ENTRY_BOOT)
+    if (fresh || ch->kind == PL_ENTRY_RECORD || ch->kind == PL_ENTRY_BOOT || ch->hold.n)
         v->milestones.changed = index < v->applied ? v->applied : index + 1;
     if (ch->stored.size > v->milestones.backup.size)
         v->milestones.backup = ch->stored;

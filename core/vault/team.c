@@ -51,6 +51,7 @@ pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const stru
     PL_TRY(pl_vault_write(v, log, &ch));
     pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, v->applied - 1);
     pl_chain_append(&v->rosters, r);
+    pl_holds_follow(v);
     v->roster_wait = v->applied;
     return PL_OK;
 }
@@ -62,7 +63,9 @@ pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_s
     PL_TRY(pl_roster_load(&r, c, text, NULL));
     if (index)
         pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, index);
-    return pl_chain_extend(&v->rosters, r);
+    PL_TRY(pl_chain_extend(&v->rosters, r));
+    pl_holds_follow(v);
+    return PL_OK;
 }
 
 /* ---- Claims between witnesses ---------------------------------------------------------------- */

@@ -2,7 +2,8 @@
  * that follows its own, and judges the next request by it.
  *
  * A host could keep a new roster from its vault. So vaults cosign only for a vault that claims the
- * roster that they have themselves, and one that is left behind stops with its unwitnessed uses. */
+ * roster and the holds that they have themselves, and one that is left behind stops with its
+ * unwitnessed uses. */
 #ifndef PL_VAULT_TEAM_H
 #define PL_VAULT_TEAM_H
 
@@ -23,7 +24,7 @@ PL_CHECKED pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c,
                                         const struct pl_log *log, struct pl_roster *r,
                                         struct pl_interval now);
 
-/* A signature over a roster's digest and a checkpoint, by the generation's key, or else the log's.
+/* A signature over pl_vault_claimed() and a checkpoint, by the generation's key, or else the log's.
  * A host cannot replay it for a vault that it has rolled back. */
 enum { PL_ROSTER_CLAIM_BYTES = 64 };
 PL_CHECKED pl_err pl_roster_claim_sign(struct pl_crypto *c,

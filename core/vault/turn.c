@@ -314,7 +314,7 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
     explain_date(t, code);
     if (t->principal && t->courier)
         told.pointer = told.detail = "";
-    else if (t->principal)
+    else if (t->principal && t->cause != PL_API_CAUSE_HELD)
         explain(t, &told);
     told.culprit = t->has_culprit && *told.detail ? t->culprit : NULL;
     if (t->principal || (birth && t->peer.has_key) || (about_the_request(code) && !shows))

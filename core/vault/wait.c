@@ -72,6 +72,12 @@ bool pl_wait_continues(const struct pl_turn *t)
 
 uint64_t pl_turn_roster(const struct pl_turn *t) { return t->roster ? t->roster->m.serial : 0; }
 
+uint64_t pl_turn_holds(const struct pl_turn *t)
+{
+    const bool gives = pl_op_is_use(t->call.op) || t->call.op == PL_OP_EXPORT || t->call.voucher;
+    return gives ? t->holds : 0;
+}
+
 bool pl_wait_in_vain(const struct pl_turn *t, bool away)
 {
     const bool look = may_run_ahead(t->call.op) && !t->call.explain;
@@ -134,11 +140,15 @@ pl_err pl_wait_show(struct pl_wait *w, struct pl_looks *looks, const struct pl_t
 
 /* ---- the answer ---- */
 
+bool pl_wait_is_outdated(const struct pl_wait *w, const struct pl_known *k)
+{
+    return (w->roster && w->roster != k->roster) || (w->holds && w->holds != k->holds);
+}
+
 enum pl_leaves pl_wait_over(const struct pl_wait *w, const struct pl_known *k)
 {
     if (w->size > (w->witnessed ? pl_known_settled(k) : k->durable))
         return PL_STAYS;
-    const bool overtaken =
-        w->now.latest_s < k->time.latest_s || (w->roster && w->roster != k->roster);
+    const bool overtaken = w->now.latest_s < k->time.latest_s || pl_wait_is_outdated(w, k);
     return w->witnessed && overtaken ? PL_OVERTAKEN : PL_LEAVES;
 }

@@ -31,6 +31,7 @@ struct pl_known {
     int64_t alone_ms; /* since that head was shown first, by a timer that the host cannot slow;
                        * 0: this hardware has none */
     uint64_t roster;  /* serial of the vault's roster; 0: none. Read it after `cosigned`. */
+    uint64_t holds;   /* pl_vault_holds_mark(); likewise */
     bool away;        /* a quorum does not answer: nobody should begin to wait for it */
 };
 /* Entries that nobody can undo any more. */
@@ -45,6 +46,7 @@ struct pl_wait {
     bool pending;           /* it takes away while a quorum is away: told as pending */
     bool looks;             /* it only shows something, or uses a typed key */
     uint64_t roster;        /* serial of the roster that it was decided under; 0: none counted */
+    uint64_t holds;         /* likewise, pl_vault_holds_mark() */
     struct pl_interval now; /* as when it was decided; latest_s INT64_MAX: that was no assumption */
 };
 
@@ -70,8 +72,10 @@ bool pl_wait_foreseen(const struct pl_turn *t);
  * for the later steps of a creation and for adding a version, which neither give nor take access.
  */
 bool pl_wait_continues(const struct pl_turn *t);
-/* After commit: the value for struct pl_wait. */
+/* After commit: the values for struct pl_wait. Holds count only for an answer that gives something
+ * of a key, since withholding another would prevent nothing. */
 uint64_t pl_turn_roster(const struct pl_turn *t);
+uint64_t pl_turn_holds(const struct pl_turn *t);
 /* Would it use up what is good once, and then be refused for want of witnesses? */
 bool pl_wait_in_vain(const struct pl_turn *t, bool away);
 /* For a head that nobody has seen yet. */
@@ -101,9 +105,11 @@ enum pl_leaves {
     PL_STAYS = 0,
     PL_LEAVES,
     PL_OVERTAKEN, /* it was decided as if it were earlier than it may have been, or under a roster
-                   * that has been replaced: the outcome is not told, and a repetition is decided
-                   * again */
+                   * that has been replaced, or before a hold arrived: the outcome is not told, and
+                   * a repetition is decided again */
 };
+/* Whether a roster or a hold has come since it was decided. */
+bool pl_wait_is_outdated(const struct pl_wait *w, const struct pl_known *k);
 enum pl_leaves pl_wait_over(const struct pl_wait *w, const struct pl_known *k);
 
 #endif

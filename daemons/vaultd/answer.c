@@ -25,6 +25,11 @@ void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, b
 
 struct pl_told told_compatibly(struct pl_told told)
 {
+    if (told.code == PL_E_SUSPENDED) {
+        told.cause = PL_API_CAUSE_SUSPENDED;
+        told.detail = told.detail && *told.detail ? told.detail : pl_code_text(told.code);
+        told.code = PL_E_DENIED;
+    }
     if (told.code != PL_E_GENERATION_AWAITED && told.code != PL_E_GENERATION_STALE)
         return told;
     const bool stale = told.code == PL_E_GENERATION_STALE;

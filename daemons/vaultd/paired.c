@@ -75,9 +75,10 @@ static pl_err mac_of(uint8_t out[static PAIRED_MAC_BYTES], const struct pairing 
 /* The body names the requester's log, so a question cannot be reflected. */
 static pl_err question_mac(struct pairing *p, struct pl_span body)
 {
-    uint8_t roster[32];
-    PL_REQUIRE(team_configures(p->vd) && team_newest(p->vd, roster), GENERATION_AWAITED);
-    return mac_of(p->question, p, (struct pl_span[]){PL_LIT("question"), PL_ARR(roster), body});
+    struct team_state s;
+    PL_TRY(team_newest(&s, p->vd, p->c));
+    PL_REQUIRE(s.serial, GENERATION_AWAITED);
+    return mac_of(p->question, p, (struct pl_span[]){PL_LIT("question"), PL_ARR(s.sha256), body});
 }
 
 static pl_err answer_mac(uint8_t out[static PAIRED_MAC_BYTES], const struct pairing *p,

@@ -110,7 +110,7 @@ static void release(struct worker *w, struct parked_list *list, const struct pl_
         r.spread = p->problem ? 0 : p->spread;
         if (now == PL_LEAVES)
             pl_answer(w->w, p->conn, p->stream, &r);
-        else if (now == PL_OVERTAKEN && p->repeatable && p->on.roster != k->roster)
+        else if (now == PL_OVERTAKEN && p->repeatable && pl_wait_is_outdated(&p->on, k))
             answer_error(w, p->conn, p->stream,
                          PL_FAIL(SESSION_EXPIRED)); /* so it is asked again */
         else
@@ -391,6 +391,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     e = decide(w, call, cl, &p.on.size);
     p.on.now.latest_s = w->latest_s;
     p.on.roster = pl_turn_roster(w->turn);
+    p.on.holds = pl_turn_holds(w->turn);
     p.repeatable = call->op == PL_OP_EXPORT || call->op == PL_OP_REPLICATE || looks(call);
     const bool shown = e == PL_OK && (call->op != PL_OP_LIST || p.on.size);
     if (e == PL_OK) {
@@ -440,6 +441,7 @@ pl_err serve_key(const struct routed *q, struct parked *p)
     struct follow_up next = {.due = false};
     (void)p;
     PL_TRY(pl_call_route(&call, r->method, r->path));
+    call.features = pl_request_features(q->w->w, pl_conn_id_of(q->c), q->stream);
     run_turn(q->c, q->stream, &call, &next);
     if (next.due)
         run_turn(q->c, q->stream, &next.call, &(struct follow_up){.witnessed = next.witnessed});

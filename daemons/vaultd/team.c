@@ -1,6 +1,7 @@
 /* A team's rosters on the network: clients read and deliver them, and vaults that witness each
  * other pass them on (vault/team.h). A vault does all of this before it serves, too. */
 #include "policy/annex.h"
+#include "vault/holds.h"
 #include "generation.h"
 
 #include <stdio.h>
@@ -20,15 +21,18 @@ static bool skip(struct pl_span *text, const char *prefix)
     return true;
 }
 
-uint64_t team_newest(struct vaultd *vd, uint8_t out_sha256[static 32])
+pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *c)
 {
+    *out = (struct team_state){0};
+    if (!team_configures(vd))
+        return PL_OK;
     pthread_mutex_lock(&vd->mutex);
     const struct pl_roster *r = pl_chain_head(pl_vault_rosters(vd->vault));
-    const uint64_t serial = r ? r->m.serial : 0;
-    if (r)
-        memcpy(out_sha256, r->sha256, sizeof(r->sha256));
+    const pl_err e = r ? pl_vault_claimed(out->sha256, vd->vault, c) : PL_OK;
+    out->serial = r ? r->m.serial : 0;
+    out->takes_holds = pl_roster_takes_holds(r);
     pthread_mutex_unlock(&vd->mutex);
-    return serial;
+    return e;
 }
 
 /* Appends the roster that follows this serial, if there is one. */
@@ -44,8 +48,11 @@ static void put_next(struct pl_wr *out, struct vaultd *vd, uint64_t serial)
 
 void team_start(struct vaultd *vd)
 {
-    uint8_t digest[32];
-    atomic_store(&vd->roster_serial, team_newest(vd, digest));
+    pthread_mutex_lock(&vd->mutex);
+    const struct pl_roster *r = pl_chain_head(pl_vault_rosters(vd->vault));
+    atomic_store(&vd->roster_serial, r ? r->m.serial : 0);
+    atomic_store(&vd->holds_mark, pl_vault_holds_mark(vd->vault));
+    pthread_mutex_unlock(&vd->mutex);
 }
 
 /* *out_wait entries make it durable. */
@@ -100,18 +107,17 @@ pl_err serve_rosters(const struct routed *q, struct parked *p)
     return e;
 }
 
-/* A client asks for the empty annex to learn whether this build supports annexes. */
+/* A client asks for a known annex to learn whether this build supports it. */
 pl_err serve_annex(const struct routed *q, struct parked *p)
 {
     const struct worker *w = q->w;
-    uint8_t digest[32], empty[32];
+    uint8_t digest[32];
+    struct pl_span known;
     PL_REQUIRE(pl_unhex(digest, sizeof(digest), q->argument) == PL_OK, NO_ROUTE);
     PL_REQUIRE(pl_conn_budget(q->c, 0), PEER_BUDGET);
-    PL_TRY(pl_annex_digest(w->env.crypto, empty, PL_LIT(PL_ANNEX_EMPTY)));
+    PL_TRY(pl_annex_known(&known, w->env.crypto, digest));
     pthread_mutex_lock(&w->vd->mutex);
-    pl_wr_bytes(&p->body, memcmp(digest, empty, sizeof(empty)) == 0
-                              ? PL_LIT(PL_ANNEX_EMPTY)
-                              : pl_annex_find(pl_vault_rosters(w->vd->vault), digest));
+    pl_wr_bytes(&p->body, known.n ? known : pl_annex_find(pl_vault_rosters(w->vd->vault), digest));
     pthread_mutex_unlock(&w->vd->mutex);
     PL_TRY(pl_wr_end(&p->body));
     PL_REQUIRE(p->body.n > 0, ROSTER_NONE);
@@ -137,21 +143,22 @@ bool team_configures(const struct vaultd *vd)
 pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *claim,
                   const struct pl_head *head)
 {
-    uint8_t digest[32], signature[PL_ROSTER_CLAIM_BYTES];
+    uint8_t signature[PL_ROSTER_CLAIM_BYTES];
+    struct team_state s;
     char text[PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES) + 1];
-    const uint64_t serial = team_configures(vd) ? team_newest(vd, digest) : 0;
-    if (serial == claim->serial && head->size == claim->size)
+    PL_TRY(team_newest(&s, vd, c));
+    if (memcmp(s.sha256, claim->sha256, sizeof(s.sha256)) == 0 && head->size == claim->size)
         return PL_OK;
     claim->query[0] = '\0';
-    if (serial) {
+    if (s.serial) {
         const struct pl_own_generation *g = pl_generation_newest(vd->keys);
-        PL_TRY(pl_roster_claim_sign(c, signature, g ? &g->key : &vd->keys->use[PL_USE_LOG], digest,
-                                    head));
+        PL_TRY(pl_roster_claim_sign(c, signature, g ? &g->key : &vd->keys->use[PL_USE_LOG],
+                                    s.sha256, head));
         pl_b64u(text, PL_ARR(signature));
         snprintf(claim->query, sizeof(claim->query), "%s%llu.%s", query_name,
-                 (unsigned long long)serial, text);
+                 (unsigned long long)s.serial, text);
     }
-    claim->serial = serial;
+    memcpy(claim->sha256, s.sha256, sizeof(s.sha256));
     claim->size = head->size;
     return PL_OK;
 }
@@ -178,45 +185,55 @@ static bool claimant(struct pl_pub *out, struct vaultd *vd, const struct pl_note
     return false;
 }
 
+/* Returns the serial that the query claims, or 0. */
+static uint64_t read_claim(uint8_t out[static PL_ROSTER_CLAIM_BYTES], struct pl_span query)
+{
+    const size_t digits = PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES);
+    uint64_t serial;
+    const bool reads = skip(&query, query_name) && query.n >= digits + 2 &&
+                       pl_undecimal(&serial, pl_span(query.p, query.n - digits - 1)) == PL_OK &&
+                       pl_unb64u_exact(out, PL_ROSTER_CLAIM_BYTES,
+                                       pl_span_sub(query, query.n - digits, digits)) == PL_OK;
+    return reads ? serial : 0;
+}
+
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p)
 {
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
-    const size_t digits = PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES);
-    uint8_t digest[32], claim[PL_ROSTER_CLAIM_BYTES];
-    const uint64_t generation = countersign_asked(&query);
+    uint8_t claim[PL_ROSTER_CLAIM_BYTES];
+    const uint64_t generation = countersign_asked(&query), theirs = read_claim(claim, query);
+    struct team_state ours;
     struct pl_pub key;
-    uint64_t theirs = 0;
     if (!team_configures(w->vd))
         return false;
-    const uint64_t ours = team_newest(w->vd, digest);
-    if (!skip(&query, query_name) || query.n < digits + 2 ||
-        pl_undecimal(&theirs, pl_span(query.p, query.n - digits - 1)) != PL_OK ||
-        pl_unb64u_exact(claim, sizeof(claim), pl_span_sub(query, query.n - digits, digits)) !=
-            PL_OK)
-        theirs = 0;
-    if (theirs == ours && !claimant(&key, w->vd, x->log.keys, generation)) {
+    if (team_newest(&ours, w->vd, w->env.crypto) != PL_OK ||
+        (theirs == ours.serial && !claimant(&key, w->vd, x->log.keys, generation))) {
         p->status = pl_code_http(PL_E_GENERATION_AWAITED);
         pl_wr_str(&p->body, pl_code_name(PL_E_GENERATION_AWAITED));
         return true;
     }
-    if (theirs == ours && (ours == 0 || pl_roster_claim_holds(w->env.crypto, claim, &key, digest,
-                                                              &x->r.checkpoint.head)))
+    if (theirs == ours.serial &&
+        (theirs == 0 ||
+         pl_roster_claim_holds(w->env.crypto, claim, &key, ours.sha256, &x->r.checkpoint.head)))
         return false;
-    if (theirs < ours)
+    if (theirs < ours.serial)
         put_next(&next, w->vd, theirs);
+    struct pl_api_roster_status m = {.has_holds = theirs == ours.serial && ours.takes_holds,
+                                     .has_next = next.n > 0,
+                                     .next = pl_wr_span(&next),
+                                     .serial = ours.serial};
+    memcpy(m.holds, ours.sha256, sizeof(m.holds));
     p->status = STATUS_DIFFERS;
     p->type = NULL;
-    (void)!pl_api_write_roster_status(
-        &p->body, &(struct pl_api_roster_status){
-                      .has_next = next.n > 0, .next = pl_wr_span(&next), .serial = ours});
+    (void)!pl_api_write_roster_status(&p->body, &m);
     return true;
 }
 
 bool team_is_answer(const struct pl_response *a) { return a->status == STATUS_DIFFERS; }
 
-pl_err team_catch_up(struct vaultd *vd, struct pl_crypto *c, struct pl_span answer,
-                     struct pl_wr *out_theirs)
+pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypto *c,
+                     struct pl_span answer, const uint8_t claimed[static 32])
 {
     _Alignas(max_align_t) uint8_t mem[64];
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
@@ -224,14 +241,18 @@ pl_err team_catch_up(struct vaultd *vd, struct pl_crypto *c, struct pl_span answ
     struct pl_api_roster_status m;
     uint64_t wait;
     PL_TRY(pl_api_read_roster_status(&m, &in));
+    const uint64_t ours = atomic_load(&vd->roster_serial);
     /* The answer to another request may have brought the same or a later one meanwhile. */
-    if (m.has_next && m.serial > atomic_load(&vd->roster_serial))
+    if (m.has_next && m.serial > ours)
         return adopt(vd, c, m.next, &wait);
     if (m.has_next)
         return PL_OK;
-    put_next(out_theirs, vd, m.serial);
-    PL_REQUIRE(out_theirs->n > 0, ROSTER_FORK);
-    return pl_wr_end(out_theirs);
+    if (m.has_holds && m.serial == ours && memcmp(m.holds, claimed, sizeof(m.holds)) != 0)
+        return holds_begin_exchange(out, vd);
+    *out = (struct team_errand){ERRAND_ROSTER, pl_wr_heap(PL_ROSTER_BYTES)};
+    put_next(&out->body, vd, m.serial);
+    PL_REQUIRE(out->body.n > 0, ROSTER_FORK);
+    return pl_wr_end(&out->body);
 }
 
 /* A locked log can have no round, and keeps no change beyond the restart that it needs. */

@@ -231,6 +231,7 @@ struct vaultd {
     uint8_t config_root[32]; /* zeros while unborn; does not change while running */
     uint64_t epoch;
     atomic_uint_fast64_t roster_serial; /* changes under the mutex; 0: there is no roster */
+    atomic_uint_fast64_t holds_mark;    /* likewise: pl_vault_holds_mark() */
     struct pl_config *config;           /* counted, NULL while unborn */
     struct pl_config *next; /* it waits for the witnesses of the other: nobody is served */
     char sealer[PL_SEALER_BYTES + 1]; /* names the key that seals its root (pl_tee_sealer) */
@@ -516,11 +517,17 @@ PL_CHECKED pl_err heads_tile(struct vaultd *vd, struct pl_crypto *c, struct pl_w
 /* team.c */
 bool team_configures(const struct vaultd *vd); /* now, or under the next configuration */
 void team_start(struct vaultd *vd);            /* once the log is replayed */
-/* Returns the newest roster's serial, or 0. */
-uint64_t team_newest(struct vaultd *vd, uint8_t out_sha256[static 32]);
+/* What vaults must agree on to cosign for each other. */
+struct team_state {
+    uint64_t serial; /* of the newest roster; 0: there is none, or the team does not configure */
+    bool takes_holds;
+    uint8_t sha256[32]; /* pl_vault_claimed() */
+};
+PL_CHECKED pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *c);
 /* What follows the path of a request for a cosignature; "" without a roster. */
 struct team_claim {
-    uint64_t serial, size; /* for which it was made */
+    uint8_t sha256[32]; /* for which it was made */
+    uint64_t size;      /* likewise */
     char query[160];
 };
 PL_CHECKED pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *claim,
@@ -528,15 +535,26 @@ PL_CHECKED pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team
 /* Whether witnesses must confirm the roster before this prepared request is decided. If so, it
  * calls pl_wait_suspend(). */
 bool team_awaits_round(struct vaultd *vd, const struct pl_turn *t);
-/* As a witness: whether the requester claims another roster, or a generation that this vault has
+/* As a witness: whether the requester claims another roster, other holds, or a generation that this vault has
  * not verified. *p is then the answer. */
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p);
-/* Whether a witness gave that answer. team_catch_up() then adopts the roster that came with it, or
- * appends the one that the witness needs next. */
+/* A request that brings a witness up to date, and is sent before the next question. */
+struct team_errand {
+    enum { ERRAND_ROSTER = 1, ERRAND_HOLDS } kind;
+    struct pl_wr body; /* empty: there is none */
+};
+/* Whether a witness gave that answer to a question with this claim. team_catch_up() then adopts the
+ * roster that came with it, or fills in an errand. */
 bool team_is_answer(const struct pl_response *a);
-PL_CHECKED pl_err team_catch_up(struct vaultd *vd, struct pl_crypto *c, struct pl_span answer,
-                                struct pl_wr *out_theirs);
+PL_CHECKED pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypto *c,
+                                struct pl_span answer, const uint8_t claimed[static 32]);
+
+/* holds.c: the requester's side of an exchange with a witness. */
+PL_CHECKED pl_err holds_begin_exchange(struct team_errand *out, struct vaultd *vd);
+/* Adopts the holds in the answer, and fills in a further errand if one side still lacks any. */
+PL_CHECKED pl_err holds_continue_exchange(struct team_errand *out, struct vaultd *vd,
+                                          struct pl_crypto *c, struct pl_span answer);
 
 /* witness.c: nothing happens when the configuration names none. */
 PL_CHECKED pl_err witnesses_start(struct vaultd *vd);

@@ -43,8 +43,9 @@ struct seat {
     int64_t again_ms;       /* not called before */
     int64_t pause_ms;       /* after its last refusal */
     int64_t awaited_ms;  /* the same, while one of the two does not know the other's generation */
-    struct pl_wr roster; /* that it lacks, and is sent before the next question */
+    struct team_errand errand;
     bool delivering;     /* that is on its way */
+    uint8_t claimed[32]; /* the digest that its last signed question claimed */
     bool paired;         /* its generation has cosigned, so questions have MACs until one fails */
     struct pairing pairing;
     enum pl_code told; /* what the log says of it */
@@ -72,14 +73,16 @@ static const struct pl_quorum *quorum(const struct round *r) { return &r->vd->co
 
 static unsigned number(const struct seat *s) { return (unsigned)(s - s->round->seat); }
 
-static pl_err deliver_roster(struct seat *s)
+static pl_err run_errand(struct seat *s)
 {
-    const struct pl_request q = {.method = PL_LIT("PUT"),
-                                 .path = route_path(serve_new_roster),
-                                 .body = pl_wr_span(&s->roster)};
+    const bool is_roster = s->errand.kind == ERRAND_ROSTER;
+    const struct pl_request q = {
+        .method = pl_span_str(is_roster ? "PUT" : "POST"),
+        .path = route_path(is_roster ? serve_new_roster : serve_hold_exchange),
+        .body = pl_wr_span(&s->errand.body)};
     uint32_t stream;
     const pl_err e = pl_link_request(s->link, &stream, &q, PL_ROUND_MS);
-    pl_wr_free(&s->roster);
+    pl_wr_free(&s->errand.body);
     s->busy = s->delivering = e == PL_OK;
     return e;
 }
@@ -90,12 +93,13 @@ static pl_err ask(struct seat *s)
     char path[PL_WITNESS_PATH + 1], query[PAIRED_QUERY_SIZE] = "", whole[3 * PL_CONFIG_URL_MAX];
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROUND_QUESTION_MAX);
     uint32_t stream;
-    if (s->roster.n)
-        return deliver_roster(s);
+    if (s->errand.body.n)
+        return run_errand(s);
     PL_TRY(pl_rounds_ask(&r->of, number(s), path, &body));
     s->paired = s->paired && body.n && paired_ask(query, &s->pairing, pl_wr_span(&body)) == PL_OK;
     const bool claims = !s->paired && body.n && s->w->log.kind;
     PL_TRY(claims ? team_claim(r->vd, r->c, &r->claim, &r->of.head) : PL_OK);
+    memcpy(s->claimed, r->claim.sha256, sizeof(s->claimed));
     int n = snprintf(whole, sizeof(whole), "%s%s%s", s->at->path, path,
                      claims ? r->claim.query : query);
     const struct pl_own_generation *g = s->w->log.kind ? pl_generation_newest(r->vd->keys) : NULL;
@@ -197,19 +201,27 @@ static pl_err take_paired(struct seat *s, const struct pl_response *a)
     return PL_OK;
 }
 
+static pl_err take_errand(struct seat *s, const struct pl_response *a)
+{
+    PL_REQUIRE(a->status == 200, ROSTER_FORK);
+    return s->errand.kind == ERRAND_HOLDS
+               ? holds_continue_exchange(&s->errand, s->round->vd, s->round->c, a->body)
+               : PL_OK;
+}
+
 static pl_err take(struct seat *s, const struct pl_response *a)
 {
     struct round *r = s->round;
     if (s->delivering)
-        return a->status == 200 ? PL_OK : PL_FAIL(ROSTER_FORK);
+        return take_errand(s, a);
     if (s->paired)
         return take_paired(s, a);
     if (s->w->log.kind && !team_is_answer(a) && pl_generation_newest(r->vd->keys))
         return take_countersigned(s, a);
     if (!s->w->log.kind || !team_is_answer(a))
         return pl_rounds_take(&r->of, number(s), a->status, a->body);
-    s->roster = pl_wr_heap(PL_ROSTER_BYTES);
-    return team_catch_up(r->vd, r->c, a->body, &s->roster);
+    pl_wr_free(&s->errand.body);
+    return team_catch_up(&s->errand, r->vd, r->c, a->body, s->claimed);
 }
 
 /* A locked vault and an image's enrolment server answer on a vault's port, but are no witnesses. */
@@ -624,6 +636,7 @@ struct pl_known vaultd_known(const struct vaultd *vd)
     k.time.latest_s = atomic_load(&ws->latest_s);
     k.shown = atomic_load(&ws->shown);
     k.roster = atomic_load(&vd->roster_serial);
+    k.holds = atomic_load(&vd->holds_mark);
     k.durable = pl_store_durable(vd->store);
     if (ws->running && pl_tee_self(vd->tee)->trusted_timer)
         k.alone_ms = pl_clock_mono_ms() - atomic_load(&ws->asked_ms);
@@ -647,7 +660,7 @@ void witnesses_stop(struct vaultd *vd)
     pl_crypto_free(r->c);
     pl_wr_free(&r->note);
     for (unsigned i = 0; i < PL_WITNESSES_MAX; i++)
-        pl_wr_free(&r->seat[i].roster);
+        pl_wr_free(&r->seat[i].errand.body);
     free(r);
     ws->round = NULL;
     if (ws->fd >= 0)

@@ -52,6 +52,9 @@ PL_API const struct pl_report *pl_admin_report(const struct pl_admin *admin);
  * no copy yet. A change by a team's administrator succeeds without it, and a repair adds the copy.
  */
 #define PL_ADMIN_VACANT "vacant"
+/* The `state` of a vault that has not confirmed a restriction, in a call that has succeeded. The
+ * other vaults pass the restriction on, and that copy does not serve until it has the change. */
+#define PL_ADMIN_HELD "held"
 
 enum pl_admin_outcome {
     PL_ADMIN_UNCHANGED = 0,

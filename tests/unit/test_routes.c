@@ -150,6 +150,8 @@ TEST(no_key_or_record_is_served_before_the_witnesses_have_answered)
                                          "GET /v1/team/rosters/{serial}",
                                          "PUT /v1/team/roster",
                                          "GET /v1/team/annexes/{sha256}",
+                                         "PUT /v1/team/holds",
+                                         "POST /v1/team/holds/exchange",
                                          "GET /v1/team/drills",
                                          "PUT /v1/team/drills",
                                          "GET /v1/team/survivor/{size}",

@@ -436,7 +436,7 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
     tool_progress_end(e->t);
     const pl_err missed = pl_restrictions_end(e->hsm);
     if (missed != PL_OK) {
-        (void)tool_use_fail(e->t, "a generation of a disk may have been missed", missed);
+        (void)tool_use_fail(e->t, "a copy may have been missed", missed);
         e->incomplete = true;
     }
 }

@@ -91,8 +91,11 @@ void tool_key_items_free(struct tool_key_items *items)
 
 pl_err tool_note_unsearched(const struct tool *t, pl_err e)
 {
-    if (e == PL_OK && pl_failure_last()->diagnosis.caveat == PL_CAVEAT_UNSEARCHED)
+    static bool held; /* it is the same for every key of a list */
+    const enum pl_caveat caveat = e == PL_OK ? pl_failure_last()->diagnosis.caveat : PL_CAVEAT_NONE;
+    if (caveat == PL_CAVEAT_UNSEARCHED || (caveat == PL_CAVEAT_HELD && !held))
         tool_note(t, "%s", pl_hsm_detail());
+    held |= caveat == PL_CAVEAT_HELD;
     return e;
 }
 

@@ -186,7 +186,9 @@ static pl_err apply(const struct tool_changing *k)
     const pl_err e = pl_admin_change(k->admin, change, &options);
     for (size_t i = 0; e != PL_OK && i < report->vaults; i++)
         told |= report->vault[i].why != NULL;
-    if ((!told && *pl_hsm_detail()) || pl_failure_diagnosis(e).caveat == PL_CAVEAT_UNRECORDED)
+    if (e == PL_OK && pl_failure_last()->diagnosis.caveat == PL_CAVEAT_HELD)
+        (void)tool_note_unsearched(k->each->t, e);
+    else if ((!told && *pl_hsm_detail()) || pl_failure_diagnosis(e).caveat == PL_CAVEAT_UNRECORDED)
         tool_note(k->each->t, "%s", pl_hsm_detail());
     PL_TRY(e);
     if (tool_use_option(k->each->t, "all")) /* its plan says why the key was frozen */

@@ -416,6 +416,26 @@ static const struct tool_opt custodians_opts[] = {
 static const struct tool_opt request_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
                                                TOOL_SIGN_WITH_OPT,     TOOL_CONSOLE_OPTS,
                                                TOOL_HOME_OPT,          {0}};
+static const struct tool_opt suspend_opts[] = {
+    {.name = "all", .arg = TOOL_FLAG, .help = "stop every use of the team's keys and secrets"},
+    TOOL_HOME_OPT,
+    {0},
+};
+static const struct tool_opt resume_opts[] = {
+    {.name = "all",
+     .arg = TOOL_FLAG,
+     .help = "end `suspend --all`; members who are suspended by name stay so"},
+    {.name = "keys",
+     .arg = TOOL_FLAG,
+     .help = "let copies serve again that have missed both a restriction and its undoing"},
+    {.name = "force", .arg = TOOL_FLAG, .help = "with --keys: although a copy is still outdated"},
+    TOOL_ROSTER_REASON_OPT,
+    TOOL_ROSTER_OUT_OPT,
+    TOOL_SIGN_WITH_OPT,
+    TOOL_CONSOLE_OPTS,
+    TOOL_HOME_OPT,
+    {0},
+};
 static const struct tool_opt apply_opts[] = {
     {.name = "force", .arg = TOOL_FLAG, .help = "remove vaults although that loses keys"},
     {.name = "accept-unaccounted",
@@ -470,6 +490,10 @@ const struct tool_cmd tool_team[] = {
      64, request_opts, "pleiad team agents web1=web1.pub web2=web2.pub", tool_team_agents},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
      remove_},
+    {"suspend", "as one administrator, stop members or all keys at once", "[NAME...]", 0, 64,
+     suspend_opts, "pleiad team suspend web1", tool_team_suspend},
+    {"resume", "have the quorum end a suspension", "[NAME...]", 0, 64, resume_opts,
+     "pleiad team resume web1 --out request.json", tool_team_resume},
     {"set", "change the quorum or the defaults for new keys", "", 0, 0, set_opts,
      "pleiad team set --quorum 2", set},
     {"custodians", "set or replace the people who can open the vaults after a disaster",

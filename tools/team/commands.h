@@ -6,6 +6,8 @@
 
 int tool_team_agents(struct tool *t);
 int tool_team_init(struct tool *t);
+int tool_team_resume(struct tool *t);
+int tool_team_suspend(struct tool *t);
 int tool_team_upgrade(struct tool *t);
 
 #endif

@@ -1,5 +1,6 @@
-/* pleiad team upgrade: gives the roster of an earlier release its annex. */
+/* pleiad team upgrade: gives a team the annex, the holds and the strict rules that it lacks. */
 #include "pleiad/inventory.h"
+#include "private/holds.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/commands.h"
@@ -31,14 +32,32 @@ static void show_unpinned(struct tool *t, const struct tool_team *team)
     pl_health_free(inventory);
 }
 
+static void say_consequences(const struct tool *t, const struct tool_team *team)
+{
+    tool_note(t, "after the upgrade, programs of release 0.3.0 go on using keys and secrets, but:");
+    if (!pl_team_takes_holds(team->team)) {
+        tool_note(t, "  they cannot request or sign a change of the team, or serve as its vaults;");
+        tool_note(t, "  their freezes still miss a vault that is down, and their status shows no "
+                     "suspension;");
+        tool_note(t,
+                  "  their backups lack the suspensions in force, so update the maintainer first;");
+    }
+    tool_note(t,
+              "  like all others, they need the quorum to destroy a key before its seven days are "
+              "over, or to lower a minimum version");
+}
+
 static int propose(struct tool *t, struct tool_team *team)
 {
-    const pl_err e = pl_team_change(team->team, &PL_TEAM_CHANGE(.upgrade = true));
+    const bool has_annex = pl_team_about(team->team)->upgraded;
+    const pl_err e = pl_team_upgrade_fully(team->team);
     if (e != PL_OK)
         return tool_use_fail(t, "upgrade", e);
-    show_unpinned(t, team);
+    say_consequences(t, team);
+    if (!has_annex)
+        show_unpinned(t, team);
     const int code = tool_team_commit(t, team);
-    if (code < 0)
+    if (code < 0 && !has_annex)
         parts_await(team);
     return code;
 }
@@ -51,7 +70,7 @@ int tool_team_upgrade(struct tool *t)
     int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    if (pl_team_about(team.team)->upgraded)
+    if (pl_team_is_strict(team.team))
         tool_note(t, "the team is upgraded already");
     else
         code = propose(t, &team);

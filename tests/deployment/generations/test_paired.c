@@ -37,12 +37,12 @@ bool vault_of_log(uint8_t out_vault_id[static 32], const struct pl_note_key *log
     return true;
 }
 
-bool team_configures(const struct vaultd *vd) { return vd != NULL; }
-
-uint64_t team_newest(struct vaultd *vd, uint8_t out_sha256[static 32])
+pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *c)
 {
-    memcpy(out_sha256, side_of(vd)->roster, 32);
-    return 1;
+    (void)c;
+    *out = (struct team_state){.serial = 1};
+    memcpy(out->sha256, side_of(vd)->roster, 32);
+    return PL_OK;
 }
 
 static void begin_generation(struct side *s)

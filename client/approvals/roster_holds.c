@@ -1,0 +1,211 @@
+/* What a roster does to the holds in force. The signer learns that from the vaults' signed lists in
+ * the request, so the requester cannot hide a hold that ends. */
+#include "client/approvals/roster_display.h"
+#include "client/approvals/roster_request.h"
+#include "policy/hold.h"
+
+#include <string.h>
+
+struct telling {
+    struct pl_wr *w;
+    const struct pl_roster *now, *next;
+    struct pl_hold_list list[PL_VAULTS_MAX];
+    size_t lists;
+    bool resumes_all, resumes[PL_ROSTER_MEMBERS];
+    struct pl_wr listed, obeyed, lagging; /* ids: of all holds, and of those on keys that end */
+};
+
+static void telling_free(struct telling *t)
+{
+    for (size_t i = 0; i < t->lists; i++)
+        pl_hold_list_free(&t->list[i]);
+    pl_wr_free(&t->listed);
+    pl_wr_free(&t->obeyed);
+    pl_wr_free(&t->lagging);
+}
+
+static pl_err read_lists(struct telling *t, struct pl_crypto *c, struct pl_spans documents)
+{
+    for (size_t i = 0; i < documents.n; i++) {
+        if (!pl_is_hold_list(documents.v[i]))
+            continue;
+        PL_REQUIRE(t->lists < t->now->m.vaults.n, APPROVAL_FILE);
+        struct pl_hold_list *list = &t->list[t->lists++];
+        bool valid = pl_hold_list_read(list, c, t->now, documents.v[i]) == PL_OK;
+        for (const struct pl_hold_list *other = t->list; other < list; other++)
+            valid &= memcmp(other->m.vault_id, list->m.vault_id, PL_ID_BYTES) != 0;
+        if (!valid)
+            return pl_hsm_explain(
+                PL_FAIL(APPROVAL_FILE),
+                "a vault's list of holds in it is forged, repeated or for another "
+                "roster; do not sign it");
+    }
+    return PL_OK;
+}
+
+/* Whether this administrator's key is still an administrator's in the next roster. */
+static bool stays(const struct telling *t, const struct pl_roster_member *admin)
+{
+    const struct pl_span key = t->now->m.members.v[admin - t->now->member].key;
+    for (size_t i = 0; i < t->next->m.members.n; i++)
+        if (t->next->member[i].admin_bit && pl_span_eq(t->next->m.members.v[i].key, key))
+            return true;
+    return false;
+}
+
+static void note_item(struct telling *t, const struct pl_hold_item *item)
+{
+    pl_wr_bytes(&t->listed, PL_ARR(item->id));
+    if (pl_manifest_allows(t->next, item->id, item->serial, item->signer && stays(t, item->signer)))
+        return;
+    if (item->subject == PL_API_HOLD_EVERYTHING)
+        t->resumes_all = true;
+    else if (item->subject == PL_API_HOLD_MEMBER && item->member)
+        t->resumes[item->member - t->now->member] = true;
+    else if (item->subject != PL_API_HOLD_MEMBER)
+        pl_wr_bytes(pl_hold_lists_show_obeyed(t->list, t->lists, t->now, t->next, item->id)
+                        ? &t->obeyed
+                        : &t->lagging,
+                    PL_ARR(item->id));
+}
+
+static const char *plural(size_t n) { return n == 1 ? "" : "s"; }
+
+/* A credential that moves to another name is resumed with it, so a leaver is shown too. */
+static void tell_members(const struct telling *t)
+{
+    if (t->resumes_all)
+        pl_display_line(t->w, "RESUME the use of all keys and secrets, which is suspended.");
+    for (size_t i = 0; i < t->now->m.members.n; i++) {
+        const char *name = t->now->member[i].name;
+        if (t->resumes[i] && pl_roster_named(t->next, pl_span_str(name)))
+            pl_display_line(t->w, "RESUME %s, who is suspended.", name);
+        else if (t->resumes[i])
+            pl_display_line(t->w, "End the suspension of %s, who leaves the team.", name);
+    }
+}
+
+static void tell_lagging_vault(const struct telling *t, const uint8_t id[static PL_ID_BYTES])
+{
+    const struct pl_hold_list *list = pl_hold_lists_find(t->list, t->lists, id);
+    char vault[9];
+    size_t copies = 0;
+    pl_hex(vault, pl_span(id, 4));
+    for (size_t i = 0; list && i < pl_hold_list_items(list); i++) {
+        const struct pl_hold_item item = pl_hold_list_item(list, t->now, i);
+        copies += pl_ids_have(pl_wr_span(&t->lagging), item.id) ? item.lagging : 0;
+    }
+    if (!list)
+        pl_display_line(t->w, "  Vault %s has not answered, so any of its copies may be one.",
+                        vault);
+    else if (copies)
+        pl_display_line(t->w, "  Vault %s has missed %zu such change%s.", vault, copies,
+                        plural(copies));
+}
+
+static void tell_keys(const struct telling *t)
+{
+    const size_t obeyed = t->obeyed.n / PL_HOLD_ID, lagging = t->lagging.n / PL_HOLD_ID;
+    if (obeyed)
+        pl_display_line(t->w, "Forget %zu hold%s on keys, whose change every copy has made.",
+                        obeyed, plural(obeyed));
+    if (!lagging)
+        return;
+    pl_display_line(t->w,
+                    "END %zu hold%s on keys. A copy that has missed a freeze, a deletion or a "
+                    "narrowing then SERVES AS IT IS:",
+                    lagging, plural(lagging));
+    for (size_t i = 0; i < t->now->m.vaults.n; i++)
+        if (pl_roster_vault(t->next, t->now->m.vaults.v[i].vault_id))
+            tell_lagging_vault(t, t->now->m.vaults.v[i].vault_id);
+}
+
+/* The ids in `ids` that no list describes, and that neither of the other two sets has. */
+static size_t count_unlisted(const struct telling *t, struct pl_span ids, struct pl_span a,
+                             struct pl_span b)
+{
+    size_t n = 0;
+    for (const uint8_t *id = ids.p; ids.n && id < ids.p + ids.n; id += PL_HOLD_ID)
+        n += !pl_ids_have(pl_wr_span(&t->listed), id) && !pl_ids_have(a, id) && !pl_ids_have(b, id);
+    return n;
+}
+
+static void tell_unseen(const struct telling *t)
+{
+    const struct pl_manifest *was = &t->now->manifest, *is = &t->next->manifest;
+    const struct pl_span none = {0};
+    const size_t ended = count_unlisted(t, was->kept, is->kept, is->lifted) +
+                         count_unlisted(t, is->lifted, was->lifted, none);
+    const size_t added = count_unlisted(t, is->kept, was->kept, none);
+    if (ended)
+        pl_display_line(t->w, "END %zu hold%s that no vault has described.", ended, plural(ended));
+    if (added)
+        pl_display_line(t->w,
+                        "Keep %zu hold%s that no vault has described. A vault that lacks one "
+                        "refuses every use.",
+                        added, plural(added));
+}
+
+static void tell_signers(const struct telling *t)
+{
+    char date[PL_TIME_LEN + 1];
+    int64_t oldest_s = INT64_MAX;
+    uint64_t omitted = 0;
+    for (size_t i = 0; i < t->lists; i++) {
+        oldest_s = t->list[i].m.date < oldest_s ? t->list[i].m.date : oldest_s;
+        omitted |= t->list[i].m.omitted;
+    }
+    const bool suffice = pl_hold_lists_suffice(t->list, t->lists, t->now);
+    pl_time_format(date, suffice ? oldest_s : 0);
+    for (const struct pl_roster_member *who = t->now->member;
+         who < t->now->member + t->now->m.members.n; who++) {
+        const bool leaves = who->admin_bit && !stays(t, who);
+        if ((who->admin_bit & omitted) &&
+            (leaves || t->next->manifest.floor > t->now->manifest.floor))
+            pl_display_line(t->w, "END the holds of %s UNREAD, which are too many to list.",
+                            who->name);
+        else if (leaves && suffice)
+            pl_display_line(t->w, "End any hold that %s has signed since %s.", who->name, date);
+        else if (leaves)
+            pl_display_line(t->w,
+                            "END the holds of %s UNREAD, because too few vaults have listed "
+                            "theirs.",
+                            who->name);
+    }
+}
+
+pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c, const struct pl_roster_request *r)
+{
+    const size_t bytes = (size_t)PL_VAULTS_MAX * PL_HOLD_ITEMS * PL_HOLD_ID;
+    struct telling t PL_CLEANUP(telling_free) = {.w = w,
+                                                 .now = r->current,
+                                                 .next = r->next,
+                                                 .listed = pl_wr_heap(bytes),
+                                                 .obeyed = pl_wr_heap(bytes),
+                                                 .lagging = pl_wr_heap(bytes)};
+    if (pl_roster_has_annex(t.now) && !t.now->annex.n)
+        return pl_hsm_explain(PL_FAIL(ROSTER_ANNEX), "the request lacks the present annex");
+    if (!pl_roster_takes_holds(t.now))
+        return PL_OK;
+    PL_TRY(read_lists(&t, c, r->m.policies));
+    if (t.next->manifest.floor > t.now->manifest.floor &&
+        !pl_hold_lists_suffice(t.list, t.lists, t.now))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
+                              "it would end earlier holds without showing enough vaults' lists of "
+                              "them; do not sign it");
+    for (const struct pl_hold_list *list = t.list; list < t.list + t.lists; list++)
+        for (size_t i = 0; i < pl_hold_list_items(list); i++) {
+            const struct pl_hold_item item = pl_hold_list_item(list, t.now, i);
+            note_item(&t, &item);
+        }
+    struct pl_wr *sets[] = {&t.listed, &t.obeyed, &t.lagging};
+    for (size_t i = 0; i < sizeof(sets) / sizeof(*sets); i++) {
+        PL_TRY(pl_wr_end(sets[i]));
+        pl_ascending_make(sets[i], PL_HOLD_ID);
+    }
+    tell_members(&t);
+    tell_keys(&t);
+    tell_unseen(&t);
+    tell_signers(&t);
+    return PL_OK;
+}

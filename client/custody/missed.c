@@ -1,0 +1,208 @@
+#include "client/custody/missed.h"
+#include "client/holds/holds.h"
+#include "pleiad/admin.h"
+#include "policy/data_owner.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { TAGS_BYTES = 64 << 20 };
+
+void pl_missed_free(struct pl_missed *m)
+{
+    pl_wr_free(&m->tags);
+    pl_wr_free(&m->frozen_tags);
+}
+
+/* ---- Excusing a vault ------------------------------------------------------------------------ */
+
+/* Vaults apply holds only to keys that the team alone owns, so every policy that can be read must
+ * say that. */
+static bool is_teams_alone(const struct pl_custody *c)
+{
+    struct pl_replica *replica PL_CLEANUP(pl_heap_cleanup) =
+        calloc(PL_VAULTS_MAX, sizeof(*replica));
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {
+        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER};
+    const uint8_t *team = pl_anchor_roster(c->run->anchor)->team;
+    size_t n = 0, read = 0, alone = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        if (replica && n < PL_VAULTS_MAX && copy->role == PL_ROLE_HOLDER &&
+            (copy->state != PL_COPY_UNKNOWN || !c->surveyed))
+            replica[n++] = pl_location_of(c, copy)->replica;
+    if (!n || pl_survey_describe(&s, n, c->order.deadline_ms) != PL_OK ||
+        pl_survey_policies(&s) != PL_OK)
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        const struct pl_policy *p = s.at[i].policy;
+        read += p != NULL;
+        alone += p && !pl_policy_data_owner(p) &&
+                 pl_policy_team_owner(p, team) == pl_policy_group(p, PL_GROUP_OWNER);
+    }
+    return read > 0 && alone == read;
+}
+
+static bool can_hold(const struct pl_custody *c)
+{
+    struct pl_missed *m = c->run->missed;
+    struct pl_failure kept;
+    if (m && m->team == MISSED_UNASKED) {
+        pl_failure_keep(&kept, pl_failure_last()->error);
+        m->team =
+            pl_hsm_may_hold(c->run->hsm) && is_teams_alone(c) ? MISSED_HOLDABLE : MISSED_UNHOLDABLE;
+        pl_failure_clear();
+        if (kept.error)
+            (void)pl_failure_restore(&kept);
+    }
+    return m && m->team == MISSED_HOLDABLE;
+}
+
+static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bool frozen)
+{
+    struct pl_missed *m = c->run->missed;
+    if (!*m->vault) {
+        m->tags = pl_wr_heap(TAGS_BYTES);
+        m->frozen_tags = pl_wr_heap(TAGS_BYTES);
+        pl_hex(m->vault, pl_span(vault_id, 4));
+    }
+    /* Shares from before a reshare never get a new policy, so they are frozen instead. */
+    PL_EACH_COPY(copy, &c->plan) {
+        const bool is_old =
+            pl_plan_is_superseded(&c->plan, copy) && m->result.subject == PL_API_HOLD_POLICY;
+        pl_wr_bytes(frozen || is_old ? &m->frozen_tags : &m->tags,
+                    pl_span(copy->handle, PL_HOLD_TAG));
+    }
+}
+
+bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
+{
+    if ((copy->state != PL_COPY_UNKNOWN && !copy->pending) || !can_hold(c))
+        return false;
+    note_handles(c, copy->vault_id, frozen);
+    return true;
+}
+
+static bool is_unconfirmed(pl_err why)
+{
+    return !pl_is_refusal(why) || pl_err_may_pass(why) || pl_err_code(why) == PL_E_KEYS_PENDING;
+}
+
+/* One faulty vault must neither prevent the hold by refusing, nor cause one by claiming a change
+ * that the policy does not allow. */
+bool pl_custody_excuse_rows(const struct pl_custody *c, struct pl_report *report)
+{
+    size_t made = 0, refused = 0;
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
+        made += !v->why;
+        refused += v->why && !is_unconfirmed(v->why);
+    }
+    if (made == report->vaults || made <= refused || !can_hold(c))
+        return false;
+    for (struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
+        if (!v->why)
+            continue;
+        note_handles(c, v->vault_id, false);
+        if (!is_unconfirmed(v->why))
+            continue;
+        v->why = NULL;
+        v->pending = false;
+        *v->detail = '\0';
+        memcpy(v->state, PL_ADMIN_HELD, sizeof(PL_ADMIN_HELD));
+    }
+    return refused == 0;
+}
+
+/* ---- Signing --------------------------------------------------------------------------------- */
+
+/* The handles that are to have one result. */
+struct group {
+    struct pl_api_hold result;
+    struct pl_wr tags;
+    struct group *next;
+};
+
+static _Thread_local struct {
+    const struct pl_hsm *hsm;
+    struct group *groups;
+} batch;
+
+static bool has_result(const struct group *g, const struct pl_api_hold *m)
+{
+    return g->result.subject == m->subject && g->result.min_version == m->min_version &&
+           memcmp(g->result.policy, m->policy, sizeof(m->policy)) == 0;
+}
+
+static pl_err add_to(struct group **groups, const struct pl_api_hold *result,
+                     const struct pl_wr *tags)
+{
+    struct group *g = *groups;
+    PL_TRY(pl_wr_end(tags));
+    if (!tags->n)
+        return PL_OK;
+    while (g && !has_result(g, result))
+        g = g->next;
+    if (!g) {
+        g = malloc(sizeof(*g));
+        PL_REQUIRE(g, NO_MEMORY);
+        *g = (struct group){*result, pl_wr_heap(TAGS_BYTES), *groups};
+        *groups = g;
+    }
+    pl_wr_bytes(&g->tags, pl_wr_span(tags));
+    return pl_wr_end(&g->tags);
+}
+
+static pl_err issue(struct group *g, struct pl_hsm *hsm)
+{
+    const size_t most = (size_t)PL_HOLD_KEYS * PL_HOLD_TAG;
+    struct pl_api_hold m = g->result;
+    char away[9];
+    pl_ascending_make(&g->tags, PL_HOLD_TAG);
+    m.has_keys = true;
+    m.has_policy = m.subject == PL_API_HOLD_POLICY;
+    m.has_min_version = m.subject == PL_API_HOLD_MIN_VERSION;
+    for (size_t at = 0; at < g->tags.n; at += most) {
+        m.keys = pl_span(g->tags.p + at, g->tags.n - at < most ? g->tags.n - at : most);
+        PL_TRY(pl_hold_issue(away, hsm, m));
+    }
+    return PL_OK;
+}
+
+/* Frees the groups. */
+static pl_err issue_all(struct group **groups, struct pl_hsm *hsm, pl_err e)
+{
+    for (struct group *g; (g = *groups); free(g)) {
+        e = e == PL_OK ? issue(g, hsm) : e;
+        pl_wr_free(&g->tags);
+        *groups = g->next;
+    }
+    return e;
+}
+
+pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
+{
+    struct group *own = NULL, **groups = batch.hsm == hsm ? &batch.groups : &own;
+    struct pl_failure kept;
+    if (!*m->vault)
+        return e;
+    pl_failure_keep(&kept, e != PL_OK ? e : pl_failure_last()->error);
+    pl_err held = add_to(groups, &m->result, &m->tags);
+    if (held == PL_OK)
+        held =
+            add_to(groups, &(struct pl_api_hold){.subject = PL_API_HOLD_FROZEN}, &m->frozen_tags);
+    held = issue_all(&own, hsm, held);
+    if (e == PL_OK && held != PL_OK)
+        return held;
+    if (e != PL_OK || *kept.detail)
+        (void)pl_failure_restore(&kept);
+    else
+        pl_hold_explain_away(m->vault);
+    return e;
+}
+
+void pl_missed_collect(const struct pl_hsm *hsm) { batch.hsm = hsm; }
+
+pl_err pl_missed_flush(struct pl_hsm *hsm)
+{
+    batch.hsm = NULL;
+    return issue_all(&batch.groups, hsm, PL_OK);
+}

@@ -1,0 +1,32 @@
+/* A restriction that has missed a vault. An administrator then signs a hold (policy/hold.h) for the
+ * key's handles, which the other vaults pass on, and the command succeeds without that vault. */
+#ifndef PL_CLIENT_CUSTODY_MISSED_H
+#define PL_CLIENT_CUSTODY_MISSED_H
+
+#include "client/custody/custody.h"
+
+struct pl_missed {
+    struct pl_api_hold result; /* the subject, with its policy or minimum version */
+    /* The rest is private. */
+    enum { MISSED_UNASKED = 0, MISSED_HOLDABLE, MISSED_UNHOLDABLE } team;
+    struct pl_wr tags, frozen_tags; /* the latter of generations that are only to be frozen */
+    char vault[9];
+};
+void pl_missed_free(struct pl_missed *m);
+
+/* Whether a hold can stand in for this copy, which is silent or has not confirmed the change. If
+ * so, it notes the handles of c->plan. `frozen`: those copies are to be frozen, whatever the
+ * command does. It is always false unless c->run->missed is set. */
+bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen);
+/* The same for the rows of a report in which others have made the change. The silent ones lose
+ * their error and get the state PL_ADMIN_HELD. Returns whether no error is left. */
+bool pl_custody_excuse_rows(const struct pl_custody *c, struct pl_report *report);
+/* Signs the holds for what was noted, or leaves that to pl_restrictions_end(). It returns `e`, the
+ * outcome of the restriction, with its detail, unless that is success and the holds fail. */
+PL_CHECKED pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e);
+
+/* For pl_restrictions_begin() and pl_restrictions_end(): keys with one result share their holds. */
+void pl_missed_collect(const struct pl_hsm *hsm);
+PL_CHECKED pl_err pl_missed_flush(struct pl_hsm *hsm);
+
+#endif

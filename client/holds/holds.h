@@ -1,0 +1,53 @@
+/* A team's holds (policy/hold.h) in the library. A folder keeps those that it has seen in holds/,
+ * one on each line of a file, and gives them back to vaults that lack them. A backup has such a
+ * directory too. */
+#ifndef PL_CLIENT_HOLDS_HOLDS_H
+#define PL_CLIENT_HOLDS_HOLDS_H
+
+#include "client/vault_list/documents.h"
+#include "policy/hold.h"
+
+#define PL_HOLDS_DIRECTORY "/holds"
+#define PL_HOLDS_ROUTE     "/v1/team/holds"
+
+/* ---- set.c ----------------------------------------------------------------------------------- */
+
+/* Holds that are in force. */
+struct pl_hold_set {
+    struct pl_roster *roster; /* with its annex; NULL: the team takes no holds */
+    struct pl_hold **at;
+    size_t n, capacity;
+};
+void pl_hold_set_free(struct pl_hold_set *set);
+const struct pl_hold *pl_hold_set_find(const struct pl_hold_set *set,
+                                       const uint8_t id[static PL_HOLD_ID]);
+/* The administrators of whom the set has more holds than a vault takes, one bit each. */
+uint32_t pl_hold_set_flooding(const struct pl_hold_set *set);
+/* Finds the roster's annex, and reads the folder's holds. It asks the vaults only for an annex that
+ * the folder lacks. Free a zeroed *out in any case. */
+PL_CHECKED pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from,
+                                   const struct pl_roster *of);
+/* Adds the holds of another folder, or of a backup. */
+PL_CHECKED pl_err pl_hold_set_read(struct pl_hold_set *set, struct pl_crypto *c,
+                                   const char *folder);
+/* Gives the vaults that answer what they lack, and adds what they have to the set and the folder.
+ */
+PL_CHECKED pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_document_sources from);
+/* The sources for a pl_hsm whose lock the caller holds. */
+struct pl_document_sources pl_hsm_sources(struct pl_hsm *hsm);
+/* Opens and exchanges through a pl_hsm, which need not be a team's. */
+PL_CHECKED pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms);
+/* The folder is only a cache, so one that cannot be written is no error. `folder` may be NULL. */
+void pl_hold_keep(const char *folder, const struct pl_hold *hold);
+
+/* ---- issue.c --------------------------------------------------------------------------------- */
+
+/* Whether the caller is an administrator of a team that takes holds. */
+bool pl_hsm_may_hold(struct pl_hsm *hsm);
+/* Signs a hold with this subject, and has enough vaults acknowledge it. If one has not, `out_away`
+ * is the start of its id, and otherwise "". HOLD_FEW, HOLD_LIMIT. */
+PL_CHECKED pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m);
+/* Sets the thread's detail to what a restriction means for a vault that has not confirmed it. */
+void pl_hold_explain_away(const char *vault);
+
+#endif

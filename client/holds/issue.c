@@ -1,0 +1,185 @@
+/* Signing a hold and having the vaults acknowledge it, and suspensions, which are nothing else. */
+#include "client/holds/holds.h"
+#include "client/hsm/attempts.h"
+#include "client/identity/signing_key.h"
+#include "client/vault_list/roster_round.h"
+#include "client/vault_list/team.h"
+#include "platform/name.h"
+#include "private/holds.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool is_administrator(const struct pl_hsm *hsm)
+{
+    const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
+    return who && who->admin_bit;
+}
+
+bool pl_hsm_may_hold(struct pl_hsm *hsm)
+{
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    pl_hsm_lock(hsm);
+    const struct pl_document_sources from = pl_hsm_sources(hsm);
+    const struct pl_roster *roster = pl_anchor_roster(from.anchor);
+    const bool found = pl_roster_has_annex(roster) && is_administrator(hsm) &&
+                       pl_annex_obtain(&annex, from, roster) == PL_OK;
+    (void)pl_hsm_unlock(hsm, PL_OK);
+    return found && pl_json_member(pl_wr_span(&annex), "holds").n;
+}
+
+static pl_err sign(struct pl_hold **out, struct pl_app *app, const struct pl_roster *roster,
+                   struct pl_api_hold m)
+{
+    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_HOLD_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_HOLD_BYTES);
+    m.serial = roster->m.serial;
+    memcpy(m.team, roster->team, sizeof(m.team));
+    memcpy(m.signer, app->spki_sha256, sizeof(m.signer));
+    PL_TRY(pl_clock_wall(&m.date));
+    PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
+    PL_TRY(pl_api_write_hold(&statement, &m));
+    PL_TRY(pl_any_signed_make(app->crypto, &text, app->key, PL_HOLD_TYP, pl_wr_span(&statement)));
+    pl_hold_free(*out);
+    return pl_hold_load(out, app->crypto, pl_wr_span(&text));
+}
+
+struct tally {
+    size_t acknowledged, enough, full;
+    bool reached; /* a vault may have logged it */
+};
+
+/* A faulty vault could ask for too few, so the highest number counts, and at least a majority. */
+static struct tally count_receipts(char out_away[static 9], const struct pl_roster_round *r,
+                                   size_t vaults)
+{
+    struct tally t = {.enough = vaults / 2 + 1};
+    *out_away = '\0';
+    for (size_t i = 0; i < vaults; i++) {
+        const struct pl_hsm_result *answer = r->round.answer[i];
+        const enum pl_code code = pl_err_code(answer->error);
+        struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+        struct pl_api_hold_receipt m;
+        t.full += code == PL_E_HOLD_LIMIT;
+        t.reached |= code == PL_E_OK || code == PL_E_WITNESSES_AWAY || code == PL_E_OUTCOME_UNKNOWN;
+        if (answer->error != PL_OK || pl_parse(&parsed, PL_API_hold_receipt, &m,
+                                               pl_span(answer->bytes, answer->n)) != PL_OK) {
+            pl_hex(out_away, pl_span(r->vault[i].place.vault_id, 4));
+            continue;
+        }
+        t.acknowledged++;
+        t.enough = m.enough > t.enough && m.enough <= vaults ? m.enough : t.enough;
+    }
+    return t;
+}
+
+/* Under the lock. It signs again only if the roster has changed. */
+static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, struct pl_hold **hold,
+                      const struct pl_api_hold *m)
+{
+    struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
+    const struct pl_document_sources from = pl_hsm_sources(hsm);
+    const struct pl_roster *roster = pl_anchor_roster(from.anchor);
+    PL_REQUIRE(is_administrator(hsm), TEAM_ROLE);
+    if (!*hold || (*hold)->m.serial != roster->m.serial)
+        PL_TRY(sign(hold, hsm->app, roster, *m));
+    PL_TRY(pl_roster_round_new(&r, from, PL_HOLDS_ROUTE));
+    r->round.method = "PUT";
+    r->round.body = (*hold)->text;
+    r->round.idempotent = true;
+    PL_TRY(pl_roster_round_run(r, from));
+    const struct tally t = count_receipts(out_away, r, roster->m.vaults.n);
+    if (t.reached)
+        pl_hold_keep(from.folder, *hold);
+    if (t.acknowledged >= t.enough)
+        return PL_OK;
+    PL_REQUIRE(t.full + t.enough <= roster->m.vaults.n, HOLD_LIMIT);
+    return pl_hsm_explain(PL_FAIL(HOLD_FEW), "%zu of %zu have, and vault %s is among the others%s",
+                          t.acknowledged, roster->m.vaults.n, out_away,
+                          t.reached ? "; those that have received it obey it already" : "");
+}
+
+pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do {
+        pl_hsm_lock(hsm);
+        e = pl_hsm_unlock(hsm, deliver(out_away, hsm, &hold, &m));
+    } while (pl_try_again(&attempts, hsm, &e));
+    return e;
+}
+
+void pl_hold_explain_away(const char *vault)
+{
+    char text[PL_DETAIL_SIZE];
+    snprintf(text, sizeof(text),
+             "vault %s has not confirmed this, and the others pass it on before that vault serves "
+             "again; if it is running but cut off, it can allow up to 1,000 more uses of its "
+             "replicas by default, and no export",
+             vault);
+    (void)pl_failure_set(PL_FAIL(KEYS_SOME), text, (struct pl_diagnosis){.caveat = PL_CAVEAT_HELD});
+}
+
+/* ---- Suspensions ----------------------------------------------------------------------------- */
+
+enum { CREDENTIALS_MAX = 65 };
+
+static pl_err find_suspendable(const struct pl_roster_member **out, const struct pl_roster *roster,
+                               const char *name)
+{
+    *out = pl_roster_named(roster, pl_span_str(name));
+    if (!*out)
+        return pl_hsm_explain(
+            PL_FAIL(TEAM_CHANGE),
+            pl_roster_has_group(roster, pl_span_str(name))
+                ? "%s is a group; name its members, which `pleiad team show` lists"
+                : "the team has no member %s; `pleiad team show` lists them",
+            PL_NAME_SHOWN(name));
+    if ((*out)->admin_bit || (*out)->maintains)
+        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                              "%s is %s, whom only the quorum can stop with `pleiad team remove`; "
+                              "`pleiad team suspend --all` stops every key until then",
+                              name, (*out)->maintains ? "a maintainer" : "an administrator");
+    return PL_OK;
+}
+
+pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
+{
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    const struct pl_roster_member *who;
+    pl_hsm_enter();
+    PL_REQUIRE(roster, TEAM_FOLDER);
+    if (!is_administrator(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can suspend");
+    PL_TRY(member ? find_suspendable(&who, roster, member) : PL_OK);
+    if (!pl_hsm_may_hold(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                              "no vault shows that this team takes suspensions; freeze its keys "
+                              "with `pleiad key freeze --key '*'`, and run `pleiad team upgrade` "
+                              "if the team is from an earlier release");
+    return PL_OK;
+}
+
+pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
+{
+    struct pl_span credential[CREDENTIALS_MAX];
+    char away[9];
+    PL_TRY(pl_hsm_check_suspension(hsm, member));
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    const struct pl_roster_member *who =
+        member ? pl_roster_named(roster, pl_span_str(member)) : NULL;
+    PL_REQUIRE(who || !member, ROSTER_STALE);
+    const size_t n = pl_roster_credentials(credential, CREDENTIALS_MAX, roster, who);
+    PL_TRY(pl_hold_issue(
+        away, hsm,
+        (struct pl_api_hold){.has_credentials = member != NULL,
+                             .credentials = {credential, n},
+                             .subject = member ? PL_API_HOLD_MEMBER : PL_API_HOLD_EVERYTHING}));
+    pl_hsm_enter();
+    if (*away)
+        pl_hold_explain_away(away);
+    return PL_OK;
+}

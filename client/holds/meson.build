@@ -1,0 +1,2 @@
+# Holds: signing them, and exchanging them with a team's vaults.
+client_sources += files('issue.c', 'set.c')

@@ -1,0 +1,137 @@
+/* What an inventory says about suspensions, and about copies that a hold keeps from serving. */
+#include "client/inventory/holds.h"
+#include "private/holds.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- Held copies ----------------------------------------------------------------------------- */
+
+static bool is_alike(const struct pl_copy_health *a, const struct pl_copy_health *b)
+{
+    return strcmp(a->holder.state, b->holder.state) == 0 && a->min_version == b->min_version &&
+           a->has_policy == b->has_policy && memcmp(a->policy, b->policy, sizeof(a->policy)) == 0;
+}
+
+static const struct pl_copy_health *find_held(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->held)
+            return c;
+    return NULL;
+}
+
+/* Only a copy that has made the change shows that it was undone, or that a later one followed. A
+ * key without such a copy must have a record that does not ask for it any more. */
+bool pl_entry_awaits_resumption(const struct pl_health_entry *e)
+{
+    const struct pl_copy_health *held = find_held(e);
+    bool has_free = false;
+    if (!held || e->unfinished || e->undone || e->revived ||
+        (e->wanted_state && strcmp(e->wanted_state, held->holder.state) != 0))
+        return false;
+    PL_EACH_HOLDER(c, e) {
+        if (c->presence == PL_SILENT || (*c->holder.state && !is_alike(c, held)))
+            return false;
+        has_free |= c->presence == PL_HELD && !c->held;
+    }
+    return has_free || e->key.maker;
+}
+
+static const char *find_held_back(const struct pl_health_entry *item)
+{
+    PL_EACH_PART(e, item)
+        if (find_held(e) && !pl_entry_awaits_resumption(e))
+            return item->key.name;
+    return NULL;
+}
+
+/* A copy that is no holder has no advice of its own, and serves if it is active. */
+static bool may_have_stray(const struct pl_health_vault *v)
+{
+    PL_EACH_HELD(c, v)
+        if (c->held && !c->frozen_by && !c->is_holder)
+            return true;
+    return !v->shown.complete;
+}
+
+const char *pl_inventory_held_back(const struct pl_health *h)
+{
+    const char *name = NULL;
+    for (size_t i = 0; !name && i < h->entries; i++)
+        name = find_held_back(h->entry[i]);
+    for (size_t i = 0; !name && i < h->summary.members; i++)
+        name = may_have_stray(h->vault[i]) ? "" : NULL;
+    return name;
+}
+
+/* ---- Suspensions ----------------------------------------------------------------------------- */
+
+static void say_suspended(struct pl_problem *p, const struct pl_hold *hold,
+                          const struct pl_roster *roster)
+{
+    const struct pl_roster_member *signer = pl_hold_signer(hold, roster);
+    const struct pl_roster_member *member = pl_hold_member(hold, roster);
+    char date[PL_TIME_LEN + 1];
+    pl_time_format(date, hold->m.date);
+    p->status = member ? PL_HEALTH_DEGRADED : PL_HEALTH_UNAVAILABLE;
+    snprintf(p->text, sizeof(p->text), "%s suspended %s at %s; the quorum can %s",
+             signer ? signer->name : "a former administrator",
+             member ? member->name : "all keys and secrets", date,
+             member ? "remove that member, replace their key, or resume them" : "resume their use");
+    snprintf(p->command, sizeof(p->command), "pleiad team resume %s",
+             member ? member->name : "--all");
+}
+
+/* Whether an earlier hold of the set suspends the same, and so has been reported. */
+static bool is_repeated(const struct pl_hold_set *set, size_t at)
+{
+    const struct pl_hold *hold = set->at[at];
+    for (size_t i = 0; i < set->n; i++)
+        if (set->at[i]->m.subject == hold->m.subject &&
+            pl_hold_member(set->at[i], set->roster) == pl_hold_member(hold, set->roster) &&
+            (set->at[i]->m.date < hold->m.date || (set->at[i]->m.date == hold->m.date && i < at)))
+            return true;
+    return false;
+}
+
+static void advise_on_damage(const struct pl_hold_set *set, pl_health_advice *add, void *arg)
+{
+    const struct pl_roster *roster = set->roster;
+    const uint32_t flooding = pl_hold_set_flooding(set);
+    struct pl_problem p = {.status = PL_HEALTH_UNAVAILABLE, .command = "pleiad team resume --all"};
+    bool lacks = false;
+    for (size_t i = 0; i < roster->m.members.n; i++) {
+        snprintf(p.text, sizeof(p.text),
+                 "%s has signed more holds than the vaults take, which suspends all keys and "
+                 "secrets; if that key was stolen, have the quorum remove it",
+                 roster->member[i].name);
+        if (roster->member[i].admin_bit & flooding)
+            add(arg, &p);
+    }
+    for (size_t at = 0; at < roster->manifest.kept.n; at += PL_HOLD_ID)
+        lacks |= !pl_hold_set_find(set, roster->manifest.kept.p + at);
+    snprintf(
+        p.text, sizeof(p.text),
+        "the roster keeps a restriction that no vault has, so they refuse every use; run "
+        "`pleiad status` in each administrator's folder, which gives it back, and only if none "
+        "has it, have the quorum end it");
+    if (lacks)
+        add(arg, &p);
+}
+
+void pl_health_suspensions(const struct pl_health *h, pl_health_advice *add, void *arg)
+{
+    const struct pl_hold_set *set = &h->holds;
+    for (size_t i = 0; i < set->n; i++) {
+        const struct pl_hold *hold = set->at[i];
+        struct pl_problem p = {.as = ""};
+        if ((hold->m.subject != PL_API_HOLD_EVERYTHING && !pl_hold_member(hold, set->roster)) ||
+            is_repeated(set, i))
+            continue;
+        say_suspended(&p, hold, set->roster);
+        add(arg, &p);
+    }
+    if (set->roster && h->summary.serving)
+        advise_on_damage(set, add, arg);
+}

@@ -1,0 +1,14 @@
+/* Holds in an inventory. */
+#ifndef PL_CLIENT_INVENTORY_HOLDS_H
+#define PL_CLIENT_INVENTORY_HOLDS_H
+
+#include "client/inventory/health.h"
+
+/* Whether a hold stops one of its copies, although that is like the others, so that no repair can
+ * free it. */
+bool pl_entry_awaits_resumption(const struct pl_health_entry *e);
+/* Calls `add` for each suspension. */
+typedef void pl_health_advice(void *arg, const struct pl_problem *p);
+void pl_health_suspensions(const struct pl_health *h, pl_health_advice *add, void *arg);
+
+#endif

@@ -1,0 +1,214 @@
+/* What holds forbid. A request needs the permission of the copy's policy, and no hold against it.
+ *
+ * Holds never stop a read of metadata, and never keep an administrator or a maintainer from
+ * restoring copies in the team's vaults. */
+#include "vault/data_owner.h"
+#include "vault/register_state.h"
+
+#include <string.h>
+
+static bool can_be_held(const struct record *r)
+{
+    return r && !pl_record_grant(r) && pl_record_is_authoritys(r);
+}
+
+/* ---- Holds on keys --------------------------------------------------------------------------- */
+
+/* A copy that only a restore, a configuration or a hand-over has frozen can serve again without
+ * anybody deciding to unfreeze the key. */
+bool pl_copy_satisfies(const struct record *r, const struct pl_hold *hold)
+{
+    const struct pl_api_hold *m = &hold->m;
+    if (m->subject == PL_API_HOLD_POLICY)
+        return memcmp(r->policy->common, m->policy, sizeof(m->policy)) == 0;
+    if (m->subject == PL_API_HOLD_MIN_VERSION)
+        return r->birth.typed.min_version >= m->min_version;
+    return r->state == PL_STATE_DELETED ||
+           (m->subject == PL_API_HOLD_FROZEN && r->state == PL_STATE_FROZEN &&
+            !r->birth.awaits_confirmation);
+}
+
+bool pl_obeyed_applies(const struct obeyed *o, const struct record *r)
+{
+    const ptrdiff_t at = pl_hold_find(o->hold, r->handle);
+    return at >= 0 && o->freed[at] != r->born && can_be_held(r) && !pl_copy_satisfies(r, o->hold);
+}
+
+/* What the holds that name one copy say about it. */
+struct named {
+    const struct pl_hold *applying; /* NULL: none. It asks for a deletion only if all of them do. */
+    int64_t since_s;                /* of the newest, even if it no longer applies */
+};
+
+static struct named find_named(const struct holds *h, const struct record *r)
+{
+    struct named found = {.since_s = INT64_MIN};
+    for (size_t i = 0; pl_holds_may_name(h, r) && i < h->n; i++) {
+        const struct obeyed *o = h->at[i];
+        if (pl_hold_find(o->hold, r->handle) < 0)
+            continue;
+        found.since_s = o->since_s > found.since_s ? o->since_s : found.since_s;
+        if (pl_obeyed_applies(o, r) &&
+            (!found.applying || found.applying->m.subject == PL_API_HOLD_DELETED))
+            found.applying = o->hold;
+    }
+    return found;
+}
+
+bool pl_copy_lags(const struct pl_vault *v, const struct record *r)
+{
+    return find_named(&v->holds, r).applying != NULL;
+}
+
+static bool stops_every_copy(const struct holds *h)
+{
+    return h->everything || h->incomplete || h->unlisted;
+}
+
+bool pl_copy_is_stopped(const struct pl_vault *v, const struct record *r)
+{
+    return can_be_held(r) && (stops_every_copy(&v->holds) || pl_copy_lags(v, r));
+}
+
+/* ---- Suspended members ----------------------------------------------------------------------- */
+
+static const struct pl_roster_member *find_suspended(const struct pl_vault *v, const uint8_t *spki)
+{
+    const struct pl_roster_member *who = NULL;
+    for (size_t i = 0; v->holds.members && !who && i < v->holds.n; i++)
+        who = pl_hold_suspends(v->holds.at[i]->hold, pl_chain_head(&v->rosters), spki);
+    return who;
+}
+
+static pl_err refuse(struct pl_turn *t, pl_err e, const char *start, const char *end)
+{
+    struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
+    pl_wr_str(&w, start);
+    pl_wr_str(&w, end);
+    t->why.text[w.n] = '\0';
+    t->cause = PL_API_CAUSE_HELD;
+    return e;
+}
+
+/* A client of release 0.3.0 takes a denied deletion for a sign that the copy is gone. */
+static bool is_removal(const struct pl_turn *t)
+{
+    return t->asked == PL_OP_DELETE || t->asked == PL_OP_DESTROY;
+}
+
+static pl_err check_members(const struct pl_vault *v, struct pl_turn *t)
+{
+    const struct pl_roster_member *who =
+        t->peer.has_key ? find_suspended(v, t->peer.spki_sha256) : NULL;
+    for (unsigned i = 0; !who && i < t->statements; i++)
+        who = find_suspended(v, t->proofs->statement[i].signer.authenticator);
+    return who ? refuse(t, is_removal(t) ? PL_FAIL(STATE) : PL_FAIL(SUSPENDED), who->name,
+                        " is suspended until the quorum runs `pleiad team resume`")
+               : PL_OK;
+}
+
+/* ---- Requests about keys --------------------------------------------------------------------- */
+
+static bool is_repairer(const struct pl_turn *t)
+{
+    const struct pl_roster_member *who =
+        t->peer.has_key ? pl_roster_by_key(t->roster, t->peer.spki_sha256) : NULL;
+    return t->facts.admins > 0 || (who && (who->admin_bit || who->maintains));
+}
+
+/* `obeys`: every hold on the copy asks for its deletion. */
+static bool passes(const struct pl_turn *t, bool obeys)
+{
+    const enum pl_op op = t->asked;
+    if (op == PL_OP_FREEZE || op == PL_OP_ACTIVATE ||
+        (op == PL_OP_DELETE && (obeys || t->record->state == PL_STATE_PREPARED)))
+        return true;
+    if (is_removal(t))
+        return (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_OWNER)) != 0;
+    if (op == PL_OP_CREATE)
+        return t->received && is_repairer(t);
+    if (pl_op_row(op)->binds == PL_BINDS_TARGET && !t->call.explain)
+        return is_repairer(t) && pl_roster_vault(t->roster, t->act.params.to_vault) &&
+               !*t->transfer.owner_name;
+    return is_repairer(t) && (pl_op_row(op)->event != PL_EVENT_USE || op == PL_OP_CEREMONY);
+}
+
+static const char *missed_change(const struct pl_hold *hold)
+{
+    static const char *const text[] = {
+        [PL_API_HOLD_FROZEN] = "this copy has missed a freeze",
+        [PL_API_HOLD_DELETED] = "this copy has missed a deletion",
+        [PL_API_HOLD_POLICY] = "this copy has missed a change of its policy",
+        [PL_API_HOLD_MIN_VERSION] = "this copy has missed the retirement of old versions",
+    };
+    return text[hold->m.subject];
+}
+
+/* Released clients try another replica after REPLICA_LAGS, and not after STATE. */
+static pl_err refuse_held(const struct holds *h, struct pl_turn *t, const struct pl_hold *applying)
+{
+    const pl_err lags = is_removal(t) ? PL_FAIL(STATE) : PL_FAIL(REPLICA_LAGS);
+    if (h->everything)
+        return refuse(t, is_removal(t) ? lags : PL_FAIL(SUSPENDED), "the team's keys are suspended",
+                      " until the quorum runs `pleiad team resume --all`");
+    if (applying)
+        return refuse(t, lags, missed_change(applying), "; `pleiad status` gives the remedy");
+    return refuse(t, lags,
+                  h->unlisted ? "this vault has left the team"
+                              : "this vault lacks a restriction that the roster keeps in force",
+                  "; `pleiad status` gives the remedy");
+}
+
+/* An approval is spent at each vault by itself. A copy that was away may therefore have an unspent
+ * one from before the restriction. */
+static pl_err check_approvals(const struct pl_turn *t, int64_t since_s)
+{
+    const bool undoes =
+        t->asked == PL_OP_UNFREEZE || t->asked == PL_OP_RESTORE ||
+        (t->asked == PL_OP_ROTATE && t->version && t->version < t->record->birth.typed.min_version);
+    PL_REQUIRE(!undoes || since_s == INT64_MIN || pl_signed_after(t, since_s - 1),
+               STATEMENT_FROZEN);
+    return PL_OK;
+}
+
+static bool concerns_team(const struct pl_turn *t)
+{
+    const struct pl_policy *p = t->policy->policy;
+    if (t->asked != PL_OP_CREATE)
+        return can_be_held(t->record) && pl_op_row(t->asked)->event != PL_EVENT_LOOK;
+    return t->roster && !pl_policy_data_owner(p) &&
+           pl_policy_team_owner(p, t->roster->team) == pl_policy_group(p, PL_GROUP_OWNER);
+}
+
+pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t)
+{
+    const struct holds *h = &v->holds;
+    if ((h->n == 0 && !stops_every_copy(h)) || !concerns_team(t))
+        return PL_OK;
+    PL_TRY(check_members(v, t));
+    const struct named named =
+        t->asked == PL_OP_CREATE ? (struct named){.since_s = INT64_MIN} : find_named(h, t->record);
+    PL_TRY(check_approvals(t, named.since_s));
+    if (!stops_every_copy(h) && !named.applying)
+        return PL_OK;
+    const bool obeys = !stops_every_copy(h) && named.applying->m.subject == PL_API_HOLD_DELETED;
+    return passes(t, obeys) ? PL_OK : refuse_held(h, t, named.applying);
+}
+
+/* ---- Requests about records ------------------------------------------------------------------ */
+
+/* Administrators and maintainers go on writing the records of keys, and copying those of secrets.
+ */
+pl_err pl_holds_check_record(const struct pl_vault *v, const struct pl_register_call *call)
+{
+    const bool changes_secret = call->m.has_id && call->op != PL_REGISTER_PREPARE &&
+                                (call->op == PL_REGISTER_DROP || !call->rights.copies);
+    PL_REQUIRE(!v->holds.members || !call->peer->has_key ||
+                   !find_suspended(v, call->peer->spki_sha256),
+               SUSPENDED);
+    if (call->by.admin && !changes_secret)
+        return PL_OK;
+    PL_REQUIRE(!v->holds.everything, SUSPENDED);
+    PL_REQUIRE(!v->holds.incomplete, REPLICA_LAGS);
+    return PL_OK;
+}

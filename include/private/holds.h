@@ -1,0 +1,29 @@
+/* Suspending a team's members or all its keys, and ending what the vaults hold. */
+#ifndef PL_PRIVATE_HOLDS_H
+#define PL_PRIVATE_HOLDS_H
+
+#include "pleiad/inventory.h"
+#include "pleiad/team.h"
+
+/* Stops this member, or with NULL every use of the team's keys and secrets, until a roster ends
+ * that. The caller must be an administrator. Success leaves a detail if a vault has not confirmed
+ * it. TEAM_ROLE, TEAM_CHANGE, HOLD_FEW, HOLD_LIMIT. */
+pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member);
+/* Its checks alone. */
+pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member);
+
+enum pl_resume_scope { PL_RESUME_MEMBER = 1, PL_RESUME_ALL, PL_RESUME_KEYS };
+/* Has the next roster end the suspension of a member, that of everything, or the holds on keys.
+ * pl_team_request() makes no request if there is no such hold. TEAM_CHANGE. */
+pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const char *member);
+/* The name of a key that would serve with an outdated copy if the holds on keys ended, or NULL. It
+ * is "" if that copy is unaccounted, or if a vault has not shown its copies. */
+const char *pl_inventory_held_back(const struct pl_health *inventory);
+
+/* Whether the team takes holds, and has the strict rules. */
+bool pl_team_takes_holds(const struct pl_team *team);
+bool pl_team_is_strict(const struct pl_team *team);
+/* Has the next roster give the team both. Every vault must answer and support them: TEAM_CHANGE. */
+pl_err pl_team_upgrade_fully(struct pl_team *team);
+
+#endif
