@@ -48,6 +48,8 @@ static pl_err print_json(struct tool *t, const struct tool_seats *s)
 
 static const char *state_of(const struct pl_admin_vault *v, const struct pl_report_vault *seen)
 {
+    if (strcmp(seen->state, PL_ADMIN_HELD) == 0)
+        return "held until it has the change";
     return seen->why                        ? pl_error_text(seen->why)
            : v->outcome == PL_ADMIN_CHANGED ? "changed"
            : v->outcome == PL_ADMIN_ABSENT  ? "no copy yet"

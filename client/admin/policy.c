@@ -447,12 +447,13 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     pl_hsm_enter();
     if (caveat.error)
         (void)pl_failure_restore(&caveat);
-    if (!noted && pl_admin_removes_build(admin))
-        e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
+    if (noted || !pl_admin_removes_build(admin))
+        return PL_OK;
+    e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
                            "the build has lost this key, but its retirement may not be recorded, "
                            "so it may still write the application's records; follow `pleiad "
                            "status`, and then retire it from another key");
-    if (e != PL_OK && !admin->hsm)
+    if (!admin->hsm)
         pl_app_say(admin->app, pl_hsm_detail(), "");
     return e;
 }

@@ -53,11 +53,11 @@ static inline bool pl_subject_is_keys(enum pl_api_hold_subject subject)
     return subject != PL_API_HOLD_EVERYTHING && subject != PL_API_HOLD_MEMBER;
 }
 static inline size_t pl_hold_keys(const struct pl_hold *h) { return h->m.keys.n / PL_HOLD_TAG; }
-/* The position of this handle among the hold's keys, or -1. */
+/* The position of a handle among the hold's keys, or -1. */
 static inline ptrdiff_t pl_hold_find(const struct pl_hold *h,
-                                     const uint8_t handle[static PL_HOLD_TAG])
+                                     const uint8_t tag[static PL_HOLD_TAG])
 {
-    return pl_ascending_find(h->m.keys, pl_span(handle, PL_HOLD_TAG));
+    return pl_ascending_find(h->m.keys, pl_span(tag, PL_HOLD_TAG));
 }
 /* The member whom the hold suspends by this credential, or NULL. Administrators and maintainers are
  * never suspended, so that nobody can lock the quorum out or stop repairs. */

@@ -72,7 +72,7 @@ class Reference:
     def folder(self, who):
         return HOME + '/app' if isinstance(who, Build) else self.folders.get(who, who)
 
-    def program_of(self, who):
+    def program_of(self, who, *args):
         return self.program
 
     def at(self, who, *args, input='', env=None):
@@ -83,8 +83,8 @@ class Reference:
         if isinstance(who, Build):
             args = ('sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', who, '--measured', ANCHOR, '--',
                     self.program, *args, *(() if '--anchor' in args else ('--anchor', ANCHOR)))
-        done = subprocess.run([self.program_of(who), *args], input=os.fsencode(input), env=env, capture_output=True,
-                              timeout=HANG_S)
+        done = subprocess.run([self.program_of(who, *args), *args], input=os.fsencode(input), env=env,
+                              capture_output=True, timeout=HANG_S)
         done.stdout, done.stderr = os.fsdecode(done.stdout), os.fsdecode(done.stderr)
         return done
 

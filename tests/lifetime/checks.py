@@ -5,6 +5,7 @@ Until a history's last step, they only sample the things that the step concerned
 import contextlib
 import itertools
 import re
+from typing import NamedTuple
 
 import status_advice as advice
 from harness import simulator_control as control
@@ -12,7 +13,7 @@ import judge
 import keepsakes
 import logs
 import smuggling
-from user_model import ACTIVE, DELETED, FROZEN, LOST, Violation
+from user_model import ACTIVE, DELETED, EVERYTHING, FROZEN, LOST, Violation
 from operators import node_of
 from harness.reference import AGENTS, Failed
 
@@ -47,7 +48,7 @@ def outsider(life, thing, preferred):
 
 
 def nothing_is_lost_silently(life):
-    for thing in life.model.having(ACTIVE):
+    for thing in itertools.filterfalse(life.model.may_be_stopped, life.model.having(ACTIVE)):
         for result in life.sample(list({repr(result): result for result in thing.results}.values()), thing):
             must_work('lost', thing, is_valid_or_named_lost, thing, result)
     for thing in life.model.having(LOST):
@@ -111,12 +112,28 @@ def loss_is_named(life, thing):
         raise Failed(1, 'it is lost, and the status does not say so')
 
 
+class Ended(NamedTuple):
+    """A use that must be refused."""
+    who: str
+    file: str | None  # an old descriptor
+    method: str = 'attempt'
+
+    def try_on(self, thing):
+        return getattr(thing, self.method)(self.who, self.file)
+
+    def complaint(self, thing):
+        what = 'it' if self.method == 'attempt' else 'a retired version'
+        return f'it is {thing.state}, and {self.who} still uses {what}'
+
+
 def ended_cases(model, thing):
     """Everybody whose right to use the thing has ended, with each descriptor that they may have."""
-    ended = thing.barred + model.old_folders
-    if thing.state != ACTIVE:
-        ended += [thing.user, *thing.guests, *thing.old_builds]
-    return [(who, file) for who in ended for file in [None, *thing.old_files]]
+    suspended = model.suspended if thing.is_teams else ()
+    entitled = [*thing.users(), *thing.guests, *thing.old_builds]
+    ended = [who for who in entitled if thing.state != ACTIVE or EVERYTHING in suspended or who in suspended]
+    files = None, *thing.old_files
+    return [*(Ended(who, file) for who in ended + thing.barred + model.old_folders for file in files),
+            *(Ended(thing.user, file, 'attempt_retired') for file in files if thing.retired)]
 
 
 def what_ended_stays_ended(life):
@@ -125,23 +142,30 @@ def what_ended_stays_ended(life):
             continue
         if thing.state != ACTIVE and thing.kept:
             smuggling.no_copy_is_active(life, thing)
-        for who, file in life.sample(ended_cases(life.model, thing), thing):
-            must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it through {file or "its name"}',
-                        thing.attempt, who, file, for_good=is_reachable(life, file))
+        for case in life.sample(ended_cases(life.model, thing), thing):
+            must_refuse('ended', thing, f'{case.complaint(thing)} through {case.file or "its name"}',
+                        case.try_on, thing, for_good=is_reachable(life, case.file))
         if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
 
 
+def hosts_of(team, thing):
+    """The successor of a holder may have been given its copy."""
+    ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
+    return [host for host in team.hosts
+            if {ids.get(host.endpoint), *team.predecessors.get(host, ())} & set(thing.holders())]
+
+
 def no_replica_serves(life, thing):
     """A client stops at the first refusal, so this lets it reach only one replica at a time."""
-    holders = [host for host in life.team.hosts if host.endpoint in map(life.team.endpoints.get, thing.holders())]
-    for host, (who, file) in itertools.product(holders, ended_cases(life.model, thing)[:1]):
+    holders = hosts_of(life.team, thing)
+    cases = {case.method: case for case in reversed(ended_cases(life.model, thing))}.values()
+    for host, case in itertools.product(holders, cases):
         for other in holders:
             if other is not host:
-                control.arm(f'partition on={other.node} from={node_of(who)} for=600000')
+                control.arm(f'partition on={other.node} from={node_of(case.who)} for=600000')
         try:
-            must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it at {host.node}',
-                        thing.attempt, who, file)
+            must_refuse('ended', thing, f'{case.complaint(thing)} at {host.node}', case.try_on, thing)
         finally:
             control.end_faults()
 
@@ -185,9 +209,8 @@ def expected_verdicts(model, thing):
 
 def is_exposed(team, thing, provider):
     """Whether the provider can use it alone. The newest hosts have no copy until a repair."""
-    ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
-    copies = [host for host in team.hosts[:len(team.hosts) - thing.missing] if host.provider == provider and
-              {ids[host.endpoint], *team.predecessors[host]} & set(thing.holders())]
+    copies = [host for host in team.hosts[:len(team.hosts) - thing.missing]
+              if host.provider == provider and host in hosts_of(team, thing)]
     has_majority = 2 * sum(host.provider == provider for host in team.hosts) > len(team.hosts)
     return has_majority or len(copies) >= thing.threshold()
 

@@ -6,6 +6,7 @@ import on_agents
 import on_hosts
 import on_names
 import on_people
+import on_restrictions
 import on_things
 import renting
 import smuggling
@@ -14,6 +15,10 @@ from things import THINGS
 
 
 def active(model, thing):
+    return thing.state == ACTIVE and not model.may_be_stopped(thing)
+
+
+def unfrozen(model, thing):
     return thing.state == ACTIVE
 
 
@@ -49,6 +54,11 @@ def never(model, thing):
 
 def has_ended(model, thing):
     return checks.ended_cases(model, thing)
+
+
+def takes_no_hold(model, thing):
+    """A data owner's decision must reach every copy."""
+    return not thing.is_teams
 
 
 def by_ceremony(model, thing):
@@ -117,7 +127,7 @@ EVENTS = {
     'hide-copy': change(smuggling.hide_copy, 'seal',
                         lambda model, thing: movable(model, thing) and not thing.has_hidden),
     'keep-parcel': change(smuggling.keep_parcel, 'seal', movable),
-    'freeze': change_of_rights(on_things.freeze, 'freeze'),
+    'freeze': change_of_rights(on_things.freeze, 'freeze', unfrozen, needs_every_vault=takes_no_hold),
     'unfreeze': change_of_rights(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN,
                                  needs_every_vault=always),
     'unfreeze-many': change(on_things.unfreeze_many, 'is_named', movable),
@@ -125,13 +135,18 @@ EVENTS = {
                               needs_every_vault=always),
     'disallow': change_of_rights(on_things.disallow, 'disallow', lambda model, thing: thing.guests),
     'promote': change_of_rights(on_things.promote, 'promote', needs_every_vault=always),
-    'retire': change_of_rights(on_things.retire, 'retire', lambda model, thing: thing.old_builds),
+    'retire': change_of_rights(on_things.retire, 'retire', lambda model, thing: thing.old_builds,
+                               needs_every_vault=takes_no_hold),
+    'retire-versions': change_of_rights(on_things.retire_versions, 'retire_versions',
+                                        lambda model, thing: unfrozen(model, thing) and thing.version > 1,
+                                        is_toured=False),
+    'sabotage': Event(on_restrictions.sabotage, 'mischief', always, is_toured=False),
     'widen-alone': change(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
     'replace-alone': change(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
     'destroy-alone': change(on_things.alone('destroy_alone'), 'destroy_alone', keeps_backup=True),
     'substitute': change(on_names.substitute, 'has_named_shares', movable),
     'plant': change(on_names.plant, 'is_created_on_demand', movable),
-    'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=always),
+    'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=takes_no_hold),
 
     'kill': of_all(on_hosts.outage(on_hosts.killed), is_ready),
     'silence': of_all(on_hosts.outage(on_hosts.silent), is_ready),
@@ -149,6 +164,11 @@ EVENTS = {
     'restore': of_all(on_hosts.restore, lambda model, thing: model.awaits_restore),
     'join': of_all(on_people.join, is_resumed=True),
     'leave': of_all(on_people.leave, lambda model, thing: not model.having(FROZEN)),
+    'dismiss': of_all(on_people.leave, lambda model, thing: all(each.user == 'ann' or each.owner for each in model.things),
+                      is_toured=False),
+    'suspend': Event(on_restrictions.suspend, None, always, keeps_backup=True, is_toured=False),
+    'resume': of_all(on_restrictions.resume, lambda model, thing: model.maybe_suspended, is_toured=False),
+    'restart-all': of_all(on_hosts.restart_all, keeps_backup=True, is_toured=False),
     'lose-laptop': of_all(on_people.lose_laptop),
     'restart-agent': of_all(on_hosts.restart_agents, keeps_backup=True),
     'wait': of_all(on_hosts.wait, keeps_backup=True),

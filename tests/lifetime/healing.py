@@ -52,7 +52,7 @@ def restart_named_vaults(life, piece):
 
 
 def freeze_again(life, piece):
-    """The model counts a freeze that has missed only one vault as finished, but a disk's needs a repetition."""
+    """No repair finishes the freeze of a disk, so the status asks for its repetition."""
     for thing in life.model.having(FROZEN):
         if 'missed' in thing.past and thing.is_named_in(piece['text']):
             with contextlib.suppress(Failed):  # The next status shows whether it has helped.
@@ -104,20 +104,33 @@ def await_health(life, start):
             life.spoil(Violation('healed', thing, text + '\n'.join(lines)))
 
 
-def heal(life, starts_maintainer):
+def restrictions_hold(life):
+    """They must do so in every case before anybody repairs."""
+    life.begin(Step(CHECKED, 'heal', person=adviser(life)))
+    life.is_over = True
+    life.check('ended')
+    life.is_over = False
+
+
+def heal(life, starts_maintainer, unrepaired):
     model = life.model
     life.troubles.end()
     start = control.now()
-    life.begin(Step(CHECKED, 'heal', person=adviser(life)))
     if starts_maintainer:
         life.team.start_maintainer()
     time.sleep(READINGS_S[0] * control.IS_SIMULATED)
-    life.is_over = True  # Restrictions must hold in every case before anybody repairs.
-    life.check('ended')
-    life.is_over = False
+    restrictions_hold(life)
+    if unrepaired:
+        life.run(unrepaired)
+        restrictions_hold(life)
+    if model.maybe_suspended:
+        life.take(Step('healed', 'resume', person=life.admin()))
+        life.begin(Step(CHECKED, 'heal', person=adviser(life)))
+    start = max(start, control.now() - READINGS_S[0]) if unrepaired else start
     await_health(life, start - READINGS_S[0] * (not control.IS_SIMULATED))
     life.team.stop_maintainer()  # The model predicts what the next steps leave undone.
-    time.sleep(max(0, start + READINGS_S[-1] - control.now()) * control.IS_SIMULATED)
+    if 'status' in life.checks or model.unfinished:
+        time.sleep(max(0, start + READINGS_S[-1] - control.now()) * control.IS_SIMULATED)
     if model.is_spoiled:
         return
     model.repaired()

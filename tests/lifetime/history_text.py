@@ -4,6 +4,8 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 SETUP, CHECKED = 'setup', 'checked'  # the lanes that run alone, before and after all others
+UNREPAIRED = 'unrepaired'  # It runs alone too, after the faults and before anybody follows the status.
+ALONE = SETUP, UNREPAIRED, CHECKED
 OMITTED = 'omitted'
 NODE_FIELDS, NUMBER_FIELDS = ('on', 'when', 'to', 'from'), ('for', 'by', 'keep', 'nth')
 
@@ -70,14 +72,15 @@ class History:
     seed: int = 1
     pace: int = 200  # microseconds for each step of the scheduler
     maintainer: str = 'never'  # when it starts: first, after the faults (`late`), or never
-    clients: str = 'present'  # or `released`
+    clients: str = 'present'  # or `released`, or `mixed`
+    checks: str = 'all'  # or `restrictions`
     deployment: str = 'reference'  # or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
-                'clients': ('present', 'released'), 'deployment': ('reference', 'by-hand'),
-                'failures': ('judged', 'none')}
+                'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions'),
+                'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none')}
 
     def __str__(self):
         lines = [f'{name} {getattr(self, name)}' for name in self.SETTINGS
@@ -91,7 +94,7 @@ class History:
 
     def crowd(self):
         """The names of the lanes that run at the same time."""
-        return list(dict.fromkeys(step.lane for step in self.steps if step.lane not in (SETUP, CHECKED)))
+        return list(dict.fromkeys(step.lane for step in self.steps if step.lane not in ALONE))
 
     def parts(self):
         """Each step as (its index, None), followed by each of its faults as (that index, the fault's index)."""
@@ -133,8 +136,8 @@ class History:
                 raise ValueError('the value must be one of ' + ', '.join(allowed))
             settings[first] = whole_number(first, value) if allowed is int else value
         elif '=' in line:
-            if not steps or steps[-1].lane in (SETUP, CHECKED):
-                raise ValueError(f'a fault must follow a step whose lane is neither {SETUP} nor {CHECKED}')
+            if not steps or steps[-1].lane in ALONE:
+                raise ValueError(f'a fault must follow a step whose lane is none of {", ".join(ALONE)}')
             steps[-1] = steps[-1]._replace(faults=(*steps[-1].faults, Fault.parse(line)))
         else:
             delay = float(words.pop(0)) if words[0].startswith('+') else 0

@@ -17,6 +17,8 @@ class Keepsake(NamedTuple):
 
 def keep(life, who):
     """Call this just before the administrators change."""
+    if 'quorum' not in life.checks:
+        return
     team, host = life.team, life.team.hosts[0]
     others = shutil.ignore_patterns('vault-[0-9]*', 'machine-*', 'custodian[0-9]', 'agent[0-9]', 'app', 'ben', 'cy')
     folder = shutil.copytree(team.folder(who), team.new_name('kept'), ignore=others)

@@ -26,6 +26,7 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument('scenarios', nargs='*', type=os.path.abspath, metavar='FILE',
                     help='run this history, or all in this folder')
 parser.add_argument('--seeds', type=seeds, metavar='FIRST[-LAST]', help='draw a history from each seed')
+parser.add_argument('--restrictions', action='store_true', help='draw histories in which a vault misses restrictions')
 parser.add_argument('--sweep', metavar='all|NAME[/kill|delay/N]', help='kill or delay a change at each of its requests')
 parser.add_argument('--stride', type=int, default=1, metavar='N', help='let sweeps take only every Nth request')
 parser.add_argument('--tour', metavar='all|THING', help='take things through every event, without faults')
@@ -66,6 +67,7 @@ from harness.reference import ok, play, skip  # noqa: E402
 
 from harness import simulator_launch as launch  # noqa: E402
 import plans  # noqa: E402
+import restriction_plans  # noqa: E402
 import sweeps  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
@@ -93,12 +95,14 @@ def scenario(path):
             history = History.parse(file.read(), short(path), vocabulary.check_step)
     except (OSError, ValueError) as error:
         raise SystemExit(str(error)) from None
-    if not history.steps or (history.clients == 'released' and not options.released):
+    if not history.steps or (history.clients != 'present' and not options.released):
         raise SystemExit(f'{short(path)} ' + ('needs --released' if history.steps else 'has no step'))
     return history
 
 
 def drawn(seed):
+    if options.restrictions:
+        return replace(restriction_plans.drawn(seed), clients='mixed' if options.released and seed % 5 == 0 else 'present')
     history = plans.drawn(seed).calm() if options.calm else plans.drawn(seed)
     return replace(history, clients='released') if options.released and seed % 10 == 0 else history
 
@@ -177,7 +181,8 @@ def test():
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
              if options.tour in ('all', name)]
     cases = [*((history, [history.name]) for history in scenarios),
-             *((drawn(seed), ['--seeds', str(seed), *['--calm'] * options.calm]) for seed in options.seeds or ()),
+             *((drawn(seed), ['--seeds', str(seed), *['--calm'] * options.calm,
+                             *['--restrictions'] * options.restrictions]) for seed in options.seeds or ()),
              *((history, ['--sweep', history.name]) for history in (swept(runner) if options.sweep else ())),
              *((history, ['--tour', name]) for history, name in tours)]
     if not cases:
@@ -195,7 +200,8 @@ def test():
         idle = [each.history.name for each in campaign.outcomes if not each.report['fired']]
         ok('the fault of each case has fired', not idle, *idle)
     if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
-        campaign.require_faults(list(dict.fromkeys(map(plans.main_kind, options.seeds))))
+        kind_of = restriction_plans.outage_of if options.restrictions else plans.main_kind
+        campaign.require_faults(list(dict.fromkeys(map(kind_of, options.seeds))))
         campaign.require_tolerance()
     if options.tour == 'all' and len(campaign.outcomes) == len(cases):
         check_pairs(campaign.outcomes)

@@ -143,6 +143,15 @@ def restart_agents(life, _, admin):
         life.team.restart_agent(who)
 
 
+def restart_all(life, _, admin):
+    """Every vault starts at once, so none has a witness that already serves."""
+    for host in life.team.hosts:
+        host.kill()
+    for host in life.team.hosts:
+        host.start()
+    life.team.await_vaults()
+
+
 def wait(life, _, admin):
     """The power is off for more than a week, after which deleted copies are destroyed and all leases have ended."""
     team = life.team
@@ -356,7 +365,7 @@ def lose_all(life, _, admin):
 
 def confirm(team, admin):
     """Returns what the second signer has read."""
-    request = team.new_name('request')
+    request = team.new_name('roster-request')
     team.does(admin, 'constellation', 'confirm', '--out', request)
     team.join(team.colleague(admin), admin)  # All addresses may have changed since their last command.
     signing = team.at(team.colleague(admin), 'approval', 'sign', request, '--yes', '--out', request + '.signed')

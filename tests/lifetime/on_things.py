@@ -7,7 +7,7 @@ from user_model import ACTIVE, DELETED, FROZEN, Violation
 from harness.reference import Build, Failed
 
 SAME_POLICY = r'already in this state|approval sign .*\n.*FILE_MISSING'  # No request is written if nothing changes.
-MISSED_ONE = re.compile(r'failed at 1 of \d vaults|^1 key failed: vault \w+: [^;\n]*$', re.M)
+UNCONFIRMED = 'has not confirmed this'
 
 
 @contextmanager
@@ -21,17 +21,12 @@ def unless_done(life, refusal):
 
 
 @contextmanager
-def restricting(life, thing):
-    """An administrator's restriction counts as acknowledged if it has missed only one vault."""
-    try:
-        yield
-    except Failed as failure:
-        if not life.is_crowded or not MISSED_ONE.search(failure.text):
-            raise
-        life.judge(failure)
-        thing.past.append('missed')
-        if life.step.event == 'delete':  # No repair finishes a deletion, and the status says so.
-            life.model.unfinished.append((life.step, thing))
+def restricting(life, *things):
+    """Notes a restriction that has succeeded without some vault."""
+    yield
+    if life.team.has_said(UNCONFIRMED):
+        for thing in things:
+            thing.past.append('missed')
 
 
 def create(life, thing, admin):
@@ -69,12 +64,13 @@ def verify(life, thing, admin):
 
 
 def attempt(life, thing, admin):
-    """Somebody whose right has ended tries a use. A vault that is cut off may still use a replica."""
+    """Somebody whose right has ended tries a use. A vault that has missed that, and is still cut off, may use a
+    replica."""
     mark, cases = thing.mark(), ended_cases(life.model, thing)
     try:
-        must_refuse('ended', thing, 'it is used after its right has ended', thing.attempt, *life.dice.choice(cases))
+        must_refuse('ended', thing, 'it is used after its right has ended', life.dice.choice(cases).try_on, thing)
     except Violation:
-        may_be_cut_off = 'missed' in thing.past and thing.threshold() == 1 and life.troubles.vaults()
+        may_be_cut_off = 'missed' in thing.past and thing.threshold() == 1 and life.troubles.may_cut_off()
         if thing.mark() == mark and not may_be_cut_off:
             raise
 
@@ -169,8 +165,14 @@ def retire(life, thing, admin):
     thing.barred.append(thing.old_builds.pop())
 
 
+def retire_versions(life, thing, admin):
+    """The first result is from the first version, and the last from the newest."""
+    with restricting(life, thing):
+        thing.retire_versions(admin)
+    thing.retired, thing.results = thing.results[:1], thing.results[-1:]
+
+
 def delete(life, thing, admin):
-    thing.forget_misses()  # They excuse no use after an acknowledged deletion.
     with unless_done(life, 'it is deleted'), restricting(life, thing):
         thing.delete(admin)
     thing.state = DELETED

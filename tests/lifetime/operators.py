@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import subprocess
+import threading
 import time
 from collections import Counter
 
@@ -16,6 +17,8 @@ from restarting import Service
 NO_ANSWER = 0  # the status of a request whose connection failed
 REST_S = 12  # longer than the agents keep a roster, and than the vaults wait before they dial a peer again
 START_S = 120
+# Release 0.3.0 cannot sign the rosters of a team that takes holds.
+ROSTER_COMMANDS = 'team', 'constellation'
 PARTIAL_REQUEST = re.compile(r'warning: .* did not answer, so .* cannot change its cop')
 
 
@@ -31,9 +34,10 @@ def node_of(who):
 class Operators(Reference):
     rebuilds = True  # Its vaults can rebuild a lost share.
 
-    def __init__(self, kept=None, clients=PLEIAD):
-        """`kept` is the archive of a deployment from keep(). People and agents run the program `clients`."""
-        self.kept, self.clients = kept, clients
+    def __init__(self, kept=None, clients=PLEIAD, updated=lambda who: False):
+        """`kept` is the archive of a deployment from keep(). People and agents run the program `clients`, unless they
+        have `updated`."""
+        self.kept, self.clients, self.updated, self.last = kept, clients, updated, threading.local()
         self.agents, self.agent_options = {}, ()
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
         self.exchange = None  # the old and new hosts of a replacement that has failed
@@ -52,9 +56,15 @@ class Operators(Reference):
         self.start_hosts()
         self.await_vaults()
 
-    def program_of(self, who):
+    def program_of(self, who, *args):
         """The application's build is measured, so it stays the same."""
-        return self.program if isinstance(who, Build) or self.clients == PLEIAD else self.clients
+        is_new = (isinstance(who, Build) or self.clients == PLEIAD or self.updated(who) or
+                  (args and args[0] in ROSTER_COMMANDS) or any(arg.startswith('roster-request') for arg in args))
+        return self.program if is_new else self.clients
+
+    def has_said(self, text):
+        """Whether this lane's last command has printed that on its standard error."""
+        return text in vars(self.last).pop('stderr', '')
 
     @staticmethod
     def note(text):
@@ -67,6 +77,7 @@ class Operators(Reference):
             done = super().at(who, *args, env=control.on_node(node_of(who), env), **more)
         except subprocess.TimeoutExpired as hang:
             raise Broken(f'{command} has not ended after {hang.timeout:.0f} seconds') from None
+        self.last.stderr = done.stderr
         self.calls['failed' if done.returncode else 'succeeded'] += 1
         if done.returncode:
             control.note('result', f'{command}: status {done.returncode}\n{said(done)[-2000:]}')
@@ -75,9 +86,10 @@ class Operators(Reference):
         return done
 
     def does(self, who, *args, **more):
-        """Nobody has a request signed after the warning that it leaves out a vault, so that is a temporary failure."""
+        """Nobody has a request signed after the warning that it leaves out a vault, so that is a temporary failure.
+        A deletion does not need that vault."""
         done = self.at(who, *args, **more)
-        if done.returncode or PARTIAL_REQUEST.search(done.stderr):
+        if done.returncode or (PARTIAL_REQUEST.search(done.stderr) and 'delete' not in args):
             raise Failed(done.returncode or 3, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
 

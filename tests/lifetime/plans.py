@@ -5,7 +5,7 @@ import math
 import random
 
 from event_table import EVENTS, TOURED
-from history_text import CHECKED, SETUP, Fault, History, Step
+from history_text import ALONE, CHECKED, SETUP, Fault, History, Step
 from harness.reference import AGENTS, APP
 from things import THINGS, Served
 from troubles import KINDS, OLD_DISK
@@ -61,7 +61,7 @@ class Drawing:
         return round(math.exp(self.dice.uniform(math.log(least), math.log(most))))
 
     def add(self, lane, event, thing='', person='', omits=False):
-        delay = 0 if lane in (SETUP, CHECKED) else self.between(10, 400 if self.dice.random() < 0.8 else 9000) / 1000
+        delay = 0 if lane in ALONE else self.between(10, 400 if self.dice.random() < 0.8 else 9000) / 1000
         self.steps.append(Step(lane, event, thing, person, omits, delay))
 
     def change(self, lane, kind, admin):

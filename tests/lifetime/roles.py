@@ -46,15 +46,18 @@ class Role:
         self.token, text = self.log_in(self.secret), b64(self.team.new_name('text').encode())
         return text, self.put(self.reader, 'transit/encrypt/' + self.name, self.token, plaintext=text)['ciphertext']
 
-    def decrypt(self, token, result):
-        return self.put(self.reader, 'transit/decrypt/' + self.name, token, ciphertext=result[1])['plaintext']
+    def decrypt(self, token, result, agent=None):
+        return self.put(agent or self.reader, 'transit/decrypt/' + self.name, token, ciphertext=result[1])['plaintext']
 
     def verify(self, result):
         self.expect(self.decrypt(self.log_in(self.secret), result), result[0])
 
     def attempt(self, who, key=None):
         """The workload has its last token, and a person only a secret id of their own."""
-        self.decrypt(self.token if who in AGENTS else self.log_in(self.new_role(who)[0]), self.results[0])
+        if who in AGENTS:
+            self.decrypt(self.token, self.results[0], who)
+        else:
+            self.decrypt(self.log_in(self.new_role(who)[0]), self.results[0])
 
     def delete(self, admin):
         self.approve(admin, None, *self.team.quorum(admin))

@@ -10,7 +10,7 @@ import sys
 import threading
 import traceback
 
-from harness.reference import PLEIAD, end, path
+from harness.reference import AGENTS, PLEIAD, end, path
 
 from harness import simulator_control as control
 import healing
@@ -19,7 +19,7 @@ import operators
 from harness import vault_host
 from by_hand import ByHand
 from checks import CHECKS
-from history_text import CHECKED, SETUP, History
+from history_text import CHECKED, SETUP, UNREPAIRED, History
 from life import Life
 from user_model import Violation
 
@@ -38,10 +38,11 @@ def live(life, history):
         life.team.start_maintainer()
     is_tolerable = True
     if history.crowd():
-        logs.follow(life)
+        if 'log' in life.checks:
+            logs.follow(life)
         life.run_crowd(history)
         is_tolerable = life.troubles.is_within_tolerance()
-        healing.heal(life, history.maintainer == 'late')
+        healing.heal(life, history.maintainer == 'late', history.lane(UNREPAIRED))
     life.run(history.lane(CHECKED))
     life.finish()
     if control.crashes():
@@ -54,8 +55,10 @@ def main(text, kept=None):
     if history.deployment == 'by-hand':
         life = Life(ByHand(), ['lost'], history.seed)
     else:
-        clients = os.environ['RELEASED_PLEIAD'] if history.clients == 'released' else PLEIAD
-        life = Life(operators.Operators(kept, clients), list(CHECKS), history.seed, history.failures == 'judged')
+        clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
+        team = operators.Operators(kept, clients, lambda who: history.clients == 'mixed' and who not in ('ann', *AGENTS))
+        checks = list(CHECKS) if history.checks == 'all' else ['lost', 'ended']
+        life = Life(team, checks, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
         'violations': life.violations, 'is_tolerable': is_tolerable, 'calls': life.team.calls,

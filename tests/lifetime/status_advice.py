@@ -23,6 +23,8 @@ def carry_out(life, piece):
     team, admin, words = life.team, life.admin(), shlex.split(piece['command'])[1:]
     if words[:2] == ['key', 'track']:
         return track_all(life)
+    if words[:2] == ['team', 'resume']:
+        words += team.quorum(admin)
     outside = [thing for thing in life.model.having(ACTIVE) if re.search(rf'\b{thing.label}\b', piece['text'])
                and {'DISK', 'DESCRIPTOR'} & set(words)]
     for thing in outside:

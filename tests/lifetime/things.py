@@ -36,6 +36,7 @@ class Thing(Promises):
     is_recorded = True  # Otherwise the status cannot name it once all its copies are lost.
     derives = False  # It is a threshold key whose members derive its versions.
     names_its_vaults = False  # Its creation cannot pass over a vault.
+    is_teams = True  # Otherwise no administrator's restriction concerns it.
     logged_as = None  # the operation under which the team's audit shows each use()
 
     def __init__(self, team, kind, admin, options=''):
@@ -68,6 +69,9 @@ class Thing(Promises):
         if version > 1 + self.rotations:
             raise Violation('order', self, f'it uses version {version} after {self.rotations} rotations')
         self.version = max(self.version, version)
+
+    def users(self):
+        return [self.user]
 
     def holders(self):
         """The ids of its vaults, as far as a user can know them."""
@@ -173,6 +177,12 @@ class Cipher(Key):
 
     def attempt(self, who, key=None):
         self.team.does(who, 'unwrap', '--key', key or self.key, input=self.results[0][1])
+
+    def retire_versions(self, admin):
+        self.team.does(admin, 'key', 'rotate', '--key', self.key, '--min-version', str(self.version))
+
+    def attempt_retired(self, who, key=None):
+        self.team.does(who, 'unwrap', '--key', key or self.key, input=self.retired[0][1])
 
 
 class Signer(Key):
@@ -391,7 +401,7 @@ class ApplicationKey(Attested, Cipher):
 
 class DataOwnersKey(Thing):
     """A user who is no member owns it. Each has its own application, because the status counts them by application."""
-    owner, is_rebuilt, is_recorded = APP, True, False
+    owner, is_rebuilt, is_recorded, is_teams = APP, True, False, False
 
     def __init__(self, *args):
         super().__init__(*args)
@@ -482,6 +492,9 @@ class Served(Thing):
     """One agent changes it, and the other one reads what that wrote."""
     owner, reader = AGENTS
 
+    def users(self):
+        return list(AGENTS)
+
     def call(self, method, route, **body):
         return self.team.request(self.user, method, route, **body)
 
@@ -508,12 +521,21 @@ class TransitKey(Served, Key):
 
     def attempt(self, who, key=None):
         if who in AGENTS and not key:
-            self.decrypt(self.reader, self.results[0])
+            self.decrypt(who, self.results[0])
         else:
             self.team.does(who, 'wrap', '--key', key or self.key, input='text')
 
     def rotate(self, admin):
         self.call('PUT', f'transit/keys/{self.name}/rotate')
+
+    def mischief(self):
+        self.rotations += 1
+        return [*(('key', verb, '--key', self.key) for verb in ('rotate', 'unfreeze', 'restore')), ('repair', '--all')]
+
+    def vandalism(self):
+        return [('key', 'delete', '--key', self.key), ('key', 'destroy', '--key', self.key, '--yes'),
+                lambda: self.call('PUT', f'transit/keys/{self.name}/config', deletion_allowed=True),
+                lambda: self.call('DELETE', 'transit/keys/' + self.name)]
 
     def set_guest(self, admin, guest):
         """`key allow` refuses a policy whose rules name all clients, and advises `policy set`."""
@@ -552,12 +574,20 @@ class KvSecret(Served):
 
     def attempt(self, who, key=None):
         if who in AGENTS:
-            self.team.request(self.reader, 'GET', self.route)
+            self.team.request(who, 'GET', self.route)
         else:
             self.team.request_once(who, policy('kv'), 'GET', self.route)
 
     def delete(self, admin):
         self.call('DELETE', 'secret/metadata/' + self.name)
+
+    def mischief(self):
+        return [('repair', '--all')]
+
+    def vandalism(self):
+        return [lambda: self.delete(None), lambda: self.call('PUT', 'secret/destroy/' + self.name, versions=[1]),
+                lambda: self.call('PUT', 'secret/metadata/' + self.name, max_versions=1),
+                lambda: self.call('PUT', self.route, data={'value': 'chosen by a thief'})]
 
     def repairer(self):
         return None if self.team.rebuilds else self.user
@@ -569,6 +599,18 @@ class KvSecret(Served):
 
     def destroy_alone(self, admin):
         self.team.request_once(admin, policy('kv'), 'DELETE', 'secret/metadata/' + self.name)
+
+
+class KvMount(KvSecret):
+    """A secret that is frozen through the KV key of its mount, which stops all the others there."""
+
+    def kv_key(self, admin):
+        return next(item['name'] for item in self.team.status(admin)['items'] if item['name'].startswith('pleiad.kv.'))
+
+    def follow_up(self, admin):
+        self.key = self.kv_key(admin)
+
+    by_quorum, freeze, unfreeze = Key.by_quorum, Key.freeze, Key.unfreeze
 
 
 class LoginRole(Role, Served):
@@ -587,6 +629,7 @@ THINGS = {  # the class, and the options of its creation
     'disk': (Disk, '--grant ' + policy('disk')),
     'transit-key': (TransitKey, ''),
     'kv-secret': (KvSecret, ''),
+    'kv-mount': (KvMount, ''),
     'login-role': (LoginRole, ''),
     'application-key': (ApplicationKey, '--type aes256_gcm --grant ' + policy('encryption')),
     'application-replicas': (ApplicationKey, '--type aes256_gcm --replicas 3 --grant ' + policy('encryption')),

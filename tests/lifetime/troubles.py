@@ -10,6 +10,7 @@ from harness import vault_host
 OLD_DISK = 'old-disk'
 KINDS = *control.KINDS, OLD_DISK
 LOCAL_KINDS = 'full-disk', 'clock-skew'  # A command may refuse to work on a computer that has these.
+RESTARTING_KINDS = 'kill', 'power-cut', OLD_DISK
 SETTLING_S = 5
 
 
@@ -76,6 +77,11 @@ class Troubles:
         places = {host.node: host.place for host in vault_host.hosts}
         return ({places.get(fault.node, fault.node) for fault in self.fired() if role_of(fault.node) == 'vault'} |
                 {place for place, step in self.changed if step is not but})
+
+    def may_cut_off(self):
+        """Whether a vault may be running without its witnesses. One that starts again needs them before it serves."""
+        return not self.are_over and any(role_of(fault.node) == 'vault' and fault.kind not in RESTARTING_KINDS
+                                         for fault in self.fired())
 
     def clients(self):
         """The callers and maintainers that are faulty."""

@@ -3,6 +3,7 @@ from dataclasses import dataclass, field
 
 # A spoiled thing has broken an invariant. It is left alone from then on, so that one fault is reported once.
 ACTIVE, FROZEN, DELETED, LOST, SPOILED = 'active', 'frozen', 'deleted', 'lost', 'spoiled'
+EVERYTHING = 'all'  # what `team suspend --all` suspends
 TOLERATED = 2  # Three replicas, and two of four shares, survive the loss of this many vaults.
 
 
@@ -26,6 +27,7 @@ class Promises:
     guests: list = field(default_factory=list)  # administrators who were allowed to use it
     old_builds: list = field(default_factory=list)  # earlier builds that are not yet retired
     barred: list = field(default_factory=list)  # people and builds whose right has ended
+    retired: list = field(default_factory=list)  # results of versions that nobody may use any more
     old_files: list = field(default_factory=list)  # copies of its earlier descriptors
     kept: tuple = ()  # a target, a parcel that an administrator keeps for it, and the guests of that time
     missing: int = 0  # vaults that have left since its last repair
@@ -59,6 +61,8 @@ class Model:
     ends: dict = field(default_factory=dict)  # when each of those last ended in the crowd, or infinity
     old_folders: list = field(default_factory=list)  # of leavers and of lost laptops
     keepsakes: list = field(default_factory=list)  # folders and disks from before a change of administrators
+    suspended: set = field(default_factory=set)  # agents, and EVERYTHING
+    maybe_suspended: set = field(default_factory=set)  # those, and the ones whose suspension has only begun
     unrepaired: int = 0  # vaults that have left since the last repair
     backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable
     awaits_restore: bool = False
@@ -66,6 +70,9 @@ class Model:
 
     def having(self, *states):
         return [thing for thing in self.things if thing.state in states]
+
+    def may_be_stopped(self, thing):
+        return thing.is_teams and bool({EVERYTHING, *thing.users()} & self.maybe_suspended)
 
     def find(self, kind):
         return next((thing for thing in self.begun if thing.kind == kind and thing.state != DELETED), None)

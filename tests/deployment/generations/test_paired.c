@@ -37,9 +37,9 @@ bool vault_of_log(uint8_t out_vault_id[static 32], const struct pl_note_key *log
     return true;
 }
 
-pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *c)
+pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *crypto)
 {
-    (void)c;
+    (void)crypto;
     *out = (struct team_state){.serial = 1};
     memcpy(out->sha256, side_of(vd)->roster, 32);
     return PL_OK;
