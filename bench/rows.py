@@ -14,6 +14,7 @@ import custody
 import deployment
 import distance
 import generations
+import holds
 import growth
 import items
 import kv
@@ -672,6 +673,7 @@ ROWS = {
     **trips.ROWS,
     **items.ROWS,
     **generations.ROWS,
+    **holds.ROWS,
     'cold-start': p1,
     'one-silent-vault': p2,
     'two-silent-vaults': p3,

@@ -41,15 +41,21 @@ static bool names_copy(const struct pl_approval *a, const struct pl_copy_health 
     return false;
 }
 
-/* Whether the request acts on copies of this key, but not on exactly its present holders. */
-static bool deletes_part(const struct pl_approval *a, const struct pl_health_entry *e)
+/* Whether the request acts on copies of this key, but not on exactly its present holders. In a team
+ * that takes holds, a key is deleted as a whole although a minority of its holders is silent. */
+static bool deletes_part(const struct pl_approval *a, const struct pl_health *h,
+                         const struct pl_health_entry *e)
 {
     bool concerned = false, whole = true;
+    unsigned named = 0, silent = 0;
     PL_EACH_HOLDER(c, e) {
+        const bool is_deleted = names_copy(a, c, true) && c->presence == PL_HELD;
         concerned |= names_copy(a, c, false);
-        whole &= names_copy(a, c, true) && c->presence == PL_HELD;
+        named += is_deleted;
+        silent += c->presence == PL_SILENT;
+        whole &= is_deleted || (c->presence == PL_SILENT && h->holds.roster);
     }
-    return concerned && !whole;
+    return concerned && !(whole && named > silent);
 }
 
 /* Whether all recorded holders leave, and a copy that the record does not name stays. */
@@ -75,10 +81,11 @@ static pl_err strands_copy(bool *out, const struct pl_roster *next, const struct
 }
 
 /* Whether the request ends a pin, and leaves the name to a holder whose pin could not be read. */
-static bool relies_on_silent(const struct pl_approval *a, const struct pl_health_entry *e)
+static bool relies_on_silent(const struct pl_approval *a, const struct pl_health *h,
+                             const struct pl_health_entry *e)
 {
     const struct pl_roster_request *r = &a->content->roster;
-    bool stays = false, ends = !r->next && deletes_part(a, e);
+    bool stays = false, ends = !r->next && deletes_part(a, h, e);
     PL_EACH_HOLDER(c, e)
         stays |=
             c->pin_unknown && (r->next ? pl_roster_vault(r->next, c->vault->place.vault_id) != NULL
@@ -103,13 +110,13 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
     const struct pl_roster *next = a ? a->content->roster.next : NULL;
     const bool wrong = e->contest || e->forged_pin;
     bool stranded = false;
-    if ((wrong || e->partly_pinned) && (!a || next || deletes_part(a, e)))
+    if ((wrong || e->partly_pinned) && (!a || next || deletes_part(a, h, e)))
         return refuse(e, wrong ? "do what `pleiad status` advises"
                                : "run `pleiad repair --all`, which pins it");
     PL_TRY(next ? strands_copy(&stranded, next, h, e) : PL_OK);
     if (stranded)
         return refuse(e, "hand that key over to a vault that stays");
-    if (a && relies_on_silent(a, e))
+    if (a && relies_on_silent(a, h, e))
         return pl_for_now(refuse(e, "start or replace its holder that does not answer"));
     return PL_OK;
 }

@@ -82,9 +82,11 @@ bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, b
     return true;
 }
 
+/* An approval leaves out a vault that was down when it was requested. */
 static bool is_unconfirmed(pl_err why)
 {
-    return !pl_is_refusal(why) || pl_err_may_pass(why) || pl_err_code(why) == PL_E_KEYS_PENDING;
+    return !pl_is_refusal(why) || pl_err_may_pass(why) || pl_err_code(why) == PL_E_KEYS_PENDING ||
+           pl_err_code(why) == PL_E_STATEMENT_TARGET;
 }
 
 /* One faulty vault must neither prevent the hold by refusing, nor cause one by claiming a change

@@ -6,7 +6,7 @@ import time
 import status_advice as advice
 from harness import simulator_control as control
 import on_hosts
-from history_text import CHECKED, Step
+from history_text import CHECKED, UNREPAIRED, Step
 from user_model import ACTIVE, FROZEN, Violation
 from operators import Broken
 from harness.reference import Failed
@@ -51,12 +51,12 @@ def restart_named_vaults(life, piece):
             host.start()
 
 
-def freeze_again(life, piece):
-    """No repair finishes the freeze of a disk, so the status asks for its repetition."""
-    for thing in life.model.having(FROZEN):
-        if 'missed' in thing.past and thing.is_named_in(piece['text']):
+def restrict_again(life, piece):
+    """No repair finishes a deletion, or a restriction of a disk, so the status asks for its repetition."""
+    for thing in life.model.things:
+        if 'missed' in thing.past and thing.repetition and thing.is_named_in(piece['text']):
             with contextlib.suppress(Failed):  # The next status shows whether it has helped.
-                thing.freeze(life.admin())
+                thing.repetition(life.admin())
 
 
 def follow(life, pieces):
@@ -70,8 +70,7 @@ def follow(life, pieces):
             resume(life, lambda step, thing: thing and thing not in life.model.things)
         elif kind == 'repeat':
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
-            if not command:
-                freeze_again(life, piece)
+            restrict_again(life, piece)
         if life.team.exchange and any(names(piece, host) for host in life.team.exchange[0]):
             resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)  # The host that was to leave is dead.
         elif command and command not in outputs and not command.startswith(NEED_A_HOST):
@@ -112,17 +111,17 @@ def restrictions_hold(life):
     life.is_over = False
 
 
-def heal(life, starts_maintainer, unrepaired):
-    model = life.model
+def heal(life, history):
+    model, unrepaired = life.model, history.lane(UNREPAIRED)
     life.troubles.end()
     start = control.now()
-    if starts_maintainer:
+    if history.maintainer == 'late':
         life.team.start_maintainer()
     time.sleep(READINGS_S[0] * control.IS_SIMULATED)
+    life.run(unrepaired)
     restrictions_hold(life)
-    if unrepaired:
-        life.run(unrepaired)
-        restrictions_hold(life)
+    if history.checks == 'ended':
+        return
     if model.maybe_suspended:
         life.take(Step('healed', 'resume', person=life.admin()))
         life.begin(Step(CHECKED, 'heal', person=adviser(life)))

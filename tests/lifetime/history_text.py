@@ -73,13 +73,13 @@ class History:
     pace: int = 200  # microseconds for each step of the scheduler
     maintainer: str = 'never'  # when it starts: first, after the faults (`late`), or never
     clients: str = 'present'  # or `released`, or `mixed`
-    checks: str = 'all'  # or `restrictions`
+    checks: str = 'all'  # or `restrictions`, or `ended`
     deployment: str = 'reference'  # or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
-                'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions'),
+                'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended'),
                 'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none')}
 
     def __str__(self):

@@ -21,8 +21,8 @@ def suspend(life, _, admin):
     things = [thing for thing in model.things if thing.is_teams]
     for thing in things:
         thing.changes += 1
-    with on_things.restricting(life, *things):
-        life.team.does(admin, 'team', 'suspend', *words_for([who]))
+    life.team.does(admin, 'team', 'suspend', *words_for([who]))
+    on_things.note_miss(life, things)
     model.suspended.add(who)
 
 
@@ -38,13 +38,16 @@ def resume(life, _, admin):
 
 def sabotage(life, thing, _):
     """Any of the thief's commands may succeed. The checks then show that no restriction has suffered, and that a thing
-    which was frozen, or whose agent was suspended, is still whole. Nobody undoes either meanwhile."""
+    which was frozen, or whose agent was suspended, is still whole. Nobody undoes either meanwhile.
+
+    An act is a command, or a request to the agent: its method, its route and the members of its body."""
     team, model = life.team, life.model
 
-    def thief(*command):
-        team.at(thing.user, *command)
-
     is_protected = thing.state == FROZEN or {EVERYTHING, thing.user} & model.suspended
-    for act in life.dice.sample(acts := [*thing.mischief(), *(thing.vandalism() if is_protected else ())], len(acts)):
+    acts = [*thing.mischief(), *(thing.vandalism() if is_protected else ())]
+    for first, *rest in life.dice.sample(acts, len(acts)):
         with contextlib.suppress(Failed):
-            thief(*act) if isinstance(act, tuple) else act()
+            if first.isupper():
+                thing.call(first, rest[0], **dict(rest[1:]))
+            else:
+                team.does(thing.user, first, *rest)

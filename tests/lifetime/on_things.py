@@ -20,13 +20,17 @@ def unless_done(life, refusal):
             raise
 
 
-@contextmanager
-def restricting(life, *things):
-    """Notes a restriction that has succeeded without some vault."""
-    yield
+def note_miss(life, things):
+    """After a restriction, which may have succeeded without some vault."""
     if life.team.has_said(UNCONFIRMED):
         for thing in things:
             thing.past.append('missed')
+
+
+def restrict(life, thing, admin, restriction, *args):
+    restriction(admin, *args)
+    note_miss(life, [thing])
+    thing.deletion, thing.repetition = None, lambda other: restriction(other, *args)
 
 
 def create(life, thing, admin):
@@ -107,8 +111,7 @@ def reshare(life, thing, admin):
 
 
 def freeze(life, thing, admin):
-    with restricting(life, thing):
-        thing.freeze(admin)
+    restrict(life, thing, admin, thing.freeze)
     thing.state = FROZEN
 
 
@@ -145,8 +148,8 @@ def allow(life, thing, admin):
 
 
 def disallow(life, thing, admin):
-    with unless_done(life, SAME_POLICY), restricting(life, thing):
-        thing.disallow(admin, thing.guests[-1])
+    with unless_done(life, SAME_POLICY):
+        restrict(life, thing, admin, thing.disallow, thing.guests[-1])
     thing.barred.append(thing.guests.pop())
 
 
@@ -160,21 +163,19 @@ def promote(life, thing, admin):
 
 
 def retire(life, thing, admin):
-    with restricting(life, thing):
-        thing.retire(admin, thing.old_builds[-1])
+    restrict(life, thing, admin, thing.retire, thing.old_builds[-1])
     thing.barred.append(thing.old_builds.pop())
 
 
 def retire_versions(life, thing, admin):
     """The first result is from the first version, and the last from the newest."""
-    with restricting(life, thing):
-        thing.retire_versions(admin)
+    restrict(life, thing, admin, thing.retire_versions)
     thing.retired, thing.results = thing.results[:1], thing.results[-1:]
 
 
 def delete(life, thing, admin):
-    with unless_done(life, 'it is deleted'), restricting(life, thing):
-        thing.delete(admin)
+    with unless_done(life, 'it is deleted'):
+        restrict(life, thing, admin, thing.delete)
     thing.state = DELETED
 
 

@@ -19,7 +19,7 @@ import operators
 from harness import vault_host
 from by_hand import ByHand
 from checks import CHECKS
-from history_text import CHECKED, SETUP, UNREPAIRED, History
+from history_text import CHECKED, SETUP, History
 from life import Life
 from user_model import Violation
 
@@ -42,9 +42,10 @@ def live(life, history):
             logs.follow(life)
         life.run_crowd(history)
         is_tolerable = life.troubles.is_within_tolerance()
-        healing.heal(life, history.maintainer == 'late', history.lane(UNREPAIRED))
+        healing.heal(life, history)
     life.run(history.lane(CHECKED))
-    life.finish()
+    if history.checks != 'ended':
+        life.finish()
     if control.crashes():
         life.record(Violation('crash', None, f'{control.crashes()} processes have crashed'))
     return is_tolerable

@@ -534,8 +534,8 @@ class TransitKey(Served, Key):
 
     def vandalism(self):
         return [('key', 'delete', '--key', self.key), ('key', 'destroy', '--key', self.key, '--yes'),
-                lambda: self.call('PUT', f'transit/keys/{self.name}/config', deletion_allowed=True),
-                lambda: self.call('DELETE', 'transit/keys/' + self.name)]
+                ('PUT', f'transit/keys/{self.name}/config', ('deletion_allowed', True)),
+                ('DELETE', 'transit/keys/' + self.name)]
 
     def set_guest(self, admin, guest):
         """`key allow` refuses a policy whose rules name all clients, and advises `policy set`."""
@@ -585,9 +585,9 @@ class KvSecret(Served):
         return [('repair', '--all')]
 
     def vandalism(self):
-        return [lambda: self.delete(None), lambda: self.call('PUT', 'secret/destroy/' + self.name, versions=[1]),
-                lambda: self.call('PUT', 'secret/metadata/' + self.name, max_versions=1),
-                lambda: self.call('PUT', self.route, data={'value': 'chosen by a thief'})]
+        return [('DELETE', 'secret/metadata/' + self.name), ('PUT', 'secret/destroy/' + self.name, ('versions', [1])),
+                ('PUT', 'secret/metadata/' + self.name, ('max_versions', 1)),
+                ('PUT', self.route, ('data', {'value': 'chosen by a thief'}))]
 
     def repairer(self):
         return None if self.team.rebuilds else self.user

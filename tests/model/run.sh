@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The models of start, witnesses, time, rosters and generations: each holds in every state that it can reach, and each planted
-# weakness is found. Prints TAP.
+# The models of start, witnesses, time, rosters, generations and holds: each holds in every state that it can reach, and
+# each planted weakness is found. Prints TAP.
 set -u
 cd "$(dirname "$0")" || exit 1
 room=$(mktemp -d)
@@ -18,13 +18,13 @@ explore() {
 
 holds() {
     local out
-    out=$(explore "$1")
+    out=$(explore "$@")
     if grep -q 'errors: 0' <<<"$out" && ! grep -Eq 'max search depth|out of memory|state [0-9]+, "assert' <<<"$out"; then
-        echo "ok - $1: $(sed -n 's/^ *\([0-9.e+]*\) states, stored.*/\1/p' <<<"$out") states, each as it should be"
+        echo "ok - $*: $(sed -n 's/^ *\([0-9.e+]*\) states, stored.*/\1/p' <<<"$out") states, each as it should be"
     else
         failed=1
         printf '%s\n' "$out" | sed 's/^/# /'
-        echo "not ok - $1"
+        echo "not ok - $*"
     fi
 }
 
@@ -60,4 +60,29 @@ holds generation
 found generation 'assertion violated' -DSNAPSHOT_FIRST
 found generation 'assertion violated' -DPARTS_LAST
 holds lines
+while read -r first second liar bug; do
+    flags=("-DFIRST=$first" "-DSECOND=$second" "-DLIAR=$liar" "-DBUG=${bug:-0}")
+    if [ -z "$bug" ]; then holds holds "${flags[@]}"; else found holds 'assertion violated' "${flags[@]}"; fi
+done <<'CASES'
+PLAIN PLAIN 3
+LEAVE LIFT 3
+LEAVE REPLACE 3
+LEAVE REPLACE 9
+REPLACE LEAVE 0
+RECOVER LEAVE 9
+PLAIN PLAIN 3 NO_COMPARISON
+PLAIN PLAIN 3 NO_OVERTAKING
+PLAIN PLAIN 3 TWO_ACKS
+PLAIN PLAIN 3 LIST_ALONE
+PLAIN PLAIN 3 ANY_SERIAL
+PLAIN LIFT 3 NO_DISCARD
+LEAVE REPLACE 9 NO_LIST
+LEAVE REPLACE 9 BY_CHAIN
+REPLACE PLAIN 3 NO_OLD_WITNESSES
+REPLACE PLAIN 3 PLAIN_READ
+REPLACE PLAIN 3 REMOVED_SERVES
+REPLACE PLAIN 3 UNFINISHED
+RECOVER PLAIN 9 INCOMPLETE
+REPLACE LIFT 9 REACH
+CASES
 exit $failed

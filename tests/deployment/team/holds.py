@@ -1,0 +1,314 @@
+#!/usr/bin/python3
+"""Suspensions, and restrictions that a vault has missed, on the reference deployment.
+
+    holds.py PART
+"""
+import copy
+import json
+import shutil
+import signal
+import sys
+import time
+
+from harness import holds
+from harness import simulator_control as control
+from harness import vault_host
+from harness.desks import b64u, unb64u
+from harness.parcel import Courier, copies
+from harness.reference import CUSTODIANS, Failed, Host, Reference, end, ok, play, read, said, until, write
+
+REST_S = 15  # by when the vaults have dialled one that has returned
+
+
+def refused(name, done, *causes):
+    ok(name, done.returncode == 1 and all(cause in said(done) for cause in causes), done.returncode, said(done))
+
+
+def works(name, done):
+    ok(name, done.returncode == 0, said(done))
+    return said(done)
+
+
+class Team(Reference):
+    def set_up(self):
+        super().set_up()
+        self.take_over_hosts()
+        self.await_vaults()
+
+    def await_vaults(self):
+        until(lambda: all(host.events('ready') for host in self.hosts))
+        time.sleep(REST_S * control.IS_SIMULATED)
+        listed = json.loads(self.does('ann', 'constellation', 'status', '--json'))['vaults']
+        self.endpoints = {vault['vault_id']: vault['endpoint'] for vault in listed}
+
+    def id_of(self, host):
+        return next(vault for vault, endpoint in self.endpoints.items() if endpoint == host.endpoint)
+
+    def create(self, name, who='ann', *options):
+        """The first host has a replica."""
+        self.does(who, 'key', 'create', '--type', 'ed25519', '--name', name, '--replicas', '3',
+                  '--vault', self.id_of(self.hosts[0]), *options)
+
+    def sign(self, name, who='ann'):
+        return self.at(who, 'sign', '--key', name, '--json', input='text')
+
+    def handle(self, name, who='ann'):
+        return next(iter(copies(f'{self.folder(who)}/keys/{name}.key').values()))
+
+    def signs_at(self, host, name, who='ann'):
+        """Whether this vault alone signs."""
+        try:
+            Courier(self, who, self.endpoints).call(self.id_of(host), f'keys/{self.handle(name, who)}/sign',
+                                                    {'data': 'dGV4dA'})
+        except Failed as failure:
+            if failure.status not in (403, 409, 503) or 'code' not in failure.text:
+                raise
+            return False
+        return True
+
+    def signers(self, name, who='ann'):
+        return [host.number for host in self.hosts if self.signs_at(host, name, who)]
+
+    def advice(self):
+        return ' '.join(f'{piece["text"]} `{piece["command"]}`' for piece in self.status()['advice'])
+
+    def restart(self, *hosts):
+        for host in hosts:
+            host.kill()
+        for host in hosts:
+            host.start()
+        self.await_vaults()
+
+    def replace(self, *old):
+        """A host that is off is replaced at its address."""
+        new = [Host(len(vault_host.hosts) + 1, None if host.process else host.endpoint) for host in old]
+        self.does('ann', 'constellation', 'add', '--yes', *[host.endpoint for host in new], *self.quorum(),
+                  *[word for host in old for word in ('--replace', self.id_of(host))])
+        self.hosts = [host for host in self.hosts if host not in old] + new
+        self.await_vaults()
+        return new
+
+
+def suspension():
+    team = Team()
+    team.does('ann', 'team', 'add', '--role', 'creator', 'dev=' + team.join('dev'), *team.quorum())
+    team.create('release')
+    team.create('build', 'dev')
+    team.does('agent1', 'kv', 'put', 'secret/db', input='{"password": "x"}')
+    refused('a creator cannot suspend', team.at('dev', 'team', 'suspend', 'agent1'), 'only an administrator')
+    for name, cause in (('ben', 'only the quorum'), ('maintainer', 'only the quorum'), ('agnet1', 'no member')):
+        refused(f'{name} cannot be suspended', team.at('cy', 'team', 'suspend', 'agent1', name), cause,
+                'nothing was suspended')
+    works('and the agent that was named with them still reads', team.at('agent1', 'kv', 'get', 'secret/db'))
+
+    away = team.hosts[0]
+    away.kill()
+    told = works('Cy suspends two members while a vault is down', team.at('cy', 'team', 'suspend', 'agent1', 'dev'))
+    ok('and is told which vault has not confirmed it', team.id_of(away)[:8] in told, told)
+    team.restart(away)
+    ok('no vault signs for the creator', not team.signers('build', 'dev'))
+    refused('who is told why', team.sign('build', 'dev'), 'dev is suspended')
+    refused('they create no key', team.at('dev', 'key', 'create', '--type', 'ed25519', '--name', 'x'), 'suspended')
+    refused('the agent reads no secret', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
+    refused('and writes none', team.at('agent1', 'kv', 'put', 'secret/db', input='{"a": "b"}'), 'suspended')
+    works('the other agent reads it', team.at('agent2', 'kv', 'get', 'secret/db'))
+    ok('Ann signs at every replica', len(team.signers('release')) == 3)
+    ok('the status names the signer, the member and the remedy',
+       'cy suspended agent1' in team.advice() and '`pleiad team resume dev`' in team.advice(), team.advice())
+
+    team.does('cy', 'team', 'resume', 'dev', '--out', 'resume.json')
+    ok('one administrator does not resume', team.at('cy', 'team', 'apply', 'resume.json').returncode == 1)
+    shown = works('a colleague signs', team.at('ben', 'approval', 'sign', 'resume.json', '--yes', '--out', 'signed'))
+    ok('who is shown whom it resumes', 'RESUME dev' in shown and 'agent1' not in shown, shown)
+    team.does('cy', 'team', 'apply', 'signed')
+    works('the creator signs again', team.sign('build', 'dev'))
+    refused('the agent stays suspended under the new roster', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
+
+    team.does('ben', 'team', 'suspend', '--all')
+    ok('no vault signs once everything is suspended', not team.signers('release'))
+    refused('no secret is read', team.at('agent2', 'kv', 'get', 'secret/db'), 'suspended')
+    refused('no key is created', team.at('ann', 'key', 'create', '--type', 'ed25519', '--name', 'x'), 'suspended')
+    works('audits go on', team.at('ann', 'audit', 'read', '--key', 'release'))
+    works('backups go on', team.at('ann', 'constellation', 'backup', 'backups'))
+    away.switch_off()
+    team.replace(away)
+    works('the quorum replaces a vault, and repairs go on', team.at('ann', 'repair', '--all'))
+    ok('the new vault obeys the suspension', not team.signers('release'))
+    team.does('ann', 'team', 'resume', '--all', 'agent1', *team.quorum())
+    ok('after the resumption, every replica signs', len(team.signers('release')) == 3)
+    works('the agent reads its secret', team.at('agent1', 'kv', 'get', 'secret/db'))
+    ok('and all is well', team.status()['status'] == 'ok', team.advice())
+
+
+def guards():
+    team = Team()
+    team.create('release')
+    cy, first = holds.Signer(team, 'cy'), team.hosts[0].endpoint
+    altered = cy.hold_on_other_keys()
+    altered['statement']['keys'] = b64u(unb64u(team.handle('release'))[:8])
+    earlier = cy.hold()
+    team.does('ann', 'team', 'add', '--role', 'creator', 'dev=' + team.join('dev'), *team.quorum())
+    cy = holds.Signer(team, 'cy')
+    for name, hold, code in [
+        ('is altered', altered, 'hold-forged'),
+        ('an agent has signed', holds.Signer(team, 'agent1').hold(), 'hold-forged'),
+        ('the maintainer has signed', holds.Signer(team, 'maintainer').hold(), 'hold-forged'),
+        ('names another signer', holds.Signer(team, 'agent1').hold(signer=cy.credential), 'hold-forged'),
+        ('is for another team', cy.hold(team='ab' * 32), 'hold-forged'),
+        ('is for an earlier roster', earlier, 'hold-stale'),
+        ('is for a later roster', cy.hold(serial=cy.serial + 1), 'hold-stale'),
+        ('names too many keys', cy.hold_on_other_keys(1025), 'hold-form'),
+        ('is too large', cy.hold_on_other_keys(4000), 'hold-form'),
+        ('lacks its keys', cy.hold('frozen'), 'hold-form'),
+    ]:
+        answer = holds.deliver(first, hold)
+        ok(f'a hold that {name} is refused with its cause', answer.get('code') == code, answer)
+    ok('none of them has an effect', len(team.signers('release')) == 3 and holds.count_at(first) == 0)
+
+    ann = holds.Signer(team, 'ann')
+    ok('a vault takes a hold on an administrator',
+       holds.deliver(first, cy.hold('member', credentials=[ann.credential])) == {'enough': 3})
+    until(lambda: all(holds.count_at(host.endpoint) == 1 for host in team.hosts))
+    ok('and passes it on, but it suspends nobody', len(team.signers('release')) == 3)
+
+    lifted = cy.hold()
+    holds.deliver(first, lifted)
+    team.does('ann', 'team', 'resume', '--all', *team.quorum())
+    holds.exchange(first, [lifted])
+    ok('a lifted hold does not return', len(team.signers('release')) == 3)
+    forged_requests(team)
+    flood(team)
+
+
+def forged_requests(team):
+    """The requester tries to end a suspension without showing that."""
+    team.does('cy', 'team', 'suspend', 'agent1')
+    team.does('ann', 'team', 'resume', 'agent1', '--out', 'request.json')
+    request = json.loads(read('request.json'))
+    lists = [each for each in request['policies'] if 'key_list' in each]
+    others = [each for each in request['policies'] if each not in lists]
+    emptied = copy.deepcopy(lists)
+    for each in emptied:
+        each['list']['statement']['holds'] = ''
+    for name, shown, cause in (('too few lists', lists[:2], 'enough'), ('altered lists', emptied, 'forged'),
+                               ('one list three times', lists[:1] * 3, 'repeated')):
+        file = write('forged.json', json.dumps({**request, 'policies': others + shown}))
+        refused(f'nobody signs a request with {name}', team.at('ben', 'approval', 'sign', file, '--yes'), cause)
+    team.does('ann', 'team', 'resume', 'agent1', *team.quorum())
+
+
+def flood(team):
+    cy, first = holds.Signer(team, 'cy'), team.hosts[0].endpoint
+
+    def give(host, count):
+        time.sleep(2 * control.IS_SIMULATED)  # A stranger's requests are limited.
+        answer = holds.exchange(host.endpoint, [cy.hold_on_other_keys() for _ in range(count)])
+        ok(f'vault {host.number} takes {count} further holds', 'have' in answer, answer)
+
+    for host in team.hosts:
+        give(host, 64)
+    until(lambda: all(holds.count_at(host.endpoint) >= 256 for host in team.hosts))
+    ok('256 holds stop no other key', len(team.signers('release')) == 3)
+    answer = holds.deliver(first, cy.hold())
+    ok('a further one is refused with its cause', answer.get('code') == 'hold-limit', answer)
+    works('another administrator still suspends', team.at('ben', 'team', 'suspend', 'agent2'))
+    for host in team.hosts:
+        give(host, 64)
+    team.restart(*team.hosts)
+    ok('a flood suspends everything', not team.signers('release'))
+    ok('the status names its signer', 'cy has signed more holds' in team.advice(), team.advice())
+    works('the quorum removes the signer', team.at('ann', 'team', 'remove', 'cy', *team.quorum()))
+    ok('which ends the flood', len(team.signers('release')) == 3)
+    ok("and keeps the colleague's suspension", 'ben suspended agent2' in team.advice(), team.advice())
+
+
+def missed():
+    """Each restriction misses the first vault, which has a replica of each key."""
+    team = Team()
+    away, names = team.hosts[0], ('frozen', 'deleted', 'narrowed', 'undone')
+    for name in *names, 'other':
+        team.create(name)
+    away.kill()
+    deletion = team.approval('ann', 'key', 'delete', '--key', 'deleted')
+    for name, who, *command in (('frozen', 'cy', 'freeze'), ('deleted', 'ann', 'delete', *deletion),
+                                ('narrowed', 'cy', 'disallow', '--to', 'ann', '--op', 'sign'), ('undone', 'cy', 'freeze')):
+        works(f'{name}: the command succeeds', team.at(who, 'key', *command, '--key', name))
+    team.does('ann', 'team', 'add', '--role', 'admin', 'dee=' + team.join('dee'), *team.quorum())
+    works('the signer leaves', team.at('ann', 'team', 'remove', 'cy', *team.quorum()))
+    for host in team.hosts:
+        host.options = ['--snapshot-every', '16']
+    team.restart(*team.hosts)
+    for name in names:
+        ok(f'{name}: no vault signs after all have started at once', not team.signers(name))
+    ok('another key signs at every replica', len(team.signers('other')) == 3)
+    refused('the quorum is kept from ending the holds', team.at('ann', 'team', 'resume', '--keys', *team.quorum()),
+            'would then serve')
+
+    team.does('ann', 'repair', '--key', 'undone')
+    team.does('ann', 'key', 'unfreeze', '--key', 'undone', *team.approval('ann', 'key', 'unfreeze', '--key', 'undone'))
+    ok('a key that is repaired and unfrozen signs at every replica', len(team.signers('undone')) == 3)
+    for _ in range(8):
+        team.does('ann', 'key', 'status', '--key', 'other')
+    until(lambda: len(away.events('snapshot')) > 1)
+    team.restart(*team.hosts)
+    ok('a snapshot keeps the holds, and which copies are free of them',
+       not team.signers('narrowed') and len(team.signers('undone')) == 3)
+
+    paused = team.hosts[0]
+    paused.process.send_signal(signal.SIGSTOP)
+    works('a freeze succeeds while a vault is paused', team.at('ben', 'key', 'freeze', '--key', 'other'))
+    paused.process.send_signal(signal.SIGCONT)
+    time.sleep(REST_S)
+    ok('which obeys it without a restart', not team.signers('other'))
+
+    team.replace(away)
+    ok('its successor does not sign either', not any(team.signers(name) for name in ('frozen', 'narrowed', 'other')))
+    away.switch_off()
+
+
+def unrecorded():
+    """One administrator hides a replica in a vault, and may have the holders forget it."""
+    team = Team()
+    policy = json.loads(team.does('ann', 'policy', 'new', 'signing', '--client', 'ann'))
+    policy.setdefault('lifecycle', {})['replicas'] = 8
+    courier, away = Courier(team, 'ann', team.endpoints), team.hosts[3]
+    source, other, _, target = map(team.id_of, team.hosts)
+    for name in 'counted', 'uncounted':
+        team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', name, '--replicas', '1', '--vault', source,
+                  '--policy', write('policy.json', json.dumps(policy)))
+    courier.deliver(target, courier.seal(team.handle('counted'), source, target))
+    handle = team.handle('uncounted')  # It passes through a vault whose own copy then stops counting.
+    courier.deliver(other, courier.seal(handle, source, other))
+    courier.deliver(target, courier.seal(handle, other, target))
+    ok('no recorded holder counts the second copy', target not in courier.call(source, 'keys/' + handle)['holders'])
+    ok('both hidden copies sign', team.signs_at(away, 'counted') and team.signs_at(away, 'uncounted'))
+    away.kill()
+    for name in 'counted', 'uncounted':
+        works(f'{name}: a freeze succeeds without that vault', team.at('cy', 'key', 'freeze', '--key', name))
+    team.restart(away)
+    for name in 'counted', 'uncounted':
+        ok(f'{name}: no copy signs when it returns', not team.signers(name), team.signers(name))
+
+
+def restore():
+    """The backup is older than the signer's removal, and only it has the suspension."""
+    team = Team()
+    team.create('release')
+    team.does('agent1', 'kv', 'put', 'secret/db', input='{"password": "x"}')
+    team.does('cy', 'team', 'suspend', 'agent1')
+    team.does('maintainer', 'maintain', '--once', '--backup', 'backups')
+    for who in team.folders:
+        shutil.rmtree(team.folder(who) + '/holds', ignore_errors=True)
+    for host in team.hosts:
+        host.switch_off()
+    team.replace(*team.hosts)
+    for custodian in CUSTODIANS[:2]:
+        team.join(custodian)
+        team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
+    team.does('ann', 'constellation', 'confirm', *team.quorum(), '--yes')
+    works('the keys are back', team.sign('release'))
+    works('and so are the secrets', team.at('agent2', 'kv', 'get', 'secret/db'))
+    refused('the agent is still suspended', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
+
+
+play({part.__name__: part for part in (suspension, guards, missed, unrecorded, restore)}[sys.argv[1]], end)
