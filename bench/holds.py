@@ -1,6 +1,5 @@
 """The row for suspensions and holds. BENCH_KEYS sets the larger number of keys."""
 import os
-import re
 import signal
 import sys
 from pathlib import Path
@@ -21,12 +20,9 @@ def create_keys(s: Servers, count: int) -> None:
 
 
 def count_requests(s: Servers) -> float:
-    """The simulator's library names each request that a process sends, also outside a simulation."""
-    points = Path(s.home, 'suspension.points')
-    points.write_text('')
-    s.w.run(['env', f'LD_PRELOAD={s.w.build}/tests/simulation/libsimulation.so', f'SIMULATION_POINTS={points}',
-             'pleiad', 'team', 'suspend', '--all', '--dir', s.home])
-    return len(re.findall(r'^send:.*:(?:GET|PUT|POST):/v1/', points.read_text(), re.M))
+    printed = s.w.run(['env', f'LD_PRELOAD={s.w.build}/bench/librequest_count.so', 'pleiad', 'team', 'suspend', '--all',
+                       '--dir', s.home])
+    return int(printed.rpartition('requests: ')[2])
 
 
 def measure_suspension(row: Row, s: Servers, keys: int) -> None:

@@ -35,3 +35,5 @@ endforeach
 bench_programs += executable('bench_registry', 'registry.c', include_directories: root_inc,
   link_with: registryd_libs, dependencies: registryd_deps)
 bench_programs += executable('bench_languages', 'languages.c', dependencies: [libpleiad_dep, threads])
+bench_programs += shared_library('request_count', 'request_count.c', override_options: ['b_sanitize=none'],
+  dependencies: nghttp2.partial_dependency(compile_args: true))

@@ -88,6 +88,8 @@ static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_record_page m;
     const uint64_t bit = UINT64_C(1) << i;
+    PL_REQUIRE(!v->x.answer[i] || v->x.answer[i]->diagnosis.cause != PL_API_CAUSE_SUSPENDED,
+               SUSPENDED);
     PL_TRY(pl_page_read(&m, &memory, v->x.answer[i]));
     const struct pl_api_record_slot *own = m.slots.n ? m.slots.v : NULL;
     const struct pl_api_record_slot *mark = m.mark.n ? m.mark.v : NULL;
@@ -180,6 +182,8 @@ static pl_err too_few(const struct pl_register *reg, const pl_err error[static P
         pl_hex(id, pl_span(reg->vault_id[i], 4));
         if (pl_err_code(error[i]) == PL_E_RECORD_ALTERED)
             return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
+        if (pl_err_code(error[i]) == PL_E_SUSPENDED)
+            return pl_hsm_explain(PL_FAIL(DENIED), "%s", pl_error_text(error[i]));
         if (pl_err_code(error[i]) == PL_E_TEAM_CONSENT)
             return pl_hsm_explain(error[i], PL_NOT_OF_TEMPLATE);
         if (pl_err_code(error[i]) == PL_E_DENIED && !reg->by.member)

@@ -127,10 +127,13 @@ static bool passes(const struct pl_turn *t, bool obeys)
         return (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_OWNER)) != 0;
     if (op == PL_OP_CREATE)
         return t->received && is_repairer(t);
+    /* Held members and shares go on dealing and helping. */
+    if (t->ceremony || t->rebuild)
+        return is_repairer(t);
     if (pl_op_row(op)->binds == PL_BINDS_TARGET && !t->call.explain)
         return is_repairer(t) && pl_roster_vault(t->roster, t->act.params.to_vault) &&
                !*t->transfer.owner_name;
-    return is_repairer(t) && (pl_op_row(op)->event != PL_EVENT_USE || op == PL_OP_CEREMONY);
+    return is_repairer(t) && pl_op_row(op)->event != PL_EVENT_USE;
 }
 
 static const char *missed_change(const struct pl_hold *hold)

@@ -261,8 +261,10 @@ def missed():
     time.sleep(REST_S)
     ok('which obeys it without a restart', not team.signers('other'))
 
+    works('the quorum finishes the deletion',
+          team.at('ann', 'key', 'delete', '--key', 'deleted', *team.approval('ann', 'key', 'delete', '--key', 'deleted')))
     team.replace(away)
-    ok('its successor does not sign either', not any(team.signers(name) for name in ('frozen', 'narrowed', 'other')))
+    ok("the vault's successor does not sign either", not any(team.signers(name) for name in ('frozen', 'narrowed', 'other')))
     away.switch_off()
 
 
@@ -280,7 +282,7 @@ def unrecorded():
     handle = team.handle('uncounted')  # It passes through a vault whose own copy then stops counting.
     courier.deliver(other, courier.seal(handle, source, other))
     courier.deliver(target, courier.seal(handle, other, target))
-    ok('no recorded holder counts the second copy', target not in courier.call(source, 'keys/' + handle)['holders'])
+    ok('no recorded holder counts the second copy', target not in courier.call(source, f'keys/{handle}?copies')['holders'])
     ok('both hidden copies sign', team.signs_at(away, 'counted') and team.signs_at(away, 'uncounted'))
     away.kill()
     for name in 'counted', 'uncounted':
@@ -305,7 +307,7 @@ def restore():
     for custodian in CUSTODIANS[:2]:
         team.join(custodian)
         team.does(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
-    team.does('ann', 'constellation', 'confirm', *team.quorum(), '--yes')
+    team.does('ann', 'constellation', 'confirm', *team.quorum())
     works('the keys are back', team.sign('release'))
     works('and so are the secrets', team.at('agent2', 'kv', 'get', 'secret/db'))
     refused('the agent is still suspended', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')

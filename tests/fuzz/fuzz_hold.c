@@ -1,0 +1,114 @@
+/* A manifest, and a hold, a vault's list of holds or a folder's file of them. The input is a letter,
+ * a signed roster, its annex and that document, with a line `--` between them. */
+#include "named_files.h"
+
+#include "client/holds/holds.h"
+#include "policy/annex.h"
+
+#include <dirent.h>
+
+static struct pl_crypto *crypto;
+
+/* Any annex is accepted as the one that the roster names. Leaves the document in *rest. */
+static struct pl_roster *read_roster(struct pl_span *rest)
+{
+    const struct pl_span text = fuzz_until(rest, PL_LIT("\n--\n"));
+    const struct pl_span annex = fuzz_until(rest, PL_LIT("\n--\n"));
+    struct pl_roster *r = NULL;
+    if (pl_roster_load(&r, crypto, text, NULL) != PL_OK)
+        return NULL;
+    FUZZ_CHECK(pl_annex_digest(crypto, r->annex_sha256, annex) == PL_OK);
+    if (pl_annex_offer(r, crypto, annex) == PL_OK)
+        FUZZ_CHECK(pl_is_ascending(r->manifest.kept, PL_HOLD_ID) &&
+                   pl_is_ascending(r->manifest.lifted, PL_HOLD_ID));
+    return r;
+}
+
+/* A hold that is in force suspends no administrator, and its item in a list describes it. */
+static void check_in_force(const struct pl_hold *h, const struct pl_roster *r)
+{
+    const struct pl_roster_member *member = pl_hold_member(h, r);
+    uint8_t bytes[PL_HOLD_ITEM_BYTES];
+    struct pl_wr out = pl_wr_fixed(bytes, sizeof(bytes));
+    FUZZ_CHECK(pl_hold_is_kept(h, r) || (pl_hold_signer(h, r) && h->m.serial <= r->m.serial &&
+                                         !pl_ids_have(r->manifest.lifted, h->id)));
+    FUZZ_CHECK(!member || (!member->admin_bit && !member->maintains));
+    pl_hold_item_write(&out, h, r, 1);
+    FUZZ_CHECK(pl_wr_end(&out) == PL_OK && out.n == sizeof(bytes));
+    const struct pl_hold_item item =
+        pl_hold_list_item(&(struct pl_hold_list){.m.holds = pl_wr_span(&out)}, r, 0);
+    FUZZ_CHECK(memcmp(item.id, h->id, sizeof(item.id)) == 0 && item.subject == h->m.subject &&
+               item.member == member && item.signer == pl_hold_signer(h, r) &&
+               item.keys == pl_hold_keys(h));
+}
+
+static void read_hold(struct pl_span rest)
+{
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = read_roster(&rest);
+    struct pl_hold *h PL_CLEANUP(pl_hold_cleanup) = NULL;
+    if (pl_hold_load(&h, crypto, rest) != PL_OK)
+        return;
+    FUZZ_CHECK(pl_hold_keys(h) <= PL_HOLD_KEYS &&
+               (pl_hold_keys(h) > 0) == pl_subject_is_keys(h->m.subject));
+    for (size_t i = 0; i < pl_hold_keys(h); i++)
+        FUZZ_CHECK(pl_hold_find(h, h->m.keys.p + i * PL_HOLD_TAG) == (ptrdiff_t)i);
+    if (pl_hold_check(h, r) == PL_OK)
+        check_in_force(h, r);
+}
+
+static void read_list(struct pl_span rest)
+{
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = read_roster(&rest);
+    struct pl_hold_list list PL_CLEANUP(pl_hold_list_free) = {0};
+    if (!r || !pl_is_hold_list(rest) || pl_hold_list_read(&list, crypto, r, rest) != PL_OK)
+        return;
+    FUZZ_CHECK(pl_hold_lists_find(&list, 1, list.m.vault_id) == &list);
+    for (size_t i = 0; i < pl_hold_list_items(&list); i++) {
+        const struct pl_hold_item item = pl_hold_list_item(&list, r, i);
+        FUZZ_CHECK(item.subject != PL_API_hold_subject_none && item.serial <= r->m.serial);
+        FUZZ_CHECK(!pl_hold_lists_show_obeyed(&list, 1, r, r, item.id) || r->m.vaults.n == 1);
+    }
+}
+
+/* ---- A directory with one file --------------------------------------------------------------- */
+
+static struct dirent only_entry = {.d_name = "all.jsonl"};
+static bool is_listed;
+
+FUZZ_DOUBLE(DIR *, opendir, (const char *path))
+{
+    (void)path;
+    is_listed = false;
+    return (DIR *)&only_entry;
+}
+
+FUZZ_DOUBLE(struct dirent *, readdir64, (DIR * directory))
+{
+    (void)directory;
+    const bool was_listed = is_listed;
+    is_listed = true;
+    return was_listed ? NULL : &only_entry;
+}
+
+FUZZ_DOUBLE(int, closedir, (DIR * directory)) { return directory ? 0 : -1; }
+
+/* The document begins with a line that has the file's name. */
+static void read_folder(struct pl_span rest)
+{
+    struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {.roster = read_roster(&rest)};
+    named_files = rest;
+    FUZZ_CHECK(pl_hold_set_read(&set, crypto, "/folder") == PL_OK);
+    for (size_t i = 0; i < set.n; i++) {
+        FUZZ_CHECK(pl_hold_set_find(&set, set.at[i]->id) == set.at[i]);
+        check_in_force(set.at[i], set.roster);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const struct fuzz_parser parsers[] = {
+        {'h', read_hold}, {'l', read_list}, {'f', read_folder}, {0}};
+    if (!crypto)
+        FUZZ_CHECK(pl_crypto_new(&crypto) == PL_OK);
+    return fuzz_one_of(parsers, data, size);
+}
