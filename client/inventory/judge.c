@@ -61,6 +61,13 @@ static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct p
     return t->hidden ? PL_VERDICT_UNKNOWN : PL_VERDICT_OK;
 }
 
+/* Whether its deletion has missed only one vault, whose copy nobody wants. */
+static bool has_missed_deletion(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return t.possible == 1 && t.deleted > 1 && t.deleted + t.possible >= e->total;
+}
+
 static struct pl_judgement judge_part(const struct pl_health *h, const struct pl_health_entry *e,
                                       const struct assumption *a)
 {
@@ -78,7 +85,8 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
         return j;
     }
     j.affected = t.affected;
-    j.loses = t.affected && j.verdict == PL_VERDICT_LOST && e->key.verdict != PL_VERDICT_LOST;
+    j.loses = t.affected && j.verdict == PL_VERDICT_LOST && e->key.verdict != PL_VERDICT_LOST &&
+              !has_missed_deletion(e);
     j.owners_lost = j.loses && e->cohort ? e->cohort->keys : 0;
     j.only_unwraps = e->key.threshold && j.margin < 0 && t.ready >= e->need.to_survive;
     return j;

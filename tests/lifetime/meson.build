@@ -4,6 +4,7 @@ lifetime_programs = reference_programs + [enrold] + simulator_parts
 alias_target('lifetime', lifetime_programs)
 lifetime_runs = {
   'lifetime': [['--seeds', '1-2'], []],
+  'lifetime_restrictions': [['--restrictions', '--seeds', '1-16', '--resume'], ['long']],
   'lifetime_tours': [['--tour', 'all', '--resume'], ['release']],
   'lifetime_scenarios': [[meson.current_source_dir() / 'scenarios', '--resume'], ['long']],
   'lifetime_sweeps': [['--sweep', 'all', '--stride', '17', '--resume'], ['long']],

@@ -261,10 +261,9 @@ def missed():
     time.sleep(REST_S)
     ok('which obeys it without a restart', not team.signers('other'))
 
-    works('the quorum finishes the deletion',
-          team.at('ann', 'key', 'delete', '--key', 'deleted', *team.approval('ann', 'key', 'delete', '--key', 'deleted')))
     team.replace(away)
-    ok("the vault's successor does not sign either", not any(team.signers(name) for name in ('frozen', 'narrowed', 'other')))
+    ok("the vault's successor does not sign either",
+       not any(team.signers(name) for name in ('frozen', 'deleted', 'narrowed', 'other')))
     away.switch_off()
 
 
