@@ -6,10 +6,9 @@
 
 static atomic_uint requests;
 
-__attribute__((visibility("default"))) int32_t
-nghttp2_submit_request(nghttp2_session *session, const nghttp2_priority_spec *priority,
-                       const nghttp2_nv *headers, size_t n, const nghttp2_data_provider *body,
-                       void *arg)
+__attribute__((visibility("default"))) int32_t nghttp2_submit_request(
+    nghttp2_session *session, const nghttp2_priority_spec *priority, const nghttp2_nv *headers,
+    size_t n, const nghttp2_data_provider *body, void *arg)
 {
     __typeof__(nghttp2_submit_request) *submit = dlsym(RTLD_NEXT, "nghttp2_submit_request");
     requests++;

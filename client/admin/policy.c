@@ -450,9 +450,9 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (noted || !pl_admin_removes_build(admin))
         return PL_OK;
     e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
-                           "the build has lost this key, but its retirement may not be recorded, "
-                           "so it may still write the application's records; follow `pleiad "
-                           "status`, and then retire it from another key");
+                       "the build has lost this key, but its retirement may not be recorded, "
+                       "so it may still write the application's records; follow `pleiad "
+                       "status`, and then retire it from another key");
     if (!admin->hsm)
         pl_app_say(admin->app, pl_hsm_detail(), "");
     return e;

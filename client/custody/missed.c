@@ -114,6 +114,14 @@ bool pl_custody_excuse_rows(const struct pl_custody *c, struct pl_report *report
     return refused == 0;
 }
 
+bool pl_missed_is_reported(const struct pl_missed *m, const struct pl_copy *copy)
+{
+    for (size_t i = 0; m && m->report && copy->role == PL_ROLE_HOLDER && i < m->report->vaults; i++)
+        if (memcmp(m->report->vault[i].vault_id, copy->vault_id, PL_ID_BYTES) == 0)
+            return m->report->vault[i].why != NULL;
+    return false;
+}
+
 /* ---- Signing --------------------------------------------------------------------------------- */
 
 /* The handles that are to have one result. */

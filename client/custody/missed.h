@@ -6,7 +6,8 @@
 #include "client/custody/custody.h"
 
 struct pl_missed {
-    struct pl_api_hold result; /* the subject, with its policy or minimum version */
+    struct pl_api_hold result;      /* the subject, with its policy or minimum version */
+    const struct pl_report *report; /* of sending the change; may be NULL */
     /* The rest is private. */
     enum { MISSED_UNASKED = 0, MISSED_HOLDABLE, MISSED_UNHOLDABLE } team;
     struct pl_wr tags, frozen_tags; /* the latter of generations that are only to be frozen */
@@ -21,6 +22,9 @@ bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, b
 /* The same for the rows of a report in which others have made the change. The silent ones lose
  * their error and get the state PL_ADMIN_HELD. Returns whether no error is left. */
 bool pl_custody_excuse_rows(const struct pl_custody *c, struct pl_report *report);
+/* Whether the report has a failure of this holder, which pl_custody_excuse_rows() will judge. `m`
+ * may be NULL. */
+bool pl_missed_is_reported(const struct pl_missed *m, const struct pl_copy *copy);
 /* Signs the holds for what was noted, or leaves that to pl_restrictions_end(). It returns `e`, the
  * outcome of the restriction, with its detail, unless that is success and the holds fail. */
 PL_CHECKED pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e);

@@ -231,8 +231,9 @@ static const char *remedy_for(const struct pl_plan *p, const struct pl_copy *cop
 /* The plan names only the first former copy that it has not reached, and a hold covers them all. */
 static bool is_excused(const struct pl_custody *c, const struct pl_left *left)
 {
-    return (left->obstacle == PL_LEFT_SILENT || left->obstacle == PL_LEFT_PENDING) &&
-           pl_custody_excuse(c, left->at, false);
+    return left->obstacle == PL_LEFT_SILENT || left->obstacle == PL_LEFT_PENDING
+               ? pl_custody_excuse(c, left->at, false)
+               : pl_missed_is_reported(c->run->missed, left->at);
 }
 
 /* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
@@ -359,7 +360,7 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const bool freezes = o->change == PL_HSM_FREEZE;
     struct pl_missed missed PL_CLEANUP(pl_missed_free) = {
-        .result.subject = freezes ? PL_API_HOLD_FROZEN : PL_API_HOLD_DELETED};
+        .result.subject = freezes ? PL_API_HOLD_FROZEN : PL_API_HOLD_DELETED, .report = o->report};
     char cause[PL_DETAIL_SIZE];
     struct pl_api_wanted before = {0};
     struct pl_failure sent;

@@ -232,9 +232,6 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
         say_repeat(
             p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
                "delete` with --out FOLDER, and otherwise have the quorum run `pleiad key restore`");
-    else if (e->key.outside && c && c->held)
-        say_repeat(p, "a change of its policy or minimum version has missed a vault, whose copy "
-                      "does not serve; repeat that command, since no repair makes it");
     else if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));

@@ -54,8 +54,7 @@ static inline bool pl_subject_is_keys(enum pl_api_hold_subject subject)
 }
 static inline size_t pl_hold_keys(const struct pl_hold *h) { return h->m.keys.n / PL_HOLD_TAG; }
 /* The position of a handle among the hold's keys, or -1. */
-static inline ptrdiff_t pl_hold_find(const struct pl_hold *h,
-                                     const uint8_t tag[static PL_HOLD_TAG])
+static inline ptrdiff_t pl_hold_find(const struct pl_hold *h, const uint8_t tag[static PL_HOLD_TAG])
 {
     return pl_ascending_find(h->m.keys, pl_span(tag, PL_HOLD_TAG));
 }

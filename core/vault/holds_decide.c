@@ -116,6 +116,16 @@ static bool is_repairer(const struct pl_turn *t)
     return t->facts.admins > 0 || (who && (who->admin_bit || who->maintains));
 }
 
+/* Held members and shares go on dealing and helping, and copies move among the team's vaults. */
+static bool is_upkeep(const struct pl_turn *t)
+{
+    if (t->ceremony || t->rebuild)
+        return true;
+    if (pl_op_row(t->asked)->binds == PL_BINDS_TARGET && !t->call.explain)
+        return pl_roster_vault(t->roster, t->act.params.to_vault) && !*t->transfer.owner_name;
+    return pl_op_row(t->asked)->event != PL_EVENT_USE;
+}
+
 /* `obeys`: every hold on the copy asks for its deletion. */
 static bool passes(const struct pl_turn *t, bool obeys)
 {
@@ -127,13 +137,7 @@ static bool passes(const struct pl_turn *t, bool obeys)
         return (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_OWNER)) != 0;
     if (op == PL_OP_CREATE)
         return t->received && is_repairer(t);
-    /* Held members and shares go on dealing and helping. */
-    if (t->ceremony || t->rebuild)
-        return is_repairer(t);
-    if (pl_op_row(op)->binds == PL_BINDS_TARGET && !t->call.explain)
-        return is_repairer(t) && pl_roster_vault(t->roster, t->act.params.to_vault) &&
-               !*t->transfer.owner_name;
-    return is_repairer(t) && pl_op_row(op)->event != PL_EVENT_USE;
+    return is_repairer(t) && is_upkeep(t);
 }
 
 static const char *missed_change(const struct pl_hold *hold)

@@ -242,6 +242,8 @@ static enum pl_api_cause cause_of_state(const struct record *r)
 
 static void explain(struct pl_turn *t, struct pl_told *told)
 {
+    if (t->cause == PL_API_CAUSE_HELD) /* the refusal has its own text */
+        return;
     const bool denied = t->decided && told->code == PL_E_DENIED && !t->call.explain;
     if (denied && pl_facts_exceed_role(&t->facts))
         told->detail = "a maintainer may only inspect keys and restore their copies";
@@ -314,7 +316,7 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
     explain_date(t, code);
     if (t->principal && t->courier)
         told.pointer = told.detail = "";
-    else if (t->principal && t->cause != PL_API_CAUSE_HELD)
+    else if (t->principal)
         explain(t, &told);
     told.culprit = t->has_culprit && *told.detail ? t->culprit : NULL;
     if (t->principal || (birth && t->peer.has_key) || (about_the_request(code) && !shows))

@@ -535,8 +535,8 @@ PL_CHECKED pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team
 /* Whether witnesses must confirm the roster before this prepared request is decided. If so, it
  * calls pl_wait_suspend(). */
 bool team_awaits_round(struct vaultd *vd, const struct pl_turn *t);
-/* As a witness: whether the requester claims another roster, other holds, or a generation that this vault has
- * not verified. *p is then the answer. */
+/* As a witness: whether the requester claims another roster, other holds, or a generation that this
+ * vault has not verified. *p is then the answer. */
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p);
 /* A request that brings a witness up to date, and is sent before the next question. */

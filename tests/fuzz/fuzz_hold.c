@@ -1,5 +1,5 @@
-/* A manifest, and a hold, a vault's list of holds or a folder's file of them. The input is a letter,
- * a signed roster, its annex and that document, with a line `--` between them. */
+/* A manifest, and a hold, a vault's list of holds or a folder's file of them. The input is a
+ * letter, a signed roster, its annex and that document, with a line `--` between them. */
 #include "named_files.h"
 
 #include "client/holds/holds.h"

@@ -12,7 +12,7 @@ from harness import simulator_control as control
 import on_things
 from harness import vault_host
 from checks import agents_wait, must_work, report_is_true
-from user_model import ACTIVE, FROZEN, LOST, SPOILED, Violation
+from user_model import ACTIVE, DELETED, FROZEN, LOST, SPOILED, Violation
 from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
@@ -281,7 +281,9 @@ def lose(count):
 
 
 def beyond_repair(model):
-    return {thing.label for thing in model.begun if thing.state in (LOST, SPOILED)}
+    """Only the quorum finishes a deletion."""
+    return {thing.label for thing in model.begun
+            if thing.state in (LOST, SPOILED) or (thing.state == DELETED and 'missed' in thing.past)}
 
 
 def needs_its_user(life, line):

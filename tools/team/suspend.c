@@ -27,6 +27,13 @@ static int print_suspended(struct tool *t)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "output", e);
 }
 
+static void say_suspended(const char *member)
+{
+    printf("%s %s suspended until the quorum runs `pleiad team resume %s`\n",
+           member ? member : "all keys and secrets", member ? "is" : "are",
+           member ? member : "--all");
+}
+
 /* A mistyped name is refused before anything is signed. */
 int tool_team_suspend(struct tool *t)
 {
@@ -48,12 +55,8 @@ int tool_team_suspend(struct tool *t)
         e = pl_hsm_suspend(hsm, member);
         if (e != PL_OK)
             return tool_use_fail(t, member ? member : "--all", e);
-        if (!t->json && member)
-            printf("%s is suspended until the quorum runs `pleiad team resume %s`\n", member,
-                   member);
-        else if (!t->json)
-            puts("all keys and secrets are suspended until the quorum runs `pleiad team resume "
-                 "--all`");
+        if (!t->json)
+            say_suspended(member);
     }
     if (*pl_hsm_detail())
         tool_note(t, "%s", pl_hsm_detail());

@@ -1,0 +1,68 @@
+/* What holds.c and holds_decide.c offer to the rest of the vault. All of it needs the mutex. */
+#ifndef PL_VAULT_HOLDS_STATE_H
+#define PL_VAULT_HOLDS_STATE_H
+
+#include "vault/holds.h"
+
+struct change;
+struct pl_register_call;
+struct record;
+
+/* A copy that has made the change which a hold asks for. */
+struct freed_copy {
+    uint8_t hold[PL_HOLD_ID], tag[PL_HOLD_TAG];
+    uint64_t born; /* of its record */
+};
+
+/* A hold that this vault obeys. It is counted under the mutex, because snapshots share it. */
+struct obeyed {
+    uint32_t refs;
+    struct pl_hold *hold;
+    int64_t since_s;  /* its date, or when the vault adopted it if that was earlier */
+    uint64_t freed[]; /* for each of its keys: `born` of the copy that made the change, or 0 */
+};
+enum { HOLD_FILTER_BYTES = 8192 };
+struct holds {
+    struct obeyed **at; /* in the order of their ids */
+    size_t n, capacity;
+    uint64_t adopted; /* by this process */
+    uint64_t wait;    /* entries up to the newest hold's; 0 if it came before this start */
+    /* The rest follows from these and the roster. */
+    uint32_t unkept[PL_ROSTER_ADMINS], flooded;
+    bool everything, members;
+    bool incomplete, unlisted;         /* a kept hold is missing; the roster lacks this vault */
+    uint8_t filter[HOLD_FILTER_BYTES]; /* a bit for the first two bytes of each key's tag */
+    bool digested;
+    uint8_t sha256[32];
+};
+void pl_obeyed_put(struct obeyed *o);
+void pl_holds_free(struct holds *h);
+/* After the newest roster has changed: discards the holds that it has ended. */
+void pl_holds_follow(struct pl_vault *v);
+/* A HOLD entry, in a replay. ENTRY_BODY. */
+PL_CHECKED pl_err pl_holds_replay(struct pl_vault *v, struct pl_crypto *c, const struct change *ch);
+/* The body of a snapshot's item, and its reader. SNAPSHOT_STATE. */
+void pl_obeyed_write(struct pl_wr *out, const struct obeyed *o);
+PL_CHECKED pl_err pl_obeyed_load(struct pl_vault *v, struct pl_crypto *c, struct pl_rd *in);
+struct obeyed *pl_holds_find(const struct holds *h, const uint8_t id[static PL_HOLD_ID]);
+/* Before a change of this record: logs which holds it satisfies now, so that undoing their change
+ * does not bring them back. */
+PL_CHECKED pl_err pl_holds_note_freed(struct pl_vault *v, const struct pl_log *log,
+                                      const struct record *r, struct pl_interval now);
+
+/* Whether a hold on keys may name this copy. False for nearly all that none names. */
+bool pl_holds_may_name(const struct holds *h, const struct record *r);
+/* Whether the copy is now as this hold on keys asks. */
+bool pl_copy_satisfies(const struct record *r, const struct pl_hold *hold);
+/* Whether this hold names the copy, and the copy has never made its change. */
+bool pl_obeyed_applies(const struct obeyed *o, const struct record *r);
+bool pl_copy_lags(const struct pl_vault *v, const struct record *r); /* for any hold */
+/* Whether any hold keeps this copy from being used by everybody. */
+bool pl_copy_is_stopped(const struct pl_vault *v, const struct record *r);
+/* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, STATE, STATEMENT_FROZEN. */
+PL_CHECKED pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t);
+/* Likewise for a change of a record. SUSPENDED, REPLICA_LAGS. */
+PL_CHECKED pl_err pl_holds_check_record(const struct pl_vault *v,
+                                        const struct pl_register_call *call);
+
+#endif
