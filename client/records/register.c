@@ -85,7 +85,7 @@ static void remember(const struct pl_register *reg, const char *name,
 static pl_err read_page(struct pl_api_record_page *out, struct pl_parsed *memory,
                         const struct pl_hsm_result *answer)
 {
-    PL_REQUIRE(!answer || answer->diagnosis.cause != PL_API_CAUSE_SUSPENDED, SUSPENDED);
+    PL_REQUIRE(answer->diagnosis.cause != PL_API_CAUSE_SUSPENDED, SUSPENDED);
     return pl_page_read(out, memory, answer);
 }
 

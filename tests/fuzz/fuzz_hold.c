@@ -14,10 +14,12 @@ static struct pl_roster *read_roster(struct pl_span *rest)
 {
     const struct pl_span text = fuzz_until(rest, PL_LIT("\n--\n"));
     const struct pl_span annex = fuzz_until(rest, PL_LIT("\n--\n"));
+    static uint8_t digest[32];
     struct pl_roster *r = NULL;
     if (pl_roster_load(&r, crypto, text, NULL) != PL_OK)
         return NULL;
-    FUZZ_CHECK(pl_annex_digest(crypto, r->annex_sha256, annex) == PL_OK);
+    FUZZ_CHECK(pl_annex_digest(crypto, digest, annex) == PL_OK);
+    r->annex_sha256 = digest;
     if (pl_annex_offer(r, crypto, annex) == PL_OK)
         FUZZ_CHECK(pl_is_ascending(r->manifest.kept, PL_HOLD_ID) &&
                    pl_is_ascending(r->manifest.lifted, PL_HOLD_ID));
