@@ -82,20 +82,13 @@ static void remember(const struct pl_register *reg, const char *name,
 
 /* ---- Answers --------------------------------------------------------------------------------- */
 
-static pl_err read_page(struct pl_api_record_page *out, struct pl_parsed *memory,
-                        const struct pl_hsm_result *answer)
-{
-    PL_REQUIRE(answer->diagnosis.cause != PL_API_CAUSE_SUSPENDED, SUSPENDED);
-    return pl_page_read(out, memory, answer);
-}
-
 static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct pl_cell *cell,
                           size_t i)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_record_page m;
     const uint64_t bit = UINT64_C(1) << i;
-    PL_TRY(read_page(&m, &memory, v->x.answer[i]));
+    PL_TRY(pl_page_read(&m, &memory, v->x.answer[i]));
     const struct pl_api_record_slot *own = m.slots.n ? m.slots.v : NULL;
     const struct pl_api_record_slot *mark = m.mark.n ? m.mark.v : NULL;
     const struct pl_api_record_slot *shown = own && own->serial ? own : mark;

@@ -282,6 +282,7 @@ pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t
 pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
                     const struct pl_hsm_result *answer)
 {
+    PL_REQUIRE(answer->diagnosis.cause != PL_API_CAUSE_SUSPENDED, SUSPENDED);
     PL_TRY(answer->error);
     const size_t size = answer->n + PL_LIMIT_RECORD_BYTES +
                         (size_t)2 * (PL_RECORD_PAGE + 1) *

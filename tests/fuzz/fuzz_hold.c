@@ -5,7 +5,9 @@
 #include "client/holds/holds.h"
 #include "policy/annex.h"
 
-#include <dirent.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 static struct pl_crypto *crypto;
 
@@ -72,34 +74,30 @@ static void read_list(struct pl_span rest)
     }
 }
 
-/* ---- A directory with one file --------------------------------------------------------------- */
+/* A folder with one empty file of holds, for which the input stands in. */
+static char folder[] = "/tmp/pleiad-fuzz-hold.XXXXXX", directory[64], file[80];
 
-static struct dirent only_entry = {.d_name = "all.jsonl"};
-static bool is_listed;
-
-FUZZ_DOUBLE(DIR *, opendir, (const char *path))
+static void remove_folder(void)
 {
-    (void)path;
-    is_listed = false;
-    return (DIR *)&only_entry;
+    (void)unlink(file);
+    (void)rmdir(directory);
+    (void)rmdir(folder);
 }
 
-FUZZ_DOUBLE(struct dirent *, readdir64, (DIR * directory))
+static void make_folder(void)
 {
-    (void)directory;
-    const bool was_listed = is_listed;
-    is_listed = true;
-    return was_listed ? NULL : &only_entry;
+    FUZZ_CHECK(mkdtemp(folder) && atexit(remove_folder) == 0);
+    snprintf(directory, sizeof(directory), "%s" PL_HOLDS_DIRECTORY, folder);
+    snprintf(file, sizeof(file), "%s/all.jsonl", directory);
+    FUZZ_CHECK(mkdir(directory, 0700) == 0 && close(creat(file, 0600)) == 0);
 }
-
-FUZZ_DOUBLE(int, closedir, (DIR * directory)) { return directory ? 0 : -1; }
 
 /* The document begins with a line that has the file's name. */
 static void read_folder(struct pl_span rest)
 {
     struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {.roster = read_roster(&rest)};
     named_files = rest;
-    FUZZ_CHECK(pl_hold_set_read(&set, crypto, "/folder") == PL_OK);
+    FUZZ_CHECK(pl_hold_set_read(&set, crypto, folder) == PL_OK);
     for (size_t i = 0; i < set.n; i++) {
         FUZZ_CHECK(pl_hold_set_find(&set, set.at[i]->id) == set.at[i]);
         check_in_force(set.at[i], set.roster);
@@ -110,7 +108,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct fuzz_parser parsers[] = {
         {'h', read_hold}, {'l', read_list}, {'f', read_folder}, {0}};
-    if (!crypto)
+    if (!crypto) {
         FUZZ_CHECK(pl_crypto_new(&crypto) == PL_OK);
+        make_folder();
+    }
     return fuzz_one_of(parsers, data, size);
 }

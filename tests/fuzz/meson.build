@@ -77,7 +77,7 @@ fuzz_more = {
   'key_file': {'deps': [client_sim_dep]},
   'vault_list': {'deps': [client_sim_dep], 'any_signature': true},
   'roster': {'deps': [client_sim_dep], 'wraps': ['pl_file_read'], 'any_signature': true},
-  'hold': {'deps': [client_sim_dep], 'wraps': ['closedir', 'opendir', 'pl_file_read', 'readdir64'], 'any_signature': true},
+  'hold': {'deps': [client_sim_dep], 'wraps': ['pl_file_read'], 'any_signature': true},
   'record': {'deps': [client_sim_dep]},
   'pe': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources)},
   'grub': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources, grub_sources),

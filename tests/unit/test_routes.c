@@ -177,7 +177,8 @@ TEST(a_session_ends_with_the_collateral_that_verified_it)
     client.trust = &earlier;
     for (size_t i = 0; i < ROWS; i++) {
         const struct route route = find(false, table[i].method, table[i].path);
-        if (route.serve == serve_key || route.reply == REPLY_SETTLED ||
+        const bool is_public = route.serve == serve_new_hold || route.serve == serve_holds;
+        if (route.serve == serve_key || (route.reply == REPLY_SETTLED && !is_public) ||
             route.serve == serve_reissue || route.serve == serve_new_vault_list)
             CHECK_ERR(route_admit(&route, &q), SESSION_EXPIRED);
     }

@@ -58,7 +58,8 @@ FULL = {**BARE, 'adopted': b64u(spki('owner')), 'threshold': 2, 'nonce': b64u(by
         'restored': [{'vault_id': hexed('host1'), 'date': DATE, 'log_size': 7}], 'vault_profiles': [PROFILE],
         # request() replaces these documents by their digests.
         'config': {'name': 'x', 'serial': 2, 'witnesses': {'f': 0, 'list': [{'key': 'k1'}, {'key': 'k2'}]}},
-        'policies': [{'name': 'pleiad.annex', 'sha256': {**ANNEX, 'logins': {'apps': {'roles': ['billing']}}}}]}
+        'policies': [{'name': 'pleiad.annex', 'sha256': {**ANNEX, 'logins': {'apps': {'roles': ['billing']}},
+                                                         'holds': {'kept': b64u(bytes(16))}, 'strict': True}}]}
 
 
 def policy_entry(name, document):
@@ -85,7 +86,8 @@ def request(was, now):
     following['roster'].update(serial=now['serial'] + 1, previous=[digest(current['roster']), *now['previous']])
     return {'typ': 'pleiad-roster-request-1', 'current': current, 'next': following,
             'configs': [each['config'] for each in (now, was) if 'config' in each],
-            'policies': [each['sha256'] for each in now['policies']]}
+            'policies': [each['sha256'] for each in now['policies']] +
+                        [each['sha256'] for each in was['policies'] if each not in now['policies']]}
 
 
 def displays(was, rosters):

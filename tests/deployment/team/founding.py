@@ -51,8 +51,8 @@ def first_vaults(team):
     ok('the roster with the first vaults has the annex, as a new basis', second['serial'] == 2 and second['new_basis']
        and [policy['name'] for policy in second['policies']] == ['pleiad.annex'], second)
     team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release')
-    done = team.at('ann', 'team', 'upgrade')
-    ok('it needs no upgrade', 'already' in done.stderr and team.roster() == second, said(done))
+    done = team.at('ann', 'team', 'suspend', '--all')
+    ok('it takes suspensions without an upgrade', done.returncode == 0 and team.roster() == second, said(done))
 
 
 def new_administrator(team):
