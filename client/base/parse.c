@@ -13,4 +13,8 @@ pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message, st
     return pl_api_read(kind, out_message, &in);
 }
 
-void pl_parsed_free(struct pl_parsed *p) { free(p->scratch); }
+void pl_parsed_free(struct pl_parsed *p)
+{
+    free(p->scratch);
+    p->scratch = NULL;
+}

@@ -203,6 +203,7 @@ static pl_err take_paired(struct seat *s, const struct pl_response *a)
 
 static pl_err take_errand(struct seat *s, const struct pl_response *a)
 {
+    PL_REQUIRE(a->status < 500 && a->status != 429, WITNESS_STARTS);
     PL_REQUIRE(a->status == 200, ROSTER_FORK);
     return s->errand.kind == ERRAND_HOLDS
                ? holds_continue_exchange(&s->errand, s->round->vd, s->round->c, a->body)
