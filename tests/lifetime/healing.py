@@ -111,6 +111,17 @@ def restrictions_hold(life):
     life.is_over = False
 
 
+def end_emergency(life):
+    """The status counts a suspension and a frozen KV key as problems."""
+    if life.model.maybe_suspended:
+        life.take(Step('healed', 'resume', person=adviser(life)))
+    for thing in life.model.having(FROZEN):
+        if thing.shares_key:
+            life.team.at(adviser(life), 'repair', '--all')
+            life.take(Step('healed', 'unfreeze', thing.kind, adviser(life)))
+    life.begin(Step(CHECKED, 'heal', person=adviser(life)))
+
+
 def heal(life, history):
     model, unrepaired = life.model, history.lane(UNREPAIRED)
     life.troubles.end()
@@ -122,9 +133,7 @@ def heal(life, history):
     restrictions_hold(life)
     if history.checks == 'ended':
         return
-    if model.maybe_suspended:
-        life.take(Step('healed', 'resume', person=life.admin()))
-        life.begin(Step(CHECKED, 'heal', person=adviser(life)))
+    end_emergency(life)
     start = max(start, control.now() - READINGS_S[0]) if unrepaired else start
     await_health(life, start - READINGS_S[0] * (not control.IS_SIMULATED))
     life.team.stop_maintainer()  # The model predicts what the next steps leave undone.

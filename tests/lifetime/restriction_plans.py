@@ -54,6 +54,8 @@ class RestrictionDrawing(Drawing):
                 self.add('thief', 'sabotage', kind, AGENTS[0])
                 self.add(UNREPAIRED, 'sabotage', kind, AGENTS[0])
             self.add('users', self.pick({'verify': 1, 'attempt': 3}), kind, 'ann')
+        if outage_of(self.seed) == 'full-disk':  # That vault writes its log again only after a restart.
+            self.add(UNREPAIRED, 'restart-all')
         for event in filter(None, dict.fromkeys(self.pick(AFTERWARDS) for _ in range(2))):
             if event in ('replace', 'lose'):
                 self.add(UNREPAIRED, event, self.dice.choice([self.weak_vault, *VAULTS]), 'ben', omits=True)
@@ -86,7 +88,7 @@ class RestrictionDrawing(Drawing):
         self.draw_faults()
         lanes = [SETUP, *ADMINS, 'users', 'thief', UNREPAIRED]
         # Healing costs as much as all the rest, but only it shows what a thief has destroyed.
-        heals = self.dice.random() < 0.25 or any(step.lane == 'thief' for step in self.steps)
+        heals = self.dice.random() < 0.15 or any(step.lane == 'thief' for step in self.steps)
         return History(tuple(sorted(self.steps, key=lambda step: lanes.index(step.lane))), self.seed, self.pace,
                        checks='restrictions' if heals else 'ended', name=f'restrictions of seed {self.seed}')
 
