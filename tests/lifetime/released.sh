@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
-# It also takes a team of that release through the steps of the release notes.
+# It also takes a team of that release, and one of 0.3.0, through the steps of the release notes.
 # usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
 set -eu
 release=bbe2c74c
@@ -16,6 +16,9 @@ fi
 ci/meson.py build gcc lifetime > /dev/null
 
 build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py "$bin/pleiad" build/gcc/tools/pleiad
+
+build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade_to_holds.py \
+    "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad" build/gcc/tools/pleiad
 
 tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
