@@ -82,6 +82,7 @@ struct tool {
     unsigned n_given;
     int64_t started_ms; /* monotonic, for progress */
     bool progress_shown;
+    unsigned key_traits; /* bits of enum tool_key_trait, which the command sets first */
     const char *about; /* one of several keys, with whose name tool_note() begins; or NULL */
 };
 

@@ -149,6 +149,7 @@ struct pl_health_entry {
     const char *undone;       /* what a restore has undone, and the remedy; may be NULL */
     int64_t created_s;        /* of a typed key; 0: unknown */
     const char *source;       /* the name of its record or file; NULL outside an inventory */
+    bool outlasts;            /* it is tracked, and its later shares are all lost or deleted */
     bool is_outlasted;        /* it has ended, and frozen earlier shares remain */
     bool reshared;            /* it is tracked, and so are later shares of it */
     bool superseded;          /* and its own were frozen on request */
@@ -353,6 +354,10 @@ struct pl_tally {
 struct pl_tally pl_tally(const struct pl_health_entry *e);
 /* Whether it is tracked, and most of its copies but not all were frozen on request. */
 bool pl_entry_missed_freeze(const struct pl_health_entry *e);
+/* copies.c. Whether most copies are frozen on request, and another is active. */
+bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e);
+/* copies.c. Whether a held copy lacks a restriction that a repair can recall from another copy. */
+bool pl_entry_missed_restriction(const struct pl_health_entry *e);
 bool pl_is_worse(struct pl_judgement a, struct pl_judgement b);
 
 /* ---- advice.c, summary.c, tracked.c ---------------------------------------------------------- */

@@ -1,6 +1,7 @@
 /* Which tracked descriptors are generations of one secret, and what each of them is called. */
 #include "client/inventory/health.h"
 #include "client/inventory/origin.h"
+#include "private/inventory.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -128,11 +129,19 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
 static void place_generation(struct pl_health *h, struct pl_health_entry *e)
 {
     const bool unused = e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation;
-    if (find_successors(h, e) || unused)
+    const bool has_successors = find_successors(h, e);
+    e->outlasts = has_successors && !e->reshared && !unused;
+    if (has_successors || unused)
         e->key.name =
             pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
     if (e->reshared || unused)
         mark_former(h, e);
+}
+
+const char *pl_inventory_outlasted_name(const struct pl_key_health *item)
+{
+    const struct pl_health_entry *e = (const void *)item;
+    return e->outlasts ? e->label : NULL;
 }
 
 static int newest_first(const void *a, const void *b)

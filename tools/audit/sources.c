@@ -81,13 +81,11 @@ static pl_err add_key(struct audit_sources *s, struct tool_finder *f, const char
     return add(s, name, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named ? NAMED : OUTSIDE, e);
 }
 
-/* As for a change, a pattern with a slash includes the disks and outside secrets of applications.
- */
 static pl_err add_tracked_matches(bool *matches, struct audit_sources *s, struct tool_finder *f,
                                   const char *pattern)
 {
     const struct pl_key_health *item;
-    if (!strpbrk(pattern, "/@") || !tool_takes_tracked(f->t))
+    if (!tool_selects_tracked(f->t, pattern))
         return PL_OK;
     if (tool_finder_read_tracked(f) != PL_OK) {
         tool_advise_once(f->t,

@@ -383,16 +383,16 @@ static pl_err plan_and_sort(const struct tool_change *c, struct tool_changing *k
 }
 
 /* A key may be given both by its name and by a file, and must be changed only once. The name is
- * kept, because a copy of a descriptor has no record. */
+ * kept, because a copy of a descriptor has no record. Only retired keys precede the named ones. */
 static void skip_repetition(struct tool_each *e, struct tool_each_key *key,
                             const struct pl_admin *admin)
 {
     const struct pl_descriptor_place *first = pl_admin_key(admin)->vault;
     memcpy(key->vault_id, first->place.vault_id, sizeof(key->vault_id));
     memcpy(key->handle, first->handle, sizeof(key->handle));
-    for (struct tool_each_key *other = e->key; !key->retired && other < key; other++)
-        if (other->named && !other->retired &&
-            memcmp(other->handle, key->handle, sizeof(key->handle)) == 0 &&
+    for (struct tool_each_key *other = e->key;
+         !key->retired && other < key && (other->named || other->retired); other++)
+        if (!other->retired && memcmp(other->handle, key->handle, sizeof(key->handle)) == 0 &&
             memcmp(other->vault_id, key->vault_id, sizeof(key->vault_id)) == 0)
             tool_each_set(e, other->by_file ? other : key, TOOL_KEY_SKIPPED,
                           "the list has this key twice");

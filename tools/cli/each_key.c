@@ -1,6 +1,7 @@
 #include "tools/cli/each_key.h"
 #include "tools/cli/failures.h"
 #include "pleiad/changes.h"
+#include "pleiad/mounts.h"
 #include "pleiad/team.h"
 #include "tools/cli/tracked.h"
 
@@ -86,7 +87,7 @@ int tool_each_begin(struct tool_each *e, struct tool *t)
 /* Destroying a key frees its name, so the repeated command no longer finds it. */
 static bool may_be_gone(const struct tool *t)
 {
-    return strcmp(t->cmd->verb, "destroy") == 0 && tool_use_option(t, "approval");
+    return tool_has_trait(t, TOOL_FREES_NAME) && tool_use_option(t, "approval");
 }
 
 static pl_err store_tracked(const struct tool_each *e, struct tool_each_key *key,
@@ -148,20 +149,27 @@ static bool add_matches(struct tool_each *e, const char *pattern)
     return matches;
 }
 
-/* A restriction or a new build must not pass over a disk. Other commands select a tracked item only
- * by a pattern for an application's keys or for generations. `pattern` is NULL for --all. */
-static bool selects_tracked(const struct tool *t, const char *pattern)
-{
-    return tool_takes_tracked(t) &&
-           (strcmp(t->noun->name, "profile") == 0 || strcmp(t->cmd->verb, "disallow") == 0 ||
-            (pattern && (strpbrk(pattern, "/@") || strstr(t->cmd->verb, "freeze"))));
-}
-
 static bool matches_tracked(const struct pl_key_health *item, const char *pattern)
 {
     const bool for_generations = strchr(pattern, '@') != NULL;
     return item->descriptor.n && fnmatch(pattern, item->name, 0) == 0 &&
            (for_generations ? item->deletable : !item->former);
+}
+
+static bool selects_kv_keys(const struct tool *t)
+{
+    return tool_has_trait(t, TOOL_SELECTS_KV_KEYS) && pl_team_is_folder(tool_home_name(t));
+}
+
+/* Whether the command selects this item of the team's inventory, which the folder does not list. */
+static bool selects(const struct tool *t, const struct pl_key_health *item, const char *pattern)
+{
+    const char *glob = pattern ? pattern : "*";
+    if (!item->outside)
+        return pl_kv_is_key_name(item->name) && selects_kv_keys(t) &&
+               fnmatch(glob, item->name, 0) == 0;
+    return matches_tracked(item, glob) && tool_selects_tracked(t, pattern) &&
+           !(tool_has_trait(t, TOOL_SKIPS_OUTLASTING) && tool_tracked_needs_own_name(t, item));
 }
 
 static int by_key(const void *a, const void *b)
@@ -171,10 +179,10 @@ static int by_key(const void *a, const void *b)
 }
 
 /* It leaves room for the named keys of a further pattern. */
-static pl_err add_tracked(bool *matches, struct tool_each *e, const char *pattern)
+static pl_err add_unlisted(bool *matches, struct tool_each *e, const char *pattern)
 {
     const struct pl_key_health *item;
-    if (!selects_tracked(e->t, pattern))
+    if (!tool_selects_tracked(e->t, pattern) && !selects_kv_keys(e->t))
         return PL_OK;
     PL_TRY(tool_finder_read_tracked(&e->finder));
     struct tool_each_key *more = reallocarray(
@@ -183,14 +191,13 @@ static pl_err add_tracked(bool *matches, struct tool_each *e, const char *patter
     PL_REQUIRE(more, NO_MEMORY);
     e->key = more;
     for (size_t i = 0; (item = pl_health_key(e->finder.tracked, i)); i++) {
-        if (!matches_tracked(item, pattern ? pattern : "*") ||
-            (strcmp(e->t->cmd->verb, "unfreeze") == 0 && tool_tracked_needs_own_name(e->t, item)))
+        if (!selects(e->t, item, pattern))
             continue;
         *matches = true;
         if (pattern && tool_each_find(e, item->name))
             continue;
         add_key(e, item);
-        PL_TRY(store_tracked(e, &e->key[e->keys - 1], item));
+        PL_TRY(item->outside ? store_tracked(e, &e->key[e->keys - 1], item) : PL_OK);
     }
     if (!pattern)
         qsort(e->key, e->keys, sizeof(*e->key), by_key);
@@ -201,9 +208,9 @@ static pl_err add_tracked(bool *matches, struct tool_each *e, const char *patter
 static int add_selected(struct tool_each *e, const char *pattern)
 {
     bool matches = !pattern || add_matches(e, pattern);
-    const pl_err failed = add_tracked(&matches, e, pattern);
+    const pl_err failed = add_unlisted(&matches, e, pattern);
     if (failed != PL_OK) { /* the other keys still get the change */
-        (void)tool_use_fail(e->t, "the team's disks are left out", failed);
+        (void)tool_use_fail(e->t, "the team's disks and KV keys are left out", failed);
         e->incomplete = true;
     }
     if (matches)

@@ -57,7 +57,7 @@ struct tool_each {
     size_t downs;
     bool unreachable; /* a key failed because a vault did not answer */
     bool denied;      /* or because a vault denied the request */
-    bool incomplete;  /* the tracked items could not be listed */
+    bool incomplete;  /* the tracked items and KV keys could not be listed */
 };
 
 /* Starts the list with the keys that --key names, or with none. End *e in any case. */

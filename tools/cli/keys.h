@@ -32,6 +32,27 @@ bool tool_is_folder(const char *path); /* false for NULL */
 struct dirent;
 int tool_is_request_file(const struct dirent *file);
 
+/* What a command says, in t->key_traits, about the keys that it selects. */
+enum tool_key_trait {
+    /* It writes the descriptor, and the user of a tracked one would not get that. */
+    TOOL_REWRITES = 1,
+    /* Any pattern and --all include tracked items, and not only a pattern with a slash or an @. */
+    TOOL_SELECTS_TRACKED = 2,
+    TOOL_PATTERN_SELECTS_TRACKED = 4, /* likewise, but --all does not */
+    TOOL_SELECTS_KV_KEYS = 8,         /* patterns and --all include them */
+    /* It restricts shares, so it finds those that have outlasted their successors by the old name.
+     */
+    TOOL_FINDS_OUTLASTING = 16,
+    TOOL_SKIPS_OUTLASTING = 32, /* a pattern must not put such shares back into use */
+    TOOL_FREES_NAME = 64,       /* a repetition may no longer find the key */
+    TOOL_NEEDS_DELETED = 128,   /* it is for keys that are deleted */
+};
+
+static inline bool tool_has_trait(const struct tool *t, enum tool_key_trait trait)
+{
+    return (t->key_traits & trait) != 0;
+}
+
 #define TOOL_KEYS_OPT(needed)                                                                      \
     {                                                                                              \
         .name = "key", .arg = TOOL_TEXT, .meta = "KEY", .required = (needed), .repeats = true,     \

@@ -65,7 +65,7 @@ static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
                   "the team has only a copy of the descriptor of %s, and this command would "
                   "rewrite it; give the original file, or use `pleiad luks` for a disk",
                   item->name);
-    if (!item && strcmp(f->t->cmd->verb, "restore") == 0)
+    if (!item && tool_has_trait(f->t, TOOL_NEEDS_DELETED))
         tool_note(
             f->t,
             "a deleted disk or outside secret has no name; give --key its image or descriptor");

@@ -2,6 +2,8 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/inventory.h"
+#include "tools/cli/keys.h"
 #include "tools/home.h"
 
 #include <errno.h>
@@ -10,15 +12,17 @@
 
 enum { ID_DIGITS = 8 };
 
-/* The descriptor's user would not get what these commands write to it. */
 bool tool_takes_tracked(const struct tool *t)
 {
-    static const char *const rewriting[] = {"hand-over", "replicate", "reshare", "rotate"};
-    for (size_t i = 0; i < sizeof(rewriting) / sizeof(*rewriting); i++)
-        if (strcmp(t->cmd->verb, rewriting[i]) == 0)
-            return false;
-    return pl_team_is_folder(tool_home_name(t)) &&
-           (strcmp(t->noun->name, "repair") != 0 || tool_flag(t, "give-up"));
+    return !tool_has_trait(t, TOOL_REWRITES) && pl_team_is_folder(tool_home_name(t));
+}
+
+bool tool_selects_tracked(const struct tool *t, const char *pattern)
+{
+    if (!tool_takes_tracked(t))
+        return false;
+    return tool_has_trait(t, TOOL_SELECTS_TRACKED) || strcmp(t->noun->name, "profile") == 0 ||
+           (pattern && (strpbrk(pattern, "/@") || tool_has_trait(t, TOOL_PATTERN_SELECTS_TRACKED)));
 }
 
 static bool abbreviates(const char *name, const char *label)
@@ -28,30 +32,19 @@ static bool abbreviates(const char *name, const char *label)
            strspn(label + n + 1, "0123456789abcdef") == ID_DIGITS;
 }
 
-/* Of earlier shares whose successors are lost or deleted, the length of the name without its
- * @GENERATION. Otherwise 0. */
-static size_t outlasted_name(const struct pl_key_health *item)
-{
-    const char *at = strrchr(item->name, '@');
-    const bool numbered = at && at[1] && !at[1 + strspn(at + 1, "0123456789")];
-    return numbered && !item->former ? (size_t)(at - item->name) : 0;
-}
-
-/* Such shares may have a policy that was withdrawn. Only a command that restricts them finds them
- * by their old name, since repeating it must reach what it has left. */
+/* Shares that have outlasted their successors may have a policy that was withdrawn. Only a command
+ * that restricts them finds them by their old name, since repeating it must reach what it has left.
+ */
 bool tool_tracked_needs_own_name(const struct tool *t, const struct pl_key_health *item)
 {
-    const char *verb = t->cmd->verb;
-    return outlasted_name(item) && strcmp(t->noun->name, "repair") != 0 &&
-           strcmp(verb, "delete") != 0 && strcmp(verb, "destroy") != 0 &&
-           strcmp(verb, "freeze") != 0;
+    return pl_inventory_outlasted_name(item) && !tool_has_trait(t, TOOL_FINDS_OUTLASTING);
 }
 
 static bool fits(const struct pl_key_health *item, const char *name)
 {
-    const size_t n = outlasted_name(item);
+    const char *outlasted = pl_inventory_outlasted_name(item);
     return item->descriptor.n &&
-           (strcmp(item->name, name) == 0 || (n && pl_span_is(pl_span(item->name, n), name)) ||
+           (strcmp(item->name, name) == 0 || (outlasted && strcmp(outlasted, name) == 0) ||
             (!item->former && abbreviates(name, item->name)));
 }
 

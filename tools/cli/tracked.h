@@ -7,6 +7,10 @@
 
 /* Whether the command may work on a copy of such a descriptor. */
 bool tool_takes_tracked(const struct tool *t);
+/* Whether this pattern includes tracked items; NULL stands for --all. A restriction or a new build
+ * must not pass over a disk. Other commands need a pattern for an application or for generations.
+ */
+bool tool_selects_tracked(const struct tool *t, const char *pattern);
 /* The tracked item of this name, or NULL. The name may omit the id that an application's own record
  * appends, if no other item then fits. */
 const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct pl_health *h,

@@ -173,6 +173,7 @@ static int report_failures(const struct tool_each *e)
 
 int tool_key_access(struct tool *t)
 {
+    t->key_traits = TOOL_SELECTS_KV_KEYS;
     struct tool_each e PL_CLEANUP(tool_each_end) = {0};
     struct listing l PL_CLEANUP(listing_free) = {.text = pl_wr_heap(JSON_MAX)};
     int code = tool_grantee_read(&l.who, t, "who");

@@ -83,6 +83,7 @@ int tool_key_allow(struct tool *t)
 
 int tool_key_disallow(struct tool *t)
 {
+    t->key_traits = TOOL_SELECTS_TRACKED | TOOL_SELECTS_KV_KEYS;
     return run(t, &(struct change){.plan = pl_admin_plan_disallow}, "disallowed");
 }
 

@@ -154,6 +154,7 @@ static pl_err sort(const struct tool_changing *k)
 
 int tool_key_hand_over(struct tool *t)
 {
+    t->key_traits = TOOL_REWRITES;
     static const char *const done[] = {[PL_HAND_OVER_MOVE] = "moved",
                                        [PL_HAND_OVER_ABORT] = "aborted",
                                        [PL_HAND_OVER_DESTROY_SOURCE] = "removed at the source"};

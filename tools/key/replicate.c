@@ -89,6 +89,7 @@ static pl_err sort(const struct tool_changing *k)
 
 int tool_key_replicate(struct tool *t)
 {
+    t->key_traits = TOOL_REWRITES;
     struct tool_each e PL_CLEANUP(tool_each_end) = {0}; /* its hsm outlives the key */
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     return tool_change_run(

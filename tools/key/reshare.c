@@ -215,6 +215,7 @@ static pl_err sort(const struct tool_changing *k)
 
 int tool_key_reshare(struct tool *t)
 {
+    t->key_traits = TOOL_REWRITES;
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
     const char *descriptor = tool_text(t, "descriptor");
     const bool for_one_split = tool_flag(t, "retire") || tool_text(t, "grant");

@@ -64,6 +64,7 @@ static pl_err sort(const struct tool_changing *k)
 
 int tool_key_rotate(struct tool *t)
 {
+    t->key_traits = TOOL_REWRITES;
     struct tool_each e PL_CLEANUP(tool_each_end) = {0}; /* its hsm outlives the key */
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     return tool_change_run(

@@ -114,28 +114,34 @@ int tool_key_status(struct tool *t)
 /* ---- Changing it ----------------------------------------------------------------------------- */
 
 enum { ACTIVE = 1, FROZEN = 2, DELETED = 4, UNKNOWN = 8 };
+/* A pattern freezes and unfreezes the same keys, but deletes fewer. */
+enum { BY_PATTERN = TOOL_PATTERN_SELECTS_TRACKED | TOOL_SELECTS_KV_KEYS };
 
 static const struct state_change {
     const char *op, *question, *done, *effect;
     unsigned reached;     /* the states of a copy that needs no change */
     unsigned unfit;       /* those in which a vault refuses it */
     const char *obstacle; /* for a key whose copies are all unfit */
+    unsigned key_traits;
 } changes[] = {
     [PL_HSM_FREEZE] = {"freeze", "Freeze these keys?", "frozen",
                        "Freeze: nobody can use them until they are unfrozen.", FROZEN, DELETED,
-                       "the key is deleted"},
+                       "the key is deleted", BY_PATTERN | TOOL_FINDS_OUTLASTING},
     [PL_HSM_UNFREEZE] = {"unfreeze", "Unfreeze these keys?", "unfrozen",
                          "Unfreeze: they can be used again.", ACTIVE, DELETED,
-                         "the key is deleted; run `pleiad key restore` first"},
+                         "the key is deleted; run `pleiad key restore` first",
+                         BY_PATTERN | TOOL_SKIPS_OUTLASTING},
     [PL_HSM_DELETE] = {"delete", "Delete these keys?", "deleted",
-                       "Delete: they can be restored for seven days.", DELETED, 0, NULL},
+                       "Delete: they can be restored for seven days.", DELETED, 0, NULL,
+                       TOOL_FINDS_OUTLASTING},
     [PL_HSM_RESTORE] = {"restore", "Restore these keys?", "restored",
-                        "Restore: they come back frozen.", ACTIVE | FROZEN, 0, NULL},
+                        "Restore: they come back frozen.", ACTIVE | FROZEN, 0, NULL,
+                        TOOL_NEEDS_DELETED},
     [PL_HSM_DESTROY] = {"destroy", "Destroy these keys?", "destroyed",
                         "Destroy: they can never be recovered, and their audit history goes with "
                         "them, except in a team's `pleiad audit read --all`.",
-                        0, ACTIVE | FROZEN,
-                        "the key is not deleted; run `pleiad key delete` first"},
+                        0, ACTIVE | FROZEN, "the key is not deleted; run `pleiad key delete` first",
+                        TOOL_FINDS_OUTLASTING | TOOL_FREES_NAME},
 };
 
 static unsigned state_of(const struct pl_report_vault *v)
@@ -243,6 +249,7 @@ int tool_key_change_state(struct tool *t, enum pl_hsm_change change)
     const struct state_change *row = &changes[change];
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {.with_vaults = true};
     const bool all = tool_use_option(t, "all") != NULL;
+    t->key_traits = row->key_traits;
     s.j.cached = change == PL_HSM_FREEZE;
     return tool_change_keys(
         t, &(struct tool_change){.op = row->op,

@@ -61,17 +61,28 @@ static void plan(struct tool_each *e, struct tool_each_key *key)
         tool_each_set(e, key, TOOL_KEY_SKIPPED, cause->skipped);
 }
 
-/* Somebody may have frozen a key while the question was open. */
-pl_err tool_unfreeze_recheck(struct tool_each *e)
+static void skip_refrozen(struct tool_each *e, const struct pl_health *now)
 {
-    struct pl_health *now;
-    PL_TRY(pl_hsm_inventory(&now, e->hsm, 0));
     for (size_t i = 0; i < pl_health_keys(now); i++) {
         const struct cause *cause = cause_of(pl_health_key(now, i));
         struct tool_each_key *key = tool_each_find(e, pl_health_key(now, i)->name);
         if (key && key->outcome == TOOL_KEY_PLANNED && cause && cause != cause_of(key->health))
             tool_each_set(e, key, TOOL_KEY_SKIPPED, "frozen for another reason in the meantime");
     }
+}
+
+/* Somebody may have frozen a key while the question was open. Only a team's inventory has its KV
+ * keys. */
+pl_err tool_unfreeze_recheck(struct tool_each *e)
+{
+    struct pl_health *now;
+    PL_TRY(pl_hsm_inventory(&now, e->hsm, 0));
+    skip_refrozen(e, now);
+    pl_health_free(now);
+    if (!e->finder.tracked)
+        return PL_OK;
+    PL_TRY(pl_inventory_of_keys(&now, e->hsm, 0));
+    skip_refrozen(e, now);
     pl_health_free(now);
     return PL_OK;
 }

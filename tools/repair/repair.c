@@ -6,6 +6,7 @@
 #include "pleiad/restore.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "tools/cli/keys.h"
 #include "tools/cli/tracked.h"
 #include "tools/key/custody.h"
 #include "tools/key/custody.h"
@@ -236,6 +237,7 @@ static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
 
 static int repair(struct tool *t)
 {
+    t->key_traits = TOOL_FINDS_OUTLASTING | (tool_flag(t, "give-up") ? 0 : TOOL_REWRITES);
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     const char *key = tool_text(t, "key");
     if (!key == !tool_flag(t, "all"))

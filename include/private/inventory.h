@@ -1,0 +1,11 @@
+/* What the command line needs to know of an inventory's items beyond pleiad/inventory.h. */
+#ifndef PL_PRIVATE_INVENTORY_H
+#define PL_PRIVATE_INVENTORY_H
+
+#include "pleiad/inventory.h"
+
+/* If the item is the earlier shares of a tracked secret whose later ones are lost or deleted, the
+ * name of that secret. Otherwise NULL. */
+const char *pl_inventory_outlasted_name(const struct pl_key_health *item);
+
+#endif
