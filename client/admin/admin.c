@@ -298,6 +298,7 @@ struct change {
     struct pl_admin *admin;
     enum pl_hsm_change change;
     struct pl_admin_options options;
+    struct pl_recover_order approved; /* the handle's key, with the approvals */
 };
 
 /* A vault denies every request for a copy that it has destroyed. That is taken as the cause only
@@ -351,6 +352,37 @@ static pl_err send_change(void *arg)
     return pl_admin_leave(c->admin, e);
 }
 
+/* The handle keeps its descriptor unless the file's is genuine, and has the same name. */
+static pl_err take_descriptor(struct pl_admin *a)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
+    struct pl_recover_order key = a->key;
+    PL_REQUIRE(info, NO_MEMORY);
+    PL_TRY(pl_file_read(&text, a->path, PL_DESCRIPTOR_MAX));
+    key.descriptor = text.p;
+    key.descriptor_bytes = text.n;
+    key.name = a->info.name;
+    PL_TRY(pl_descriptor_verify(info, a->app, &key));
+    pl_descriptor_follow(info, key.anchor);
+    const struct pl_wr previous = a->descriptor;
+    a->info = *info;
+    a->key = key;
+    a->descriptor = text;
+    text = previous;
+    return PL_OK;
+}
+
+static pl_err reload_descriptor(void *arg)
+{
+    struct change *c = arg;
+    PL_TRY(pl_admin_begin(c->admin));
+    PL_TRY(pl_admin_leave(c->admin, take_descriptor(c->admin)));
+    c->approved.descriptor = c->admin->key.descriptor;
+    c->approved.descriptor_bytes = c->admin->key.descriptor_bytes;
+    return PL_OK;
+}
+
 pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                        const struct pl_admin_options *options)
 {
@@ -365,14 +397,15 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
-    struct pl_recover_order approved = *key;
-    approved.approval = c.options.approval;
-    approved.approvals = c.options.approvals;
-    const struct pl_state_order order = {.key = &approved,
+    c.approved = *key;
+    c.approved.approval = c.options.approval;
+    c.approved.approvals = c.options.approvals;
+    const struct pl_state_order order = {.key = &c.approved,
                                          .path = admin->path,
                                          .change = change,
                                          .as = c.options.client_key ? PL_AS_CALLER : PL_AS_OWNER,
                                          .send = send_change,
+                                         .reload = reload_descriptor,
                                          .arg = &c,
                                          .report = &admin->report};
     return pl_custody_change_state(borrowed ? borrowed : admin->hsm, &order);

@@ -178,11 +178,16 @@ static pl_err check_unmoved(const struct pl_admin *a)
 }
 
 /* The maintainer may be writing the record, as it does soon after a key's creation. */
-static pl_err take_after_others(const struct pl_admin *a, struct pl_sync *record)
+static pl_err take_after_others(const struct pl_admin *a, struct pl_sync *record, bool patient)
 {
-    enum { PATIENCE_MS = 5000 };
-    PL_TRY(pl_sync_take(record, PATIENCE_MS));
+    enum { PATIENCE_MS = 5000, HURRIED_MS = 2 * PL_SYNC_URGENT_MS };
+    PL_TRY(pl_sync_take(record, patient ? PATIENCE_MS : HURRIED_MS));
     return record ? check_unmoved(a) : PL_OK;
+}
+
+static bool may_restrict(const struct pl_admin *a)
+{
+    return !a->widens && (a->update.op == PL_OP_UPDATE_POLICY || a->update.op == PL_OP_RETIRE);
 }
 
 /* Leaves out->record NULL for a key that has no record, or one that the caller cannot write. */
@@ -190,6 +195,8 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
 {
     pl_err e = pl_app_sync_open(out, a->app, a->key.anchor, a->path);
     pl_sync_hurry(out->record, patient ? 0 : PL_SYNC_URGENT_MS);
+    if (may_restrict(a))
+        pl_sync_restrict(out->record);
     if (e == PL_OK && pl_sync_is_writable(out->record))
         e = pl_sync_pull_patiently(out->record);
     if (!pl_sync_is_writable(out->record))
@@ -197,7 +204,8 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
     if (e == PL_OK && out->record)
         e = check_unmoved(a);
     if (e == PL_OK)
-        e = patient ? take_after_others(a, out->record) : pl_sync_keep(out->record);
+        e = patient || may_restrict(a) ? take_after_others(a, out->record, patient)
+                                       : pl_sync_keep(out->record);
     if (e != PL_OK && patient)
         pl_app_say(a->app, pl_hsm_detail(), "");
     return e;
@@ -447,12 +455,13 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     pl_hsm_enter();
     if (caveat.error)
         (void)pl_failure_restore(&caveat);
-    if (!noted && pl_admin_removes_build(admin))
-        e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
-                           "the build has lost this key, but its retirement may not be recorded, "
-                           "so it may still write the application's records; follow `pleiad "
-                           "status`, and then retire it from another key");
-    if (e != PL_OK && !admin->hsm)
+    if (noted || !pl_admin_removes_build(admin))
+        return PL_OK;
+    e = pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                       "the build has lost this key, but its retirement may not be recorded, "
+                       "so it may still write the application's records; follow `pleiad "
+                       "status`, and then retire it from another key");
+    if (!admin->hsm)
         pl_app_say(admin->app, pl_hsm_detail(), "");
     return e;
 }

@@ -155,7 +155,8 @@ static pl_err set_policy(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
-static pl_err want_policy(struct pl_custody *c, const struct pl_copy *first, struct pl_span policy)
+pl_err pl_custody_want_policy(struct pl_custody *c, const struct pl_copy *first,
+                              struct pl_span policy)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_DOCUMENT_BYTES);
@@ -187,7 +188,7 @@ pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first, str
     const struct pl_action a = {PL_DO_SET_POLICY, .at = first};
     uint8_t before[sizeof(c->plan.policy)];
     memcpy(before, c->plan.policy, sizeof(before));
-    pl_err e = want_policy(c, first, policy);
+    pl_err e = pl_custody_want_policy(c, first, policy);
     if (e == PL_OK)
         e = pl_custody_record(c);
     const bool sent = e == PL_OK;

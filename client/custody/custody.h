@@ -82,10 +82,11 @@ struct pl_custody_order {
     const uint8_t *bound; /* that it must be bound to; NULL: anything */
     enum pl_custody_mode mode;
     /* For a team's key, the lease on its record is taken at once unless one of these is set. */
-    bool lazy;    /* it is taken before the first write or action */
-    bool urgent;  /* likewise, and a freeze is made and noted in the folder even without it */
-    bool unread;  /* with `lazy`: the record is not pulled, since the caller does that */
-    bool pending; /* the descriptor is still DESCRIPTOR.pending */
+    bool lazy;      /* it is taken before the first write or action */
+    bool urgent;    /* likewise, and a freeze is made and noted in the folder even without it */
+    bool restricts; /* see pl_sync_restrict(); it is then taken at once despite `urgent` */
+    bool unread;    /* with `lazy`: the record is not pulled, since the caller does that */
+    bool pending;   /* the descriptor is still DESCRIPTOR.pending */
     unsigned goals;
     bool insists;
     bool rebuilds;                /* prefer rebuilding a lost share to a reshare */
@@ -140,6 +141,7 @@ struct pl_custody {
     bool moved;    /* it names other vaults than that one */
     bool was_finished;   /* the descriptor already has the recorded transfer */
     bool surveyed;       /* and no copy has lost access since */
+    bool doubted;        /* a survey has judged the departure that was loaded */
     bool advanced_alike; /* every holder has shown pl_custody_advance() the same new version */
     struct pl_meanwhile while_advancing;
     struct pl_plan plan;
@@ -179,6 +181,8 @@ static inline struct pl_location *pl_location_of(const struct pl_custody *c,
 
 /* ---- team.c: the record of a team's key ------------------------------------------------------ */
 
+/* Whether the caller is an administrator of a team. */
+bool pl_run_is_administrator(const struct pl_run *run);
 /* For pl_custody_open(): makes the key's files those of its record, before they are read. */
 PL_CHECKED pl_err pl_custody_open_record(struct pl_custody *c);
 /* Before an action: makes sure that the team's record says what the files do, and that no other
@@ -224,6 +228,11 @@ PL_CHECKED pl_err pl_custody_assess(struct pl_custody *c);
 /* Records that a copy's vault has failed, and is not to be asked again. */
 void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const char *detail);
 
+/* doubt.c. For the survey: these withdraw a recorded change that no vault has begun, if a
+ * maintainer may have forged it. */
+void pl_custody_doubt_departure(struct pl_custody *c);
+void pl_custody_doubt_rotation(struct pl_custody *c);
+
 /* ---- act.c ----------------------------------------------------------------------------------- */
 
 /* An action that a vault refuses or misses is no error; pl_custody_left() reports it. */
@@ -234,6 +243,9 @@ PL_CHECKED pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a);
  * may be NULL. It leaves an order with approvals to the loop, since those differ between vaults. */
 PL_CHECKED pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, size_t n,
                                      uint32_t version);
+/* Makes a policy wanted, and due at this holder and at those that may have the same as it. */
+PL_CHECKED pl_err pl_custody_want_policy(struct pl_custody *c, const struct pl_copy *first,
+                                         struct pl_span policy);
 /* Records a new policy as wanted, and sets it at this holder. The loop gives it to the others. */
 PL_CHECKED pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first,
                                            struct pl_span policy);
@@ -349,13 +361,15 @@ void pl_action_text(char out[static PL_DETAIL_SIZE], struct pl_action a);
 
 /* ---- The commands, for the rest of the library ----------------------------------------------- */
 
-/* state.c. `send` makes the change at the descriptor's vaults, and fills `report`. */
+/* state.c. `send` makes the change at the descriptor's vaults, and fills `report`. An
+ * administrator's freeze or deletion of a team's named key fails unless it is recorded. */
 struct pl_state_order {
     const struct pl_recover_order *key;
     const char *path; /* of the descriptor; NULL: none */
     enum pl_hsm_change change;
     enum pl_connect_as as;
     pl_err (*send)(void *arg);
+    pl_err (*reload)(void *arg); /* makes `key` and `send` follow the descriptor at `path` */
     void *arg;
     struct pl_report *report;
 };

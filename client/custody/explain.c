@@ -1,5 +1,6 @@
 /* What the loop has done or left, in words. */
 #include "client/custody/custody.h"
+#include "client/custody/plan_shared.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -132,6 +133,89 @@ void pl_action_text(char out[static PL_DETAIL_SIZE], struct pl_action a)
              a.at->role == PL_ROLE_FORMER ? "former " : "", id);
 }
 
+/* ---- Holders of a team's key that differ ----------------------------------------------------- */
+
+static bool has_change(const struct pl_plan *p, const struct pl_copy *copy,
+                       enum pl_obstacle obstacle)
+{
+    if (obstacle == PL_LEFT_STATE)
+        return pl_copy_exists(copy) && pl_copy_has_state(copy, p->state);
+    if (obstacle == PL_LEFT_POLICY)
+        return p->reviewed && equal(copy->policy, p->policy);
+    return p->min_version && copy->min_version == p->min_version;
+}
+
+/* A holder that lacks a recorded change which another has made; NULL if there is none. */
+static const struct pl_copy *find_lagging(const struct pl_plan *p, enum pl_obstacle obstacle)
+{
+    const struct pl_copy *lagging = NULL;
+    bool begun = false;
+    PL_EACH_COPY(copy, p) {
+        const bool due[PL_LEFT_KINDS] = {[PL_LEFT_STATE] = copy->state_due,
+                                         [PL_LEFT_POLICY] = copy->policy_due,
+                                         [PL_LEFT_MIN_VERSION] = copy->versions_due};
+        if (!is_holder(copy) || !pl_copy_exists(copy))
+            continue;
+        if (has_change(p, copy, obstacle))
+            begun = true;
+        else if (due[obstacle])
+            lagging = copy;
+        else
+            return NULL;
+    }
+    return begun ? lagging : NULL;
+}
+
+static void explain_lag(struct pl_left *out, const struct pl_plan *p, const struct pl_copy *lagging)
+{
+    char id[9], change[64] = "a change of the key's policy";
+    const bool is_state = out->obstacle == PL_LEFT_STATE;
+    const bool repairs = p->maintains && (!is_state || p->state == PL_HSM_FREEZE);
+    pl_hex(id, pl_span(lagging->vault_id, 4));
+    if (is_state)
+        snprintf(change, sizeof(change), "`pleiad key %s`",
+                 pl_action_word((enum pl_action_kind)p->state));
+    else if (out->obstacle == PL_LEFT_MIN_VERSION)
+        snprintf(change, sizeof(change), "`pleiad key rotate --min-version %u`",
+                 (unsigned)p->min_version);
+    out->at = lagging;
+    snprintf(out->text, sizeof(out->text), "vault %s has missed %s; %s", id, change,
+             repairs ? "an administrator's `pleiad repair --all` finishes that"
+                     : "repeat that command, with --out FOLDER if it needs the quorum");
+}
+
+/* A freeze reaches the vaults before its record, and a repair may have read the record before an
+ * unfreeze. */
+static bool may_be_under_way(const struct pl_plan *p)
+{
+    PL_EACH_COPY(copy, p)
+        if (is_holder(copy) && copy->state == PL_COPY_DELETED)
+            return false;
+    return !pl_is_removal(p->state) && !p->insists;
+}
+
+/* Returns whether there is a better explanation than that somebody must decide. */
+static bool explain_difference(struct pl_left *out, const struct pl_plan *p)
+{
+    if (!p->of_team || (out->obstacle != PL_LEFT_STATE && out->obstacle != PL_LEFT_POLICY &&
+                        out->obstacle != PL_LEFT_MIN_VERSION))
+        return false;
+    const struct pl_copy *lagging = find_lagging(p, out->obstacle);
+    if (lagging) {
+        explain_lag(out, p, lagging);
+        return true;
+    }
+    if (out->obstacle != PL_LEFT_STATE || !may_be_under_way(p))
+        return false;
+    out->error = PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY);
+    snprintf(out->text, sizeof(out->text),
+             "the vaults and the record differ on whether the key is frozen; unless a freeze or "
+             "unfreeze is still running, run `pleiad key freeze` or `pleiad key unfreeze`");
+    return true;
+}
+
+/* ---- What is left ---------------------------------------------------------------------------- */
+
 static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, struct pl_action a)
 {
     const pl_err seen = pl_location_of(c, a.at)->seen.error;
@@ -144,6 +228,8 @@ static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, st
     pl_hex(id, pl_span(a.at->vault_id, 4));
     pl_hex(holder_id, pl_span((holder ? holder : a.at)->vault_id, 4));
     out->error = silent && seen && seen != PL_OK ? seen : pl_told_err(obstacles[a.obstacle].code);
+    if (explain_difference(out, &c->plan))
+        return;
     if (a.obstacle == PL_LEFT_SILENT && !pl_err_is_about(out->error, PL_TOPIC_NETWORK))
         snprintf(out->text, sizeof(out->text), "vault %s: %s", id, pl_error_text(out->error));
     else if (a.obstacle == PL_LEFT_HIDDEN && a.at->prepared)

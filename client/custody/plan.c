@@ -118,8 +118,20 @@ struct pl_action pl_plan_remove_copy(struct pl_copy *c, bool destroy)
     return may_serve(c) ? act(PL_DO_FREEZE, c, NULL) : nothing;
 }
 
+/* Whether more than a record that a maintainer may have forged says that the key is to stop. */
+static bool stop_is_shown(const struct pl_plan *p)
+{
+    const enum pl_copy_state least = pl_is_removal(p->state) ? PL_COPY_ABSENT : PL_COPY_DELETED;
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && (c->held || (c->state >= least && c->state <= PL_COPY_FROZEN)))
+            return true;
+    return !p->doubts_record || p->changes_state;
+}
+
 static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
 {
+    if (is_holder(c) && !stop_is_shown(p))
+        return nothing;
     if (pl_is_removal(p->state) && (c->condemned || state_is_witnessed(p)))
         return c->state_due || !is_holder(c) ? pl_plan_remove_copy(c, p->state == PL_HSM_DESTROY)
                                              : nothing;

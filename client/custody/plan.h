@@ -83,6 +83,7 @@ struct pl_copy {
 
     enum pl_copy_state state;
     bool pending;  /* the vault's operator can still undo the last change */
+    bool held;     /* an inventory has shown that it has missed an administrator's restriction */
     bool prepared; /* it is hidden because it was never activated */
     bool derives;  /* new versions are derived from a secret that all replicas share */
     bool unusable; /* a threshold key's copy without a share that the members use now */
@@ -123,7 +124,8 @@ struct pl_plan {
     bool observes_placement;
     bool is_value; /* of a KV secret; its write succeeds even if one share is never activated */
     /* A maintainer may have written the record, and must not borrow the caller's rights. Only the
-     * command that asks for it then deletes a holder, or is the first to retire versions. */
+     * command that asks for it then deletes a holder, or is the first to freeze one or to retire
+     * versions. */
     bool doubts_record;
     bool resharing;     /* a reshare was interrupted, or a threshold key has vacancies */
     bool changing;      /* a change of policy is unfinished */

@@ -275,6 +275,7 @@ pl_err pl_custody_load(struct pl_custody *c)
 {
     const struct pl_descriptor *d = &c->stored.d;
     forget_copies(c);
+    c->doubted = false;
     c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
                                .kind = pl_kind_of(d->type, d->m.k),
                                .is_value = pl_kv_name_kind(pl_span_str(d->m.name)) == PL_KV_PART,

@@ -402,6 +402,7 @@ static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
         .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
         .mode = PL_CUSTODY_PATIENT,
         .lazy = call->lazy,
+        .restricts = options->min_version > 1,
         .goals = PL_GOAL_VERSIONS,
         .insists = true,
         .approval = options->approval,

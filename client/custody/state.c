@@ -33,6 +33,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .name = o->key->name,
         .mode = mode,
         .urgent = o->change == PL_HSM_FREEZE,
+        .restricts = pl_is_narrowing(o->change),
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
         .searches = pl_is_narrowing(o->change) && searches(o),
         .as = o->as,
@@ -41,23 +42,51 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
     return pl_custody_open(c, run, &order);
 }
 
-/* Only a freeze does without the lease. */
-static pl_err open_to_change(struct pl_custody *c, struct pl_run *run, struct pl_hsm *hsm,
-                             const struct pl_state_order *o)
+/* Whether the change counts only once the team's record has it. */
+static bool must_record(const struct pl_run *run, const struct pl_state_order *o)
+{
+    char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
+    return (o->change == PL_HSM_FREEZE || o->change == PL_HSM_DELETE) && o->path &&
+           pl_run_is_administrator(run) && pl_store_locate(folder, name, o->path) &&
+           pl_store_cache_has(folder, PL_CACHE_DIRECTORY, "");
+}
+
+/* Only a freeze does without the lease. *out_busy then says who has it. */
+static pl_err open_to_change(struct pl_custody *c, struct pl_failure *out_busy, struct pl_run *run,
+                             struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    const bool freezes = o->change == PL_HSM_FREEZE;
+    pl_err e;
     pl_attempts_begin(&attempts, o->key->deadline_ms);
-    for (;; pl_run_end(run)) {
+    do {
+        pl_run_end(run);
         pl_run_begin(run, hsm);
-        pl_err e = open_key(c, run, o, PL_CUSTODY_PATIENT);
+        e = open_key(c, run, o, PL_CUSTODY_PATIENT);
         if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
             return e;
-        if (o->change == PL_HSM_FREEZE)
-            return open_key(c, run, o, PL_CUSTODY_READING);
         pl_custody_close(c);
-        if (!pl_try_again(&attempts, hsm, &e))
-            return e;
-    }
+    } while ((!freezes || must_record(run, o)) && pl_try_again(&attempts, hsm, &e));
+    if (!freezes)
+        return e;
+    pl_failure_keep(out_busy, e);
+    return open_key(c, run, o, PL_CUSTODY_READING);
+}
+
+/* A freeze goes first to the vaults that the folder knows, and waits for no lock and no disk. If
+ * the team's record names other copies, it is then sent to those. */
+static pl_err freeze_and_open(struct pl_custody *c, struct pl_failure *out_sent,
+                              struct pl_failure *out_busy, struct pl_run *run, struct pl_hsm *hsm,
+                              const struct pl_state_order *o)
+{
+    pl_failure_keep(out_sent, o->send(o->arg));
+    PL_TRY(open_to_change(c, out_busy, run, hsm, o));
+    if (!c->plan.of_team || !(c->moved || c->reshared) || o->key->approvals)
+        return PL_OK;
+    pl_custody_close(c);
+    const pl_err reloaded = o->reload(o->arg);
+    pl_failure_keep(out_sent, reloaded == PL_OK ? o->send(o->arg) : reloaded);
+    return open_to_change(c, out_busy, run, hsm, o);
 }
 
 static bool has_live_holder(const struct pl_plan *p)
@@ -353,6 +382,40 @@ static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
     return pl_hsm_explain(sent->error, "%s", sent->detail);
 }
 
+/* Why the team's record lacks a change that the vaults have; PL_OK if it has it. `rest` is how the
+ * work after the sending has ended. */
+static pl_err check_recorded(const struct pl_custody *c, const struct pl_failure *busy,
+                             const struct pl_failure *rest)
+{
+    if (busy->error)
+        return pl_failure_restore(busy);
+    if (rest->error != PL_OK && pl_err_code(rest->error) != PL_E_KEYS_SOME)
+        return pl_failure_restore(rest);
+    PL_TRY(pl_sync_keep(c->record));
+    return c->record && !c->records ? pl_hsm_explain(PL_FAIL(FILE_IO), "%s", c->path) : PL_OK;
+}
+
+/* Without a record, a repair would take a frozen key for damaged, and a restore could undo it. */
+static pl_err require_recorded(const struct pl_custody *c, const struct pl_failure *busy,
+                               const struct pl_failure *rest)
+{
+    char cause[PL_DETAIL_SIZE];
+    struct pl_failure caveat;
+    pl_failure_keep(&caveat, pl_failure_last()->error);
+    const pl_err e = check_recorded(c, busy, rest);
+    if (e == PL_OK) {
+        pl_failure_clear();
+        if (caveat.error)
+            (void)pl_failure_restore(&caveat);
+        return PL_OK;
+    }
+    (void)snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
+    return pl_hsm_explain(e,
+                          "the vaults have the change, but the team's record lacks it, so repeat "
+                          "the command%s%s",
+                          *cause ? "; " : "", cause);
+}
+
 pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
@@ -360,13 +423,11 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     const bool freezes = o->change == PL_HSM_FREEZE;
     struct pl_missed missed PL_CLEANUP(pl_missed_free) = {
         .result.subject = freezes ? PL_API_HOLD_FROZEN : PL_API_HOLD_DELETED};
-    char cause[PL_DETAIL_SIZE];
     struct pl_api_wanted before = {0};
-    struct pl_failure sent;
+    struct pl_failure sent, rest, busy = {0};
     bool wanted = false;
-    pl_failure_keep(&sent,
-                    freezes ? o->send(o->arg) : PL_OK); /* it waits for no lock and no disk */
-    pl_err e = open_to_change(&c, &run, hsm, o);
+    pl_err e = freezes ? freeze_and_open(&c, &sent, &busy, &run, hsm, o)
+                       : open_to_change(&c, &busy, &run, hsm, o);
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
@@ -374,12 +435,15 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
         e = require_formers_deleted(&c, o);
     if (e == PL_OK)
         e = want(&wanted, &before, &c, o->change);
-    snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
+    pl_failure_keep(&rest, e);
     if (!freezes) {
         PL_TRY(forbids(e) ? e : PL_OK);
         pl_failure_keep(&sent, o->send(o->arg));
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
-    e = e == PL_OK ? follow_up(&c, o, wanted, &before) : unprepared(&c, o->change, e, cause);
-    return pl_missed_conclude(&missed, hsm, sum_up(&c, o, &sent, e));
+    if (e == PL_OK)
+        pl_failure_keep(&rest, follow_up(&c, o, wanted, &before));
+    e = e == PL_OK ? rest.error : unprepared(&c, o->change, e, rest.detail);
+    e = pl_missed_conclude(&missed, hsm, sum_up(&c, o, &sent, e));
+    return e == PL_OK && must_record(&run, o) ? require_recorded(&c, &busy, &rest) : e;
 }

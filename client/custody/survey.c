@@ -361,10 +361,12 @@ pl_err pl_custody_survey(struct pl_custody *c)
     PL_TRY(ask(c, is_asked_first));
     follow_successors(c);
     PL_TRY(ask(c, is_succeeded));
+    pl_custody_doubt_departure(c);
     PL_EACH_COPY(copy, &c->plan)
         copy->leaving |= is_succeeded(c, copy) && !copy->gone && !c->plan.moves &&
                          !c->plan.insists && (c->plan.goals & PL_GOAL_COPIES);
     PL_TRY(conclude(c));
+    pl_custody_doubt_rotation(c);
     c->surveyed = true;
     return pl_custody_assess(c);
 }

@@ -3,6 +3,13 @@
 
 #include <string.h>
 
+bool pl_run_is_administrator(const struct pl_run *run)
+{
+    const struct pl_roster_member *member =
+        run->anchor->team ? pl_anchor_member(run->anchor, run->hsm->app) : NULL;
+    return member && member->admin_bit;
+}
+
 /* What cannot be read now is read from the files as they are. */
 static pl_err only_pull(struct pl_custody *c)
 {
@@ -31,9 +38,11 @@ static pl_err pull_and_take(struct pl_custody *c, unsigned patience_ms)
     if (e != PL_OK && code != PL_E_DESCRIPTOR_BUSY && (o->urgent || code == PL_E_DENIED))
         return PL_OK;
     PL_TRY(e);
-    return o->lazy || o->urgent || !pl_sync_is_writable(c->record)
-               ? PL_OK
-               : pl_sync_take(c->record, patience_ms);
+    if (o->lazy || !pl_sync_is_writable(c->record) ||
+        (o->urgent && !(o->restricts && pl_run_is_administrator(c->run))))
+        return PL_OK;
+    const pl_err taken = pl_sync_take(c->record, patience_ms);
+    return o->urgent && pl_err_code(taken) != PL_E_DESCRIPTOR_BUSY ? PL_OK : taken;
 }
 
 pl_err pl_custody_open_record(struct pl_custody *c)
@@ -48,6 +57,8 @@ pl_err pl_custody_open_record(struct pl_custody *c)
     if (!c->record)
         return PL_OK;
     pl_sync_hurry(c->record, o->urgent ? PL_SYNC_URGENT_MS : o->deadline_ms);
+    if (o->restricts)
+        pl_sync_restrict(c->record);
     if (!o->pending) /* a new key has no former copies, and the search reads the whole folder */
         PL_TRY(pl_store_leftovers(&c->run->files, c->path, note_file, c));
     const bool fresh = o->unread || (o->lazy && c->run->synced && !pl_sync_is_leased(c->record));

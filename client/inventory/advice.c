@@ -215,24 +215,47 @@ static void say_revived(struct pl_problem *p, const struct pl_health_entry *e)
     say(p, command, "%s", e->key.warning);
 }
 
-/* A tracked descriptor has no wanted state, from which a repair could finish a change. */
+/* For a change that no repair can finish, since it is in no record or needs the quorum. */
 static void say_repeat(struct pl_problem *p, const char *text)
 {
     say(p, "", "%s", text);
     p->kind = PL_ADVICE_REPEAT;
 }
 
-static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
+static bool differs_in_policy(const struct pl_health_entry *e)
 {
-    const struct pl_copy_health *c = find_failing(e);
-    if (e->key.outside && frozen_by(e, "request") && pl_tally(e).active)
+    PL_EACH_HOLDER(c, e)
+        PL_EACH_HOLDER(other, e)
+            if (c->has_policy && other->has_policy &&
+                memcmp(c->policy, other->policy, sizeof(c->policy)) != 0)
+                return true;
+    return false;
+}
+
+/* Returns whether the copies differ by a change that has reached only some of them. */
+static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (!e->key.outside && !e->key.maker)
+        return false;
+    if (frozen_by(e, "request") && pl_tally(e).active)
         say_repeat(p, "a freeze or unfreeze has missed a vault; repeat that command, since a "
                       "repair cannot tell which was meant");
-    else if (e->key.outside && pl_tally(e).deleted)
+    else if (pl_tally(e).deleted)
         say_repeat(
             p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
                "delete` with --out FOLDER, and otherwise have the quorum run `pleiad key restore`");
-    else if (c)
+    else if (differs_in_policy(e))
+        say_repeat(p, "the key's policy differs between its vaults; repeat the command that "
+                      "changed it, or choose its policy with `pleiad policy set`");
+    return *p->text != '\0';
+}
+
+static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    const struct pl_copy_health *c = find_failing(e);
+    if (say_if_partial(p, e))
+        return;
+    if (c)
         say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
@@ -280,6 +303,15 @@ static enum pl_health_status status_of(enum pl_item_verdict verdict)
                                                                        : PL_HEALTH_DEGRADED;
 }
 
+/* A maintainer could have forged the record, so a repair does not begin such a change. */
+static bool has_unbegun_stop(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->held)
+            return false;
+    return e->key.maker && e->wanted_state && e->unfinished && pl_tally(e).active == e->key.holders;
+}
+
 static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (e->undone)
@@ -290,6 +322,13 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
             "so it serves only when the quorum says so");
     else if (pl_entry_missed_freeze(e) && e->key.maker)
         say(p, REPAIR, "a freeze has missed a vault");
+    else if (pl_entry_missed_restriction(e) && !e->unfinished)
+        say(p, REPAIR,
+            "a restriction has missed a vault, whose copy does not serve until an administrator's "
+            "repair has given it that change");
+    else if (has_unbegun_stop(e))
+        say_repeat(p, "its record has a freeze or deletion that no vault has made; repeat that "
+                      "command if it was meant, and otherwise run `pleiad key unfreeze`");
     else if (e->survivor_ahead && !pl_tally(e).suspended)
         say_survivor_ahead(p, e);
     else if (e->key.repairable || e->unfinished || e->lacks_copy)

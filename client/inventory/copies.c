@@ -166,6 +166,33 @@ static const char *disagreement(const struct pl_copy_health *a, const struct pl_
     return NULL;
 }
 
+bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return t.active && 2 * t.suspended > e->key.holders;
+}
+
+/* A repair does not delete the copy, since that may need the quorum. */
+static bool lacks_restriction(const struct pl_copy_health *c, const struct pl_copy_health *other)
+{
+    if (!*other->holder.state || !pl_state_is_live(c->holder.state, c->holder.frozen_by))
+        return false;
+    if (strcmp(c->holder.state, other->holder.state) != 0)
+        return strcmp(c->holder.state, "active") == 0;
+    return (c->min_version && c->min_version < other->min_version) ||
+           (c->has_policy && other->has_policy &&
+            memcmp(c->policy, other->policy, sizeof(c->policy)) != 0);
+}
+
+bool pl_entry_missed_restriction(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        PL_EACH_HOLDER(other, e)
+            if (c->held && !other->held && lacks_restriction(c, other))
+                return true;
+    return false;
+}
+
 /* A restore brings back a copy from before a retirement, and a reshare may make one. */
 static void check_retired(struct pl_health *h, struct pl_health_entry *e,
                           const struct pl_copy_health *c)

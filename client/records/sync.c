@@ -174,6 +174,12 @@ void pl_sync_hurry(struct pl_sync *r, unsigned deadline_ms)
         r->deadline_ms = deadline_ms;
 }
 
+void pl_sync_restrict(struct pl_sync *r)
+{
+    if (r)
+        r->restricts = r->reg.by.admin && !r->reg.by.maintainer;
+}
+
 void pl_sync_note(struct pl_sync *r, const char *path)
 {
     const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
@@ -199,7 +205,7 @@ bool pl_lease_runs(const struct pl_lease *lease, int64_t now_s)
 static int64_t lease_left_s(const struct pl_sync *r)
 {
     const int64_t now_s = time(NULL);
-    const bool runs = pl_lease_runs(&r->lease, now_s);
+    const bool runs = pl_lease_runs(&r->lease, now_s) && (!r->overrides || r->cell.value.vouched);
     return runs && memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) != 0
                ? r->lease.until_s - now_s
                : 0;
@@ -235,11 +241,14 @@ pl_err pl_sync_pull_patiently(struct pl_sync *r)
 
 pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
 {
-    for (struct pl_retry retry = pl_retry_within(patience_ms, LEASE_RETRY_MS);;) {
+    const int64_t urgent_ms = pl_now_ms() + PL_SYNC_URGENT_MS;
+    struct pl_retry retry = pl_retry_within(patience_ms, LEASE_RETRY_MS);
+    do {
         PL_TRY(pl_sync_pull_patiently(r));
-        if (!pl_sync_is_leased(r) || !pl_retry_pause(&retry))
-            return check_lease(r);
-    }
+        if (pl_sync_is_leased(r) && pl_now_ms() >= urgent_ms)
+            r->overrides = r->restricts;
+    } while (pl_sync_is_leased(r) && pl_retry_pause(&retry));
+    return check_lease(r);
 }
 
 /* A caller who is no creator may make keys under an approved policy. Only its folder has those. */

@@ -27,6 +27,10 @@ PL_CHECKED pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const c
 void pl_sync_close(struct pl_sync **r);
 /* Shortens the wait for a silent vault. */
 void pl_sync_hurry(struct pl_sync *r, unsigned deadline_ms);
+/* For a change that takes access away. An administrator then waits only PL_SYNC_URGENT_MS for a
+ * creator's lease, and disregards it afterwards. That creator's next write fails, but vaults check
+ * no leases, so the caller must survey the copies after its own write. */
+void pl_sync_restrict(struct pl_sync *r);
 /* A DESCRIPTOR.removed-ID or DESCRIPTOR.retired-ID that may be new. The others are found by name.
  */
 void pl_sync_note(struct pl_sync *r, const char *path);

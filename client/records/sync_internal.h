@@ -48,6 +48,8 @@ struct pl_sync {
     bool removing;  /* a missing descriptor is not restored */
     bool overruled; /* the files follow the pins, and the newest value does not */
     bool held, deferred;
+    bool restricts;   /* pl_sync_restrict() by an administrator */
+    bool overrides;   /* and it has waited for a creator's lease */
     bool interleaved; /* another desk has written between two writes of this handle */
     uint64_t written; /* the version of its last write; 0: none */
     int64_t renewed_s;

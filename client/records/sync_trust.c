@@ -2,7 +2,7 @@
  *
  * A creator's record adds only replicas, versions and freezes to another member's wanted state. Its
  * descriptors of former copies become DESCRIPTOR.claimed-ID, which a repair reports and does not
- * act on. */
+ * act on. What the folder knew before that record stays, if the record still has it. */
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/records/wanted.h"
@@ -54,31 +54,34 @@ static bool has_state(const struct pl_api_wanted *m, const char *state)
     return m->has_state && strcmp(m->state, state) == 0;
 }
 
+static bool is_removed(const struct pl_api_wanted *m)
+{
+    return has_state(m, "delete") || has_state(m, "destroy");
+}
+
 /* ---- Records that a creator has written ------------------------------------------------------ */
 
 /* The folder's own number stands in for a creator's, and the loop raises it to what the holders
  * confirm. While all holders are due, none could show that it was withdrawn since. */
-static uint64_t known_min_version(const struct pl_api_wanted *m, const struct pl_bundle *local)
+static uint64_t known_min_version(const struct pl_api_wanted *m, const struct pl_api_wanted *known,
+                                  const struct pl_bundle *local)
 {
-    struct parsed_wanted known PL_CLEANUP(parsed_free) = {0};
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_bundled *key = local ? pl_bundle_file(local, PL_STORE_KEY) : NULL;
-    if (!key || !parse_wanted(&known, local) || memcmp(known.m.id, m->id, sizeof(m->id)) != 0 ||
-        known.m.min_version <= 1 || pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
+    const struct pl_bundled *key = pl_bundle_file(local, PL_STORE_KEY);
+    if (!key || known->min_version <= 1 ||
+        pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
         return 0;
-    return m->versions_due.n < d.m.vaults.n ? known.m.min_version : 0;
+    return m->versions_due.n < d.m.vaults.n ? known->min_version : 0;
 }
 
 /* What remains adds replicas, versions and freezes. A change of policy waits for a review. */
-static struct pl_api_wanted harmless_wanted(const struct pl_api_wanted *m,
-                                            const struct pl_bundle *local)
+static struct pl_api_wanted harmless_wanted(const struct pl_api_wanted *m)
 {
     const bool freezes = has_state(m, "freeze");
     struct pl_api_wanted kept = {.has_change = m->has_change,
                                  .change = m->change,
                                  .copies = m->copies,
                                  .creating = m->creating,
-                                 .min_version = known_min_version(m, local),
                                  .serial = m->serial,
                                  .has_state = freezes,
                                  .state = m->state,
@@ -87,6 +90,52 @@ static struct pl_api_wanted harmless_wanted(const struct pl_api_wanted *m,
                                  .versions_due = m->versions_due};
     memcpy(kept.id, m->id, sizeof(kept.id));
     return kept;
+}
+
+static bool has_former(const struct pl_api_wanted *m, const struct pl_api_former_copy *f)
+{
+    for (size_t i = 0; i < m->formers.n; i++)
+        if (memcmp(m->formers.v[i].vault_id, f->vault_id, sizeof(f->vault_id)) == 0 &&
+            memcmp(m->formers.v[i].handle, f->handle, sizeof(f->handle)) == 0)
+            return true;
+    return false;
+}
+
+/* Gives `kept` what the creator's `m` has only passed on, as the folder's `known` shows. Where they
+ * differ, the folder may be outdated; a repair then recalls a missed restriction from its hold.
+ * `formers` has room for those of `known`. */
+static void keep_known(struct pl_api_wanted *kept, struct pl_api_former_copy *formers,
+                       const struct pl_api_wanted *m, const struct pl_api_wanted *known)
+{
+    if (is_removed(m) && has_state(known, m->state)) {
+        kept->has_state = true;
+        kept->state_due = known->state_due;
+    }
+    if (m->has_policy && known->has_policy &&
+        memcmp(m->policy, known->policy, sizeof(m->policy)) == 0) {
+        kept->has_policy = true;
+        memcpy(kept->policy, m->policy, sizeof(kept->policy));
+        kept->reviewed = m->reviewed && known->reviewed && pl_span_eq(m->change, known->change);
+    }
+    kept->formers.v = formers;
+    for (size_t i = 0; i < known->formers.n; i++)
+        if (has_former(m, &known->formers.v[i]))
+            formers[kept->formers.n++] = known->formers.v[i];
+}
+
+static pl_err put_harmless(struct pl_bundle *b, struct pl_crypto *c, const struct pl_api_wanted *m,
+                           const struct pl_bundle *local)
+{
+    struct parsed_wanted known PL_CLEANUP(parsed_free) = {0};
+    struct pl_api_wanted kept = harmless_wanted(m);
+    if (!local || !parse_wanted(&known, local) || memcmp(known.m.id, m->id, sizeof(m->id)) != 0)
+        return put_wanted(b, c, kept);
+    struct pl_api_former_copy *formers PL_CLEANUP(pl_heap_cleanup) =
+        calloc(known.m.formers.n + 1, sizeof(*formers));
+    PL_REQUIRE(formers, NO_MEMORY);
+    kept.min_version = known_min_version(m, &known.m, local);
+    keep_known(&kept, formers, m, &known.m);
+    return put_wanted(b, c, kept);
 }
 
 /* A name of an application's has never been anybody else's, and the loop checks that former shares
@@ -100,13 +149,14 @@ static bool is_applications(const struct pl_bundle *b)
 }
 
 /* The loop deletes the copies that these descriptors name, or those that they replace. */
-static struct pl_bundled *find_deleting(const struct pl_bundle *b)
+static struct pl_bundled *find_deleting(const struct pl_bundle *b, const struct pl_bundle *local)
 {
     for (size_t i = 0; i < b->n; i++) {
         const char *suffix = b->file[i].suffix;
         const enum pl_store_kind kind = pl_store_kind_of(suffix);
-        if (kind == PL_STORE_NEXT || kind == PL_STORE_REMOVED ||
-            (kind == PL_STORE_RETIRED && !is_applications(b)))
+        const bool is_former =
+            kind == PL_STORE_REMOVED || (kind == PL_STORE_RETIRED && !is_applications(b));
+        if (kind == PL_STORE_NEXT || (is_former && !(local && pl_bundle_has(local, &b->file[i]))))
             return pl_bundle_find(b, suffix);
     }
     return NULL;
@@ -117,7 +167,7 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct
     struct parsed_wanted wanted PL_CLEANUP(parsed_free) = {0};
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_HAND_OVER));
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_REPLICATE));
-    for (struct pl_bundled *f; (f = find_deleting(b));) {
+    for (struct pl_bundled *f; (f = find_deleting(b, local));) {
         struct pl_wr bytes PL_CLEANUP(pl_wr_free) = f->bytes;
         char suffix[PL_SUFFIX_SIZE];
         pl_store_former_suffix(suffix, PL_STORE_CLAIMED, f->sha256);
@@ -125,7 +175,7 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct
         pl_bundle_remove(b, f);
         PL_TRY(pl_bundle_put(b, c, suffix, pl_wr_span(&bytes)));
     }
-    if (!parse_wanted(&wanted, b) || put_wanted(b, c, harmless_wanted(&wanted.m, local)) != PL_OK)
+    if (!parse_wanted(&wanted, b) || put_harmless(b, c, &wanted.m, local) != PL_OK)
         pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_WANTED));
     return PL_OK;
 }
@@ -139,11 +189,6 @@ void pl_bundle_keep_lasting(struct pl_bundle *b)
 }
 
 /* ---- Records from after the loss of a key's vaults ------------------------------------------- */
-
-static bool is_removed(const struct pl_api_wanted *m)
-{
-    return has_state(m, "delete") || has_state(m, "destroy");
-}
 
 static bool is_stopped(const struct pl_api_wanted *m)
 {

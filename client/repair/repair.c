@@ -2,6 +2,7 @@
  * is, what the loop cannot reach, and afterwards whether anything is still missing. */
 #include "client/custody/generations.h"
 #include "client/custody/owners_repair.h"
+#include "client/custody/recall.h"
 #include "client/keys/create.h"
 #include "client/inventory/lost.h"
 #include "client/shares/rebuild.h"
@@ -313,6 +314,9 @@ static pl_err settle_key(struct job *j, struct pl_run *run, const struct pl_cust
     PL_TRY(e);
     PL_TRY(spread_record(j, c));
     PL_TRY(pl_custody_survey_current(c));
+    const struct pl_health_entry *part = find_part(j, &c->stored.d);
+    if (part && j->repair->maintains && j->repair->inventory->holds.roster)
+        PL_TRY(pl_custody_recall(c, part));
     PL_EACH_COPY(copy, &c->plan)
         copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
                             pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
@@ -624,6 +628,25 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
     report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
+static void finish_restriction(struct repair *r, const struct pl_health_entry *e)
+{
+    struct job j = {.repair = r, .event.key = e->key.name, .item = e};
+    const struct pl_custody_order order = {.text = pl_span_of(e->key.descriptor),
+                                           .mode = PL_CUSTODY_READING,
+                                           .goals = PL_GOAL_POLICY | PL_GOAL_VERSIONS,
+                                           .as = PL_AS_OWNER,
+                                           .acted = on_action,
+                                           .arg = &j,
+                                           .dry_run = r->order.dry_run};
+    const pl_err result = pl_custody_recall_tracked(&j.custody, &r->run, &order, e);
+    if (result == PL_OK)
+        report_left(&j, &j.custody);
+    else
+        report_failure(&j, "", result);
+    pl_custody_close(&j.custody);
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+}
+
 /* Returns how many needed it. */
 static size_t repair_all_tracked(struct repair *r)
 {
@@ -632,6 +655,8 @@ static size_t repair_all_tracked(struct repair *r)
         struct pl_health_entry *e = r->inventory->entry[i];
         if (r->is_admin && ((e->replaced && pl_tally(e).active) || pl_entry_missed_freeze(e)))
             freeze_tracked(r, e);
+        else if (r->is_admin && e->key.outside && pl_entry_missed_restriction(e))
+            finish_restriction(r, e);
         else if (e->key.outside && (pl_entry_wants_cards(e) || pl_entry_rebuilds_any(e)))
             repair_tracked(r, e);
         else

@@ -51,6 +51,47 @@ def departure(team):
     ok('the group that causes these doubts stays', 'only its members' in done.stderr, said(done))
 
 
+def states(team, name):
+    return {row['state'] for row in json.loads(team.does('ann', 'key', 'status', '--key', name, '--json'))}
+
+
+def versions(team, name):
+    return {row['version'] for row in json.loads(team.at('ann', 'drill', '--key', name, '--json').stdout)['vaults']}
+
+
+def freeze(team):
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=used', '--replicas=3')
+    repair = forge(team, 'used', state='freeze', state_due=list(copies('.pleiad/keys/used.key')))
+    ok('a forged freeze stops no copy', states(team, 'used') == {'active'}, repair)
+    advice = [piece for piece in team.status()['advice'] if piece['text'].startswith('used: ')]
+    ok('status leaves it to a person', [piece['kind'] for piece in advice] == ['repeat'], advice)
+    team.at('ann', 'key', 'unfreeze', '--key=used')
+    done = team.at('ann', 'repair', '--key=used')
+    ok('an unfreeze withdraws it', done.returncode == 0, said(done))
+
+
+def rotation(team):
+    team.does('ann', 'key', 'create', '--type=aes256_gcm', '--name=whole', '--replicas=3')
+    team.does('ann', 'key', 'create', '--type=aes256_gcm', '--name=joint', '--threshold=2')
+    team.does('ann', 'key', 'rotate', '--key=joint')
+    derived_up_to_4 = 3 << 43
+    for name, version, members in ('whole', 1, {}), ('joint', 2, {'serial': derived_up_to_4}):
+        repair = forge(team, name, version=4, versions_due=list(copies(f'.pleiad/keys/{name}.key')), **members)
+        ok(f'a forged rotation adds no version to the key {name}', versions(team, name) == {version}, repair)
+        done = team.at('ann', 'repair', '--key', name)
+        ok('and leaves no problem', done.returncode == 0, said(done))
+
+
+def moves(team):
+    for name, members in ('handed', {'moves': True}), ('replaced', {}):
+        team.does('ann', 'key', 'create', '--type=ed25519', '--name', name, '--replicas=3')
+        before = copies(f'.pleiad/keys/{name}.key')
+        spare, = vaults().keys() - before.keys()
+        repair = forge(team, name, leaving=next(iter(before)), incoming=spare, **members)
+        ok(f'a forged transfer moves no copy of the key {name}',
+           copies(f'.pleiad/keys/{name}.key') == before and states(team, name) == {'active'}, repair)
+
+
 def tracking(team):
     team.does('ann', 'key', 'split', '--name=disk', '--descriptor=./disk.key', input='a secret')
     team.does('ann', 'key', 'track', './disk.key', '--name=disk')
@@ -61,7 +102,7 @@ def tracking(team):
 def test():
     team = Reference()
     team.does('ann', 'team', 'set', '--quorum=1', *team.quorum())
-    for part in retirement, deletion, departure, tracking:
+    for part in retirement, deletion, departure, freeze, rotation, moves, tracking:
         part(team)
 
 

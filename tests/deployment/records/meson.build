@@ -25,6 +25,10 @@ foreach name : ['names', 'forgeries', 'lasting']
     suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],
     depends: reference_programs + [overwrite_record, pleiad_console], protocol: 'tap', timeout: 600)
 endforeach
+foreach part : ['selection', 'missed', 'leases', 'outdated']
+  test('records_restrictions_' + part, simulated, args: [files('restrictions.py'), part], env: reference_env,
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
+endforeach
 guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
 test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
   suite: ['e2e', 'plain', 'release'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
