@@ -33,6 +33,12 @@ static struct free_copies count_free(const struct pl_plan *p)
     return f;
 }
 
+static bool lags(const struct pl_copy *copy, bool is_deleted_elsewhere)
+{
+    return is_holder(copy) && (copy->state == PL_COPY_ACTIVE ||
+                               (is_deleted_elsewhere && copy->state == PL_COPY_FROZEN));
+}
+
 /* One vault's word that it is frozen must not stop the others. So a copy is frozen only if its own
  * vault says that it is held, or if most copies are frozen. */
 static void recall_state(struct pl_plan *p, const struct free_copies *f, bool most_are_frozen)
@@ -40,9 +46,7 @@ static void recall_state(struct pl_plan *p, const struct free_copies *f, bool mo
     const bool deleted = f->deleted == f->n && f->n >= pl_plan_witnesses(p);
     bool lagging = false, unfinished = false;
     PL_EACH_COPY(copy, p) {
-        const bool lags = is_holder(copy) && (copy->state == PL_COPY_ACTIVE ||
-                                              (deleted && copy->state == PL_COPY_FROZEN));
-        lagging |= lags && ((copy->held && f->stopped == f->n) || most_are_frozen);
+        lagging |= lags(copy, deleted) && ((copy->held && f->stopped == f->n) || most_are_frozen);
         unfinished |= copy->state_due && !copy->gone;
     }
     const bool replaces_freeze = deleted && p->state == PL_HSM_FREEZE;

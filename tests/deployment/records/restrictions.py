@@ -57,8 +57,8 @@ def creators_leases(team):
     done = team.at('agent2', 'key', 'rotate', '--key=frozen', '--min-version=2', '--deadline=3000')
     ok('another creator cannot override it', 'its lease ends' in done.stderr, said(done))
     done = team.at('ann', 'key', 'freeze', '--key=frozen')
-    ok('a freeze is recorded despite it', done.returncode == 0 and wanted(team, 'cy', 'frozen').get('state') == 'freeze',
-       said(done))
+    ok('a freeze is recorded despite it',
+       done.returncode == 0 and wanted(team, 'cy', 'frozen').get('state') == 'freeze', said(done))
 
     leave_lease(team, 'agent1', 'retired')
     done = team.at('ann', 'key', 'rotate', '--key=retired', '--min-version=2')
@@ -77,7 +77,8 @@ def administrators_lease(team):
        done.returncode == 3 and 'record lacks it' in done.stderr and not signs(team, 'busy', 'ben'), said(done))
     time.sleep(61)
     done = team.at('ann', 'key', 'freeze', '--key=busy')
-    ok('its repetition succeeds', done.returncode == 0 and wanted(team, 'cy', 'busy').get('state') == 'freeze', said(done))
+    ok('its repetition succeeds',
+       done.returncode == 0 and wanted(team, 'cy', 'busy').get('state') == 'freeze', said(done))
 
 
 def creators_writes(team):
@@ -109,12 +110,13 @@ def creators_writes(team):
                   if key not in ('state', 'change', 'policy')}
         erased.update(state_due=[], versions_due=[], min_version=0, reviewed=False)
         document = {'typ': 'pleiad-wanted-1', 'wanted': erased}
-        write(f'{team.folder("agent1")}/keys/{name}.key.wanted', json.dumps(document, sort_keys=True, separators=(',', ':')))
+        write(f'{team.folder("agent1")}/keys/{name}.key.wanted',
+              json.dumps(document, sort_keys=True, separators=(',', ':')))
         team.does('agent1', 'key', 'list')
     repair = said(team.at('cy', 'repair', '--all'))
     ok('a repair recalls a deletion that an agent has left out of the record',
-       states(team, 'gone') == ['deleted', 'deleted', 'frozen'] and wanted(team, 'ben', 'gone').get('state') == 'delete',
-       repair)
+       states(team, 'gone') == ['deleted', 'deleted', 'frozen'] and
+       wanted(team, 'ben', 'gone').get('state') == 'delete', repair)
     team.does('ann', 'key', 'delete', '--key=gone', *team.approval('ann', 'key', 'delete', '--key=gone'))
     ok('and the other restrictions', states(team, 'stopped') == ['frozen'] * 3 and not signs(team, 'limited') and
        not problems(team), repair, problems(team))
@@ -184,7 +186,8 @@ def kv_keys(team):
     ok('the rights of an agent include the KV key', selected('access', '--all', '--who=agent2'))
     ok('a pattern does not delete it', not selected('delete', '--key=*', '--out=deletions'))
     ok('nor destroy it', not selected('destroy', '--key=*', '--out=destructions'))
-    ok('nor give anybody a right to it', not selected('allow', '--all', '--to=cy', '--op=sign', '--out=rights', '--yes'))
+    ok('nor give anybody a right to it',
+       not selected('allow', '--all', '--to=cy', '--op=sign', '--out=rights', '--yes'))
     ok('a restriction of all keys includes it', selected('disallow', '--all', '--to=cy', '--op=unwrap', '--yes'))
     team.does('cy', 'key', 'freeze', '--key=rel*', '--yes')
     ok('a pattern that does not match it leaves the secrets readable', reads())
