@@ -89,7 +89,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     struct event e = {.when = m->when_s, .vault = (uint32_t)m->vault};
     if (strcmp(m->kind, "RECEIVED") == 0 && h->part[e.vault].events == 0)
         h->part[e.vault].received_s = m->when_s;
-    if (strcmp(m->kind, "AUDIT") == 0 ||
+    if (strcmp(m->kind, "AUDIT") == 0 || m->record ||
         strcmp(m->op, "none") == 0) /* vaults may differ in these */
         return PL_OK;
     PL_TRY(name_of(h, m, &e));

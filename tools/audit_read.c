@@ -125,7 +125,9 @@ static void put_entry(struct pl_wr *w, const struct pl_audit_entry *m)
     put_member(w, "ceremony", m->ceremony);
     put_member(w, "member", m->member);
     put_member(w, "operation", m->operation);
+    put_member(w, "path", m->path);
     put_member(w, "reason", m->reason);
+    put_member(w, "record", m->record);
     put_member(w, "step", m->step);
     pl_wr_str(w, "}");
 }

@@ -1,5 +1,6 @@
 /* One log entry: checking the vault's description of it, and presenting it to the caller. */
 #include "client/admin/audit.h"
+#include "client/records/kv_label.h"
 #include "client/vault_list/team.h"
 #include "ledger/ledger.h"
 #include "platform/input/input.h"
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { TEXT_SIZE = 1024, USE_SIZE = 256, JSON_MAX = 1 << 20 };
+enum { TEXT_SIZE = 1024 + PL_KV_PATH_MAX, USE_SIZE = 256, JSON_MAX = 1 << 20 };
 
 static bool is_text(bool told, const char *text, struct pl_span said)
 {
@@ -163,6 +164,44 @@ static const char *approving_members(char out[static TEXT_SIZE], const char *app
     return optional(w.n > 0, out);
 }
 
+/* What an entry about a KV secret borrows from. */
+struct secret {
+    char record[65], text[TEXT_SIZE];
+    struct pl_kv_label label;
+};
+
+static bool read_label(struct pl_kv_label *out, const struct pl_admin *admin,
+                       const struct pl_secret_change *change)
+{
+    const struct pl_anchor *anchor = admin->key.anchor;
+    struct pl_register keys = {.crypto = admin->app->crypto};
+    if (!pl_anchor_roster(anchor) || !anchor->has_instance || !pl_anchor_member(anchor, admin->app))
+        return false;
+    memcpy(keys.team, pl_anchor_roster(anchor)->team, sizeof(keys.team));
+    memcpy(keys.instance, anchor->id, sizeof(keys.instance));
+    const pl_err e = pl_kv_label_open(out, &keys, change->id, change->label);
+    pl_wipe(keys.instance, sizeof(keys.instance));
+    return e == PL_OK;
+}
+
+static void describe_secret(struct pl_audit_entry *entry, struct secret *s,
+                            const struct pl_admin *admin, const struct pl_api_key_log_entry *m)
+{
+    const struct pl_entry logged = entry_of(m);
+    struct pl_secret_change change;
+    if (!pl_entry_secret(&change, &logged))
+        return;
+    pl_hex(s->record, PL_ARR(change.id));
+    entry->record = s->record;
+    entry->path = optional(read_label(&s->label, admin, &change), s->label.path);
+    entry->of_part = entry->path && s->label.name[PL_KV_ENTRY_NAME];
+    entry->summary = change.removed ? "a KV secret was removed" : "a KV secret was written";
+    (void)snprintf(s->text, sizeof(s->text), "%s%s: %s%s", entry->of_part ? "a part of " : "",
+                   entry->summary, entry->path ? "" : "record ",
+                   entry->path ? entry->path : entry->record);
+    entry->text = s->text;
+}
+
 pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_log_entry *m,
                         size_t vault, pl_audit_callback *each, void *arg)
 {
@@ -215,6 +254,8 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
     };
     if (said.has_caller)
         name_member(&entry, admin->key.anchor, said.caller);
+    struct secret secret;
+    describe_secret(&entry, &secret, admin, m);
     PL_REQUIRE(each(arg, &entry), NET_CANCELLED);
     return PL_OK;
 }

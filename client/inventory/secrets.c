@@ -2,6 +2,7 @@
  * values. */
 #include "client/inventory/sources.h"
 #include "client/vault_list/team.h"
+#include "private/secrets.h"
 
 #include <string.h>
 
@@ -274,9 +275,24 @@ pl_err pl_secrets_check_room(struct pl_sources *s)
     return PL_OK;
 }
 
+struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t *cursor)
+{
+    struct pl_span found = {0};
+    for (; *cursor < inventory->entries; ++*cursor) {
+        const struct pl_health_entry *e = inventory->entry[*cursor];
+        const struct pl_span mount = pl_span(e->key.name, strcspn(e->key.name, "/"));
+        if (!e->is_split || !mount.n || !e->key.name[mount.n])
+            continue;
+        if (found.n && !pl_span_eq(mount, found))
+            break;
+        found = mount;
+    }
+    return (struct pl_bytes){found.p, found.n};
+}
+
 void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
-    struct pl_span last = {0};
+    size_t cursor = 0;
     if (h->records.secrets_percent >= NEARLY_FULL_PERCENT)
         warn(
             arg, NULL,
@@ -285,14 +301,8 @@ void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg)
                            "it is full; remove unused secrets with `pleiad kv delete --all`, or "
                            "lower max_versions",
                            h->records.secrets_percent));
-    for (size_t i = 0; i < h->entries; i++) {
-        const char *path = h->entry[i]->key.name;
-        const struct pl_span mount = pl_span(path, strcspn(path, "/"));
-        if (!h->entry[i]->is_split || !path[mount.n] || pl_span_eq(mount, last))
-            continue;
-        last = mount;
-        warn(arg, pl_health_text(h, "%.*s/", (int)mount.n, path),
+    for (struct pl_bytes mount; (mount = pl_inventory_old_mount(h, &cursor)).n;)
+        warn(arg, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),
              "secrets in the old format, which one administrator can replace or destroy; upgrade "
              "every agent, and then run `pleiad kv migrate MOUNT` in an agent's folder");
-    }
 }

@@ -169,7 +169,7 @@ static pl_err add_value(struct change *c)
 }
 
 /* A handle without a policy adds no value, but may do everything else. */
-static pl_err change_guarded(struct change *c)
+static pl_err open_writer(struct change *c)
 {
     struct pl_hsm_result *recorded PL_CLEANUP(pl_result_cleanup) = NULL;
     struct pl_kv *kv = c->request->kv;
@@ -177,7 +177,12 @@ static pl_err change_guarded(struct change *c)
         PL_TRY(pl_kv_find_edit_policy(&recorded, kv, c->request->path));
         pl_kv_policy_read(&c->found, kv->hsm, pl_span(recorded->bytes, recorded->n));
     }
-    PL_TRY(pl_kv_writer_open(&c->writer, kv, recorded ? &c->found : &kv->own));
+    return pl_kv_writer_open(&c->writer, kv, recorded ? &c->found : &kv->own);
+}
+
+static pl_err change_guarded(struct change *c)
+{
+    PL_TRY(open_writer(c));
     PL_TRY(c->request->value.n ? add_value(c) : update(c, only_edit));
     if (!c->entry->slots.n)
         pl_kv_remember(c->entry, NULL);
@@ -192,7 +197,7 @@ static pl_err catch_up(struct change *c)
     struct pl_kv *kv = c->request->kv;
     bool changed;
     PL_TRY(pl_kv_mount_read(&c->mount, kv, c->request->path));
-    if (!c->mount.state)
+    if (!c->mount.state && !c->mount.upgraded)
         return PL_OK;
     struct pl_kv_writer w = {0};
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
@@ -204,6 +209,10 @@ static pl_err catch_up(struct change *c)
 static pl_err change_plain(struct change *c)
 {
     PL_TRY(require_beside(c));
+    if (c->mount.upgraded && c->request->value.n) {
+        PL_TRY(catch_up(c));
+        return change_guarded(c);
+    }
     const pl_err e = pl_kv_change_split(c->request);
     if (e == PL_OK && c->request->created) {
         PL_TRY(catch_up(c));
@@ -215,16 +224,36 @@ static pl_err change_plain(struct change *c)
     return change_guarded(c);
 }
 
+static pl_err read_format(struct change *c)
+{
+    PL_TRY(pl_kv_entry_read(c->entry));
+    c->is_plain = !*c->entry->policy && !c->entry->cell.value.removed;
+    return PL_OK;
+}
+
+/* In an upgraded team, a mount without a state is left alone only to edit or remove an old secret.
+ */
+static pl_err begin_mount(struct change *c)
+{
+    const struct pl_kv_request *r = c->request;
+    if (c->mount.state || !c->mount.upgraded)
+        return pl_kv_mount_begin(&c->mount, r->kv, r->path);
+    PL_TRY(r->value.n ? PL_OK : read_format(c));
+    if (!r->value.n && c->is_plain)
+        return PL_OK;
+    PL_TRY(pl_kv_require_readable(r->kv));
+    PL_TRY(open_writer(c));
+    return pl_kv_mount_create(&c->mount, &c->writer, r->path);
+}
+
 static pl_err run(struct change *c, int64_t mount_age_ms)
 {
     const struct pl_kv_request *r = c->request;
     if (!pl_kv_mount_recall(&c->mount, r->kv, r->path, mount_age_ms) || c->mount.state != PL_KV_NEW)
         PL_TRY(pl_kv_mount_read(&c->mount, r->kv, r->path));
-    PL_TRY(pl_kv_mount_begin(&c->mount, r->kv, r->path));
-    if (c->mount.state == PL_KV_MIGRATING) { /* a plain record keeps its own rule on writers */
-        PL_TRY(pl_kv_entry_read(c->entry));
-        c->is_plain = !*c->entry->policy && !c->entry->cell.value.removed;
-    }
+    PL_TRY(begin_mount(c));
+    if (c->mount.state == PL_KV_MIGRATING) /* a plain record keeps its own rule on writers */
+        PL_TRY(read_format(c));
     if (!c->mount.state || c->is_plain)
         return change_plain(c);
     const pl_err e = change_guarded(c);

@@ -20,6 +20,8 @@ struct pl_kv_cached_mount {
 
 static struct pl_span name_of(const char *path) { return pl_span(path, strcspn(path, "/")); }
 
+static bool is_in_mount(const char *path) { return strchr(path, '/') != NULL; }
+
 pl_err pl_kv_mount_entry(struct pl_kv_entry **out, struct pl_kv *kv, const char *path)
 {
     char own[PL_KV_PATH_MAX + 2];
@@ -97,15 +99,17 @@ pl_err pl_kv_mount_read(struct pl_kv_mount *out, struct pl_kv *kv, const char *p
 {
     struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     *out = (struct pl_kv_mount){.stays_old = true};
-    if (!strchr(path, '/')) /* it is in no mount */
-        return PL_OK;
-    PL_TRY(pl_kv_mount_entry(&e, kv, path));
+    PL_TRY(pl_kv_mount_entry(&e, kv, is_in_mount(path) ? path : "/"));
     PL_TRY(pl_kv_entry_read(e));
+    out->upgraded = e->cell.upgraded;
+    if (!is_in_mount(path))
+        return PL_OK;
     pl_kv_mount_note(kv, e);
     PL_REQUIRE(pl_kv_mount_recall(out, kv, path, INT64_MAX) || !e->mount.state, NO_MEMORY);
     /* An earlier read by another thread may have been noted last. */
     out->state = e->mount.state;
     out->stays_old |= e->unsupported;
+    out->upgraded = e->cell.upgraded;
     return PL_OK;
 }
 
@@ -178,6 +182,31 @@ static pl_err is_unused(bool *out, struct pl_kv *kv, const char *path)
     PL_TRY(pl_kv_index_select(&old, kv, PL_KV_PLAIN_PATHS, e->path));
     PL_TRY(pl_guarded_room(&room, &e->reg));
     *out = !old->items && !room.outdated;
+    return PL_OK;
+}
+
+/* Recording the state converts plain settings, which may have been the only plain record. */
+static pl_err record_state(const struct pl_kv_writer *w, const char *path)
+{
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    bool unused;
+    PL_TRY(is_unused(&unused, w->kv, path));
+    PL_TRY(pl_kv_key_find(&key, w, NULL));
+    if (!unused) {
+        PL_TRY(pl_kv_mount_write(w, path, PL_KV_MIGRATING, key));
+        PL_TRY(is_unused(&unused, w->kv, path));
+    }
+    return unused ? pl_kv_mount_write(w, path, PL_KV_NEW, key) : PL_OK;
+}
+
+pl_err pl_kv_mount_create(struct pl_kv_mount *mount, const struct pl_kv_writer *w, const char *path)
+{
+    PL_TRY(pl_kv_writer_check(w));
+    const pl_err e = is_in_mount(path) ? record_state(w, path) : PL_OK;
+    PL_TRY(pl_err_code(e) == PL_E_RECORD_DENIED || pl_err_code(e) == PL_E_STATE ? PL_OK : e);
+    pl_hsm_enter();
+    PL_TRY(pl_kv_mount_read(mount, w->kv, path));
+    mount->state = mount->state ? mount->state : PL_KV_MIGRATING;
     return PL_OK;
 }
 

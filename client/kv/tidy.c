@@ -38,7 +38,7 @@ static pl_err tidy_record(const struct pl_kv_writer *w, const char *name)
         return PL_OK;
     if (pl_kv_part_id(id, name) != PL_OK)
         return pl_kv_tidy_entry(w, e);
-    return pl_kv_slots_find(&e->slots, id) ? PL_OK : pl_kv_part_write(w, &e->reg, name, PL_LIT(""));
+    return pl_kv_slots_find(&e->slots, id) ? PL_OK : pl_kv_part_write(w, e, name, PL_LIT(""));
 }
 
 static pl_err tidy(const struct pl_kv_writer *w)
@@ -49,6 +49,8 @@ static pl_err tidy(const struct pl_kv_writer *w)
     PL_TRY(pl_kv_index_select(&names, w->kv, PL_KV_LEFTOVERS, w->as.name));
     for (size_t i = 0; i < names->items; i++) {
         const pl_err e = tidy_record(w, (const char *)names->item[i]->bytes);
+        if (pl_err_code(e) == PL_E_STATE) /* the rest also waits until the KV key is unfrozen */
+            break;
         first = first == PL_OK && pl_err_code(e) != PL_E_NAME_UNKNOWN ? e : first;
     }
     PL_TRY(pl_register_open(&reg, w->kv->hsm, 0));

@@ -46,7 +46,7 @@ PL_CHECKED pl_err pl_kv_update(const struct pl_kv_writer *w, struct pl_kv_entry 
 PL_CHECKED pl_err pl_kv_find_edit_policy(struct pl_hsm_result **out, struct pl_kv *kv,
                                          const char *path);
 /* Writes one part, or removes it if `bytes` is empty. */
-PL_CHECKED pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_register *reg,
+PL_CHECKED pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
                                    const char *name, struct pl_span bytes);
 /* The same for all parts of a box. */
 PL_CHECKED pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
@@ -129,6 +129,7 @@ struct pl_kv_mount {
     enum pl_kv_state state;
     char policy[PL_POLICY_NAME + 1], key[PL_HSM_NAME_MAX + 1];
     bool stays_old; /* this handle has found old secrets in it */
+    bool upgraded;  /* the team takes holds, so no value may get the old format */
 };
 /* pl_kv_entry_open() for the mount of this path. */
 PL_CHECKED pl_err pl_kv_mount_entry(struct pl_kv_entry **out, struct pl_kv *kv, const char *path);
@@ -148,7 +149,11 @@ PL_CHECKED pl_err pl_kv_mount_key(struct pl_hsm_key **out, const struct pl_kv_wr
 /* Records the key and the writer's policy. The state never goes back. */
 PL_CHECKED pl_err pl_kv_mount_write(const struct pl_kv_writer *w, const char *path,
                                     enum pl_kv_state state, const struct pl_hsm_key *key);
-/* Makes an old mount new if it is empty, and that is the team's default. */
+/* For a mount without a state in an upgraded team. It becomes new, or migrating if it has plain
+ * records. Where those keep this writer from recording that, it only counts as migrating. */
+PL_CHECKED pl_err pl_kv_mount_create(struct pl_kv_mount *mount, const struct pl_kv_writer *w,
+                                     const char *path);
+/* For other teams: makes an old mount new if it is empty, and that is the team's default. */
 PL_CHECKED pl_err pl_kv_mount_begin(struct pl_kv_mount *mount, struct pl_kv *kv, const char *path);
 void pl_kv_mounts_free(struct pl_kv *kv);
 

@@ -101,8 +101,9 @@ pl_err pl_kv_writer_check(const struct pl_kv_writer *w)
                RECORD_WRITER);
     if (unfit_term(p))
         return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
-                              "the policy %s has %s; keep this mount in the old format", w->as.name,
-                              unfit_term(p));
+                              "the policy %s has %s; only old mounts support that, and a new or "
+                              "upgraded team has none",
+                              w->as.name, unfit_term(p));
     return PL_OK;
 }
 
@@ -116,13 +117,13 @@ static pl_err set_part(void *bytes, struct pl_wr *out, const struct pl_value *no
     return pl_wr_end(out);
 }
 
-pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_register *reg, const char *name,
+pl_err pl_kv_part_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry, const char *name,
                         struct pl_span bytes)
 {
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_edit edit = {.writer = w->as, .apply = set_part, .arg = &bytes};
+    struct pl_edit edit = {.writer = w->as, .path = entry->path, .apply = set_part, .arg = &bytes};
     snprintf(cell.name, sizeof(cell.name), "%s", name);
-    return pl_guarded_edit(reg, &cell, &edit);
+    return pl_guarded_edit(&entry->reg, &cell, &edit);
 }
 
 pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
@@ -133,7 +134,7 @@ pl_err pl_kv_parts_write(const struct pl_kv_writer *w, struct pl_kv_entry *entry
     for (unsigned i = 0; i < s->parts; i++) {
         const size_t n = pl_rd_left(&r) < PL_KV_PART_BYTES ? pl_rd_left(&r) : PL_KV_PART_BYTES;
         pl_kv_part_name(name, entry->cell.name, s->id, i);
-        PL_TRY(pl_kv_part_write(w, &entry->reg, name, pl_rd_bytes(&r, n)));
+        PL_TRY(pl_kv_part_write(w, entry, name, pl_rd_bytes(&r, n)));
     }
     return PL_OK;
 }
@@ -186,8 +187,11 @@ pl_err pl_kv_update(const struct pl_kv_writer *w, struct pl_kv_entry *entry,
                     struct pl_kv_update update)
 {
     struct attempts a PL_CLEANUP(attempts_free) = {.entry = entry, .update = update};
-    struct pl_edit edit = {
-        .writer = w->as, .meanwhile = update.meanwhile, .apply = apply, .arg = &a};
+    struct pl_edit edit = {.writer = w->as,
+                           .path = entry->path,
+                           .meanwhile = update.meanwhile,
+                           .apply = apply,
+                           .arg = &a};
     pthread_mutex_t *lock = pl_kv_lock_of(entry);
     pthread_mutex_lock(lock);
     const pl_err e = pl_guarded_edit(&entry->reg, &entry->cell, &edit);

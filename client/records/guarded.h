@@ -33,6 +33,7 @@ PL_CHECKED pl_err pl_guarded_read(struct pl_register *reg, struct pl_cell *cell,
 
 struct pl_edit {
     struct pl_writer writer;
+    const char *path;              /* of the secret, for auditors; NULL or empty: not known */
     struct pl_meanwhile meanwhile; /* runs once, beside the first prepare */
     /* Computes the next payload from `now`, and may contact vaults. It is called again, with the
      * next `attempt`, if another writer was in the way. *out_next is empty on entry.
@@ -50,8 +51,8 @@ struct pl_edit {
 
 /* Applies an edit at most once; no read is needed first. On success the cell has the resulting
  * value or a later one. After RECORD_OUTCOME the edit may have taken effect, or may still do so.
- * After any other error it never does: RECORD_WRITER, SECRETS_FULL, RECORD_*, DENIED. Converting a
- * plain record also needs the right to write that one. */
+ * After any other error it never does: RECORD_WRITER, SECRETS_FULL, STATE while the policy's KV key
+ * is frozen, RECORD_*, DENIED. Converting a plain record also needs the right to write that one. */
 PL_CHECKED pl_err pl_guarded_edit(struct pl_register *reg, struct pl_cell *cell,
                                   struct pl_edit *edit);
 

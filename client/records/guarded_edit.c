@@ -4,6 +4,7 @@
  * Each attempt therefore has an id, and each value lists the ids of the changes that led to it. An
  * attempt that is not among them is ruled out by committing any value under a higher ballot. */
 #include "client/records/guarded_internal.h"
+#include "client/records/kv_label.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -121,6 +122,13 @@ static pl_err apply(struct pl_wr *out, struct editor *ed, const struct pl_value 
     return PL_OK;
 }
 
+static pl_err make_label(struct pl_proposal *p, const char *path)
+{
+    return p->cell->upgraded && path && *path
+               ? pl_kv_label_seal(&p->label, p->reg, p->cell->name, path)
+               : PL_OK;
+}
+
 static pl_err attempt_edit(struct editor *ed, struct pl_proposal *p)
 {
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_GUARDED_PAYLOAD_MAX);
@@ -128,6 +136,7 @@ static pl_err attempt_edit(struct editor *ed, struct pl_proposal *p)
     PL_TRY(pl_proposal_prepare(p));
     if (!p->round)
         return PL_OK;
+    PL_TRY(make_label(p, ed->edit->path));
     if (p->contested && *now->policy && !p->cell->committed)
         return rewrite_foreign(p);
     const struct pl_changes changes = changes_before(p);
@@ -150,9 +159,10 @@ static pl_err give_up(struct editor *ed, pl_err why)
     if (!ed->first.serial || pl_err_code(why) == PL_E_RECORD_OUTCOME)
         return why;
     snprintf(ed->detail, sizeof(ed->detail), "%s", pl_hsm_detail());
+    const enum pl_code code = pl_err_code(why);
     return pl_hsm_explain(PL_FAIL(RECORD_OUTCOME), "%s",
-                          pl_err_code(why) == PL_E_RECORD_FEW ? ed->detail
-                                                              : pl_code_text(pl_err_code(why)));
+                          code == PL_E_RECORD_FEW || code == PL_E_STATE ? ed->detail
+                                                                        : pl_code_text(code));
 }
 
 /* Once a joint value is committed, the earlier vaults are no longer needed. If this fails, the next

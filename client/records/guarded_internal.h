@@ -45,6 +45,7 @@ struct pl_proposal {
     const struct pl_writer *writer; /* NULL for a read or a copy */
     const uint8_t *copies;          /* for a copy: the SHA-256 of the body */
     struct pl_meanwhile meanwhile;
+    struct pl_wr label; /* for an accept; may be empty */
 
     struct pl_poll *prepared;
     uint64_t round;      /* that a quorum has promised; 0: another member was in the way */

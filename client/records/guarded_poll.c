@@ -43,6 +43,7 @@ void pl_proposal_free(struct pl_proposal *p)
 {
     poll_free(&p->prepared);
     pl_wr_free(&p->sets);
+    pl_wr_free(&p->label);
 }
 
 /* ---- Hints: the last promises that this process saw ------------------------------------------ */
@@ -123,6 +124,7 @@ static pl_err take_answer(struct pl_poll *v, size_t i)
     struct reply *r = &v->reply[i];
     PL_TRY(read_page(v, i));
     take_promises(v, i);
+    v->p->cell->upgraded |= r->page.upgraded;
     PL_TRY(v->x.op == PL_REGISTER_ACCEPT ? PL_OK : take_value(v, i));
     const bool promises = v->x.op == PL_REGISTER_PREPARE && v->p->copies && r->page.granted;
     PL_REQUIRE(!promises || r->page.promise.n == 1, VAULT_ANSWER);
@@ -181,6 +183,25 @@ static size_t with_marks(const struct pl_poll *v, uint64_t among, size_t top)
     return top;
 }
 
+static bool is_absence(const struct pl_poll *v, const struct verdict *d)
+{
+    return !v->vote[d->tally.top].ballot.serial;
+}
+
+/* One administrator can give the mark to vaults that lack records. An absence therefore outweighs a
+ * secret that another vault shows only if it also has a majority of that secret's sets. */
+static bool hides_secret(const struct pl_poll *v, const struct verdict *d)
+{
+    const uint64_t lacking = pl_votes_like(v->vote, v->answered, d->tally.top);
+    for (size_t i = 0; is_absence(v, d) && i < v->n; i++) {
+        const struct pl_record_header *h = &v->vote[i].header;
+        if (((v->answered & ~v->unproven) >> i & 1) && *h->policy && !h->removed &&
+            !pl_sets_covered(v->p->reg, h->sets, lacking))
+            return true;
+    }
+    return false;
+}
+
 /* Anybody's mark or plain value can name any sets, so a majority of the roster is needed too. */
 static void consider(struct verdict *d, const struct pl_poll *v, uint64_t among, size_t vault)
 {
@@ -191,6 +212,8 @@ static void consider(struct verdict *d, const struct pl_poll *v, uint64_t among,
     d->committed = pl_is_majority(holders, v->n) && pl_sets_covered(v->p->reg, sets, holders);
     d->newest =
         pl_is_majority(d->among, v->n) && pl_sets_covered(v->p->reg, sets, d->tally.counted);
+    if (hides_secret(v, d))
+        d->committed = d->newest = false;
 }
 
 /* A reader takes a committed value even if a few vaults have a newer one. A writer must not. */
@@ -223,19 +246,18 @@ static enum pl_patience hear(struct pl_asked *x, size_t i)
 {
     struct pl_poll *v = (struct pl_poll *)(void *)x;
     const struct pl_proposal *p = v->p;
-    bool done, retries;
     v->error[i] = take_answer(v, i);
+    bool done, retries = v->answered != v->granted;
     if (p->thorough || !pl_is_majority(v->answered, v->n))
         return PL_WAIT_FULLY;
-    if (x->op == PL_REGISTER_READ) {
-        const struct verdict d = judge(v);
-        done = d.committed;
-        retries = d.newest && !v->pending;
+    if (x->op == PL_REGISTER_ACCEPT) {
+        done = pl_sets_covered(p->reg, pl_wr_span(&p->sets), v->granted);
     } else {
-        done = x->op == PL_REGISTER_PREPARE
-                   ? judge(v).newest
-                   : pl_sets_covered(p->reg, pl_wr_span(&p->sets), v->granted);
-        retries = v->answered != v->granted;
+        const struct verdict d = judge(v);
+        done = x->op == PL_REGISTER_READ ? d.committed : d.newest;
+        retries = x->op == PL_REGISTER_READ ? d.newest && !v->pending : retries;
+        if (done && is_absence(v, &d)) /* a further answer may show a hidden secret */
+            return PL_WAIT_BRIEFLY;
     }
     if (done)
         return PL_WAIT_NO_LONGER;
@@ -255,9 +277,29 @@ static void adopt(struct pl_cell *cell, struct pl_poll *v, const struct verdict 
     cell->round = 0;
 }
 
+/* A freeze is final only if the vaults that obey it leave no majority. */
+static pl_err check_restrictions(const struct pl_poll *v)
+{
+    size_t frozen = 0;
+    for (size_t i = 0; i < v->n; i++) {
+        const struct pl_hsm_result *answer = v->x.answer[i];
+        if (answer && answer->error != PL_OK && answer->diagnosis.cause == PL_API_CAUSE_SUSPENDED)
+            return pl_result_check(answer);
+        frozen += pl_err_code(v->error[i]) == PL_E_STATE;
+    }
+    if (!v->p->writer || 2 * frozen < v->n)
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(STATE),
+        "no secret of the policy %s can be changed while its KV key, or that of a "
+        "replaced policy, is frozen or deleted; `pleiad status` names the key",
+        v->p->writer->name);
+}
+
 static pl_err too_few(struct pl_poll *v)
 {
     uint64_t outdated = 0;
+    PL_TRY(check_restrictions(v));
     for (size_t i = 0; i < v->n; i++) {
         outdated |= (uint64_t)pl_older_lacks(v->error[i], PL_NEW_MEMBER) << i;
         if (v->unproven >> i & 1)
@@ -390,7 +432,8 @@ static bool all_refuse(const struct pl_poll *v)
 {
     for (size_t i = 0; i < v->n; i++) {
         const enum pl_code code = pl_err_code(v->error[i]);
-        if (code != PL_E_RECORD_WRITER && code != PL_E_RECORD_DENIED && code != PL_E_SECRETS_FULL)
+        if (code != PL_E_RECORD_WRITER && code != PL_E_RECORD_DENIED && code != PL_E_SECRETS_FULL &&
+            code != PL_E_STATE)
             return false;
     }
     return true;
@@ -400,7 +443,9 @@ static pl_err send_value(struct pl_poll *v, struct pl_span value, uint64_t round
 {
     struct pl_proposal *p = v->p;
     struct pl_api_record_promise promise[PL_VAULTS_MAX];
-    struct pl_api_record_request m = {.has_promises = p->copies != NULL,
+    struct pl_api_record_request m = {.has_label = p->label.n > 0,
+                                      .label = pl_wr_span(&p->label),
+                                      .has_promises = p->copies != NULL,
                                       .promises.v = promise,
                                       .round = round,
                                       .has_value = true,

@@ -107,6 +107,10 @@ static pl_err drop(struct pass *s, const struct pl_register *reg, uint64_t vault
     for (size_t i = 0; i < reg->n; i++) {
         struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
         struct pl_api_record_page page = {0};
+        if (x.answer[i] && pl_err_code(x.answer[i]->error) == PL_E_STATE) {
+            s->complete = 0; /* the KV key is frozen, so a later sweep lists this record again */
+            continue;
+        }
         PL_TRY(x.answer[i] ? pl_page_read(&page, &memory, x.answer[i]) : PL_OK);
         granted |= page.granted;
     }

@@ -236,6 +236,20 @@ pl_err pl_losses_say(pl_err e, const struct pl_losses *l, const struct pl_api_lo
                           item->name, item->first == item->last ? "was" : "were", date);
 }
 
+/* The report cannot name what only the lost vaults knew, and one administrator can change it. The
+ * signed roster therefore decides. A path whose removal is still recorded was not lost. */
+static pl_err check_unused(const struct pl_kv_entry *entry, const struct pl_losses *l)
+{
+    char date[PL_TIME_LEN + 1];
+    if (!pl_anchor_has_losses(entry->hsm->anchor) || *entry->cell.value.name)
+        return PL_OK;
+    pl_time_format(date, l ? l->m.date : roster_of(entry->hsm)->m.date);
+    return pl_hsm_explain(PL_FAIL(RESTORE_LOST),
+                          "there is no secret at %.600s; if one was written after the restored "
+                          "backup, it was lost with the vaults before %s",
+                          entry->path, date);
+}
+
 pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool skipped)
 {
     char date[PL_TIME_LEN + 1];
@@ -245,6 +259,8 @@ pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version, bool 
     const struct pl_api_loss_item *item = pl_losses_find(l, entry->path, true, version);
     if (item && (version || !item->first))
         return pl_losses_say(PL_FAIL(RESTORE_LOST), l, item);
+    if (skipped && !version)
+        return check_unused(entry, l);
     if (!l || !skipped)
         return PL_OK;
     pl_time_format(date, l->m.date);

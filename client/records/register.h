@@ -126,6 +126,7 @@ struct pl_cell {
     uint64_t promised[PL_VAULTS_MAX];
     uint64_t dropped; /* the highest round of a record that a vault has dropped */
     uint64_t sent;    /* the first round in which an unfinished swap has sent its value; 0: none */
+    bool upgraded;    /* a request with an id has shown that the team takes holds */
     bool offered;     /* a swap has sent its new value, which may have won; the caller clears it */
     struct pl_meanwhile meanwhile; /* runs during the next prepare or accept, and is then cleared */
 };

@@ -8,7 +8,7 @@ struct pl_auditable {
     uint8_t caller[32];
     struct pl_map handles;    /* a set: its values are unused */
     struct pl_policy *recent; /* most policies differ from the last only in their salt */
-    bool recent_allows;
+    bool recent_allows, is_admin;
 };
 
 pl_err pl_auditable_new(struct pl_auditable **out, const uint8_t caller[static 32],
@@ -55,6 +55,10 @@ pl_err pl_auditable_take(struct pl_auditable *a, struct pl_crypto *c,
 {
     uint8_t key[PL_MAP_KEY_BYTES];
     struct change ch;
+    if (entry->kind == PL_ENTRY_SECRET) {
+        const struct pl_roster_member *who = pl_roster_by_key(roster, a->caller);
+        a->is_admin = who && who->role == PL_API_ROLE_ADMIN;
+    }
     if (entry->kind == PL_ENTRY_MATERIAL || entry->kind == PL_ENTRY_BLANK ||
         pl_change_read(&ch, entry) != PL_OK || !ch.has_handle || !ch.policy.n)
         return PL_OK;
@@ -75,6 +79,8 @@ bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
     uint8_t handle[PL_HANDLE_BYTES], key[PL_MAP_KEY_BYTES];
     pl_entry_handle(handle, entry);
     pl_handle_key(key, handle);
+    if (entry->kind == PL_ENTRY_SECRET && pl_span_zero(PL_ARR(handle)))
+        return a->is_admin && pl_entry_about(out, entry, handle);
     if (!a->handles.n || !pl_entry_about(out, entry, handle))
         return false;
     return out->of_vault || pl_map_get(&a->handles, key);
@@ -86,3 +92,5 @@ bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32])
         memcpy(out_caller, t->peer.spki_sha256, sizeof(t->peer.spki_sha256));
     return t->call.history;
 }
+
+uint32_t pl_turn_features(const struct pl_turn *t) { return t->call.features; }

@@ -6,6 +6,7 @@
 #ifndef PL_VAULT_AUDITABLE_H
 #define PL_VAULT_AUDITABLE_H
 
+#include "vault/guarded.h"
 #include "vault/vault.h"
 
 struct pl_roster;
@@ -18,11 +19,25 @@ void pl_auditable_free(struct pl_auditable *a); /* NULL allowed */
 /* Takes the next entry of the log. After an error, the same entry must follow again. */
 PL_CHECKED pl_err pl_auditable_take(struct pl_auditable *a, struct pl_crypto *c,
                                     const struct pl_roster *roster, const struct pl_entry *entry);
-/* pl_entry_about() for any of these keys. */
+/* pl_entry_about() for any of these keys. An administrator also gets the changes of secrets that
+ * the vault logged while it had no KV key. */
 bool pl_auditable_about(struct pl_entry_said *out, const struct pl_auditable *a,
                         const struct pl_entry *entry);
 /* Whether the turn is for this route. If so, it sets the SPKI hash of its caller. */
 bool pl_turn_auditor(const struct pl_turn *t, uint8_t out_caller[static 32]);
+/* The features that the turn's caller has named. */
+uint32_t pl_turn_features(const struct pl_turn *t);
+
+/* A writer's change of a guarded record. Its SECRET entry has the handle of the KV key, or zeros,
+ * the policy's name as its rule, and: 32 id, u8 removed, and the rest is the label. */
+struct pl_secret_change {
+    uint8_t id[32];
+    bool removed;
+    struct pl_span label; /* see client/records/kv_label.h; it may be empty */
+};
+enum { PL_SECRET_CHANGE_BYTES = 32 + 1 + PL_LABEL_BYTES };
+/* history.c: false for any other entry. *out borrows from it. */
+bool pl_entry_secret(struct pl_secret_change *out, const struct pl_entry *entry);
 
 /* history.c: the handle of the key that an entry is about; zeros if there is none. */
 void pl_entry_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_entry *entry);

@@ -47,6 +47,7 @@
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
  *     LINE              32 the other vault's id, vec its line (vault/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
+ *     SECRET            vec a writer's change of a guarded record (auditable.h)
  *     PART              32 id of the locked vault; the caller is its evidence
  *     COLLATERAL        vec a new item (collateral.h); if empty, u64 the entry whose item is
  * dropped BOOT              16 random, u64 bytes of a torn tail that was cut ARCHIVE           u64
@@ -281,6 +282,11 @@ static void code_version(struct coder *k)
     pl_code_need(k, version == CHANGE_VERSION);
 }
 
+static bool has_cell(enum pl_entry_kind kind)
+{
+    return kind == PL_ENTRY_RECORD || kind == PL_ENTRY_SECRET;
+}
+
 static void code_change(struct coder *k, struct change *ch)
 {
     code_version(k);
@@ -306,7 +312,7 @@ static void code_change(struct coder *k, struct change *ch)
     pl_code_need(k, ch->charges.n % CHARGE_BYTES == 0);
     if (ch->kind == PL_ENTRY_COSIGNED || ch->kind == PL_ENTRY_LINE)
         code_page(k, ch);
-    else if (ch->kind == PL_ENTRY_RECORD)
+    else if (has_cell(ch->kind))
         pl_code_vec(k, &ch->cell, CELL_BYTES);
     else if (ch->kind == PL_ENTRY_COLLATERAL)
         code_collateral(k, ch);

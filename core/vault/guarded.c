@@ -1,4 +1,5 @@
 /* The acceptor of guarded records. The rules are in guarded.h. */
+#include "vault/auditable.h"
 #include "vault/register_state.h"
 
 #include <string.h>
@@ -54,6 +55,16 @@ static bool is_writer(const struct site *s, const struct pl_register_call *call)
                                                    : call->rights.policies > 0;
 }
 
+/* A writer's prepare is refused too. An honest one therefore sends no value to a vault that lacks
+ * the key, from where a repair would copy it. */
+static pl_err check_freeze(const struct pl_vault *v, const struct pl_register_call *call)
+{
+    PL_REQUIRE(!call->rights.policies || call->rights.copies ||
+                   !pl_kv_is_frozen(v, call->rights.digest),
+               STATE);
+    return PL_OK;
+}
+
 /* Copies may exceed the allowance by an eighth, so that a full store can still be repaired. */
 static pl_err check_room(const struct pl_vault *v, const struct site *s,
                          const struct pl_register_call *call)
@@ -89,6 +100,7 @@ static pl_err prepare(bool *out_granted, struct pl_vault *v, const struct pl_log
                              : call->by.admin   ? ROUND_ADMIN
                                                 : ROUND_MEMBER;
     PL_REQUIRE(call->m.round <= highest, RECORD_WRITER);
+    PL_TRY(check_freeze(v, call));
     *out_granted = pl_ballot_below(pl_promise_for(v, &call->m), c.promised);
     if (!*out_granted)
         return PL_OK;
@@ -110,6 +122,40 @@ static pl_err check_value(const struct site *s, const struct pl_register_call *c
     return PL_OK;
 }
 
+/* The entry of the record itself has the value, which auditors must not get: a policy's client
+ * could then read destroyed versions. */
+static pl_err log_change(struct pl_vault *v, const struct pl_log *log,
+                         const struct pl_register_call *call)
+{
+    const struct pl_roster *roster = pl_chain_head(&v->rosters);
+    struct pl_guarded_value next;
+    if (call->rights.copies || !pl_roster_takes_holds(roster))
+        return PL_OK;
+    PL_TRY(pl_guarded_parse(&next, call->m.value));
+    uint8_t bytes[PL_SECRET_CHANGE_BYTES], name[PRINCIPALS_TEXT];
+    struct pl_wr body = pl_wr_fixed(bytes, sizeof(bytes)), who = pl_wr_fixed(name, sizeof(name));
+    const struct pl_roster_member *member = pl_roster_by_key(roster, call->peer->spki_sha256);
+    const struct record *key = pl_kv_audited_key(v, call->rights.digest);
+    PL_REQUIRE(member, DENIED);
+    pl_wr_str(&who, "team/");
+    pl_wr_str(&who, member->name);
+    pl_wr_bytes(&body, PL_ARR(next.header.id));
+    pl_wr_u8(&body, next.header.removed);
+    pl_wr_bytes(&body, call->m.label);
+    PL_TRY(pl_wr_end(&body));
+    struct change ch = {.kind = PL_ENTRY_SECRET,
+                        .now = call->now,
+                        .has_key = true,
+                        .rule = pl_span_str(next.header.policy),
+                        .principals = pl_wr_span(&who),
+                        .has_handle = true,
+                        .cell = pl_wr_span(&body)};
+    memcpy(ch.caller, call->peer->spki_sha256, sizeof(ch.caller));
+    if (key)
+        memcpy(ch.handle, key->handle, sizeof(ch.handle));
+    return pl_vault_write(v, log, &ch);
+}
+
 static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
                            const struct site *s, const struct pl_register_call *call)
 {
@@ -120,6 +166,7 @@ static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct p
                        pl_span_eq(s->own->value, call->m.value); /* its response was lost */
         return PL_OK;
     }
+    PL_TRY(check_freeze(v, call));
     c.converts = pl_cell_has_value(s->plain);
     PL_REQUIRE(!c.converts || (pl_cell_is_writable(s->plain, call) && !pl_cell_has_pin(s->plain)),
                RECORD_DENIED);
@@ -127,6 +174,7 @@ static pl_err accept_value(bool *out_granted, struct pl_vault *v, const struct p
     if (!*out_granted)
         return PL_OK;
     PL_TRY(check_room(v, s, call));
+    PL_TRY(log_change(v, log, call));
     c.accepted = c.promised;
     c.value = call->m.value;
     memcpy(c.maker, call->by.maker, sizeof(c.maker));
@@ -143,6 +191,7 @@ static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *l
     const bool bare = !pl_cell_has_value(s->own);
     PL_REQUIRE(bare ? call->rights.policies > 0 : writes_under(call, s->header.policy),
                RECORD_WRITER);
+    PL_TRY(check_freeze(v, call));
     *out_granted = s->own && pl_cell_mark(v) && (bare || s->header.removed) &&
                    !pl_ballot_below(seen, s->own->accepted) &&
                    !pl_ballot_below(highest, s->own->promised);

@@ -10,6 +10,9 @@
  * which the vault works out the value that an honest proposer would have to keep. Each promise also
  * names the body to be copied, so one ballot cannot give two vaults different bodies.
  *
+ * In a team that takes holds, writers obey a freeze of their policy's KV key (kv_freeze.h), and
+ * auditors see each of their changes (auditable.h).
+ *
  * Vaults and clients share the functions of guarded_votes.c, and so choose the same value. */
 #ifndef PL_VAULT_GUARDED_H
 #define PL_VAULT_GUARDED_H
@@ -28,6 +31,7 @@ enum {
     PL_VAULT_TAG = 16, /* the bytes of a vault's id that a set holds */
     PL_SETS_BYTES = 8 * (1 + PL_VAULT_TAG * PL_VOTERS_MAX),
     PL_GUARDED_MAC = 32,
+    PL_LABEL_BYTES = 1280, /* as in api.def */
     PL_SHOWN_BYTES = PL_SETS_BYTES + 256,
     /* A drop raises the promise of every unused name. One with a higher round would let its writer
      * use up those rounds, so it waits for the next roster. */
@@ -117,7 +121,8 @@ void pl_voters_next_sets(struct pl_wr *out, struct pl_voters all, struct pl_span
 struct pl_guarded_rights {
     const char *policy[PL_APPROVED_MAX]; /* the names of the policy under which it may write */
     size_t policies;
-    bool copies; /* its promises prove that its value is the newest */
+    uint8_t digest[32]; /* by which the roster approves that policy */
+    bool copies;        /* its promises prove that its value is the newest */
 };
 
 /* The policies that one thread has loaded last, since each write brings its own. Zero it at first.

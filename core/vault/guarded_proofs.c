@@ -61,6 +61,7 @@ pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *
         if (memcmp(roster->m.policies.v[i].sha256, w->digest, sizeof(w->digest)) == 0)
             rights->policy[rights->policies++] = roster->m.policies.v[i].name;
     PL_REQUIRE(rights->policies > 0, RECORD_WRITER);
+    memcpy(rights->digest, w->digest, sizeof(rights->digest));
     return PL_OK;
 }
 

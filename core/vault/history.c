@@ -31,6 +31,29 @@ void pl_entry_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_entry 
         memcpy(out, ch.handle, PL_HANDLE_BYTES);
 }
 
+bool pl_entry_secret(struct pl_secret_change *out, const struct pl_entry *entry)
+{
+    struct change ch;
+    if (entry->kind != PL_ENTRY_SECRET || pl_change_read(&ch, entry) != PL_OK)
+        return false;
+    struct pl_rd r = pl_rd(ch.cell);
+    pl_rd_copy(&r, out->id, sizeof(out->id));
+    const uint8_t removed = pl_rd_u8(&r);
+    out->removed = removed;
+    out->label = pl_rd_bytes(&r, pl_rd_left(&r));
+    return !r.bad && removed <= 1 && out->label.n <= PL_LABEL_BYTES;
+}
+
+/* False if the entry is about a secret, and malformed. */
+static bool name_secret_change(struct pl_entry_said *out, const struct pl_entry *entry)
+{
+    struct pl_secret_change change;
+    if (!pl_entry_secret(&change, entry))
+        return entry->kind != PL_ENTRY_SECRET;
+    out->op = change.removed ? "remove" : "write";
+    return true;
+}
+
 /* Changes of the vault that each key hangs on. */
 static bool about_all(enum pl_entry_kind kind)
 {
@@ -82,5 +105,5 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
     }
     if (counted)
         pl_source_text(out->source, ch.source);
-    return true;
+    return name_secret_change(out, entry);
 }

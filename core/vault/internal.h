@@ -8,6 +8,7 @@
 #include "vault/arrival.h"
 #include "vault/collateral.h"
 #include "vault/holds.h"
+#include "vault/kv_freeze.h"
 #include "vault/map.h"
 #include "vault/quota.h"
 #include "vault/team.h"
@@ -183,7 +184,7 @@ struct change {
     struct pl_span page;             /* COSIGNED: what is kept of the log `log` now */
     struct pl_span collateral;       /* COLLATERAL; if empty, that of entry `index` is dropped */
     uint8_t log[32];
-    struct pl_span cell; /* RECORD: see register_state.c */
+    struct pl_span cell; /* RECORD: see register_state.c; SECRET: see auditable.h */
     struct pl_span
         config; /* CONFIG_CHANGE, CONFIG, ROSTER: the signed document; CONFIG: may be empty */
     struct pl_span hold;    /* HOLD: the signed envelope; if empty, the entry notes a copy */
@@ -547,6 +548,7 @@ struct pl_vault {
     struct searches searches;
     struct pl_logged_collateral *collateral;
     struct order order;
+    struct kv_keys kv_keys;
     struct registers *registers;           /* NULL: there never was one */
     struct refused refusals[REFUSALS + 1]; /* the last one: of all others */
     uint32_t minute;                       /* how often they were told */

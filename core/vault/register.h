@@ -96,6 +96,7 @@ struct pl_register_call {
     struct pl_api_record_request m;
     struct pl_register_caller by;
     bool despite_loss;
+    uint32_t features; /* that the caller has named */
     struct pl_interval now;
     /* For the policy of a pinned share. Without a peer, no pin is lifted. */
     const struct pl_peer *peer;
@@ -123,7 +124,8 @@ enum pl_register_op pl_register_op_of(struct pl_span word);
 bool pl_register_is_confirmed(const struct pl_vault *v, const struct pl_register_call *call,
                               uint64_t settled);
 /* Under the mutex. A ballot that is too low is no error: m.granted is false. Free out->values in
- * any case. DENIED, RECORD_*, RECORDS_FULL, SECRETS_FULL, LOG_FULL, RESTORE_AWAITED. */
+ * any case. DENIED, RECORD_*, RECORDS_FULL, SECRETS_FULL, LOG_FULL, RESTORE_AWAITED;
+ * STATE for a writer whose KV key is frozen. */
 PL_CHECKED pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
                                     const struct pl_log *log, const struct pl_register_call *call);
 

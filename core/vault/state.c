@@ -66,6 +66,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_config_put(v->next);
     pl_chain_free(&v->rosters);
     pl_holds_free(&v->holds);
+    free((void *)v->kv_keys.at);
     free(v);
 }
 
@@ -109,6 +110,7 @@ static pl_err reserve_record(struct pl_vault *v, const struct record *r)
     if (pl_is_team_share(r))
         PL_TRY(pl_map_reserve(&v->shares, r->birth.commitment, 0));
     PL_TRY(pl_owned_reserve(v, r));
+    PL_TRY(pl_kv_keys_reserve(&v->kv_keys, r));
     return pl_order_reserve(&v->order);
 }
 
@@ -182,6 +184,7 @@ void pl_vault_put_record(struct pl_vault *v, struct record *r)
     uint8_t key[PL_MAP_KEY_BYTES];
     pl_handle_key(key, r->handle);
     struct record **at = pl_map_put(&v->records, key);
+    pl_kv_keys_replace(&v->kv_keys, *at, r);
     if (*at) {
         count_state(v, (*at)->state, -1);
         if ((*at)->policy != r->policy) { /* who pays for the key may be somebody else now */
@@ -213,6 +216,7 @@ static void remove_record(struct pl_vault *v, struct record *r)
     if (pl_oldest_share(v, r->birth.commitment) == r)
         pl_map_remove(&v->shares, r->birth.commitment);
     pl_owned_forget(v, r);
+    pl_kv_keys_replace(&v->kv_keys, r, NULL);
     pl_uses_remove(v, r->handle);
     pl_map_remove(&v->records, key);
     pl_record_put(r);

@@ -51,11 +51,11 @@ static bool is_skipped(const struct kv_secret *s, const struct pl_kv_entry *entr
     return number > s->current && later_restore(&restored_us, s, entry) == PL_OK && restored_us;
 }
 
-/* RESTORE_LOST if a restore explains why the version is missing. */
+/* RESTORE_LOST if a restore explains why the version or the whole secret is missing. */
 static pl_err check_missing(const struct kv_secret *s, const struct pl_kv_entry *entry,
                             uint32_t number)
 {
-    PL_TRY(agent_sdk(pl_kv_check_lost(entry, s->exists ? number : 0, false)));
+    PL_TRY(agent_sdk(pl_kv_check_lost(entry, s->exists ? number : 0, !s->exists)));
     return is_skipped(s, entry, number) ? agent_sdk(pl_kv_check_lost(entry, number, true)) : PL_OK;
 }
 

@@ -1,5 +1,6 @@
 /* The requests that recover no value: listing, deleting, metadata and a mount's settings. */
 #include "daemons/agent/kv.h"
+#include "pleiad/restore.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>
@@ -252,7 +253,7 @@ pl_err kv_read_metadata(struct kv_exchange *x)
     PL_TRY(kv_secret_read(&s, &entry, x, x->path));
     x->status = s.exists ? 0 : KV_NOT_FOUND;
     if (!s.exists)
-        return PL_OK;
+        return agent_sdk(pl_kv_check_lost(entry, 0, true));
     for (const struct kv_version *v = s.version; v < s.version + s.versions; v++)
         PL_REQUIRE(json_object_set_new(versions, pl_num(v->number), kv_version_json(v)) == 0,
                    NO_MEMORY);

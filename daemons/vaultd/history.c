@@ -121,6 +121,8 @@ static bool each(void *ctx, const struct pl_epoch *epoch, const struct pl_entry 
     struct pl_entry_said said;
     if (p->keys && entry->index >= p->job->on.size) /* later policies are not known yet */
         return false;
+    if (entry->kind == PL_ENTRY_SECRET && !p->job->secrets)
+        return true;
     if (p->keys ? !pl_auditable_about(&said, p->keys, entry)
                 : !pl_entry_about(&said, entry, p->job->handle))
         return true;
@@ -243,6 +245,7 @@ pl_err history_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream, cons
     job->on = *on;
     job->from = pl_turn_history(t, job->handle);
     job->all_keys = pl_turn_auditor(t, job->auditor);
+    job->secrets = pl_features_have(pl_turn_features(t), PL_FEATURE_SECRET_LOG);
     job_queue_push(&vd->history, job);
     return PL_OK;
 }

@@ -169,6 +169,7 @@ pl_err serve_record(const struct routed *routed, struct parked *p)
     q->key_list = q->shown = q->answer.values = (struct pl_wr){0};
     q->call = (struct pl_register_call){.op = op_of(routed),
                                         .despite_loss = routed->query.n > 0,
+                                        .features = routed->r->features,
                                         .now = vaultd_now(w->vd),
                                         .peer = &cl->peer,
                                         .vendor = w->env.vendor,

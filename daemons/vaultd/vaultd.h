@@ -101,6 +101,7 @@ struct job {
     uint8_t handle[PL_HANDLE_BYTES];
     bool all_keys; /* instead of that key, all that this caller may audit */
     uint8_t auditor[32];
+    bool secrets; /* the caller can read SECRET entries */
     uint64_t from;
     struct pl_wait on;
     struct pl_locked generation; /* a key, for generator.c */

@@ -63,6 +63,11 @@ struct pl_audit_entry {
     const uint8_t *handle;   /* 16 bytes; meaningless if it is of_vault */
     /* From pl_audit_read_vault(): 32 bytes, as a genuine descriptor has them for this vault. */
     const uint8_t *signer_sha256;
+    /* Of the kind "SECRET", whose op is "write" or "remove" and whose rule is the KV policy's name:
+     * the id of the changed record, in 64 hex digits. */
+    const char *record;
+    const char *path; /* of that secret, if its writer has logged it and the reader is a member */
+    bool of_part;     /* with `path`: the record has only a part of one of its values */
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
  * with that entry. It must not call functions of this reader, its handle or its pl_hsm. */

@@ -53,7 +53,8 @@ PL_API_CHECKED pl_err pl_descriptor_check_lost(struct pl_app *app, const struct 
  * called in a pl_kv_edit. RECORD_*. */
 PL_API_CHECKED pl_err pl_kv_renumber_time(int64_t *out_s, const struct pl_kv_entry *entry);
 /* For a version that could not be read, or with 0 for an unused path: RESTORE_LOST if the report
- * lists it, or if the caller knows that its number was `skipped`. Otherwise it succeeds. Blocks. */
+ * lists it, or if the caller knows that its number was `skipped`. For an unused path, `skipped`
+ * asks for that error whenever a restore may have lost it. Otherwise it succeeds. Blocks. */
 PL_API_CHECKED pl_err pl_kv_check_lost(const struct pl_kv_entry *entry, uint32_t version,
                                        bool skipped);
 

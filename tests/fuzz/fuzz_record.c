@@ -3,9 +3,11 @@
  */
 #include "fuzz.h"
 
+#include "client/records/kv_label.h"
 #include "client/records/retirement.h"
 #include "client/records/template.h"
 #include "client/records/sync_internal.h"
+#include "vault/auditable.h"
 
 #include <string.h>
 
@@ -18,6 +20,22 @@ static bool is_applications(const struct pl_bundle *b)
            strncmp(d.m.name, "app.", strlen("app.")) == 0;
 }
 
+/* What a writer makes an auditor read: the entry about its change, and the label in that. */
+static void read_change(struct pl_crypto *c, struct pl_span bytes)
+{
+    struct pl_kv_label label;
+    struct pl_secret_change change;
+    if (pl_kv_label_parse(&label, c, bytes) == PL_OK)
+        FUZZ_CHECK(*label.path && pl_utf8_ok(pl_span_str(label.path)) &&
+                   pl_kv_name_kind(pl_span_str(label.name)));
+    if (!pl_entry_secret(&change, &(struct pl_entry){.kind = PL_ENTRY_SECRET, .body = bytes}))
+        return;
+    FUZZ_CHECK(change.label.n <= PL_LABEL_BYTES);
+    FUZZ_CHECK(pl_kv_label_open(&label, &(struct pl_register){.crypto = c}, change.id,
+                                change.label) != PL_OK ||
+               *label.path);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_crypto *c;
@@ -27,6 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(c || pl_crypto_new(&c) == PL_OK);
     if (size > PL_LIMIT_RECORD_BYTES)
         return 0;
+    read_change(c, pl_span(data, size));
     FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
     struct pl_tracked tracked;
     struct pl_template_memo memo;

@@ -22,9 +22,9 @@ class ReferenceCustodian(Custodian):
         self.env = {'GNUPGHOME': self.home, 'PLEIAD_HOME': self.folder}
 
 
-def deploy(*options):
+def deploy(*options, team=Reference):
     """Starts the reference deployment, and returns its three custodians."""
-    desks.folders.update(Reference(*options).folders)
+    desks.folders.update(team(*options).folders)
     fingerprints = {custodian['name']: custodian['fingerprint'] for custodian in roster()['custodians']}
     return [ReferenceCustodian(name, fingerprints[name]) for name in CUSTODIANS]
 

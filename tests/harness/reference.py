@@ -163,6 +163,11 @@ def install(folder, pleiad, vaultd):
     return shutil.copy(pleiad, os.path.abspath(folder + '/pleiad'))
 
 
+def older_founder():
+    """A `pleiad` whose `dev up` gives a team its first vaults as release 0.3.0 did."""
+    return install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
+
+
 class WithVaults(Reference):
     """The deployment with another program for its vaults."""
 
@@ -175,7 +180,7 @@ class OlderTeam(Reference):
     """A team as release 0.3.0 founded it, which has not run `pleiad team upgrade`. Its programs are today's."""
 
     def set_up(self, *options):
-        self.program = install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
+        self.program = older_founder()
         super().set_up(*options)
         del self.program
 

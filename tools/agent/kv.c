@@ -34,8 +34,9 @@ static void command_free(struct command *c)
 static int fail(const struct tool *t, const char *path, pl_err e, const char *detail)
 {
     static const enum pl_code general[] = {
-        PL_E_CALL_ARGUMENT, PL_E_KEYS_SOME,     PL_E_NAME_UNKNOWN, PL_E_POLICY_UNUSABLE,
-        PL_E_RECORD_DENIED, PL_E_RECORD_WRITER, PL_E_STATE,        PL_E_TEAM_CONSENT};
+        PL_E_CALL_ARGUMENT,   PL_E_KEYS_SOME,     PL_E_NAME_UNKNOWN,
+        PL_E_POLICY_UNUSABLE, PL_E_RECORD_DENIED, PL_E_RECORD_WRITER,
+        PL_E_STATE,           PL_E_TEAM_CONSENT,  PL_E_RESTORE_LOST};
     for (size_t i = 0; i < sizeof(general) / sizeof(*general); i++) {
         if (general[i] != pl_err_code(e) || !*detail || pl_detail_names_vault(detail))
             continue;

@@ -35,17 +35,18 @@ static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, cons
     audit_put_text(&j, "error", m->error);
     if (m->former)
         pl_jw_put_bool(&j, "former", true);
-    audit_put_text(&j, "key", m->of_vault ? NULL : key);
+    audit_put_text(&j, "key", m->of_vault || m->record ? NULL : key);
     audit_put_text(&j, "kind", m->kind);
     audit_put_text(&j, "member", m->member);
     audit_put_text(&j, "op", m->op);
     audit_put_text(&j, "operation", m->operation);
     audit_put_text(&j, "principals", m->principals);
     audit_put_text(&j, "reason", m->reason);
+    audit_put_text(&j, "record", m->record);
     audit_put_text(&j, "rule", m->rule);
     audit_put_text(&j, "source", m->source);
     audit_put_text(&j, "step", m->step);
-    audit_put_text(&j, "text", m->text);
+    audit_put_text(&j, "text", m->record ? m->summary : m->text);
     if (m->times)
         pl_jw_put_u64(&j, "times", m->times);
     pl_jw_close(&j, '}');
@@ -260,11 +261,24 @@ void audit_events_hold(struct audit_events *all, int64_t now_s)
 
 /* ---- Printing -------------------------------------------------------------------------------- */
 
-static pl_err print_line(const struct tool *t, const struct audit_event *event, size_t n)
+static const char *member_of(char out[static AUDIT_WORDS], const struct audit_event *event,
+                             const char *name)
+{
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(pl_span_str(event->json), name));
+    return pl_json_str(&j, out, AUDIT_WORDS, 1, NULL) ? out : "";
+}
+
+/* `secret` is NULL unless the act has changed a KV secret whose path is known. */
+static pl_err print_line(const struct tool *t, const struct audit_event *event, size_t n,
+                         const struct audit_path *secret)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINE_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
+    if (secret && secret->part)
+        pl_jw_put_bool(&j, "part", true);
+    audit_put_text(&j, "path", secret ? secret->path : NULL);
     if (event->act_s)
         pl_jw_put_time(&j, "time", event->act_s);
     pl_jw_put_open(&j, "vaults", '[');
@@ -284,12 +298,16 @@ static pl_err print_line(const struct tool *t, const struct audit_event *event, 
     return tool_json(t, pl_wr_span(&w));
 }
 
-static const char *member_of(char out[static AUDIT_WORDS], const struct audit_event *event,
-                             const char *name)
+static void put_subject(struct tool_table *table, const struct audit_event *event,
+                        const struct audit_path *secret)
 {
-    struct pl_json j;
-    pl_json_init(&j, pl_json_member(pl_span_str(event->json), name));
-    return pl_json_str(&j, out, AUDIT_WORDS, 1, NULL) ? out : "";
+    char text[AUDIT_WORDS];
+    if (secret)
+        tool_cell(table, secret->path);
+    else if (*member_of(text, event, "record"))
+        tool_cellf(table, "(record %.16s)", text);
+    else
+        tool_cell(table, event->of_vault ? "(all)" : member_of(text, event, "key"));
 }
 
 static void put_caller(struct tool_table *table, const struct audit_event *event)
@@ -308,7 +326,8 @@ static void put_caller(struct tool_table *table, const struct audit_event *event
         tool_cell(table, principals);
 }
 
-static void put_row(struct tool_table *table, const struct audit_event *event, size_t n)
+static void put_row(struct tool_table *table, const struct audit_event *event, size_t n,
+                    const struct audit_path *secret)
 {
     char text[AUDIT_WORDS], when[PL_TIME_LEN + 1] = "", vaults[9 * PL_VAULTS_MAX] = "";
     bool proved = true;
@@ -320,18 +339,22 @@ static void put_row(struct tool_table *table, const struct audit_event *event, s
     if (event->act_s)
         pl_time_format(when, event->act_s);
     tool_cell(table, when);
-    tool_cell(table, event->of_vault ? "(all)" : member_of(text, event, "key"));
+    put_subject(table, event, secret);
     put_caller(table, event);
     tool_cell(table,
               member_of(text, event,
                         *member_of(text, event, "approved_by") ? "approved_by" : "approvers"));
-    tool_cell(table, member_of(text, event, "text"));
+    if (secret && secret->part)
+        tool_cellf(table, "a part of %s", member_of(text, event, "text"));
+    else
+        tool_cell(table, member_of(text, event, "text"));
     tool_cell(table, vaults);
     tool_cell(table, proved ? "yes" : "not yet");
     tool_cell(table, member_of(text, event, "reason"));
 }
 
-pl_err audit_events_print(struct audit_events *all, const struct tool *t, bool json)
+pl_err audit_events_print(struct audit_events *all, const struct audit_paths *paths,
+                          const struct tool *t, bool json)
 {
     static const char *const heads[COLUMNS] = {"WHEN", "KEY",    "BY",     "APPROVED BY",
                                                "WHAT", "VAULTS", "PROVED", "REASON"};
@@ -339,10 +362,13 @@ pl_err audit_events_print(struct audit_events *all, const struct tool *t, bool j
     pl_err e = PL_OK;
     audit_events_merge(all);
     for (size_t i = 0, n; e == PL_OK && i < all->n; i += n) {
+        char record[AUDIT_WORDS];
+        const struct audit_path *secret =
+            audit_paths_find(paths, member_of(record, &all->event[i], "record"));
         n = act_length(all, i);
         if (!json)
-            put_row(&table, &all->event[i], n);
-        e = json ? print_line(t, &all->event[i], n) : tool_table_flow(t, &table);
+            put_row(&table, &all->event[i], n, secret);
+        e = json ? print_line(t, &all->event[i], n, secret) : tool_table_flow(t, &table);
     }
     if (e == PL_OK && !json)
         e = tool_table_print(t, &table);

@@ -4,8 +4,7 @@
 #ifndef PL_TOOLS_AUDIT_ACTS_H
 #define PL_TOOLS_AUDIT_ACTS_H
 
-#include "pleiad/audit.h"
-#include "tools/tool.h"
+#include "tools/audit/paths.h"
 
 struct audit_event {
     char *json;   /* an object with what the entries of one act have in common */
@@ -39,7 +38,8 @@ PL_CHECKED pl_err audit_events_move(struct audit_events *to, struct audit_events
 /* The same, except for those whose log entries `to` has already, under whatever name. */
 PL_CHECKED pl_err audit_events_move_new(struct audit_events *to, struct audit_events *from);
 /* Merges, prints as JSON lines or as a table, and empties the list. */
-PL_CHECKED pl_err audit_events_print(struct audit_events *all, const struct tool *t, bool json);
+PL_CHECKED pl_err audit_events_print(struct audit_events *all, const struct audit_paths *paths,
+                                     const struct tool *t, bool json);
 void audit_events_free(struct audit_events *all); /* leaves an empty list */
 
 /* Writes a member of an object, unless `text` is NULL. */

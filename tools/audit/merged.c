@@ -37,6 +37,7 @@ struct history {
     struct audit_sources sources;
     struct audit_positions positions;
     struct audit_copies copies;
+    struct audit_paths paths;
     struct audit_events ready;
     struct audit_events unnamed;    /* of copies that no descriptor is known to name */
     struct pl_wr problems, earlier; /* JSON lines, of this pass and of the last */
@@ -67,6 +68,7 @@ static void history_end(struct history *h)
     audit_sources_free(&h->sources);
     audit_positions_free(&h->positions);
     audit_copies_free(&h->copies);
+    audit_paths_free(&h->paths);
     audit_events_free(&h->ready);
     audit_events_free(&h->unnamed);
     pl_wr_free(&h->problems);
@@ -191,7 +193,9 @@ static bool take(void *arg, const struct pl_audit_entry *m)
 {
     struct reading *r = arg;
     struct history *h = r->h;
-    if (is_selected(h->t, m)) {
+    const bool selected = is_selected(h->t, m);
+    r->fatal = audit_paths_learn(&h->paths, m, selected);
+    if (selected && r->fatal == PL_OK) {
         if (h->follows && r->taken++ == BATCH) {
             h->has_more |= m->receipt != NULL;
             return false;
@@ -400,8 +404,10 @@ static bool take_any(void *arg, const struct pl_audit_entry *m)
     struct history *h = w->h;
     const struct audit_copy *copy = audit_copies_match(&h->copies, w->key.vault->place.vault_id, m);
     char handle[PL_B64U_LEN(16) + 2] = "#";
-    if (!is_selected(h->t, m))
-        return true;
+    const bool selected = is_selected(h->t, m);
+    w->fatal = audit_paths_learn(&h->paths, m, selected);
+    if (!selected || w->fatal != PL_OK)
+        return w->fatal == PL_OK;
     pl_b64u(handle + 1, pl_span(m->handle, 16));
     h->matched = true;
     w->key.k = copy ? copy->k : !m->operation;
@@ -477,6 +483,12 @@ static pl_err connect_again(struct history *h)
     return PL_OK;
 }
 
+static pl_err print_ready(struct history *h)
+{
+    audit_paths_complete(&h->paths, h->hsm);
+    return audit_events_print(&h->ready, &h->paths, h->t, h->follows || h->t->json);
+}
+
 static pl_err read_pass(struct history *h)
 {
     h->vaults = 0;
@@ -484,17 +496,18 @@ static pl_err read_pass(struct history *h)
     PL_TRY(report_error(h, NULL, NULL, audit_sources_update(&h->sources, h->t, h->hsm)));
     PL_TRY(read_whole_logs(h));
     if (h->sources.secrets && !h->whole)
-        PL_TRY(report(h, NULL, NULL, "KV", "the logs of KV secrets are not included"));
+        PL_TRY(report(h, NULL, NULL, "KV",
+                      "the logs of KV secrets in the old format are not included"));
     for (size_t i = 0; i < h->sources.n; i++) {
         tool_progress(h->t, "reading logs", i, h->sources.n);
         PL_TRY(read_source(h, &h->sources.source[i]));
         if (h->follows && h->ready.n >= BATCH)
-            PL_TRY(audit_events_print(&h->ready, h->t, true));
+            PL_TRY(print_ready(h));
     }
     tool_progress_end(h->t);
     PL_TRY(audit_events_move_new(&h->ready, &h->unnamed));
     PL_TRY(h->whole ? PL_OK : report_reshares(h));
-    return audit_events_print(&h->ready, h->t, h->follows || h->t->json);
+    return print_ready(h);
 }
 
 static uint64_t distance_read(const struct history *h)

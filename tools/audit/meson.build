@@ -1,1 +1,1 @@
-tool_sources += files('acts.c', 'copies.c', 'merged.c', 'positions.c', 'sources.c', 'verify_key.c')
+tool_sources += files('acts.c', 'copies.c', 'merged.c', 'paths.c', 'positions.c', 'sources.c', 'verify_key.c')

@@ -1,25 +1,23 @@
 /* pleiad team upgrade: gives a team the annex, the holds and the strict rules that it lacks. */
 #include "pleiad/inventory.h"
+#include "private/cleanup.h"
 #include "private/holds.h"
+#include "private/secrets.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/commands.h"
 
-/* A repair will pin each name to the key that its record has then, whoever wrote that. */
-static void show_unpinned(struct tool *t, const struct tool_team *team)
+static pl_err take_inventory(struct pl_health **out, const struct tool_team *team)
 {
-    struct pl_hsm *hsm = NULL;
-    struct pl_health *inventory = NULL;
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = team->h.dir, .as_owner = true)));
+    return pl_inventory_take(out, hsm, NULL);
+}
+
+/* A repair will pin each name to the key that its record has then, whoever wrote that. */
+static void show_unpinned(struct tool *t, const struct pl_health *inventory)
+{
     size_t names = 0;
-    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = team->h.dir, .as_owner = true));
-    if (e == PL_OK)
-        e = pl_inventory_take(&inventory, hsm, NULL);
-    pl_hsm_close(hsm);
-    if (e != PL_OK) {
-        tool_note(t, "the team's names could not be listed [%s]; `pleiad status` shows them",
-                  pl_error_name(e));
-        return;
-    }
     for (size_t i = 0; i < pl_health_keys(inventory); i++) {
         const struct pl_key_health *key = pl_health_key(inventory, i);
         if (!key->unpinned)
@@ -29,7 +27,22 @@ static void show_unpinned(struct tool *t, const struct tool_team *team)
                          "present keys; first have their users check them:");
         tool_note(t, "  %s (%s)", key->name, key->type);
     }
-    pl_health_free(inventory);
+}
+
+/* An agent destroys the shares of an old mount's values itself, which the strict rules forbid. */
+static int refuse_old_mounts(struct tool *t, const struct pl_health *inventory)
+{
+    size_t cursor = 0, mounts = 0;
+    for (struct pl_bytes name; (name = pl_inventory_old_mount(inventory, &cursor)).n; mounts++)
+        tool_note(t,
+                  "a KV mount has secrets in the old format; run `pleiad kv migrate %.*s` in an "
+                  "agent's folder",
+                  (int)name.n, (const char *)name.p);
+    if (!mounts)
+        return -1;
+    tool_fail_as(t, "upgrade", PL_FAIL(TEAM_CHANGE),
+                 "agents could no longer destroy the values of old KV mounts; migrate those first");
+    return TOOL_REFUSED;
 }
 
 static void say_consequences(const struct tool *t, const struct tool_team *team)
@@ -39,6 +52,8 @@ static void say_consequences(const struct tool *t, const struct tool_team *team)
         tool_note(t, "  they cannot request or sign a change of the team, or serve as its vaults;");
         tool_note(t, "  their freezes still miss a vault that is down, and their status shows no "
                      "suspension;");
+        tool_note(t, "  their audit shows no change of a KV secret, and their agents may still "
+                     "give a new KV mount the old format;");
         tool_note(t,
                   "  their backups lack the suspensions in force, so update the maintainer first;");
     }
@@ -50,13 +65,19 @@ static void say_consequences(const struct tool *t, const struct tool_team *team)
 static int propose(struct tool *t, struct tool_team *team)
 {
     const bool has_annex = pl_team_about(team->team)->upgraded;
-    const pl_err e = pl_team_upgrade_fully(team->team);
+    struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
+    pl_err e = pl_team_upgrade_fully(team->team);
+    if (e == PL_OK)
+        e = take_inventory(&inventory, team);
     if (e != PL_OK)
         return tool_use_fail(t, "upgrade", e);
+    int code = refuse_old_mounts(t, inventory);
+    if (code >= 0)
+        return code;
     say_consequences(t, team);
     if (!has_annex)
-        show_unpinned(t, team);
-    const int code = tool_team_commit(t, team);
+        show_unpinned(t, inventory);
+    code = tool_team_commit(t, team);
     if (code < 0 && !has_annex)
         parts_await(team);
     return code;

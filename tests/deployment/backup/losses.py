@@ -165,10 +165,14 @@ def total():
         ok(f'a call on {key} says that it was lost', f'{key} was lost with the vaults' in done.stderr, said(done))
     for response in get(agent, 'db?version=2'), get(agent, 'indexed'), encrypt(agent, 'late'):
         ok('so does the agent', is_named_lost(response), response)
-    ok('an unused path is just absent', get(agent, 'unused') == (404, {'errors': []}))
+    for response in get(agent, 'unused'), agent.http('GET', '/v1/secret/metadata/unused'):
+        ok('a path that no report can know may have been lost', is_named_lost(response) and 'if one was written' in
+           str(response), response)
     numbers = [put(agent, name, 'new')[1]['data']['version'] for name in ('db', 'db', 'unused', 'unused')]
     ok('numbers skip once, and only where some may be lost', numbers == [1000002, 1000003, 1, 2], numbers)
-    ok('that keeps the history', has_value(agent, 'db?version=1', 'saved'))
+    agent.http('DELETE', '/v1/secret/metadata/unused')
+    ok('a path that was removed since is just absent', get(agent, 'unused') == (404, {'errors': []}))
+    ok('skipping keeps the history', has_value(agent, 'db?version=1', 'saved'))
     ok('a skipped number is explained', is_named_lost(get(agent, 'db?version=7')))
     ok("every member's status has the report", 'LOST      invoices' in team.at('cy', 'status').stdout)
 

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.disaster import (BEN, HOME, ann, backup, binary, create, deploy, desks, end, fresh_desk, lose, ok, play,
                               pleiad, recover, recovers, refused, said, signature, split, stop, untouched, vaults,
                               verify)
-from harness.reference import PLEIAD, Agent, policy
+from harness.reference import PLEIAD, Agent, OlderTeam, policy
 from stepped import once, take
 
 SIZES = {'old/small': 1, 'old/large': 150_000, 'new/small': 1, 'new/large': 700_000}
@@ -127,7 +127,7 @@ def under_load(agent):
 
 
 def test():
-    dee, eli, _ = deploy()
+    dee, eli, _ = deploy(team=OlderTeam)
     agent = populate()
     laptop, load = fresh_desk('laptop'), '--load' in sys.argv
     at_least, blobs = (under_load if load else in_steps)(agent)

@@ -1,14 +1,18 @@
 /* guarded_desk FOLDER POLICY_NAME put|get|sweep COUNT TEXT: works on the guarded records r0, r1 and
  * so on, with the policy from standard input. `get` fails unless each has TEXT; an empty TEXT
- * removes them. It prints the name of the first error, or else the room that is left. */
+ * removes them. It prints the name of the first error, or else the room that is left. If
+ * $PAUSE is set, `put` makes that folder after its prepare, and goes on once it is removed. */
 #include "client/records/guarded.h"
 #include "client/vault_list/team.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 enum { THREADS = 48 };
 
@@ -22,7 +26,11 @@ static atomic_bool failed;
 
 static pl_err set_text(void *arg, struct pl_wr *out, const struct pl_value *now, unsigned attempt)
 {
-    (void)arg, (void)now, (void)attempt;
+    (void)arg, (void)now;
+    const char *pause = attempt == 0 ? getenv("PAUSE") : NULL;
+    if (pause && mkdir(pause, 0700) == 0)
+        while (access(pause, F_OK) == 0)
+            (void)poll(NULL, 0, 20);
     pl_wr_bytes(out, text);
     return PL_OK;
 }

@@ -28,6 +28,12 @@ endforeach
 guarded_desk = executable('guarded_desk', 'guarded_desk.c', kwargs: records_args)
 test('records_survival', find_program('survival.py'), env: reference_env + {'GUARDED_DESK': guarded_desk.full_path()},
   suite: ['e2e', 'plain', 'release'], depends: reference_programs + [guarded_desk], protocol: 'tap', timeout: 1200)
+foreach name : ['frozen', 'replaced', 'held', 'audited', 'new_mounts', 'upgrade']
+  test('kv_rules_' + name, simulated, args: [files('kv_rules.py'), name],
+    env: reference_env + {'GUARDED_DESK': guarded_desk.full_path(), 'OVERWRITE_RECORD': overwrite_record.full_path()},
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [guarded_desk, overwrite_record], protocol: 'tap',
+    timeout: 600)
+endforeach
 sdk_application = executable('sdk_application', 'sdk_application.c', kwargs: records_args)
 foreach name, run : {'records_applications': [[], []], 'records_applications_long': [['--long'], ['release']]}
   test(name, name == 'records_applications' ? simulated : unsimulated, args: [files('applications.py'), run[0]],

@@ -1,5 +1,6 @@
 /* Each rule of guarded records, with a case that it refuses. test_model.c has random histories. */
 #include "client/records/guarded_internal.h"
+#include "client/records/kv_label.h"
 #include "deployment/records/abuse.h"
 
 #include <stdio.h>
@@ -324,6 +325,75 @@ TEST(a_removal_never_removes_a_later_write)
         CHECK(pl_err_code(e) == (i ? PL_E_RECORD_OUTCOME : PL_E_OK) && reads("later"));
         end();
     }
+}
+
+/* The vaults become these, and an administrator gives them the mark without any record. */
+static void declare_complete(uint64_t vaults)
+{
+    struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_value mark PL_CLEANUP(pl_value_free) = {0};
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.vaults = ALL};
+    world_publish(vaults, true);
+    learn_roster();
+    CHECK_OK(pl_sets_join(&sets, &admin, (struct pl_span){0}, 0));
+    CHECK_OK(pl_value_make(&mark, &(struct pl_value){.removed = true}, "", pl_wr_span(&sets),
+                           (struct pl_ballot){world.serial, 1}));
+    CHECK(pl_value_send(&x, &admin, &mark) == PL_OK && x.answer[0]->error == PL_OK);
+}
+
+TEST(vaults_that_are_only_declared_complete_hide_no_secret)
+{
+    world_begin(ALL << 3); /* the one that stays answers last */
+    learn_roster();
+    cell = (struct pl_cell){.name = "x"};
+    CHECK_OK(fill(&(struct pl_filled){0}, &admin, PL_FOUND_NOW));
+    CHECK_OK(put("kept"));
+    declare_complete(ALL);
+    CHECK(pl_err_code(pl_guarded_read(&user, &cell, NULL)) == PL_E_RECORD_LOST);
+    CHECK(pl_err_code(put("first")) == PL_E_RECORD_LOST);
+    CHECK_OK(put_as(&agent, writer_of('p'), "unused", "first"));
+    admin.accept_loss = true;
+    CHECK_OK(fill(&(struct pl_filled){0}, &admin, PL_FOUND_NEVER));
+    CHECK(reads("kept"));
+    end();
+
+    world_begin(1 << 3);
+    learn_roster();
+    cell = (struct pl_cell){.name = "x"};
+    CHECK_OK(fill(&(struct pl_filled){0}, &admin, PL_FOUND_NOW));
+    CHECK_OK(put("kept"));
+    declare_complete(ALL);
+    CHECK(reads("kept"));
+    end();
+}
+
+static pl_err open_label(struct pl_kv_label *out, const char *record, const char *name,
+                         const char *path)
+{
+    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = {0};
+    uint8_t id[32];
+    CHECK_OK(pl_kv_label_seal(&sealed, &agent, name, path));
+    CHECK_OK(pl_guarded_id(id, &user, record));
+    return pl_kv_label_open(out, &user, id, pl_wr_span(&sealed));
+}
+
+TEST(a_label_names_only_the_path_of_its_own_record)
+{
+    char db[PL_HSM_NAME_MAX + 1], other[sizeof(db)], part[sizeof(db)];
+    char longest[PL_KV_PATH_MAX + 1] = "";
+    struct pl_kv_label label;
+    begin();
+    memset(longest, 'x', PL_KV_PATH_MAX);
+    CHECK_OK(pl_kv_entry_name(db, world.crypto, PL_LIT("secret/db")));
+    CHECK_OK(pl_kv_entry_name(other, world.crypto, pl_span_str(longest)));
+    pl_kv_part_name(part, other, (const uint8_t[PL_KV_ID_BYTES]){1}, 0);
+    CHECK(open_label(&label, db, db, "secret/db") == PL_OK && strcmp(label.path, "secret/db") == 0);
+    CHECK(open_label(&label, part, part, longest) == PL_OK && strcmp(label.path, longest) == 0);
+    CHECK(pl_err_code(open_label(&label, db, db, "secret/harmless")) == PL_E_RECORD_ALTERED);
+    CHECK(pl_err_code(open_label(&label, other, db, "secret/db")) == PL_E_RECORD_ALTERED);
+    user.instance[0]++;
+    CHECK(pl_err_code(open_label(&label, db, db, "secret/db")) == PL_E_RECORD_ALTERED);
+    end();
 }
 
 TEST(a_prepare_confirms_the_roster_only_for_its_own_accept)

@@ -13,7 +13,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NAMES = 2, DESKS = 3, WRITES = 4096, LATE = 16, STEPS = 60, HISTORIES = 8 };
+enum {
+    NAMES = 2,
+    DESKS = 3,
+    WRITES = 4096,
+    LATE = 16,
+    STEPS = 60,
+    HISTORIES = 8,
+    MOST_TO_DROP = 40
+};
 enum changes { REPAIRED, UNREPAIRED, ANY_CHANGE };
 /* In the last two, a member abuses copying, or older clients keep writing plain values. */
 enum kind { PLAIN, GUARDED, ABUSED, CONVERTED };
@@ -492,14 +500,15 @@ static bool play(uint64_t seed, enum changes changes, enum kind kind)
     return good;
 }
 
-/* Returns the number of histories. */
+/* Returns the least number of histories. Few of them drop a record, so it goes on until one has. */
 static uint64_t play_seeds(enum changes changes, enum kind kind)
 {
     const char *given = getenv("HISTORIES");
     const uint64_t plain = given ? strtoull(given, NULL, 10) : HISTORIES;
     const uint64_t n = kind == PLAIN ? plain : (plain + 1) / 2; /* signatures make them slower */
     memset(&seen, 0, sizeof(seen));
-    for (uint64_t seed = 1; seed <= n; seed++)
+    for (uint64_t seed = 1;
+         seed <= n || (changes == REPAIRED && !seen.dropped && seed <= MOST_TO_DROP); seed++)
         CHECK(play(seed, changes, kind));
     return n;
 }

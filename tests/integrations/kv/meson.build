@@ -2,8 +2,8 @@
 foreach name, more : {'kv': ['kv.py', ['plain']], 'kv_faults': ['faults.py', ['long']],
                       'kv_clients': ['clients.py', ['long']], 'kv_guide': ['guide.py', ['long', 'manual']]}
   test(name, name in ['kv_clients', 'kv_guide'] ? unsimulated : simulated, args: files(more[0]),
-    env: custody_env + {'LATER': agent_later.full_path()}, suite: ['e2e'] + more[1],
-    depends: typed_programs + [pleiad_agent, agent_later], protocol: 'tap', timeout: 600)
+    env: reference_env + {'LATER': agent_later.full_path()}, suite: ['e2e'] + more[1],
+    depends: typed_programs + [pleiad_agent, agent_later, older_founder], protocol: 'tap', timeout: 600)
 endforeach
 kv_overtaken = executable('overtaken', 'overtaken.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_kv_entry_store')

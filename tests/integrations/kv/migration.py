@@ -205,7 +205,7 @@ def two_vaults(team):
         team.does('job', 'kv', 'put', 'secret/db', input='{"a":1}')
         first = team.migrate(who='job')
         copies = json.loads(team.does('small', 'drill', '--key', first['key'], '--json'))['vaults']
-        ok('two vaults hold replicas of the key', first['changed'] == 1 and len(copies) == 2, first, copies)
+        ok('two vaults hold replicas of the key', first['changed'] == 0 and len(copies) == 2, first, copies)
         team.does('small', 'dev', 'up', '--add', '2')
         second = team.migrate(who='job')
         team.does('small', 'key', 'delete', '--key', first['key'])

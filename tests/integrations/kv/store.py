@@ -7,15 +7,16 @@ import shutil
 from harness.desks import (PLEIAD, Agent, at, does, end, join, ok, paused, play, pleiad, read, run, said,  # noqa: F401
                            stop, until, vaults, write)
 from harness.agents import UnixHTTP, must, path, skip, start  # noqa: F401
+from harness.reference import older_founder
 
 MOUNTS = '--kv', 'secret', '--kv', 'strict', '--kv-v1', 'old'
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'from-vault.json')
 
 
 def found(*options):
-    """`app` and `app2` are the folders of two hosts of that member."""
+    """`app` and `app2` are the folders of two hosts of that member. The team is not upgraded, so its mounts are old."""
     pleiad('team', 'init', 'ann', '--no-passphrase')
-    pleiad('dev', 'up', *options)
+    must(older_founder(), 'dev', 'up', *options)
     pleiad('team', 'invite', '--out', 'invitation.json')
     pleiad('team', 'add', '--role', 'creator', '--group', 'kv', join('app'))
     pleiad('policy', 'new', 'kv', '--client', 'kv', '--out', 'kv.json')

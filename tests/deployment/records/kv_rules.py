@@ -1,0 +1,259 @@
+#!/usr/bin/env python3
+"""KV secrets obey a freeze, appear in the audit, and never get the old format. The argument names a scenario."""
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from hashlib import sha256
+
+from harness.constellation import stop, vaults
+from harness.parcel import Courier
+from harness.reference import Agent, OlderTeam, Reference, end, ok, play, policy, read, said, until, write
+
+FROZEN = 'frozen or deleted'
+CHECKPOINT_S = 30
+
+
+class Team(Reference):
+    def put(self, path, *options, who='agent1', value='a'):
+        return self.at(who, 'kv', 'put', path, '--field', 'value', *options, input=value)
+
+    def get(self, path):
+        return self.at('agent2', 'kv', 'get', path, '--field', 'value')
+
+    def remove(self, path, *options):
+        return self.at('agent2', 'kv', 'delete', '--all', path, *options)
+
+    def kv_keys(self):
+        return sorted(item['name'] for item in self.status()['items'] if item['name'].startswith('pleiad.kv.'))
+
+    def by_quorum(self, verb, key):
+        command = 'key', verb, '--key', key
+        return self.at('ann', *command, '--yes', *self.approval('ann', *command))
+
+    def approve(self, name, change):
+        """Approves a variant of the agents' policy, and returns its file."""
+        document = json.loads(read(policy('kv')))
+        change(document)
+        file = write(self.new_name('policy'), json.dumps(document))
+        self.does('ann', 'team', 'add', '--policy', file, name, *self.quorum())
+        return file
+
+    def changes(self, *options, who='ann'):
+        lines = self.at(who, 'audit', 'read', '--all', '--json', *options).stdout.splitlines()
+        return [act for act in map(json.loads, lines) if act.get('kind') == 'SECRET']
+
+    def desk(self, action, text='', **environment):
+        """A writer that uses the guarded record r0 directly, and so logs no path."""
+        with open(policy('kv')) as file:
+            return subprocess.Popen([os.environ['GUARDED_DESK'], self.folder('agent1'), 'kv', action, '1', text],
+                                    stdin=file, stdout=subprocess.PIPE, text=True, env={**os.environ, **environment})
+
+    def plant(self, path, who='cy'):
+        """Writes a record of the old format with one value, as a program of an earlier release would."""
+        payload = b'\1' + b''.join(len(part).to_bytes(4, 'big') + part for part in (path.encode(), b'{}'))
+        name = 'kv-' + sha256(path.encode()).hexdigest()[:40]
+        subprocess.run([os.environ['OVERWRITE_RECORD'], self.folder(who), name], check=True,
+                       input=payload + b'\0\0\0\1\1\1' + bytes(8))
+
+
+class Older(OlderTeam, Team):
+    pass
+
+
+def refused(what, done, words=FROZEN):
+    ok(what, done.returncode == 1 and words in said(done), done.returncode, said(done))
+
+
+def succeeds(what, done):
+    ok(what, done.returncode == 0, said(done))
+
+
+def renamed_rule(name):
+    return lambda document: document['operations'][0].update(id=name)
+
+
+def call(agent, method, route, **body):
+    return agent.http(method, '/v1/secret/' + route, json.dumps(body) if body else None)
+
+
+def frozen():
+    team = Team()
+    agent = team.agent()
+    for path in 'db', 'db', 'removed':
+        team.put('secret/' + path)
+    team.remove('secret/removed')
+    key, = team.kv_keys()
+    other = team.approve('other', renamed_rule('other'))
+    late = team.desk('put', 'late', PAUSE='prepared')
+    until(lambda: os.path.exists('prepared'))
+    team.does('cy', 'key', 'freeze', '--key', key)
+    os.rmdir('prepared')
+    ok('a write that was prepared before the freeze is refused for certain', late.communicate()[0].startswith('STATE'))
+    refused('the command removes no secret', team.remove('secret/db'))
+    refused('and writes none', team.put('secret/next', '--policy', policy('kv')))
+    for method, route, body in (('DELETE', 'metadata/db', {}), ('DELETE', 'data/db', {}),
+                                ('PUT', 'destroy/db', {'versions': [1]}), ('PUT', 'metadata/db', {'max_versions': 1}),
+                                ('PUT', 'config', {'max_versions': 1}), ('PUT', 'data/db', {'data': {'a': 1}})):
+        answer = call(agent, method, route, **body)
+        ok(f'the agent refuses {method} {route}', answer[0] == 403 and 'frozen' in str(answer), answer)
+    records = team.status()['secret_records']
+    swept = team.desk('sweep').communicate()[0]
+    ok('a sweep drops nothing, and does not fail', swept[0].isdigit() and team.status()['secret_records'] == records,
+       swept)
+    succeeds("another policy's secrets can be written", team.put('other/db', '--policy', other))
+    team.does('agent1', 'key', 'create', '--type', 'aes256_gcm', '--name', key[:-1] + '2', '--policy', policy('kv'))
+    refused('a further KV key does not help a thief', team.remove('secret/db'))
+
+    for number in '1', '2':
+        team.does('ann', 'dev', 'up', '--replace', number)
+        succeeds('a repair copies the records to a new vault', team.at('ann', 'repair', '--all'))
+    team.does('ann', 'dev', 'down')
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+    refused('new and restarted vaults refuse too', team.remove('secret/db'))
+    succeeds('the quorum unfreezes the key', team.by_quorum('unfreeze', key))
+    versions = call(agent, 'GET', 'metadata/db')[1]['data']['versions']
+    ok('the secret is as it was', team.get('secret/db').stdout == 'a' and len(versions) == 2 and
+       not any(version['destroyed'] or version['deletion_time'] for version in versions.values()), versions)
+    succeeds('and can be removed', team.remove('secret/db'))
+    agent.process.send_signal(signal.SIGHUP)
+    ok('its room is then freed', until(lambda: team.status()['secret_records'] <= records))
+
+
+def replaced():
+    team = Team()
+    team.put('secret/db')
+    former, = team.kv_keys()
+    newer = team.approve('kv', renamed_rule('newer'))
+    succeeds('a replaced policy gets its own key', team.put('secret/next', '--policy', newer))
+    team.does('cy', 'key', 'freeze', '--key', former)
+    refused('the former key still protects its secrets', team.remove('secret/db', '--policy', newer))
+    team.by_quorum('unfreeze', former)
+    for path in 'db', 'next':
+        team.remove('secret/' + path, '--policy', newer)
+    succeeds('the quorum deletes the former key', team.by_quorum('delete', former))
+    succeeds('which stops nothing', team.put('secret/db', '--policy', newer))
+    team.remove('secret/db', '--policy', newer)
+
+    key, = set(team.kv_keys()) - {former}
+    succeeds("the quorum deletes the policy's only key", team.by_quorum('delete', key))
+    team.does('agent1', 'key', 'create', '--type', 'aes256_gcm', '--name', key[:-1] + '2', '--policy', newer)
+    migration = 'agent1', 'kv', 'migrate', 'secret', '--policy', newer
+    refused('that stops its writers, despite a key that they create afterwards', team.at(*migration))
+    succeeds('until the quorum destroys it', team.by_quorum('destroy', key))
+    succeeds('the mount then moves to the other key', team.at(*migration))
+
+
+def held():
+    team = Team()
+    for path in 'first', 'second':
+        team.put('secret/' + path)
+    key, = team.kv_keys()
+    away = next(iter(vaults()))
+    stop(away)
+    succeeds('a freeze succeeds while a vault is down', team.at('cy', 'key', 'freeze', '--key', key))
+    refused('the others refuse a removal', team.remove('secret/first'))
+    team.by_quorum('unfreeze', key)
+    team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
+    succeeds('they accept it after an unfreeze', team.remove('secret/second'))
+    takers = [vault['vault_id'] for act in team.changes('--by', 'agent2') for vault in act['vaults']]
+    ok('the vault whose copy is held has taken no part', sorted(takers) == sorted(vaults().keys() - {away}), takers)
+    team.does('cy', 'team', 'suspend', 'agent2')
+    refused('a suspended writer is told so', team.remove('secret/first'), 'suspended')
+
+
+def audited():
+    team = Team()
+    team.put('secret/db')
+    team.put('secret/large', value='x' * 40000)
+    team.remove('secret/db')
+    team.desk('put', 'text').communicate()
+    key, = team.kv_keys()
+    acts = team.changes()
+    told = [(act['member'], act['op'], act.get('path')) for act in acts if not act.get('part')]
+    ok('the history has each write and removal once, with its path',
+       [act for act in told if act[2] == 'secret/db'] ==
+       [('agent1', 'write', 'secret/db'), ('agent2', 'remove', 'secret/db')], told)
+    ok("it tells a large value's part from its secret",
+       [act['path'] for act in acts if act.get('part')] == ['secret/large'], acts)
+    ok('a writer who gives no path is shown with the record', ('agent1', 'write', None) in told, told)
+    text = team.does('ann', 'audit', 'read', '--all', '--by', 'agent2')
+    ok('--by selects one member', 'secret/db' in text and 'removed' in text and 'written' not in text, text)
+    ok('a repair adds nothing', team.at('ann', 'repair', '--all').returncode == 0 and len(team.changes()) == len(acts))
+    ok('a member without the right to audit sees none', team.changes(who='agent1') == [])
+
+    def entries():
+        return [entry for vault in json.loads(team.does('ann', 'audit', 'read', '--key', key, '--json'))
+                for entry in vault['entries'] if entry['kind'] == 'SECRET']
+    while not all('receipt' in entry for entry in entries()):
+        time.sleep(CHECKPOINT_S)
+    proved = entries()
+    ok("the KV key's log proves them, with their paths but no value",
+       'secret/db' in [entry.get('path') for entry in proved] and
+       all(len(entry['payload']) < 1000 for entry in proved), proved)
+    followed = team.does('ann', 'audit', 'follow', '--all', '--once')
+    ok('a follower gets them', '"op":"remove"' in followed and '"path":"secret/db"' in followed, followed)
+    succeeds('the logs verify', team.at('ann', 'audit', 'verify', '--key', key))
+    succeeds('and agree', team.at('ann', 'audit', 'compare', '--key', key))
+    listed = json.loads(team.does('ann', 'constellation', 'status', '--json'))['vaults']
+    older = Courier(team, 'ann', {vault['vault_id']: vault['endpoint'] for vault in listed})
+    page, kinds = {'next': 0}, set()
+    while 'next' in page:
+        page = older.call(listed[0]['vault_id'], f'audit?page={page["next"]}')
+        kinds |= {entry['kind'] for entry in page['entries']}
+    ok('a client that does not name the feature gets the other entries only', 'USE' in kinds and 'SECRET' not in kinds,
+       kinds)
+
+
+def new_mounts():
+    team = Team()
+    team.does('ann', 'team', 'remove', 'pleiad.agents', *team.quorum())
+    team.does('ann', 'policy', 'new', 'secret', '--client', 'cy', '--out', 'own.json')
+    refused('an unapproved policy starts no mount', team.put('secret/first', '--policy', 'own.json', who='cy'),
+            'has not approved')
+    ends = team.approve('ends', lambda document: document['lifecycle'].update(expires='2999-01-01T00:00:00Z'))
+    refused('nor does one that needs the old format', team.put('secret/first', '--policy', ends), 'an expiry')
+    bare = Agent(team.new_name('run'), '--dir', team.folder('agent1'), '--kv', 'secret')
+    answer = call(bare, 'PUT', 'config', max_versions=5)
+    ok('settings come first, from an agent without a policy', answer[0] == 204, answer)
+    team.plant('planted/first')
+    team.plant('blocked/')
+    cy = Agent(team.new_name('run'), '--dir', team.folder('cy'), '--kv', 'secret', '--kv', 'planted', '--kv', 'blocked',
+               '--kv-policy', 'own.json')
+    for mount in 'secret', 'planted', 'blocked':
+        succeeds(f'{mount}: an agent stores a secret',
+                 team.put(mount + '/db', '--policy', policy('kv'), '--unversioned'))
+        answer = cy.http('DELETE', f'/v1/{mount}/metadata/db')
+        ok('an administrator cannot remove it', answer[0] >= 400 and team.get(mount + '/db').stdout == 'a', answer)
+    answer = cy.http('PUT', '/v1/planted/data/second', '{"data": {"a": 1}}')
+    ok('nor add a secret in the old format', answer[0] == 400 and 'has not approved' in str(answer), answer)
+
+
+def upgrade():
+    team = Older()
+    team.put('new/db')
+    team.put('new/kept')
+    key, = team.kv_keys()
+    team.keep_mount_old()
+    team.put('secret/db', '--policy', policy('kv'))
+    team.does('cy', 'key', 'freeze', '--key', key)
+    succeeds('before the upgrade, a freeze stops no removal', team.remove('new/db'))
+    ok('and the audit has none', team.changes() == [])
+    team.by_quorum('unfreeze', key)
+    refused('the upgrade names an old mount', team.at('ann', 'team', 'upgrade', *team.quorum()),
+            '`pleiad kv migrate secret`')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    team.does('agent1', 'kv', 'migrate', 'secret')
+    team.upgrade()
+    team.does('cy', 'key', 'freeze', '--key', key)
+    refused('after the migration and the upgrade, a freeze does', team.remove('secret/db'))
+    team.by_quorum('unfreeze', key)
+    team.remove('new/kept')
+    ok('the removal of an earlier secret is audited with its path',
+       [(act['op'], act['path']) for act in team.changes()] == [('remove', 'new/kept')], team.changes())
+
+
+SCENARIOS = frozen, replaced, held, audited, new_mounts, upgrade
+play({each.__name__: each for each in SCENARIOS}[sys.argv[1]], end)
