@@ -153,14 +153,14 @@ class Reference:
         self.hosts = [Host(*vault) for vault in json.loads(read(vault_host.ENDPOINTS))]
 
 
-def install(folder, pleiad, vaultd):
-    """Returns a copy of `pleiad` in a new folder, since `dev up` runs the programs that are beside its own."""
+def install(folder, program, vaultd):
+    """Returns a copy of this `pleiad` in a new folder, since `dev up` runs the programs that are beside its own."""
     os.mkdir(folder)
     shutil.copy(vaultd, folder + '/pleiad-vaultd-sim')
     for daemon in 'pleiad-simd', 'pleiad-registryd':
         os.symlink(vault_host.program(daemon), f'{folder}/{daemon}')
     os.symlink(os.path.realpath(PLEIAD) + '-secret', folder + '/pleiad-secret')
-    return shutil.copy(pleiad, os.path.abspath(folder + '/pleiad'))
+    return shutil.copy(program, os.path.abspath(folder + '/pleiad'))
 
 
 def older_founder():

@@ -74,8 +74,8 @@ def healthy(team):
        said(done))
     team.does('ann', *shlex.split(advice(status, 'AT RISK')['command'])[1:])
     left = [piece['text'] for piece in team.status()['advice']]
-    ok('after the advised backup, only the policies and the old mount are left',
-       len(left) == 2 and 'cannot rebuild' in left[0] and 'kv migrate' in left[1], left)
+    ok('after the advised backup, only the policies, the upgrade and the old mount are left',
+       len(left) == 3 and 'cannot rebuild' in left[0] and 'upgrade' in left[1] and 'kv migrate' in left[2], left)
     team.does('ann', 'team', 'custodians', '--quorum', '3', HOME + '/custodians.asc', *team.quorum())
     ok('until the custodians change', team.status()['not_backed_up'] == 5)
     team.does('ann', 'constellation', 'backup', 'backups')
@@ -106,8 +106,8 @@ def degraded(team):
     status = team.status()
     ok('a silent vault is the one problem, and its copies may exist', status['may_fail'] == 0
        and [piece['command'] for piece in status['advice'] if 'former quorum' not in piece['text']] ==
-       ['pleiad dev up', '', ''] and advice(status, 'kv migrate') and advice(status, 'cannot rebuild')
-       and all(item['spare'] >= 2 for item in status['items']), status)
+       ['pleiad dev up', '', 'pleiad team upgrade', ''] and advice(status, 'kv migrate')
+       and advice(status, 'cannot rebuild') and all(item['spare'] >= 2 for item in status['items']), status)
     constellation.replace(constellation.holders('release')[0])
     status = team.status()
     ok('after its replacement everything is degraded', drill(team) == (1, dict.fromkeys(NAMES, 'degraded'))
