@@ -153,14 +153,19 @@ class Reference:
         self.hosts = [Host(*vault) for vault in json.loads(read(vault_host.ENDPOINTS))]
 
 
-def install(folder, pleiad, vaultd):
-    """Returns a copy of `pleiad` in a new folder, since `dev up` runs the programs that are beside its own."""
+def install(folder, program, vaultd):
+    """Returns a copy of this `pleiad` in a new folder, since `dev up` runs the programs that are beside its own."""
     os.mkdir(folder)
     shutil.copy(vaultd, folder + '/pleiad-vaultd-sim')
     for daemon in 'pleiad-simd', 'pleiad-registryd':
         os.symlink(vault_host.program(daemon), f'{folder}/{daemon}')
     os.symlink(os.path.realpath(PLEIAD) + '-secret', folder + '/pleiad-secret')
-    return shutil.copy(pleiad, os.path.abspath(folder + '/pleiad'))
+    return shutil.copy(program, os.path.abspath(folder + '/pleiad'))
+
+
+def older_founder():
+    """A `pleiad` whose `dev up` gives a team its first vaults as release 0.3.0 did."""
+    return install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
 
 
 class WithVaults(Reference):
@@ -173,11 +178,16 @@ class WithVaults(Reference):
 
 class OlderTeam(Reference):
     """A team as release 0.3.0 founded it, which has not run `pleiad team upgrade`. Its programs are today's."""
+    founded = False
 
     def set_up(self, *options):
-        self.program = install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
+        self.program = older_founder()
         super().set_up(*options)
-        del self.program
+        self.founded = True
+
+    def program_of(self, who, *args):
+        """The application goes on running as `program`, which the approved policies have measured."""
+        return PLEIAD if self.founded else self.program
 
     def upgrade(self):
         return self.does('ann', 'team', 'upgrade', *self.quorum())
