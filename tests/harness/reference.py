@@ -138,16 +138,6 @@ class Reference:
         return Agent(self.new_name('run'), '--dir', self.folder(who), '--policy', policy('transit'),
                      '--kv', 'secret', '--kv-policy', policy('kv'), *options, **more)
 
-    def keep_mount_old(self, who='agent1'):
-        """Gives the empty mount `secret` the old format, by writing its settings without a policy.
-
-        As in a team of release 0.2.0, each agent is then the only maker of its records."""
-        self.does('ann', 'team', 'remove', 'pleiad.agents', *self.quorum())
-        agent = Agent(self.new_name('run'), '--dir', self.folder(who), '--kv', 'secret')
-        status, answer = agent.http('PUT', '/v1/secret/config', '{"max_versions": 10}')
-        if not agent.stop() or status != 204:
-            raise Failed(status, answer)
-
     def take_over_hosts(self):
         """Restarts the vaults as `self.hosts`, for a test that controls each one. Do not use `dev up` afterwards."""
         self.stop_for_hosts()
@@ -163,18 +153,44 @@ class Reference:
         self.hosts = [Host(*vault) for vault in json.loads(read(vault_host.ENDPOINTS))]
 
 
+def install(folder, pleiad, vaultd):
+    """Returns a copy of `pleiad` in a new folder, since `dev up` runs the programs that are beside its own."""
+    os.mkdir(folder)
+    shutil.copy(vaultd, folder + '/pleiad-vaultd-sim')
+    for daemon in 'pleiad-simd', 'pleiad-registryd':
+        os.symlink(vault_host.program(daemon), f'{folder}/{daemon}')
+    os.symlink(os.path.realpath(PLEIAD) + '-secret', folder + '/pleiad-secret')
+    return shutil.copy(pleiad, os.path.abspath(folder + '/pleiad'))
+
+
 class WithVaults(Reference):
     """The deployment with another program for its vaults."""
 
     def set_up(self, vaultd, *options):
-        """`dev up` runs the programs that are beside its own."""
-        os.mkdir('bin')
-        self.program = shutil.copy(PLEIAD, os.path.abspath('bin/pleiad'))
-        shutil.copy(vaultd, 'bin/pleiad-vaultd-sim')
-        for daemon in 'pleiad-simd', 'pleiad-registryd':
-            os.symlink(vault_host.program(daemon), 'bin/' + daemon)
-        os.symlink(os.path.realpath(PLEIAD) + '-secret', 'bin/pleiad-secret')
+        self.program = install('bin', PLEIAD, vaultd)
         super().set_up(*options)
+
+
+class OlderTeam(Reference):
+    """A team as release 0.3.0 founded it, which has not run `pleiad team upgrade`. Its programs are today's."""
+
+    def set_up(self, *options):
+        self.program = install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
+        super().set_up(*options)
+        del self.program
+
+    def upgrade(self):
+        return self.does('ann', 'team', 'upgrade', *self.quorum())
+
+    def keep_mount_old(self, who='agent1'):
+        """Gives the empty mount `secret` the old format, by writing its settings without a policy.
+
+        As in a team of release 0.2.0, each agent is then the only maker of its records."""
+        self.does('ann', 'team', 'remove', 'pleiad.agents', *self.quorum())
+        agent = Agent(self.new_name('run'), '--dir', self.folder(who), '--kv', 'secret')
+        status, answer = agent.http('PUT', '/v1/secret/config', '{"max_versions": 10}')
+        if not agent.stop() or status != 204:
+            raise Failed(status, answer)
 
 
 def end():

@@ -6,7 +6,7 @@ import shutil
 import sys
 import time
 
-from harness.reference import APP, CUSTODIANS, Host, Reference, end, ok, play, policy, said, until, write
+from harness.reference import APP, CUSTODIANS, Host, OlderTeam, Reference, end, ok, play, policy, said, until, write
 from harness.constellation import holders, replace, stop, vaults
 from harness.disaster import desks, format_disk, luks
 
@@ -173,8 +173,12 @@ def total():
     ok("every member's status has the report", 'LOST      invoices' in team.at('cy', 'status').stdout)
 
 
+class Older(OlderTeam, Team):
+    pass
+
+
 def stale_survivor(old_format=False):
-    team = Team()
+    team = Older() if old_format else Team()
     if old_format:
         team.keep_mount_old()
     agent = team.agent()

@@ -6,7 +6,7 @@ import os
 import shlex
 import threading
 
-from harness.reference import APP, HOME, Reference, constellation, end, ok, play, policy, read, said, write
+from harness.reference import APP, HOME, OlderTeam, constellation, end, ok, play, policy, read, said, write
 
 DISK = 'a "disk"\\\x1b'
 NAMES = ['data', 'release', 'secret/db', 'split', DISK]
@@ -163,7 +163,7 @@ def lost(team):
 
 
 def test():
-    team = Reference()
+    team = OlderTeam()
     forbid_rebuilding(team)
     team.keep_mount_old()
     tracking(team)

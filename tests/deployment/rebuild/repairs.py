@@ -7,9 +7,13 @@ import shutil
 import sys
 
 from rebuilding import Courier, Run, Team, refused
-from harness.reference import APP, CUSTODIANS, end, ok, play, policy, read, said, write
+from harness.reference import APP, CUSTODIANS, OlderTeam, end, ok, play, policy, read, said, write
 
 LARGEST = 'x' * 65536
+
+
+class Older(OlderTeam, Team):
+    """`in_turn` repairs a mount of the old format."""
 
 
 def digest(file):
@@ -171,4 +175,5 @@ def faulty_parcel(team):
 
 
 SCENARIOS = in_turn, unprepared, machines, faulty_helper, faulty_parcel
-play(lambda: {each.__name__: each for each in SCENARIOS}[sys.argv[1]](Team()), end)
+scenario = {each.__name__: each for each in SCENARIOS}[sys.argv[1]]
+play(lambda: scenario(Older() if scenario is in_turn else Team()), end)

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from hashlib import sha256
 
 from store import PLEIAD, start
-from writers import Team, end, ok, play, policy, read, until, write
+from writers import Older, end, ok, play, policy, read, until, write
 
 TEXTS = {f'app/{n}': [f'{n}-first', f'{n}-second'] for n in range(6)} | {'large': ['x' * 70000, 'small']}
 
@@ -216,7 +216,7 @@ def two_vaults(team):
 
 
 def test():
-    team = Team()
+    team = Older()
     team.keep_mount_old()
     agent = team.store()
     migration(team, agent)

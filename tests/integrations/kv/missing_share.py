@@ -3,7 +3,7 @@
 import os
 
 from harness.reference import Host
-from writers import Team, end, ok, play, policy, said, until
+from writers import Older, end, ok, play, policy, said, until
 
 
 def await_vaults(team):
@@ -62,7 +62,7 @@ def migration(team, reader):
 
 
 def test():
-    team = Team()
+    team = Older()
     team.keep_mount_old()
     team.take_over_hosts()
     await_vaults(team)
