@@ -41,6 +41,13 @@ struct pl_policy_change pl_policy_change(const struct pl_policy *was, const stru
 PL_CHECKED pl_err pl_policy_say_change(struct pl_wr *out, const struct pl_policy *was,
                                        const struct pl_policy *is);
 
+/* True only if it is certain that `is` allows every `audit` that `was` allows. Rules may be
+ * renamed, split or merged, but a condition must keep its text and whatever that refers to.
+ *
+ * The key's users do not count if a manager or an auditor has the right too. The default policy
+ * lets its user audit, and one administrator must be able to remove a user or a build. */
+bool pl_policy_keeps_audit(const struct pl_policy *was, const struct pl_policy *is);
+
 /* What one policy has in common at all vaults of a key: SHA-256 of the canonical document with ""
  * as `salt` and as the `spki_sha256` of each owner. Other documents have some digest too: nothing
  * but the canonical form is asked for. POLICY_LIMIT. */

@@ -4,6 +4,7 @@
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
+#include "vault/reserved.h"
 #include "vault/unlock.h"
 #include "vault/policy_voucher.h"
 
@@ -116,8 +117,8 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
         return PL_OK;
     PL_REQUIRE(!pl_vault_drains(v), CREATE_DRAINING);
     PL_REQUIRE(v->records.n < t->config->keys_max, VAULT_FULL);
-    PL_REQUIRE(!(t->received || t->ceremony) || !pl_vault_find(v, t->handle), KEY_EXISTS);
-    PL_REQUIRE(!pl_vault_find(v, t->handle), TURN_AGAIN);
+    if (pl_vault_find(v, t->handle) && !pl_replaced_copy(v, t))
+        return t->received || t->ceremony ? PL_FAIL(KEY_EXISTS) : PL_FAIL(TURN_AGAIN);
     PL_TRY(pl_check_siblings(v, t));
     PL_TRY(check_owners(v, t));
     PL_TRY(pl_check_source(v, t));
@@ -203,6 +204,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_keep(t));
     PL_TRY(pl_owned_check_new(v, t));
     PL_TRY(t->unfit);
+    PL_TRY(pl_reserved_check(t));
     if (t->call.op == PL_OP_WRAP && !t->record->birth.typed.threshold)
         PL_TRY(check_wraps(t));
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
@@ -410,6 +412,7 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     if (t->has_parent && t->change.birth.typed.origin == PL_API_ORIGIN_DERIVED)
         PL_TRY(pl_mark_parent(v, t, log));
     PL_TRY(t->ceremony ? pl_check_ceremony(v, t) : pl_check_arrival(v, t));
+    PL_TRY(pl_end_replaced_copy(v, t, log));
     PL_TRY(may_undo(t) ? pl_holds_note_freed(v, log, t->record, t->change.now) : PL_OK);
     PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));

@@ -81,6 +81,7 @@ struct birth {
     bool received_share;
     /* It was active in the backup from which it came. Its next change clears this. */
     bool awaits_confirmation;
+    bool deleted_frozen; /* likewise: it was frozen when it was deleted; see reserved.h */
     bool by_anyone;   /* the configuration's `anyone` alone let it be made */
     bool has_sponsor; /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];
@@ -90,7 +91,8 @@ struct birth {
     struct provenance provenance;
 };
 /* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}; plus 4: a
- * received share; plus 8: it awaits confirmation; plus 16: {32 provenance}), flag {flag is a
+ * received share; plus 8: it awaits confirmation; plus 16: {32 provenance}; plus 32: deleted
+ * while frozen), flag {flag is a
  * profile, 32 subject}, u64 consents. For every type but raw_share then: flags exportable and fault
  * check, u8 (1: replicated; 2: threshold), origin word, u32 versions, u32 minimum version, u64
  * wraps. */

@@ -1,5 +1,5 @@
 lib_vault = static_library('pl_vault',
-  'application.c', 'policy_voucher.c', 'retired.c', 'signer.c', 'auditable.c', 'data_owner.c', 'maintainer.c',
+  'application.c', 'policy_voucher.c', 'reserved.c', 'retired.c', 'signer.c', 'auditable.c', 'data_owner.c', 'maintainer.c',
   'backup.c', 'boot.c', 'change.c', 'code.c', 'commit.c', 'cosign.c', 'finish.c', 'history.c', 'holders.c', 'keys.c', 'lapse.c', 'list.c', 'map.c', 'number.c',
   'kv_key.c', 'order.c', 'prepare.c', 'quota.c', 'record.c', 'refused.c', 'register.c', 'register_caller.c', 'register_state.c', 'reissue.c', 'replay.c', 'team.c', 'route.c', 'snapshot.c', 'source.c', 'staged.c', 'state.c', 'survivor.c',
   'token.c', 'turn.c', 'unlock.c', 'update.c', 'versions.c', 'wait.c',

@@ -331,6 +331,8 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     copy->birth.awaits_confirmation = false;
+    copy->birth.deleted_frozen = ch->op == PL_OP_DELETE && r->state == PL_STATE_FROZEN &&
+                                 pl_roster_takes_holds(pl_chain_head(&v->rosters));
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */

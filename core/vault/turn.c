@@ -208,6 +208,12 @@ static void explain_refusal(struct pl_turn *t, struct pl_told *told)
         told->trace = pl_wr_span(&w);
 }
 
+static bool is_late_freeze(const struct pl_turn *t)
+{
+    return t->record->state == PL_STATE_DELETED && t->asked == PL_OP_FREEZE &&
+           pl_roster_takes_holds(t->roster);
+}
+
 static void explain_state(struct pl_turn *t)
 {
     struct pl_wr why = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
@@ -219,6 +225,9 @@ static void explain_state(struct pl_turn *t)
         pl_wr_str(&why, " because it was " PL_PHRASE_HANDED_OVER " to another vault; use it there, "
                         "or repeat an interrupted `pleiad key hand-over` or `pleiad luks "
                         "hand-over`");
+    if (is_late_freeze(t))
+        pl_wr_str(&why, "; if a member has deleted it wrongly, stop them with `pleiad team suspend "
+                        "NAME`, and then restore it");
     if (t->record->birth.awaits_confirmation)
         pl_wr_str(&why, " because it was restored from a backup; `pleiad constellation confirm` "
                         "unfreezes the team's keys, and other owners unfreeze their own");

@@ -68,6 +68,9 @@ void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
                  "permission denied: the key that this needs is frozen, deleted or not yet active; "
                  "an administrator's `pleiad status` says how to bring it back [%s]",
                  pl_error_name(e));
+    else if (code == PL_E_TEAM_ROLE && *thread_detail) /* likewise */
+        snprintf(out, AGENT_DETAIL_SIZE, "permission denied: %.900s [%s]", thread_detail,
+                 pl_error_name(e));
     else if (agent_status(e) == PL_AGENT_DENIED && code != PL_E_KEY_VERSION_RETIRED)
         snprintf(out, AGENT_DETAIL_SIZE, "permission denied");
     else if (code == PL_E_NOT_A_MEMBER) /* the agent has tried the newest descriptor already */

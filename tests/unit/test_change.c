@@ -518,3 +518,48 @@ TEST(approvals_are_put_into_words_as_they_count)
 }
 
 TEST_MAIN()
+
+#define AUDITS(to, when) "{\"id\":\"look\",\"allow\":[\"audit\"],\"to\":[" to "]" when "}"
+#define USES             "{\"id\":\"use\",\"allow\":[\"export\",\"audit\"],\"to\":[\"apps/one\"]},"
+#define APPROVED(of)                                                                               \
+    ",\"when\":{\"approvals\":{\"of\":[" of "],\"at_least\":1,\"fresh_for\":\"10m\"}}"
+#define NEVER_BEFORE(year)                                                                         \
+    ",{\"id\":\"no\",\"deny\":[\"audit\"],\"to\":[\"*\"],\"when\":{\"time\":{\"until\":\"" year "-01-01T00:00:00Z\"}}}"
+
+static bool keeps_audit(struct doc was, struct doc is)
+{
+    struct pl_policy *a PL_CLEANUP(pl_policy_cleanup) = load(&was, 'A');
+    struct pl_policy *b PL_CLEANUP(pl_policy_cleanup) = load(&is, 'A');
+    return pl_policy_keeps_audit(a, b);
+}
+
+TEST(every_way_of_taking_audit_away_is_noticed)
+{
+    const struct doc both = {.rules = USES AUDITS("\"managers/*\"", "")};
+    const struct doc approved = {.rules = USES AUDITS("\"owner/me\"", APPROVED("\"managers/*\""))};
+    const struct doc denied = {.rules = USES AUDITS("\"managers/*\"", "") NEVER_BEFORE("2020")};
+    const char *const only_ann = "\"ann\":" KEY("3");
+    CHECK(keeps_audit(both, both) && keeps_audit(approved, approved) &&
+          keeps_audit(denied, denied));
+    CHECK(keeps_audit(denied, both));
+    CHECK(keeps_audit(approved, (struct doc){.rules = USES AUDITS("\"*\"", "")}));
+    CHECK(!keeps_audit(both, denied));
+    CHECK(!keeps_audit(
+        denied, (struct doc){.rules = USES AUDITS("\"managers/*\"", "") NEVER_BEFORE("2090")}));
+    CHECK(!keeps_audit(both, (struct doc){.rules = both.rules, .managers = only_ann}));
+    CHECK(!keeps_audit(both, (struct doc){.rules = both.rules,
+                                          .managers = "\"ann\":" KEY("3") ",\"bea\":" KEY("5")}));
+    CHECK(!keeps_audit((struct doc){.rules = USES AUDITS("\"owner/me\"", "")}, approved));
+    CHECK(!keeps_audit(approved, (struct doc){.rules = approved.rules, .managers = only_ann}));
+}
+
+TEST(a_build_loses_audit_only_if_others_oversee_it)
+{
+    struct doc was = {.rules = USES AUDITS("\"managers/*\"", "")};
+    struct doc is = {
+        .rules = was.rules, .apps = "\"one\":" TEE("\"p\""), .profiles = "\"p\":" RUNS("a")};
+    CHECK(keeps_audit(was, is));
+    was.rules = is.rules = USES AUDITS("\"owner/me\"", "");
+    CHECK(!keeps_audit(was, is));
+    CHECK(keeps_audit(is, was));
+}

@@ -189,11 +189,13 @@ enum pl_parcel_verdict pl_confirm_verdict(const struct pl_confirm_question *q,
     return confirms || refuses ? said : PL_PARCEL_UNANSWERED;
 }
 
-/* Uses do not count, because clients send them to a successor while it waits for its copy. */
+/* Uses do not count, because clients send them to a successor while it waits for its copy. A
+ * deleted copy counts as none, because a parcel may replace it. */
 void pl_note_search(struct pl_vault *v, const struct pl_turn *t)
 {
     const struct pl_op_row *op = pl_op_row(t->call.op);
-    if (!t->record && (op->event == PL_EVENT_LOOK || op->changes) && t->roster && t->peer.has_key &&
+    const bool absent = !t->record || t->record->state == PL_STATE_DELETED;
+    if (absent && (op->event == PL_EVENT_LOOK || op->changes) && t->roster && t->peer.has_key &&
         pl_roster_by_key(t->roster, t->peer.spki_sha256))
         memcpy(v->searches.handle[v->searches.n++ % SEARCHES_KEPT], t->call.handle,
                PL_HANDLE_BYTES);
