@@ -69,8 +69,10 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     r.round.path = a.kind == PL_DO_DELETE ? "" : path;
     r.round.repeatable = s.n == 0;
     const pl_err e = exchange(&m, PL_API_receipt, &r, c, a.at, &s);
-    a.at->retained |= pl_err_code(e) == PL_E_DENIED && a.kind == PL_DO_DELETE && c->plan.of_team &&
-                      s.n == 0 && !c->plan.insists;
+    const bool reserved = pl_err_code(e) == PL_E_TEAM_ROLE;
+    const bool denied = pl_err_code(e) == PL_E_DENIED && a.kind == PL_DO_DELETE;
+    a.at->retained |= (reserved || denied) && c->plan.of_team && s.n == 0 && !c->plan.insists;
+    a.at->replaceable |= reserved && a.kind == PL_DO_DESTROY;
     PL_TRY(e);
     a.at->pending = m.pending;
     return PL_OK;

@@ -500,8 +500,8 @@ static struct pl_action without_target(const struct pl_plan *p)
     struct pl_action a = left(PL_LEFT_NO_VAULT, p->copy);
     PL_EACH_COPY(c, p) {
         if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED && pl_plan_can_receive(p, c) &&
-            pl_plan_is_redundant(p, c) && !has_failed(c, PL_DO_DESTROY))
-            return act(PL_DO_DESTROY, c, NULL);
+            pl_plan_is_redundant(p, c) && (c->replaceable || !has_failed(c, PL_DO_DESTROY)))
+            return act(c->replaceable ? PL_DO_CHOOSE : PL_DO_DESTROY, c, NULL);
         if (c->role == PL_ROLE_UNRECORDED && c->eligible && !c->accepted &&
             c->state == PL_COPY_ABSENT)
             a = left(PL_LEFT_NOT_ACCEPTED, c);
@@ -718,6 +718,11 @@ static struct pl_copy *reference(const struct pl_plan *p)
     return found;
 }
 
+static bool is_vacant(const struct pl_copy *c)
+{
+    return c->state == PL_COPY_ABSENT || (c->state == PL_COPY_DELETED && c->replaceable);
+}
+
 static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *target)
 {
     struct pl_copy *source = pl_plan_source(p);
@@ -729,9 +734,9 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
         return target->gone || (source && find_target(p)) ? act(PL_DO_ABANDON, target, NULL)
                                                           : unanswered(target);
     /* The reference may itself have missed a rotation, so it does not vouch for the version. */
-    if (target->state != PL_COPY_ABSENT && target->version < pl_plan_newest(p))
+    if (!is_vacant(target) && target->version < pl_plan_newest(p))
         return act(PL_DO_ABANDON, target, NULL);
-    if (target->state != PL_COPY_ABSENT)
+    if (!is_vacant(target))
         return adopt(p, target, reference(p),
                      count_holders(p) >= p->copies ? pl_plan_departing(p) : NULL);
     if (!source || !target->accepted || !pl_plan_can_receive(p, target))

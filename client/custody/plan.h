@@ -71,6 +71,7 @@ struct pl_copy {
     bool unproven;    /* no descriptor of this name has the commitment that its vault shows */
     bool serves_blob; /* a former holder whose vault has a wrapped_blob that may need it */
     bool retained;    /* a former holder whose copy only a team's quorum may delete */
+    bool replaceable; /* it is deleted, and its vault lets a parcel take its place */
     bool deleted;     /* a former holder that has confirmed its deletion */
     bool successor;   /* its vault has taken the place of a holder's */
     bool eligible;    /* its vault serves, and may be chosen for a new replica */
