@@ -196,7 +196,7 @@ struct judgement {
     struct pl_descriptor newest; /* zero unless it had to be compared with the pins */
     uint64_t heard;
     uint64_t counting; /* the vaults whose pins count */
-    uint64_t unproven; /* of those: no listed vault confirms the pin's public key */
+    uint64_t unproven; /* of those: a rival has better evidence for the key's contents */
     size_t chosen;     /* the vault whose pin is cell->pins.key[0] */
 };
 
@@ -388,6 +388,28 @@ static void find_unproven(struct judgement *j)
     }
 }
 
+/* Whether a creator has set the pin. Unlike an administrator, it writes only its own records. */
+static bool is_creators(const struct judgement *j, size_t vault)
+{
+    const struct pl_roster_member *who = pl_register_member(j->reg, j->shown[vault].by);
+    return who && who->role == PL_API_ROLE_CREATOR && !pl_member_maintains(who);
+}
+
+/* The same goes for a holder that has missed the end of a restore from Vault. No vault can confirm
+ * those versions, so the pin of the agent that restored them prevails over an administrator's. */
+static void find_unproven_versions(struct judgement *j)
+{
+    for (size_t i = 0; i < j->reg->n; i++)
+        for (size_t other = 0; (j->counting >> i & 1) && other < j->reg->n; other++) {
+            const struct pl_value *own = &j->shown[i].value, *rival = &j->shown[other].value;
+            if ((j->counting >> other & 1) && rival->ballot.serial == own->ballot.serial &&
+                !pl_transit_is_kept(own->payload, rival->payload) &&
+                has_same_copies(&j->d[i], &j->d[other]) && is_creators(j, other) &&
+                !is_creators(j, i))
+                j->unproven |= UINT64_C(1) << i;
+        }
+}
+
 static bool is_before(const struct judgement *j, size_t a, size_t b)
 {
     const struct pl_ballot x = j->shown[a].value.ballot, y = j->shown[b].value.ballot;
@@ -523,6 +545,7 @@ static enum pl_pin_state conclude(struct judgement *j)
         ignore_refuted(j);
         find_unproven(j);
     }
+    find_unproven_versions(j);
     const uint64_t counting = j->counting;
     take_key(j, 0);
     if (j->counting) {

@@ -8,11 +8,11 @@ from harness.reference import read, write
 from harness import consoles as guards
 
 
-def overwrite(team, name, descriptor, *options, transit=None, version=1):
-    """Cy makes this file the name's whole record, along with any text for NAME.transit."""
+def overwrite(team, name, descriptor, *options, transit=None, version=1, who='cy'):
+    """A member makes this file the name's whole record, along with any text for NAME.transit."""
     parts = ['key', read(descriptor), *(['transit', transit] if transit else [])]
     payload = struct.pack('>Q24x', version) + b''.join(struct.pack('>I', len(part)) + part.encode() for part in parts)
-    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('cy'), name, *options], input=payload, check=True)
+    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder(who), name, *options], input=payload, check=True)
 
 
 def new_folder(team, who):
