@@ -1,4 +1,5 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
+#include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
@@ -577,6 +578,21 @@ static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
         add(a, e->key.name, p);
 }
 
+/* A folder keeps a key that exists, even if the record has another. Without a pin, nothing else
+ * shows that the name was given away. */
+static void advise_on_namesakes(struct advisor *a, const struct pl_health_entry *e,
+                                const struct pl_health_entry *next)
+{
+    const struct pl_tally one = pl_tally(e), other = pl_tally(next);
+    if (e->source && e->source == next->source && !e->contest && !next->contest &&
+        (one.active || one.suspended) && (other.active || other.suspended))
+        advise(a, PL_HEALTH_DEGRADED, e->key.name,
+               "the team's record gives this name to another key than the one in this folder, "
+               "which still exists; find out who replaced it, and have the quorum delete the wrong "
+               "key",
+               "");
+}
+
 static bool awaits_restore(const struct pl_roster *roster, const uint8_t vault_id[static 32])
 {
     for (size_t i = 0; i < roster->m.lost.n; i++)
@@ -709,6 +725,8 @@ pl_err pl_health_advise(struct pl_health *h)
     advise_on_items(a);
     for (size_t i = 0; i < h->entries; i++)
         advise_on_name(a, h->entry[i]);
+    for (size_t i = 1; i < h->entries; i++)
+        advise_on_namesakes(a, h->entry[i - 1], h->entry[i]);
     advise_on_shares(a);
     advise_on_leftovers(a);
     advise_on_roster(a);
@@ -716,6 +734,7 @@ pl_err pl_health_advise(struct pl_health *h)
     pl_health_exposures(h, add_warning, a);
     pl_health_providers(h, add_warning, a);
     pl_health_last_versions(h, add_warning, a);
+    pl_health_deletions(h, add_warning, a);
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
         for (const struct group *g = a->group; g < a->group + a->groups; g++)

@@ -2,6 +2,7 @@
  * item of unknown health. It then explains no copy, so its copies count as unaccounted. */
 #include "client/inventory/sources.h"
 #include "client/inventory/builds.h"
+#include "client/inventory/deletions.h"
 #include "client/records/pins.h"
 #include "client/records/bundle.h"
 #include "client/vault_list/team.h"
@@ -306,6 +307,8 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     named->recorded = NULL;
     named->path = NULL;
     named->removed = v->removed;
+    if (v->removed)
+        pl_deletions_take(s->report, v->name, NULL);
     if (pl_builds_take(s->report, v) || v->removed)
         return PL_OK;
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
@@ -324,6 +327,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     if (!b.version && !b.n)
         return damaged(&named->recorded, s->report, v->name, "record", PL_FAIL(RECORD_ALTERED));
     mention_bundle(s, named, &b);
+    pl_deletions_take(s->report, v->name, &b);
     return pl_bundle_file(&b, PL_STORE_KEY) ? take_key(s, named, v, &b) : PL_OK;
 }
 

@@ -36,4 +36,7 @@ enum { PL_KEY_ID_SIZE = 44 };
 PL_CHECKED pl_err pl_hsm_key_id(char out[static PL_KEY_ID_SIZE], const struct pl_type_row *row,
                                 const uint8_t *pub);
 
+/* Replaces a summary error by the first vault's own, and names that vault. */
+PL_CHECKED pl_err pl_first_failure(pl_err e, const struct pl_report *report);
+
 #endif

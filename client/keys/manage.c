@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
 #include "client/admin/admin.h"
+#include "client/keys/keys.h"
 #include "client/threshold/joint.h"
 #include "client/use_document.h"
 #include "policy/params.h"
@@ -11,8 +12,7 @@
 
 /* ---- Asking for approvals -------------------------------------------------------------------- */
 
-/* Replaces a summary error by the first vault's own, and names that vault. */
-static pl_err first_failure(pl_err e, const struct pl_report *report)
+pl_err pl_first_failure(pl_err e, const struct pl_report *report)
 {
     const enum pl_code code = pl_err_code(e);
     if (code != PL_E_KEYS_SOME && code != PL_E_RECOVER_FEW)
@@ -92,7 +92,7 @@ static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_k
     order.op = pl_op_row(pl_encoded_op(e))->word;
     order.document = document.p;
     order.document_bytes = document.n;
-    return first_failure(pl_approval_request(out_json, app, &order, report), report);
+    return pl_first_failure(pl_approval_request(out_json, app, &order, report), report);
 }
 
 /* Sets the version of a rotation only if it skips some, which its approval must say. */
@@ -143,7 +143,7 @@ pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
     const pl_err e = pl_admin_change(
         admin, change,
         &PL_ADMIN_OPTIONS(.approval = o.approval, .approvals = o.approvals, .client_key = true));
-    return first_failure(e, pl_admin_report(admin));
+    return pl_first_failure(e, pl_admin_report(admin));
 }
 
 /* ---- Replicas -------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include "client/custody/generations.h"
 #include "client/custody/owners_repair.h"
 #include "client/keys/create.h"
+#include "client/inventory/deletions.h"
 #include "client/inventory/lost.h"
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
@@ -724,6 +725,8 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     each->total += repair_all_tracked(r);
     each->total += review(r, true, true);
     untrack_deleted(r);
+    if (!r->order.dry_run)
+        pl_deletions_expire(r->run.hsm, r->inventory);
     for (size_t i = 0; i < r->inventory->entries; i++)
         each->total += repair_owners(r, r->inventory->entry[i]);
     return PL_OK;

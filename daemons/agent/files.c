@@ -1,6 +1,7 @@
 /* The files that lie beside a key's descriptor NAME.key, and the deletion of a key with them. */
 #include "daemons/agent/internal.h"
 #include "pleiad/access.h"
+#include "private/deletions.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -120,7 +121,7 @@ void agent_file_touch(const struct agent *agent, const char *name)
 pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key)
 {
     char archived[PATH_MAX];
-    const pl_err e = agent_sdk(pl_hsm_key_change(key->handle, PL_HSM_DELETE, NULL));
+    const pl_err e = agent_sdk(pl_hsm_key_delete_all(key->handle));
     agent_file_touch(c->agent, key->name); /* some of its vaults may have obeyed in any case */
     PL_TRY(e);
     PL_TRY(agent_sdk(pl_hsm_folder_archive(archived, c->agent->config->hsm.folder, key->name)));

@@ -60,24 +60,15 @@ pl_err transit_hmac_key(struct agent_key **out, const struct transit_exchange *x
     return agent_key_get_unchecked(out, x->client->agent, name);
 }
 
-/* It is deleted already if only the key that it belongs to has been undeleted. */
-static pl_err delete_key(const struct agent_client *c, struct agent_key *key)
-{
-    char archived[PATH_MAX];
-    const pl_err e = agent_key_delete(c, key);
-    if (pl_err_code(e) != PL_E_STATE)
-        return e;
-    PL_TRY(agent_sdk(pl_hsm_folder_archive(archived, c->agent->config->hsm.folder, key->name)));
-    agent_key_expire(key->name);
-    return agent_sdk(pl_hsm_key_forget(key->session->hsm, key->name));
-}
-
 pl_err transit_hmac_delete(const struct transit_exchange *x)
 {
     for (uint32_t v = 1; v <= json_array_size(names_of(x)); v++) {
         struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
-        if (transit_hmac_key(&key, x, v) == PL_OK)
-            PL_TRY(delete_key(x->client, key));
+        if (!json_is_string(json_array_get(names_of(x), v - 1)))
+            continue;
+        const pl_err e = transit_hmac_key(&key, x, v);
+        if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+            PL_TRY(e == PL_OK ? agent_key_delete(x->client, key) : e);
     }
     return PL_OK;
 }

@@ -3,6 +3,7 @@
 #include "pleiad/access.h"
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "private/deletions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -422,7 +423,22 @@ pl_err transit_configure(struct transit_exchange *x)
     return transit_describe_changed(x, key);
 }
 
-/* The keys of older versions go first, so that a failure leaves the key that names the rest. */
+/* An earlier attempt may have deleted some of them. */
+static pl_err delete_older_keys(const struct transit_exchange *x)
+{
+    for (uint32_t v = 1; v <= x->settings.older; v++) {
+        struct agent_key *older PL_CLEANUP(agent_key_put) = NULL;
+        if (!transit_older_version(&x->settings, v))
+            continue;
+        const pl_err e = transit_older_key(&older, x, v);
+        if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+            PL_TRY(e == PL_OK ? agent_key_delete(x->client, older) : e);
+    }
+    return PL_OK;
+}
+
+/* The keys of older versions stay if the vaults refuse to delete the key itself, which may be
+ * frozen. Its name goes last, so that a failure leaves the file that names the rest. */
 pl_err transit_delete(struct transit_exchange *x)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
@@ -433,11 +449,9 @@ pl_err transit_delete(struct transit_exchange *x)
     PL_TRY(transit_key_open(&key, x));
     if (!x->settings.deletion_allowed)
         return TRANSIT_INVALID("deletion is not allowed for this key; set deletion_allowed");
-    for (uint32_t v = 1; !transit_is_aes(key->type) && v <= x->settings.older; v++) {
-        struct agent_key *older PL_CLEANUP(agent_key_put) = NULL;
-        if (transit_older_key(&older, x, v) == PL_OK)
-            PL_TRY(agent_key_delete(x->client, older));
-    }
+    if (x->settings.older || json_object_get(x->settings.file, "hmac"))
+        PL_TRY(agent_sdk(pl_hsm_key_delete_all(key->handle)));
+    PL_TRY(transit_is_aes(key->type) ? PL_OK : delete_older_keys(x));
     PL_TRY(transit_hmac_delete(x));
     x->status = TRANSIT_NO_CONTENT;
     return agent_key_delete(x->client, key);

@@ -19,7 +19,7 @@ foreach name, run : {'records': [], 'records_long': ['--long']}
 endforeach
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)
-foreach name : ['names', 'forgeries', 'lasting']
+foreach name : ['names', 'forgeries', 'lasting', 'missing_pins']
   test('records_' + name, name == 'forgeries' ? unsimulated : simulated, args: files(name + '.py'),
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],

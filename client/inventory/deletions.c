@@ -1,0 +1,193 @@
+#include "client/inventory/deletions.h"
+#include "client/records/deleted.h"
+#include "private/deletions.h"
+
+#include <string.h>
+#include <time.h>
+
+enum {
+    DATE_CHARACTERS = 10,
+    ID_DIGITS = 8,
+    SLACK_S = 86400, /* for the clocks of an agent and of the vaults */
+};
+
+struct pl_deletion {
+    struct pl_deletion *next;
+    const char *memo;           /* the name of its record */
+    struct pl_health_entry *of; /* NULL: the memo has been removed. It is no item of the report. */
+    int64_t deleted_s;
+};
+
+/* ---- The memos ------------------------------------------------------------------------------- */
+
+static struct pl_health_entry *entry_of(struct pl_health *h, struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_health_entry *e = NULL;
+    if (!descriptor.n || pl_descriptor_read(&d, NULL, descriptor) != PL_OK ||
+        pl_entry_of(&e, h, &d) != PL_OK)
+        return NULL;
+    e->key.descriptor =
+        (struct pl_bytes){pl_health_copy(h, descriptor.p, descriptor.n), descriptor.n};
+    return h->no_memory ? NULL : e;
+}
+
+void pl_deletions_take(struct pl_health *h, const char *name, const struct pl_bundle *files)
+{
+    struct pl_health_entry *e = files ? entry_of(h, pl_deleted_descriptor(name, files)) : NULL;
+    struct pl_deletion *d = e || !files ? h->deletions : NULL;
+    while (d && strcmp(d->memo, name) != 0)
+        d = d->next;
+    if (!d && e && (d = pl_health_alloc(h, sizeof(*d)))) {
+        *d = (struct pl_deletion){.next = h->deletions, .memo = pl_health_text(h, "%s", name)};
+        h->deletions = d;
+    }
+    if (!d)
+        return;
+    d->of = e;
+    d->deleted_s = e ? (int64_t)(files->version & UINT32_MAX) : 0;
+}
+
+static struct pl_held *copy_at(const struct pl_health *h, const struct pl_health_vault *v,
+                               const uint8_t handle[static PL_HANDLE_BYTES])
+{
+    struct pl_held *held = NULL;
+    return pl_held_find(&held, h, v, handle) == PL_OK ? held : NULL;
+}
+
+static bool is_deleted(const struct pl_held *held)
+{
+    return held && held->item && strcmp(held->item->state, "deleted") == 0;
+}
+
+/* Any creator can write a memo, so it counts only while the vaults have such a key. */
+static bool is_pending(const struct pl_health *h, const struct pl_deletion *d)
+{
+    if (d->of)
+        PL_EACH_HOLDER(c, d->of)
+            if (is_deleted(copy_at(h, c->vault, c->holder.handle)))
+                return true;
+    return false;
+}
+
+static bool is_ambiguous(const struct pl_health *h, const struct pl_deletion *d)
+{
+    for (const struct pl_deletion *other = h->deletions; other; other = other->next)
+        if (other != d && other->of && strcmp(other->of->key.name, d->of->key.name) == 0 &&
+            is_pending(h, other))
+            return true;
+    for (size_t i = 0; i < h->entries; i++)
+        if (strcmp(h->entry[i]->key.name, d->of->key.name) == 0)
+            return true;
+    return false;
+}
+
+/* NAME.deleted-ID, which tells keys of one name apart. */
+static void write_full_name(struct pl_wr *out, const struct pl_deletion *d)
+{
+    char id[ID_DIGITS + 1];
+    pl_hex(id, pl_span(d->of->lineage.id, ID_DIGITS / 2));
+    pl_wr_str(out, d->of->key.name);
+    pl_wr_str(out, ".deleted-");
+    pl_wr_str(out, id);
+}
+
+struct pl_bytes pl_inventory_deleted(const struct pl_health *inventory, const char *name)
+{
+    for (const struct pl_deletion *d = inventory->deletions; d; d = d->next) {
+        char full[2 * PL_HSM_NAME_MAX];
+        struct pl_wr w = pl_wr_fixed(full, sizeof(full));
+        if (!d->of)
+            continue;
+        write_full_name(&w, d);
+        if (pl_span_is(pl_wr_span(&w), name) ||
+            (strcmp(d->of->key.name, name) == 0 && is_pending(inventory, d) &&
+             !is_ambiguous(inventory, d)))
+            return d->of->key.descriptor;
+    }
+    return (struct pl_bytes){0};
+}
+
+/* A key that was restored while its name was taken has no other record. */
+static bool may_exist(const struct pl_health *h, const struct pl_deletion *d)
+{
+    PL_EACH_HOLDER(c, d->of)
+        if (c->vault->member && (!c->vault->shown.listed || copy_at(h, c->vault, c->holder.handle)))
+            return true;
+    return false;
+}
+
+void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h)
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
+        if (d->of && time(NULL) > d->deleted_s + PL_TOMBSTONE_S + SLACK_S && !may_exist(h, d))
+            (void)!pl_deleted_remove(hsm, d->memo); /* or else a later repair does it */
+}
+
+/* ---- Warnings -------------------------------------------------------------------------------- */
+
+#define REMEDY "; the quorum keeps such a key with `pleiad key restore --key NAME --out FOLDER`"
+
+static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_health_warning *warn,
+                         void *arg)
+{
+    char date[PL_TIME_LEN + 1], full[2 * PL_HSM_NAME_MAX] = "";
+    struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
+    write_full_name(&w, d);
+    pl_time_format(date, d->deleted_s + PL_TOMBSTONE_S);
+    warn(arg, is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name,
+         pl_health_text(h, "deleted, and to be destroyed on %.*s" REMEDY, DATE_CHARACTERS, date));
+}
+
+static bool has_memo(const struct pl_health *h, const uint8_t handle[static PL_HANDLE_BYTES])
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
+        if (d->of && d->of->key.holders &&
+            memcmp(d->of->copy->holder.handle, handle, PL_HANDLE_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* Whether this is the first copy of a typed key that is deleted everywhere and that nothing
+ * describes. A changed agent can free a name without writing the memo. */
+static bool begins_nameless_key(const struct pl_health *h, size_t vault, const struct pl_held *c)
+{
+    if (!is_deleted(c) || c->explained ||
+        pl_key_type_of(pl_span_str(c->item->type)) == PL_KEY_RAW_SHARE)
+        return false;
+    for (size_t i = 0; i < h->summary.members; i++) {
+        const struct pl_held *other = copy_at(h, h->vault[i], c->item->handle);
+        if (other && (i < vault || other->live || other->explained))
+            return false;
+    }
+    return !has_memo(h, c->item->handle);
+}
+
+static void warn_of_nameless(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < h->summary.members; i++)
+        PL_EACH_HELD(c, h->vault[i])
+            n += begins_nameless_key(h, i, c);
+    if (n)
+        warn(arg, NULL,
+             pl_health_text(h,
+                            "%zu deleted %s no record, and will be destroyed within seven days; a "
+                            "folder that knew such a key has its descriptor in keys/",
+                            n, n == 1 ? "key has" : "keys have"));
+}
+
+void pl_health_deletions(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
+        if (is_pending(h, d))
+            warn_of_memo(h, d, warn, arg);
+    if (!pl_roster_is_strict(h->holds.roster))
+        return;
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        if (!e->parts && !e->key.is_path && e->key.holders && pl_tally(e).deleted)
+            warn(arg, e->key.name, "deleted, and to be destroyed within seven days" REMEDY);
+    }
+    warn_of_nameless(h, warn, arg);
+}

@@ -1,0 +1,50 @@
+/* The functions of private/deletions.h that change a key or its record. */
+#include "client/admin/admin.h"
+#include "client/holds/holds.h"
+#include "client/keys/keys.h"
+#include "client/records/deleted.h"
+#include "client/records/sync.h"
+#include "client/vault_list/team.h"
+#include "private/deletions.h"
+
+/* Whether the caller writes the records of a team that takes holds. */
+static pl_err keeps_memos(bool *out, struct pl_hsm *hsm)
+{
+    struct pl_hold_set holds PL_CLEANUP(pl_hold_set_free) = {0};
+    *out = false;
+    if (!pl_sync_has_cache(hsm))
+        return PL_OK;
+    pl_hsm_lock(hsm);
+    const struct pl_document_sources from = pl_hsm_sources(hsm);
+    const pl_err e = pl_hold_set_open(&holds, from, pl_anchor_roster(from.anchor));
+    *out = holds.roster && pl_member_creates(pl_anchor_member(from.anchor, from.app));
+    return pl_hsm_unlock(hsm, e);
+}
+
+pl_err pl_hsm_key_delete_all(struct pl_hsm_key *key)
+{
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    bool keeps;
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
+    const struct pl_recover_order order = pl_hsm_order(key, &PL_HSM_OPTIONS());
+    PL_TRY(pl_admin_open_as(&admin, key->hsm, &order, key->path));
+    const pl_err e = pl_admin_change(admin, PL_HSM_DELETE,
+                                     &PL_ADMIN_OPTIONS(.client_key = true, .resume = true));
+    PL_TRY(pl_first_failure(e, pl_admin_report(admin)));
+    PL_TRY(keeps_memos(&keeps, key->hsm));
+    const pl_err kept = keeps ? pl_deleted_keep(key->hsm, pl_wr_span(&admin->descriptor)) : PL_OK;
+    /* Deleting keys is how a creator makes room, and its folder keeps the files too. */
+    return pl_err_code(kept) == PL_E_RECORDS_FULL ? PL_OK : kept;
+}
+
+pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_admin *restored)
+{
+    const struct pl_span descriptor =
+        pl_span(restored->key.descriptor, restored->key.descriptor_bytes);
+    bool keeps;
+    *out_named = false;
+    pl_hsm_enter();
+    PL_TRY(keeps_memos(&keeps, hsm));
+    return keeps ? pl_deleted_give_back(out_named, hsm, descriptor) : PL_OK;
+}

@@ -1,0 +1,19 @@
+/* A key that is deleted and whose name is freed, as by the agent. A team that takes holds keeps its
+ * files in a memo, so that any administrator can still restore it. */
+#ifndef PL_PRIVATE_DELETIONS_H
+#define PL_PRIVATE_DELETIONS_H
+
+#include "pleiad/admin.h"
+#include "pleiad/inventory.h"
+
+/* Deletes every copy that is not deleted yet, and then writes the memo. It fails if it misses a
+ * copy, and may be repeated. The key keeps its name until pl_hsm_key_forget(). */
+pl_err pl_hsm_key_delete_all(struct pl_hsm_key *key);
+/* The descriptor of the deleted key that `pleiad status` lists under this name; empty if none. It
+ * borrows from the inventory. */
+struct pl_bytes pl_inventory_deleted(const struct pl_health *inventory, const char *name);
+/* After a restore: gives the key of a memo its name and its files back. Any other key needs
+ * nothing. NAME_TAKEN if another key has that name now. */
+pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_admin *restored);
+
+#endif
