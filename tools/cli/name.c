@@ -1,6 +1,7 @@
 #include "tools/cli/name.h"
 #include "platform/sim/sim.h"
 #include "platform/tee/tee.h"
+#include "private/deletions.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/tracked.h"
 
@@ -59,6 +60,11 @@ static pl_err fetch_tracked(struct tool_found *key, struct tool_finder *f)
 {
     PL_REQUIRE(!f->no_inventory && pl_team_is_folder(tool_home_name(f->t)), NAME_UNKNOWN);
     PL_TRY(tool_finder_read_tracked(f));
+    const struct pl_bytes deleted = pl_inventory_deleted(f->tracked, key->given);
+    if (deleted.n && tool_takes_tracked(f->t)) {
+        key->form = TOOL_FORM_TRACKED;
+        return tool_copy_store(key->path, f->t, key->given, pl_span(deleted.p, deleted.n));
+    }
     const struct pl_key_health *item = tool_tracked_find(f->t, f->tracked, key->given);
     if (item && !tool_takes_tracked(f->t))
         tool_note(f->t,

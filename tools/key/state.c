@@ -1,7 +1,9 @@
 /* pleiad key status, freeze, unfreeze, delete, restore and destroy. */
 #include "tools/key/custody.h"
 #include "platform/failure.h"
+#include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/deletions.h"
 #include "tools/cli/failures.h"
 #include "tools/key/expiry.h"
 
@@ -175,6 +177,27 @@ static pl_err sort(const struct tool_changing *k)
     return tool_change_set(k, TOOL_KEY_PLANNED, c->effect);
 }
 
+/* After any change: returns whether it has restored a key that now has its name again. */
+static bool regain_name(const struct tool_changing *k, pl_err outcome)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    const struct pl_failure before = *pl_failure_last();
+    const char *folder = tool_home_name(k->each->t);
+    bool named = false;
+    if (outcome != PL_OK || *(const enum pl_hsm_change *)k->arg != PL_HSM_RESTORE ||
+        !pl_team_is_folder(folder))
+        return false;
+    pl_err e =
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true, .connections = 1));
+    if (e == PL_OK)
+        e = pl_hsm_regain_name(&named, hsm, k->admin);
+    if (e != PL_OK)
+        tool_note(k->each->t, "the key has not got its name back: %s",
+                  pl_error_message(e, pl_hsm_detail()));
+    pl_failure_restore(&before);
+    return named;
+}
+
 static pl_err apply(const struct tool_changing *k)
 {
     const enum pl_hsm_change change = *(const enum pl_hsm_change *)k->arg;
@@ -184,6 +207,8 @@ static pl_err apply(const struct tool_changing *k)
     if (k->key->has_it && change == PL_HSM_DELETE && !options.approvals)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     const pl_err e = pl_admin_change(k->admin, change, &options);
+    if (regain_name(k, e))
+        return PL_OK;
     for (size_t i = 0; e != PL_OK && i < report->vaults; i++)
         told |= report->vault[i].why != NULL;
     if (e == PL_OK && pl_failure_last()->diagnosis.caveat == PL_CAVEAT_HELD)

@@ -20,6 +20,10 @@ foreach name : ['warnings', 'rotation', 'names', 'selection']
   test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 endforeach
+foreach name : ['frozen_keys', 'policies', 'strict_rules', 'transit_deletions', 'replaced_copies', 'older_team']
+  test('reserved_' + name, simulated, args: [files('reserved.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+endforeach
 test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e', 'plain'], depends: pleiad,
   protocol: 'tap', timeout: 300)
 test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e', 'long'],
