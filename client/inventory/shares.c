@@ -99,6 +99,7 @@ bool pl_inventory_is_rebuildable(const struct pl_key_health *item)
     return true;
 }
 
+/* Holders that have not heard of a hand-over can rebuild another share on its target's machine. */
 bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
                        const struct pl_health_entry *e)
 {
@@ -109,14 +110,23 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
         if (c->presence == PL_HELD && !pl_vault_hides_nothing(c->vault))
             return false;
     const char *why = obstacle(e);
-    if (why) {
+    if (!e->takes_cards &&
+        count_cards(e, PL_API_CARDS_CURRENT) + count_cards(e, PL_API_CARDS_OUTDATED)) {
+        (void)snprintf(out->text, sizeof(out->text),
+                       "the vaults cannot rebuild a lost share safely, because a share was moved "
+                       "to a machine that the other holders do not know; have somebody who may "
+                       "read the secret reshare it");
+    } else if (why) {
         (void)snprintf(out->text, sizeof(out->text),
                        "the vaults cannot rebuild a lost share, because %s; after a loss, somebody "
                        "who may read it must reshare it",
                        why);
-    } else if (pl_entry_wants_cards(e) && count_cards(e, PL_API_CARDS_MISSING)) {
-        (void)snprintf(out->text, sizeof(out->text),
-                       "the vaults are not yet prepared to rebuild a lost share");
+    } else if (pl_entry_wants_cards(e)) {
+        (void)snprintf(out->text, sizeof(out->text), "%s",
+                       count_cards(e, PL_API_CARDS_MISSING)
+                           ? "the vaults are not yet prepared to rebuild a lost share"
+                           : "a share has moved, and until the other holders have noted its new "
+                             "machine, that machine could be given a second share");
         (void)snprintf(out->command, sizeof(out->command), "pleiad repair --all");
     }
     return *out->text != '\0';

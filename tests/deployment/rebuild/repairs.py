@@ -7,6 +7,8 @@ import shutil
 import sys
 
 from rebuilding import Courier, Run, Team, refused
+from harness import vault_host
+from harness.vault_host import Host
 from harness.reference import APP, CUSTODIANS, OlderTeam, end, ok, play, policy, read, said, write
 
 LARGEST = 'x' * 65536
@@ -122,6 +124,31 @@ def machines(team):
     ok('who reshares the secret', done.returncode == 0 and not team.advice('db'), said(done))
 
 
+def moved(team):
+    """The other holders do not hear of a hand-over, so status says that they lack its target's machine."""
+    team.split('db')
+    team.does('ben', 'repair', '--all')
+    source, target = team.vault_at(team.hosts[0].endpoint), Host(len(vault_host.hosts) + 1)
+    team.does('ann', 'constellation', 'add', '--yes', target.endpoint, *team.quorum())
+    team.await_vaults()
+    move = 'key', 'hand-over', '--key', 'db', '--from', source, '--to', team.vault_at(target.endpoint)
+    team.does('ann', *move, *team.approval('ann', *move))
+    ok('after a hand-over to another vault than a successor, status asks for a reshare',
+       [piece for piece in team.advice('db') if 'a machine that the other holders do not know' in piece['text']],
+       team.advice('db'))
+    team.does('cy', 'key', 'reshare', '--key', 'db', '--yes')
+    team.does('ben', 'repair', '--all')
+    ok('which ends the warning', not team.advice('db'), team.advice('db'))
+    source = json.loads(read(team.folder('cy') + '/keys/db.key'))['descriptor']['vaults'][0]['vault_id']
+    target = Host(len(vault_host.hosts) + 1)
+    team.does('ann', 'constellation', 'add', '--yes', target.endpoint, '--replace', source, *team.quorum())
+    team.await_vaults()
+    team.does('ann', 'key', 'hand-over', '--key', 'db', '--from', source, '--to', team.vault_at(target.endpoint))
+    ok('after a hand-over to a successor, status asks for a repair',
+       [piece for piece in team.advice('db') if 'could be given a second share' in piece['text']], team.advice('db'))
+    repair(team, 'the other holders note the machine')
+
+
 def install_faulty_vault(team, fault):
     liar = os.environ['LYING_VAULT']
     os.environ['PL_LIE'] = fault
@@ -174,6 +201,6 @@ def faulty_parcel(team):
     ok('and the share is identical', other.call(run.lost, 'export', {}, cy)['share'] == before)
 
 
-SCENARIOS = in_turn, unprepared, machines, faulty_helper, faulty_parcel
+SCENARIOS = in_turn, unprepared, machines, moved, faulty_helper, faulty_parcel
 scenario = {each.__name__: each for each in SCENARIOS}[sys.argv[1]]
 play(lambda: scenario(Older() if scenario is in_turn else Team()), end)
