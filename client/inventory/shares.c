@@ -100,6 +100,20 @@ bool pl_inventory_is_rebuildable(const struct pl_key_health *item)
 }
 
 /* Holders that have not heard of a hand-over can rebuild another share on its target's machine. */
+static bool has_unnoted_machine(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(moved, e) {
+        uint8_t line[PL_LINE_BYTES] = {(uint8_t)(moved - e->copy)};
+        memcpy(line + 1, moved->vault->machine, sizeof(line) - 1);
+        PL_EACH_HOLDER(c, e)
+            if (moved->presence == PL_HELD && c != moved &&
+                c->cards.state == PL_API_CARDS_OUTDATED &&
+                c->cards.machines.n % PL_LINE_BYTES == 0 && !pl_lines_have(c->cards.machines, line))
+                return true;
+    }
+    return false;
+}
+
 bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
                        const struct pl_health_entry *e)
 {
@@ -114,14 +128,15 @@ bool pl_shares_problem(struct pl_problem *out, const struct pl_health *h,
         count_cards(e, PL_API_CARDS_CURRENT) + count_cards(e, PL_API_CARDS_OUTDATED)) {
         (void)snprintf(out->text, sizeof(out->text),
                        "the vaults cannot rebuild a lost share safely, because a share was moved "
-                       "to a machine that the other holders do not know; have somebody who may "
-                       "read the secret reshare it");
+                       "to a machine that the other holders do not know; unless its vault succeeds "
+                       "one that is about to leave, have somebody who may read it reshare it");
     } else if (why) {
         (void)snprintf(out->text, sizeof(out->text),
                        "the vaults cannot rebuild a lost share, because %s; after a loss, somebody "
                        "who may read it must reshare it",
                        why);
-    } else if (pl_entry_wants_cards(e)) {
+    } else if (pl_entry_wants_cards(e) &&
+               (count_cards(e, PL_API_CARDS_MISSING) || has_unnoted_machine(e))) {
         (void)snprintf(out->text, sizeof(out->text), "%s",
                        count_cards(e, PL_API_CARDS_MISSING)
                            ? "the vaults are not yet prepared to rebuild a lost share"

@@ -141,9 +141,11 @@ def moved(team):
     ok('which ends the warning', not team.advice('db'), team.advice('db'))
     source = json.loads(read(team.folder('cy') + '/keys/db.key'))['descriptor']['vaults'][0]['vault_id']
     target = Host(len(vault_host.hosts) + 1)
-    team.does('ann', 'constellation', 'add', '--yes', target.endpoint, '--replace', source, *team.quorum())
+    team.does('ann', 'constellation', 'add', '--yes', target.endpoint, '--succeeds', source, *team.quorum())
     team.await_vaults()
     team.does('ann', 'key', 'hand-over', '--key', 'db', '--from', source, '--to', team.vault_at(target.endpoint))
+    team.does('ann', 'constellation', 'remove', '--yes', source, *team.quorum())
+    team.await_vaults()
     ok('after a hand-over to a successor, status asks for a repair',
        [piece for piece in team.advice('db') if 'could be given a second share' in piece['text']], team.advice('db'))
     repair(team, 'the other holders note the machine')

@@ -15,7 +15,8 @@ def missed_restore(team):
     overwrite(team, 'legacy', 'legacy.key', transit='{"unfinished":"00"}', who='agent1')
     with paused([json.loads(read('legacy.key'))['vaults'][0]['vault_id']]):
         for version, options in (2, ()), (3, ('--pin',)):
-            overwrite(team, 'legacy', 'legacy.key', *options, transit=json.dumps(genuine), version=version, who='agent1')
+            overwrite(team, 'legacy', 'legacy.key', *options, transit=json.dumps(genuine), version=version,
+                      who='agent1')
     overwrite(team, 'legacy', 'legacy.key', '--pin-behind', transit='{"older":[{"key":"cys"}]}', version=2)
     folder = new_folder(team, 'ben')
     team.does(folder, 'key', 'list')

@@ -88,7 +88,8 @@ def frozen_keys(team):
     team.does('ann', *move)
     ok('a frozen key is handed over frozen', team.states('mover') == {'frozen'}, team.states('mover'))
     team.repairs('with a frozen source')
-    team.refuses('deleting the key after its hand-over', 'delete a frozen key', 'ann', 'key', 'delete', '--key', 'mover')
+    team.refuses('deleting the key after its hand-over', 'delete a frozen key', 'ann', 'key', 'delete', '--key',
+                 'mover')
     team.by_quorum('key', 'unfreeze', '--key', 'mover')
     team.refuses('deleting its frozen source', 'delete a frozen key', 'ann', *move, '--destroy-source', '--yes')
     team.by_quorum(*move, '--destroy-source', '--yes')
