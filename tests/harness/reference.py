@@ -163,6 +163,11 @@ def install(folder, pleiad, vaultd):
     return shutil.copy(pleiad, os.path.abspath(folder + '/pleiad'))
 
 
+def older_founder():
+    """A `pleiad` whose `dev up` gives a team its first vaults as release 0.3.0 did."""
+    return install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
+
+
 class WithVaults(Reference):
     """The deployment with another program for its vaults."""
 
@@ -173,11 +178,16 @@ class WithVaults(Reference):
 
 class OlderTeam(Reference):
     """A team as release 0.3.0 founded it, which has not run `pleiad team upgrade`. Its programs are today's."""
+    founded = False
 
     def set_up(self, *options):
-        self.program = install('founder', os.environ['OLDER_FOUNDER'], vault_host.program('pleiad-vaultd-sim'))
+        self.program = older_founder()
         super().set_up(*options)
-        del self.program
+        self.founded = True
+
+    def program_of(self, who):
+        """The application goes on running as `program`, which the approved policies have measured."""
+        return PLEIAD if self.founded else self.program
 
     def upgrade(self):
         return self.does('ann', 'team', 'upgrade', *self.quorum())
