@@ -223,6 +223,13 @@ static void say_repeat(struct pl_problem *p, const char *text)
     p->kind = PL_ADVICE_REPEAT;
 }
 
+static void say_deleted_in_part(struct pl_problem *p)
+{
+    say_repeat(p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
+                  "delete` with --out FOLDER, and otherwise have the quorum run `pleiad key "
+                  "restore`");
+}
+
 static bool differs_in_policy(const struct pl_health_entry *e)
 {
     PL_EACH_HOLDER(c, e)
@@ -242,9 +249,7 @@ static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e
         say_repeat(p, "a freeze or unfreeze has missed a vault; repeat that command, since a "
                       "repair cannot tell which was meant");
     else if (pl_tally(e).deleted)
-        say_repeat(
-            p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
-               "delete` with --out FOLDER, and otherwise have the quorum run `pleiad key restore`");
+        say_deleted_in_part(p);
     else if (differs_in_policy(e))
         say_repeat(p, "the key's policy differs between its vaults; repeat the command that "
                       "changed it, or choose its policy with `pleiad policy set`");
@@ -321,6 +326,8 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
         say(p, "pleiad team resume --keys",
             "a copy is up to date, but has missed a restriction that was later undone or replaced, "
             "so it serves only when the quorum says so");
+    else if (pl_entry_missed_deletion(e))
+        say_deleted_in_part(p);
     else if (pl_entry_missed_freeze(e) && e->key.maker)
         say(p, REPAIR, "a freeze has missed a vault");
     else if (pl_entry_missed_restriction(e) && !e->unfinished)

@@ -38,6 +38,12 @@ bool pl_entry_awaits_resumption(const struct pl_health_entry *e)
     return has_free || e->key.maker;
 }
 
+bool pl_entry_missed_deletion(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return find_held(e) && t.deleted >= t.possible;
+}
+
 static const char *find_held_back(const struct pl_health_entry *item)
 {
     PL_EACH_PART(e, item)

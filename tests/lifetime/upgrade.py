@@ -125,7 +125,7 @@ class Upgrade:
         team.does('ben', 'approval', 'sign', 'upgrade.json', '--yes', '--out', 'signed.json')
         self.phase.change(team.does, 'ann', 'team', 'apply', 'signed.json')
         team.does('ann', 'repair', '--all')
-        ok('status asks no more', 'pleiad team upgrade' not in team.at('ann', 'status').stdout)
+        ok('status asks no more for the annex', 'can get around' not in team.at('ann', 'status').stdout)
 
     def track(self):
         for thing in self.outside:
@@ -171,8 +171,9 @@ class Upgrade:
             team.renew(custodian)
         ok('status finds no problem, everything is backed up, and one vault may fail',
            eventually(lambda: is_safe(team)), service.log())
-        left = [piece for piece in team.status()['advice'] if 'a former quorum that kept' not in piece['text']]
-        ok('status notes only what is older than the upgrade', not left, *left)
+        left = [piece for piece in team.status()['advice'] if 'a former quorum that kept' not in piece['text']
+                and 'nobody can be suspended' not in piece['text']]
+        ok('status notes only what is older than the upgrade, and the next upgrade', not left, *left)
         service.kill()
 
     def take_steps(self):

@@ -29,8 +29,8 @@ static void show_unpinned(struct tool *t, const struct pl_health *inventory)
     }
 }
 
-/* An agent destroys the shares of an old mount's values itself, which the strict rules forbid. */
-static int refuse_old_mounts(struct tool *t, const struct pl_health *inventory)
+/* An agent destroys the shares of an old mount's values itself, which the later rules forbid. */
+static size_t name_old_mounts(struct tool *t, const struct pl_health *inventory)
 {
     size_t cursor = 0, mounts = 0;
     for (struct pl_bytes name; (name = pl_inventory_old_mount(inventory, &cursor)).n; mounts++)
@@ -38,11 +38,7 @@ static int refuse_old_mounts(struct tool *t, const struct pl_health *inventory)
                   "a KV mount has secrets in the old format; run `pleiad kv migrate %.*s` in an "
                   "agent's folder",
                   (int)name.n, (const char *)name.p);
-    if (!mounts)
-        return -1;
-    tool_fail_as(t, "upgrade", PL_FAIL(TEAM_CHANGE),
-                 "agents could no longer destroy the values of old KV mounts; migrate those first");
-    return TOOL_REFUSED;
+    return mounts;
 }
 
 static void say_consequences(const struct tool *t, const struct tool_team *team)
@@ -66,18 +62,26 @@ static int propose(struct tool *t, struct tool_team *team)
 {
     const bool has_annex = pl_team_about(team->team)->upgraded;
     struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
-    pl_err e = pl_team_upgrade_fully(team->team);
+    pl_err e = take_inventory(&inventory, team);
+    const bool is_partial = e == PL_OK && name_old_mounts(t, inventory) > 0;
+    if (is_partial && has_annex) {
+        tool_fail_as(t, "upgrade", PL_FAIL(TEAM_CHANGE),
+                     "agents could no longer destroy the values of old KV mounts; migrate those "
+                     "first");
+        return TOOL_REFUSED;
+    }
     if (e == PL_OK)
-        e = take_inventory(&inventory, team);
+        e = is_partial ? pl_team_change(team->team, &PL_TEAM_CHANGE(.upgrade = true))
+                       : pl_team_upgrade_fully(team->team);
     if (e != PL_OK)
         return tool_use_fail(t, "upgrade", e);
-    int code = refuse_old_mounts(t, inventory);
-    if (code >= 0)
-        return code;
-    say_consequences(t, team);
+    if (is_partial)
+        tool_note(t, "this adds only the annex; after that and the migration, upgrade again");
+    else
+        say_consequences(t, team);
     if (!has_annex)
         show_unpinned(t, inventory);
-    code = tool_team_commit(t, team);
+    const int code = tool_team_commit(t, team);
     if (code < 0 && !has_annex)
         parts_await(team);
     return code;
