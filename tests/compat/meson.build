@@ -30,7 +30,7 @@ test('compat_custodians', simulated, args: files('custodians.py'), env: compat_e
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_annex', simulated, args: files('annex.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
-test('compat_holds', simulated, args: files('holds.py'), env: compat_env, depends: compat_depends,
+test('compat_holds', simulated, args: files('holds.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_logins', simulated, args: files('logins.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
