@@ -417,8 +417,11 @@ static void tell_rules(const struct page *p)
 
 static void tell_annex(const struct page *p)
 {
-    /* tell_rules() and pl_display_holds() put these into words. */
+    /* tell_rules() and pl_display_holds() put these into words. A first manifest should be
+     * empty, so anything in it is shown as it is. */
     static const char *const told[] = {"/holds", "/strict", NULL};
+    const bool tells_holds =
+        pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;
     pl_display_line(
         p->w,
@@ -428,7 +431,7 @@ static void tell_annex(const struct page *p)
               "name "
               "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
     const size_t headed = p->w->n;
-    pl_display_paths(p->w, p->was->annex, p->is->annex, told);
+    pl_display_paths(p->w, p->was->annex, p->is->annex, told + !tells_holds);
     if (p->w->n == headed)
         p->w->n = before;
     tell_rules(p);

@@ -61,10 +61,13 @@ static struct tally count_receipts(char out_away[static 9], const struct pl_rost
         struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
         struct pl_api_hold_receipt m;
         t.full += code == PL_E_HOLD_LIMIT;
-        t.reached |= code == PL_E_OK || code == PL_E_WITNESSES_AWAY || code == PL_E_OUTCOME_UNKNOWN;
+        const bool has_answered =
+            code == PL_E_OK || code == PL_E_WITNESSES_AWAY || code == PL_E_OUTCOME_UNKNOWN;
+        t.reached |= has_answered;
         if (answer->error != PL_OK || pl_parse(&parsed, PL_API_hold_receipt, &m,
                                                pl_span(answer->bytes, answer->n)) != PL_OK) {
-            pl_hex(out_away, pl_span(r->vault[i].place.vault_id, 4));
+            if (!*out_away || !has_answered) /* a vault that is down explains the others */
+                pl_hex(out_away, pl_span(r->vault[i].place.vault_id, 4));
             continue;
         }
         t.acknowledged++;
@@ -94,9 +97,11 @@ static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, struct pl_hol
     if (t.acknowledged >= t.enough)
         return PL_OK;
     PL_REQUIRE(t.full + t.enough <= roster->m.vaults.n, HOLD_LIMIT);
-    return pl_hsm_explain(PL_FAIL(HOLD_FEW), "%zu of %zu have, and vault %s is among the others%s",
-                          t.acknowledged, roster->m.vaults.n, out_away,
-                          t.reached ? "; those that have received it obey it already" : "");
+    return pl_hsm_explain(
+        PL_FAIL(HOLD_FEW),
+        "%zu of %zu have; start vault %s and any other that is down, and run the command again%s",
+        t.acknowledged, roster->m.vaults.n, out_away,
+        t.reached ? "; those that have received it obey it already" : "");
 }
 
 pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m)

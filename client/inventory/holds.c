@@ -81,12 +81,18 @@ static void say_suspended(struct pl_problem *p, const struct pl_hold *hold,
     char date[PL_TIME_LEN + 1];
     pl_time_format(date, hold->m.date);
     p->status = member ? PL_HEALTH_DEGRADED : PL_HEALTH_UNAVAILABLE;
-    snprintf(p->text, sizeof(p->text), "%s suspended %s at %s; the quorum can %s",
-             signer ? signer->name : "a former administrator",
-             member ? member->name : "all keys and secrets", date,
-             member ? "remove that member, replace their key, or resume them" : "resume their use");
-    snprintf(p->command, sizeof(p->command), "pleiad team resume %s",
-             member ? member->name : "--all");
+    const char *by = signer ? signer->name : "a former administrator";
+    /* It has no command, since resuming would let a thief back in. */
+    if (member)
+        snprintf(p->text, sizeof(p->text),
+                 "%s suspended %s at %s; after a theft, have the quorum remove that member or "
+                 "replace their key, and after a false alarm run `pleiad team resume %s`",
+                 by, member->name, date, member->name);
+    else
+        snprintf(p->text, sizeof(p->text),
+                 "%s suspended all keys and secrets at %s; once any thief is removed, have the "
+                 "quorum run `pleiad team resume --all`",
+                 by, date);
 }
 
 /* Whether an earlier hold of the set suspends the same, and so has been reported. */

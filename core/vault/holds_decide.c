@@ -102,7 +102,7 @@ static pl_err check_members(const struct pl_vault *v, struct pl_turn *t)
         t->peer.has_key ? find_suspended(v, t->peer.spki_sha256) : NULL;
     for (unsigned i = 0; !who && i < t->statements; i++)
         who = find_suspended(v, t->proofs->statement[i].signer.authenticator);
-    return who ? refuse(t, is_removal(t) ? PL_FAIL(STATE) : PL_FAIL(SUSPENDED), who->name,
+    return who ? refuse(t, is_removal(t) ? PL_FAIL(TEAM_ROLE) : PL_FAIL(SUSPENDED), who->name,
                         " is suspended until the quorum runs `pleiad team resume`")
                : PL_OK;
 }
@@ -154,7 +154,7 @@ static const char *missed_change(const struct pl_hold *hold)
 /* Released clients try another replica after REPLICA_LAGS, and not after STATE. */
 static pl_err refuse_held(const struct holds *h, struct pl_turn *t, const struct pl_hold *applying)
 {
-    const pl_err lags = is_removal(t) ? PL_FAIL(STATE) : PL_FAIL(REPLICA_LAGS);
+    const pl_err lags = is_removal(t) ? PL_FAIL(TEAM_ROLE) : PL_FAIL(REPLICA_LAGS);
     if (h->everything)
         return refuse(t, is_removal(t) ? lags : PL_FAIL(SUSPENDED), "the team's keys are suspended",
                       " until the quorum runs `pleiad team resume --all`");
@@ -204,8 +204,8 @@ pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t)
 
 /* ---- Requests about records ------------------------------------------------------------------ */
 
-/* Administrators and maintainers go on writing the records of keys, and copying those of secrets.
- */
+/* A suspended member cannot even list secrets. Administrators and maintainers go on writing the
+ * records of keys, and copying those of secrets. */
 pl_err pl_holds_check_record(const struct pl_vault *v, const struct pl_register_call *call)
 {
     const bool changes_secret = call->m.has_id && call->op != PL_REGISTER_PREPARE &&
@@ -213,7 +213,7 @@ pl_err pl_holds_check_record(const struct pl_vault *v, const struct pl_register_
     PL_REQUIRE(!v->holds.members || !call->peer->has_key ||
                    !find_suspended(v, call->peer->spki_sha256),
                SUSPENDED);
-    if (call->by.admin && !changes_secret)
+    if (call->op < PL_REGISTER_PREPARE || (call->by.admin && !changes_secret))
         return PL_OK;
     PL_REQUIRE(!v->holds.everything, SUSPENDED);
     PL_REQUIRE(!v->holds.incomplete, REPLICA_LAGS);

@@ -59,9 +59,10 @@ bool pl_obeyed_applies(const struct obeyed *o, const struct record *r);
 bool pl_copy_lags(const struct pl_vault *v, const struct record *r); /* for any hold */
 /* Whether any hold keeps this copy from being used by everybody. */
 bool pl_copy_is_stopped(const struct pl_vault *v, const struct record *r);
-/* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, STATE, STATEMENT_FROZEN. */
+/* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, TEAM_ROLE,
+ * STATEMENT_FROZEN. */
 PL_CHECKED pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t);
-/* Likewise for a change of a record. SUSPENDED, REPLICA_LAGS. */
+/* Likewise for a request about a record. SUSPENDED, REPLICA_LAGS. */
 PL_CHECKED pl_err pl_holds_check_record(const struct pl_vault *v,
                                         const struct pl_register_call *call);
 

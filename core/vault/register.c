@@ -385,7 +385,7 @@ pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
     out->values = pl_wr_heap((size_t)2 * PAGE_BYTES);
     out->wait = 0;
     PL_TRY(admit(v, call, fenced));
-    PL_TRY(writes ? pl_holds_check_record(v, call) : PL_OK);
+    PL_TRY(pl_holds_check_record(v, call));
     const uint64_t applied = v->applied;
     PL_TRY(writes ? change(&out->m.granted, v, log, call) : PL_OK);
     if (v->applied > applied && (call->op == PL_REGISTER_PREPARE || is_claim(call)))

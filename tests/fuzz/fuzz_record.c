@@ -61,6 +61,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(pl_bundle_parse(&again, c, pl_wr_span(&text)) == PL_OK);
     FUZZ_CHECK(pl_bundle_equal(&b, &again) && b.version == again.version);
     FUZZ_CHECK(pl_bundle_distrust(&b, c, &again) == PL_OK);
+    FUZZ_CHECK(!pl_bundle_file(&b, PL_STORE_NEXT));
+    /* A former copy's descriptor stays only if the folder had it already. */
+    FUZZ_CHECK(pl_bundle_distrust(&b, c, NULL) == PL_OK);
     for (size_t i = 0; i < b.n; i++) {
         const char *suffix = b.file[i].suffix;
         FUZZ_CHECK(pl_store_row(pl_store_kind_of(suffix))->recorded && !strchr(suffix, '/') &&

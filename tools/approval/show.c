@@ -90,6 +90,10 @@ void tool_approval_show_change(FILE *out, const struct pl_approval *a)
     if (strcmp(info->op, "revoke") == 0) /* the sentence names the proposal only by its digest */
         (void)fprintf(out, "proposal   %.*s\n", (int)info->document.n,
                       (const char *)info->document.p);
+    if (strcmp(info->op, "rotate") == 0 && strstr(info->display, "the versions below"))
+        (void)fputs("note       any retired version that is not below this one becomes USABLE "
+                    "again\n",
+                    out);
     show_acceptance(out, a);
     show_claim(out, "reason", info->reason);
     show_claim(out, "file", info->file_name);

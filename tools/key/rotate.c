@@ -54,11 +54,12 @@ static int print(const struct tool_changing *k)
 static pl_err sort(const struct tool_changing *k)
 {
     const char *oldest = tool_text(k->each->t, "min-version");
-    char text[64] = "Add a version.";
+    char text[128] = "Add a version.";
     if (pl_admin_key(k->admin)->k > 1 && !tool_key_is_threshold(k))
         return tool_key_leave_out(k, "a split secret has no versions");
     if (oldest)
-        (void)snprintf(text, sizeof(text), "Retire the versions below %s.", oldest);
+        (void)snprintf(text, sizeof(text),
+                       "Retire the versions below %s, and make all others usable.", oldest);
     return tool_change_set(k, TOOL_KEY_PLANNED, text);
 }
 

@@ -111,6 +111,7 @@ def suspension():
     refused('they create no key', team.at('dev', 'key', 'create', '--type', 'ed25519', '--name', 'x'), 'suspended')
     refused('the agent reads no secret', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
     refused('and writes none', team.at('agent1', 'kv', 'put', 'secret/db', input='{"a": "b"}'), 'suspended')
+    refused('and lists none', team.at('agent1', 'kv', 'list', 'secret/'), 'suspended')
     works('the other agent reads it', team.at('agent2', 'kv', 'get', 'secret/db'))
     ok('Ann signs at every replica', len(team.signers('release')) == 3)
     ok('the status names the signer, the member and the remedy',
