@@ -55,7 +55,9 @@ static bool stays(const struct telling *t, const struct pl_roster_member *admin)
 
 static void note_item(struct telling *t, const struct pl_hold_item *item)
 {
-    pl_wr_bytes(&t->listed, PL_ARR(item->id));
+    /* With too few lists, a faulty vault's description may be the only one. */
+    if (pl_hold_lists_suffice(t->list, t->lists, t->now))
+        pl_wr_bytes(&t->listed, PL_ARR(item->id));
     if (pl_manifest_allows(t->next, item->id, item->serial, item->signer && stays(t, item->signer)))
         return;
     if (item->subject == PL_API_HOLD_EVERYTHING)
@@ -103,12 +105,26 @@ static void tell_lagging_vault(const struct telling *t, const uint8_t id[static 
                         plural(copies));
 }
 
+static void tell_silent_leaver(const struct telling *t, const uint8_t id[static PL_ID_BYTES])
+{
+    char vault[9];
+    pl_hex(vault, pl_span(id, 4));
+    if (!pl_hold_lists_find(t->list, t->lists, id))
+        pl_display_line(t->w,
+                        "  Vault %s leaves without answering, and may have copies without "
+                        "those changes; ERASE its disk.",
+                        vault);
+}
+
 static void tell_keys(const struct telling *t)
 {
     const size_t obeyed = t->obeyed.n / PL_HOLD_ID, lagging = t->lagging.n / PL_HOLD_ID;
     if (obeyed)
-        pl_display_line(t->w, "Forget %zu hold%s on keys, whose change every copy has made.",
-                        obeyed, plural(obeyed));
+        pl_display_line(
+            t->w, "Forget %zu hold%s on keys, whose change every vault that answers has made.",
+            obeyed, plural(obeyed));
+    for (size_t i = 0; obeyed && i < t->now->m.vaults.n; i++)
+        tell_silent_leaver(t, t->now->m.vaults.v[i].vault_id);
     if (!lagging)
         return;
     pl_display_line(t->w,
@@ -138,12 +154,14 @@ static void tell_unseen(const struct telling *t)
                          count_unlisted(t, is->lifted, was->lifted, none);
     const size_t added = count_unlisted(t, is->kept, was->kept, none);
     if (ended)
-        pl_display_line(t->w, "END %zu hold%s that no vault has described.", ended, plural(ended));
+        pl_display_line(t->w, "END %zu hold%s that too few vaults have described.", ended,
+                        plural(ended));
     if (added)
-        pl_display_line(t->w,
-                        "Keep %zu hold%s that no vault has described. A vault that lacks one "
-                        "refuses every use.",
-                        added, plural(added));
+        pl_display_line(
+            t->w,
+            "Keep %zu hold%s that too few vaults have described. A vault that lacks one "
+            "refuses every use.",
+            added, plural(added));
 }
 
 static void tell_signers(const struct telling *t)

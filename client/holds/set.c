@@ -15,7 +15,7 @@ enum {
     FILE_BYTES = 128 << 20,
     GIVEN_MAX = 64,
     GIVEN_BYTES = 96 * 1024,
-    PASSES_MAX = SET_MAX / 4,
+    EXCHANGE_MS = 20000, /* after which no further pass begins */
 };
 
 void pl_hold_set_free(struct pl_hold_set *set)
@@ -205,12 +205,21 @@ static pl_err prepare(bool *out_due, struct side *s, const struct pl_hold_set *s
                       .flooded = pl_hold_set_flooding(set), .have = have, .holds = {given, n}});
 }
 
-/* A vault is asked again only if its last answer has brought either side something. Another vault's
- * answer to the same pass may have brought the same holds. */
+static size_t count_common(struct pl_span ids, struct pl_span others)
+{
+    size_t n = 0;
+    for (size_t at = 0; at < ids.n; at += PL_HOLD_ID)
+        n += pl_ids_have(others, ids.p + at);
+    return n;
+}
+
+/* A vault is asked again only if it has taken a hold of ours, or the pass has brought a valid one.
+ * Ids that it merely claims to have count for nothing. */
 static pl_err take_answer(struct exchange *x, struct side *s, const struct pl_hsm_result *answer,
                           struct pl_span had)
 {
-    const size_t before = s->answered ? s->m.have.n : 0;
+    const bool is_first = !s->answered;
+    const size_t before = count_common(had, s->m.have);
     pl_parsed_free(&s->parsed);
     s->answered = true;
     if (answer->error != PL_OK ||
@@ -221,7 +230,7 @@ static pl_err take_answer(struct exchange *x, struct side *s, const struct pl_hs
         s->progresses = false;
         return PL_OK;
     }
-    s->progresses = s->m.have.n > before || before == 0;
+    s->progresses = is_first || count_common(had, s->m.have) > before;
     for (size_t i = 0; i < s->m.holds.n; i++) {
         enum taken taken;
         PL_TRY(take(&taken, x->set, x->from.app->crypto, s->m.holds.v[i]));
@@ -232,7 +241,7 @@ static pl_err take_answer(struct exchange *x, struct side *s, const struct pl_hs
     return PL_OK;
 }
 
-static pl_err run_pass(bool *out_asked, struct exchange *x, bool is_first)
+static pl_err run_pass(bool *out_asked, struct exchange *x)
 {
     struct pl_wr have PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)SET_MAX * PL_HOLD_ID);
     struct pl_round *round = &x->r->round;
@@ -250,12 +259,9 @@ static pl_err run_pass(bool *out_asked, struct exchange *x, bool is_first)
     }
     *out_asked = round->vaults != 0;
     PL_TRY(pl_roster_round_run(x->r, x->from));
-    for (size_t i = 0; i < vaults; i++) {
-        if (!(round->vaults >> i & 1))
-            continue;
-        PL_TRY(take_answer(x, &x->side[i], round->answer[i], pl_wr_span(&have)));
-        x->side[i].progresses &= is_first || x->side[i].m.have.n > 0;
-    }
+    for (size_t i = 0; i < vaults; i++)
+        if (round->vaults >> i & 1)
+            PL_TRY(take_answer(x, &x->side[i], round->answer[i], pl_wr_span(&have)));
     return PL_OK;
 }
 
@@ -271,8 +277,9 @@ pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_document_sources 
     PL_TRY(pl_roster_round_new(&x->r, from, PL_HOLDS_ROUTE "/exchange"));
     x->r->round.method = "POST";
     x->r->round.each = x->each;
-    for (unsigned pass = 0; asked && pass < PASSES_MAX; pass++)
-        PL_TRY(run_pass(&asked, x, pass == 0));
+    for (const int64_t end_ms = pl_clock_mono_ms() + EXCHANGE_MS;
+         asked && pl_clock_mono_ms() < end_ms;)
+        PL_TRY(run_pass(&asked, x));
     return PL_OK;
 }
 

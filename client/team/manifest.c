@@ -19,6 +19,7 @@ struct drafting {
     struct pl_hold_set set;
     struct pl_hold_list list[PL_VAULTS_MAX];
     size_t lists;
+    struct pl_wr text[PL_VAULTS_MAX]; /* from which the lists borrow */
     struct pl_wr kept, lifted;
     bool resumes; /* it ends a hold because that was asked for */
 };
@@ -28,6 +29,8 @@ static void drafting_free(struct drafting *d)
     pl_hold_set_free(&d->set);
     for (size_t i = 0; i < d->lists; i++)
         pl_hold_list_free(&d->list[i]);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+        pl_wr_free(&d->text[i]);
     pl_wr_free(&d->kept);
     pl_wr_free(&d->lifted);
 }
@@ -45,9 +48,14 @@ static pl_err ask_for_lists(struct drafting *d, struct pl_wr *documents)
     PL_TRY(pl_roster_round_run(r, from));
     for (size_t i = 0; i < d->now->m.vaults.n; i++) {
         const struct pl_hsm_result *answer = r->round.answer[i];
-        const struct pl_span text = pl_span(answer->bytes, answer->n);
         struct pl_hold_list *list = &d->list[d->lists];
-        if (answer->error == PL_OK &&
+        /* A faulty vault could pad its answer beyond what a request may carry. */
+        struct pl_wr *canonical = &d->text[i];
+        *canonical = pl_wr_heap((size_t)2 * PL_CARRIER_MAX);
+        const bool has_text =
+            answer->error == PL_OK && pl_jcs(canonical, pl_span(answer->bytes, answer->n)) == PL_OK;
+        const struct pl_span text = pl_wr_span(canonical);
+        if (has_text && pl_is_hold_list(text) &&
             pl_hold_list_read(list, from.app->crypto, d->now, text) == PL_OK &&
             memcmp(list->m.vault_id, r->vault[i].place.vault_id, PL_ID_BYTES) == 0) {
             pl_wr_vec(documents, text);
@@ -76,9 +84,10 @@ static pl_err gather(struct drafting *d, struct pl_wr *documents)
     PL_TRY(pl_hold_set_open(&d->set, from, d->now));
     PL_TRY(d->set.n ? pl_hold_set_exchange(&d->set, from) : PL_OK);
     PL_TRY(ask_for_lists(d, documents));
-    return has_all_listed(d) && pl_hold_lists_suffice(d->list, d->lists, d->now)
-               ? PL_OK
-               : pl_hold_set_exchange(&d->set, from);
+    bool is_whole = has_all_listed(d) && pl_hold_lists_suffice(d->list, d->lists, d->now);
+    for (size_t i = 0; i < d->lists; i++)
+        is_whole &= d->list[i].m.omitted == 0;
+    return is_whole ? PL_OK : pl_hold_set_exchange(&d->set, from);
 }
 
 /* ---- Which holds end ------------------------------------------------------------------------- */
@@ -91,11 +100,14 @@ static bool is_restoring(const struct drafting *d)
            d->next->m.lost.n > 0;
 }
 
+/* The administrators who have too many holds. One vault's word is not enough. */
 static uint32_t find_omitted(const struct drafting *d)
 {
-    uint32_t omitted = 0;
-    for (size_t i = 0; i < d->lists; i++)
-        omitted |= (uint32_t)d->list[i].m.omitted;
+    uint32_t once = 0, omitted = pl_hold_set_flooding(&d->set);
+    for (size_t i = 0; i < d->lists; i++) {
+        omitted |= once & (uint32_t)d->list[i].m.omitted;
+        once |= (uint32_t)d->list[i].m.omitted;
+    }
     return omitted;
 }
 

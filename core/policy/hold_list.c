@@ -115,12 +115,13 @@ const struct pl_hold_list *pl_hold_lists_find(const struct pl_hold_list *list, s
     return NULL;
 }
 
-/* A faulty vault could ask for too few, so the highest number counts, and at least a majority. */
+/* A faulty vault could ask for too few, so the highest possible number counts, and at least a
+ * majority. */
 bool pl_hold_lists_suffice(const struct pl_hold_list *list, size_t n, const struct pl_roster *r)
 {
     bool suffice = 2 * n > r->m.vaults.n;
     for (size_t i = 0; i < n; i++)
-        suffice &= n >= list[i].m.enough;
+        suffice &= n >= list[i].m.enough || list[i].m.enough > r->m.vaults.n;
     return suffice;
 }
 

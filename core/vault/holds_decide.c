@@ -38,16 +38,21 @@ bool pl_obeyed_applies(const struct obeyed *o, const struct record *r)
 struct named {
     const struct pl_hold *applying; /* NULL: none. It asks for a deletion only if all of them do. */
     int64_t since_s;                /* of the newest, even if it no longer applies */
+    int64_t narrowed_s;             /* likewise, of the newest that asks for a policy */
 };
+
+static const struct named unnamed = {.since_s = INT64_MIN, .narrowed_s = INT64_MIN};
 
 static struct named find_named(const struct holds *h, const struct record *r)
 {
-    struct named found = {.since_s = INT64_MIN};
+    struct named found = unnamed;
     for (size_t i = 0; pl_holds_may_name(h, r) && i < h->n; i++) {
         const struct obeyed *o = h->at[i];
         if (pl_hold_find(o->hold, r->handle) < 0)
             continue;
         found.since_s = o->since_s > found.since_s ? o->since_s : found.since_s;
+        if (o->hold->m.subject == PL_API_HOLD_POLICY && o->since_s > found.narrowed_s)
+            found.narrowed_s = o->since_s;
         if (pl_obeyed_applies(o, r) &&
             (!found.applying || found.applying->m.subject == PL_API_HOLD_DELETED))
             found.applying = o->hold;
@@ -109,7 +114,7 @@ static pl_err check_members(const struct pl_vault *v, struct pl_turn *t)
 
 /* ---- Requests about keys --------------------------------------------------------------------- */
 
-static bool is_repairer(const struct pl_turn *t)
+bool pl_turn_is_repairers(const struct pl_turn *t)
 {
     const struct pl_roster_member *who =
         t->peer.has_key ? pl_roster_by_key(t->roster, t->peer.spki_sha256) : NULL;
@@ -136,8 +141,8 @@ static bool passes(const struct pl_turn *t, bool obeys)
     if (is_removal(t))
         return (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_OWNER)) != 0;
     if (op == PL_OP_CREATE)
-        return t->received && is_repairer(t);
-    return is_repairer(t) && is_upkeep(t);
+        return t->received && pl_turn_is_repairers(t);
+    return pl_turn_is_repairers(t) && is_upkeep(t);
 }
 
 static const char *missed_change(const struct pl_hold *hold)
@@ -168,10 +173,12 @@ static pl_err refuse_held(const struct holds *h, struct pl_turn *t, const struct
 
 /* An approval is spent at each vault by itself. A copy that was away may therefore have an unspent
  * one from before the restriction. */
-static pl_err check_approvals(const struct pl_turn *t, int64_t since_s)
+static pl_err check_approvals(const struct pl_turn *t, const struct named *named)
 {
+    const bool widens = t->next && !t->facts.narrows && !pl_op_row(t->asked)->narrows;
+    const int64_t since_s = widens ? named->narrowed_s : named->since_s;
     const bool undoes =
-        t->asked == PL_OP_UNFREEZE || t->asked == PL_OP_RESTORE ||
+        widens || t->asked == PL_OP_UNFREEZE || t->asked == PL_OP_RESTORE ||
         (t->asked == PL_OP_ROTATE && t->version && t->version < t->record->birth.typed.min_version);
     PL_REQUIRE(!undoes || since_s == INT64_MIN || pl_signed_after(t, since_s - 1),
                STATEMENT_FROZEN);
@@ -193,9 +200,8 @@ pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t)
     if ((h->n == 0 && !stops_every_copy(h)) || !concerns_team(t))
         return PL_OK;
     PL_TRY(check_members(v, t));
-    const struct named named =
-        t->asked == PL_OP_CREATE ? (struct named){.since_s = INT64_MIN} : find_named(h, t->record);
-    PL_TRY(check_approvals(t, named.since_s));
+    const struct named named = t->asked == PL_OP_CREATE ? unnamed : find_named(h, t->record);
+    PL_TRY(check_approvals(t, &named));
     if (!stops_every_copy(h) && !named.applying)
         return PL_OK;
     const bool obeys = !stops_every_copy(h) && named.applying->m.subject == PL_API_HOLD_DELETED;

@@ -59,6 +59,8 @@ bool pl_obeyed_applies(const struct obeyed *o, const struct record *r);
 bool pl_copy_lags(const struct pl_vault *v, const struct record *r); /* for any hold */
 /* Whether any hold keeps this copy from being used by everybody. */
 bool pl_copy_is_stopped(const struct pl_vault *v, const struct record *r);
+/* Whether an administrator or a maintainer makes the request. */
+bool pl_turn_is_repairers(const struct pl_turn *t);
 /* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, TEAM_ROLE,
  * STATEMENT_FROZEN. */
 PL_CHECKED pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t);

@@ -84,13 +84,15 @@ static bool contains(const struct birth *arriving, const struct birth *old)
            arriving->typed.versions >= old->typed.versions;
 }
 
-/* Anybody can seal a parcel, so a vault of the team or the quorum must stand behind this one. */
+/* Anybody can seal a parcel, so a vault of the team or the quorum must stand behind this one. The
+ * agent that has deleted the copy must not be able to deliver it. */
 const struct record *pl_replaced_copy(const struct pl_vault *v, const struct pl_turn *t)
 {
     const struct record *r = t->received && !t->ceremony ? pl_vault_find(v, t->handle) : NULL;
     if (!is_protected(t, r) || r->state != PL_STATE_DELETED || r->birth.typed.threshold)
         return NULL;
-    const bool vouched = t->team_consents && (t->arrival.needed || quorum_asks(t));
+    const bool vouched =
+        t->team_consents && ((t->arrival.needed && pl_turn_is_repairers(t)) || quorum_asks(t));
     return vouched && contains(&t->change.birth, &r->birth) ? r : NULL;
 }
 

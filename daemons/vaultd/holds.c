@@ -63,7 +63,9 @@ static pl_err take_list(struct pl_api_hold_list *out, struct pl_wr *items, const
     PL_REQUIRE(pl_roster_takes_holds(roster), ROSTER_ANNEX);
     PL_TRY(pl_vault_list_holds(out, items, v));
     pl_vault_status(v, &status);
-    pl_conn_budget(q->c, HOLD_WORK + (items->n ? (unsigned)(status.keys / RECORDS_PER_WORK) : 0));
+    const size_t holds = items->n / PL_HOLD_ITEM_BYTES;
+    pl_address_charge(q->w->w, pl_conn_address(q->c),
+                      (unsigned)(holds ? (status.keys + holds * holds) / RECORDS_PER_WORK : 0));
     p->on.size = pl_vault_holds_wait(v);
     p->on.roster = roster->m.serial;
     p->on.holds = pl_vault_holds_mark(v);
@@ -79,6 +81,7 @@ pl_err serve_holds(const struct routed *q, struct parked *p)
     struct pl_wr keys PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KEY_LIST_BYTES);
     const struct pl_env *env = &q->w->env;
     struct pl_api_hold_list m;
+    PL_REQUIRE(pl_conn_budget(q->c, HOLD_WORK), PEER_BUDGET);
     pthread_mutex_lock(&q->w->vd->mutex);
     const pl_err e = take_list(&m, &items, q, p);
     pthread_mutex_unlock(&q->w->vd->mutex);
@@ -135,7 +138,7 @@ pl_err serve_hold_exchange(const struct routed *q, struct parked *p)
     size_t offered;
     PL_REQUIRE(pl_conn_budget(q->c, 1), PEER_BUDGET);
     PL_TRY(read_exchange(&x, q->r->body));
-    pl_conn_budget(q->c, HOLD_WORK * (unsigned)x.m.holds.n);
+    pl_address_charge(q->w->w, pl_conn_address(q->c), HOLD_WORK * (unsigned)x.m.holds.n);
     PL_TRY(adopt_all(vd, q->w->env.crypto, x.m.holds, &p->on.size));
     pthread_mutex_lock(&vd->mutex);
     pl_err e = pl_chain_head(pl_vault_rosters(vd->vault))
@@ -144,7 +147,7 @@ pl_err serve_hold_exchange(const struct routed *q, struct parked *p)
     if (e == PL_OK)
         e = pl_vault_offer_holds(&p->body, &offered, vd->vault, &x.m, ANSWERED_BYTES, digest);
     pthread_mutex_unlock(&vd->mutex);
-    pl_conn_budget(q->c, (unsigned)(p->body.n >> 16));
+    pl_address_charge(q->w->w, pl_conn_address(q->c), (unsigned)(p->body.n >> 16));
     return e;
 }
 

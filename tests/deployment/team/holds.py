@@ -268,6 +268,24 @@ def missed():
     away.switch_off()
 
 
+def old_approval():
+    """The first vault misses both a widening and its undoing, so it has not spent the approval."""
+    team = Team()
+    away, right = team.hosts[0], ('--key', 'ca', '--to', 'ben', '--op', 'sign')
+    team.create('ca')
+    approval = team.approval('ann', 'key', 'allow', *right)
+    away.kill()
+    team.at('ann', 'key', 'allow', *right, *approval)
+    time.sleep(2)
+    team.does('cy', 'key', 'disallow', *right)
+    team.restart(away)
+    done = team.at('ann', 'key', 'allow', *right, *approval)
+    team.does('ben', 'key', 'status', '--key', 'ca')
+    ok('the approval does not undo the narrowing there', done.returncode and not team.signers('ca', 'ben'), said(done))
+    team.does('ann', 'key', 'allow', *right, *team.approval('ann', 'key', 'allow', *right))
+    ok('a new one does', len(team.signers('ca', 'ben')) == 3)
+
+
 def unrecorded():
     """One administrator hides a replica in a vault, and may have the holders forget it."""
     team = Team()
@@ -313,4 +331,5 @@ def restore():
     refused('the agent is still suspended', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
 
 
-play({part.__name__: part for part in (suspension, guards, missed, unrecorded, restore)}[sys.argv[1]], end)
+play({part.__name__: part for part in (suspension, guards, missed, old_approval, unrecorded,
+                                       restore)}[sys.argv[1]], end)

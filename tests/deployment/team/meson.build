@@ -38,7 +38,8 @@ foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner'
   test('defaults_' + name, simulated, args: [files('defaults.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach
-foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'unrecorded': ['long'], 'restore': ['long']}
+foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_approval': ['long'], 'unrecorded': ['long'],
+    'restore': ['long']}
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
 endforeach
