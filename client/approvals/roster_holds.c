@@ -56,7 +56,7 @@ static bool stays(const struct telling *t, const struct pl_roster_member *admin)
 static void note_item(struct telling *t, const struct pl_hold_item *item)
 {
     /* With too few lists, a faulty vault's description may be the only one. */
-    if (pl_hold_lists_suffice(t->list, t->lists, t->now))
+    if (2 * t->lists > t->now->m.vaults.n)
         pl_wr_bytes(&t->listed, PL_ARR(item->id));
     if (pl_manifest_allows(t->next, item->id, item->serial, item->signer && stays(t, item->signer)))
         return;

@@ -138,7 +138,7 @@ bool pl_hold_lists_show_obeyed(const struct pl_hold_list *list, size_t n,
                                const struct pl_roster *now, const struct pl_roster *next,
                                const uint8_t id[static PL_HOLD_ID])
 {
-    bool obeyed = pl_hold_lists_suffice(list, n, now);
+    bool obeyed = 2 * n > now->m.vaults.n;
     for (size_t i = 0; obeyed && i < now->m.vaults.n; i++) {
         const uint8_t *vault = now->m.vaults.v[i].vault_id;
         const struct pl_hold_list *its = pl_hold_lists_find(list, n, vault);

@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import sys
+from pathlib import Path
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.vault_keys import RECORDED as FROM_VAULT
@@ -18,6 +19,11 @@ NAME, SECRET = 'release-signing-7f3a', 'database-password-91c2'
 def stamps(desk):
     return {os.path.join(top, f): os.stat(os.path.join(top, f)).st_mtime_ns
             for top, _, files in os.walk(desk.file('')) for f in files}
+
+
+def contents(desk):
+    """Even a command that fails gives the descriptor a new time, so that an agent looks at the key again."""
+    return {name: Path(name).read_bytes() for name in stamps(desk)}
 
 
 def finding(ann, laptop):
@@ -197,12 +203,12 @@ def faulty_vaults(ann, laptop):
     ok('one altered record is outvoted', alter(NAME, first) and laptop.signs(NAME))
     done = ann.run('repair', '--all')
     ok('and replaced by a repair', done.returncode == 0 and 'records' in done.stdout, said(done))
-    before = stamps(laptop)
+    before = contents(laptop)
     for vault in vaults():
         alter(NAME, vault)
     done = laptop.run('key', 'unfreeze', '--key', NAME)
     ok('a record that every vault has altered is refused, and changes nothing', done.returncode and
-       'RECORD_ALTERED' in done.stderr and stamps(laptop) == before and laptop.signs(NAME), said(done))
+       'RECORD_ALTERED' in done.stderr and contents(laptop) == before and laptop.signs(NAME), said(done))
     for vault in vaults():
         alter(NAME, vault)
 
