@@ -5,8 +5,8 @@ import json
 import os
 import shutil
 import sys
-from pathlib import Path
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from harness.vault_keys import RECORDED as FROM_VAULT
 from team_folders import (Agent, Application, alter, end, found, join, memory, ok, play, pleiad, read, replace, run,
