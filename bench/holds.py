@@ -2,6 +2,7 @@
 import os
 import signal
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,7 @@ from servers import Servers
 FEW_KEYS, MANY_KEYS, HOLDS = 10, int(os.environ.get('BENCH_KEYS', 10_000)), 200
 QUICK_KEYS, QUICK_HOLDS = 20, 3
 ROUNDS, CONNECTIONS = 9, 16
+PAUSE_S = 0.1  # between freezes, because the vaults limit the work of each address
 
 
 def create_keys(s: Servers, count: int) -> None:
@@ -44,6 +46,7 @@ def make_holds(s: Servers, count: int) -> None:
     os.kill(s.vaults[-1], signal.SIGKILL)
     for number in range(count - 1):
         s.pleiad('key', 'freeze', '--key', f'held-{number}')
+        time.sleep(PAUSE_S)
     s.pleiad('team', 'suspend', 'agent2')
     s.pleiad('dev', 'up', '--team', '--no-maintainer')
     s.find_processes()

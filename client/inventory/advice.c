@@ -318,11 +318,10 @@ static bool has_unbegun_stop(const struct pl_health_entry *e)
     return e->key.maker && e->wanted_state && e->unfinished && pl_tally(e).active == e->key.holders;
 }
 
-static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
+/* Returns whether a copy lacks a restriction. */
+static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (e->undone)
-        say(p, "", "%s", e->undone);
-    else if (pl_entry_awaits_resumption(e))
+    if (pl_entry_awaits_resumption(e))
         say(p, "pleiad team resume --keys",
             "a copy is up to date, but has missed a restriction that was later undone or replaced, "
             "so it serves only when the quorum says so");
@@ -337,6 +336,15 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
     else if (has_unbegun_stop(e))
         say_repeat(p, "its record has a freeze or deletion that no vault has made; repeat that "
                       "command if it was meant, and otherwise run `pleiad key unfreeze`");
+    return *p->text != '\0';
+}
+
+static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (e->undone)
+        say(p, "", "%s", e->undone);
+    else if (say_if_missed(p, e))
+        return;
     else if (e->survivor_ahead && !pl_tally(e).suspended)
         say_survivor_ahead(p, e);
     else if (e->key.repairable || e->unfinished || e->lacks_copy)

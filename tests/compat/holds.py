@@ -31,7 +31,7 @@ def after_freeze(c, change, name):
 
 
 def hold_keys(c, when):
-    """Vaults without witnesses cannot miss a hold, so this signs it itself. One key then makes the change, and undoes it."""
+    """This signs the hold itself. One key then makes its change, and undoes that."""
     from harness import holds
     from harness.desks import b64u, unb64u
     team = SimpleNamespace(does=lambda _, *args: c.must(*args).stdout, folder=lambda _: c.path("home"))

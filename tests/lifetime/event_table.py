@@ -61,6 +61,11 @@ def takes_no_hold(model, thing):
     return not thing.is_teams
 
 
+def has_one_user(model, thing):
+    """Then no thing needs a new user when Ben or Cy leaves, so it may be frozen."""
+    return all(each.user == 'ann' or each.owner for each in model.things)
+
+
 def by_ceremony(model, thing):
     """A repair that the maintainer has made is a reshare too."""
     return thing.rotates_by_ceremony or (thing.derives and bool(model.unrepaired))
@@ -164,8 +169,7 @@ EVENTS = {
     'restore': of_all(on_hosts.restore, lambda model, thing: model.awaits_restore),
     'join': of_all(on_people.join, is_resumed=True),
     'leave': of_all(on_people.leave, lambda model, thing: not model.having(FROZEN)),
-    'dismiss': of_all(on_people.leave, lambda model, thing: all(each.user == 'ann' or each.owner for each in model.things),
-                      is_toured=False),
+    'dismiss': of_all(on_people.leave, has_one_user, is_toured=False),
     'suspend': Event(on_restrictions.suspend, None, always, keeps_backup=True, is_toured=False),
     'resume': of_all(on_restrictions.resume, lambda model, thing: model.maybe_suspended, is_toured=False),
     'restart-all': of_all(on_hosts.restart_all, keeps_backup=True, is_toured=False),

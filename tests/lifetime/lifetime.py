@@ -102,7 +102,8 @@ def scenario(path):
 
 def drawn(seed):
     if options.restrictions:
-        return replace(restriction_plans.drawn(seed), clients='mixed' if options.released and seed % 5 == 0 else 'present')
+        clients = 'mixed' if options.released and seed % 5 == 0 else 'present'
+        return replace(restriction_plans.drawn(seed), clients=clients)
     history = plans.drawn(seed).calm() if options.calm else plans.drawn(seed)
     return replace(history, clients='released') if options.released and seed % 10 == 0 else history
 
@@ -180,9 +181,9 @@ def test():
         return [expect(runner, history) for history in scenarios]
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
              if options.tour in ('all', name)]
+    flags = ['--calm'] * options.calm + ['--restrictions'] * options.restrictions
     cases = [*((history, [history.name]) for history in scenarios),
-             *((drawn(seed), ['--seeds', str(seed), *['--calm'] * options.calm,
-                             *['--restrictions'] * options.restrictions]) for seed in options.seeds or ()),
+             *((drawn(seed), ['--seeds', str(seed), *flags]) for seed in options.seeds or ()),
              *((history, ['--sweep', history.name]) for history in (swept(runner) if options.sweep else ())),
              *((history, ['--tour', name]) for history, name in tours)]
     if not cases:

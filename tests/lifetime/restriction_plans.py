@@ -38,9 +38,11 @@ class RestrictionDrawing(Drawing):
         second = self.pick({kind: 1 + 4 * (kind in REPLICATED) for kind in THING_WEIGHTS
                             if kind != first and not (first.startswith('kv-') and kind.startswith('kv-'))})
         self.kinds = [first, second]
-        suspended = self.pick({'': 5, EVERYTHING: 3, AGENTS[0]: 4 * any(THINGS[kind][0].owner in AGENTS
-                                                                         for kind in self.kinds)})
-        spared = self.dice.choice(self.kinds) if suspended else None
+        is_served = any(THINGS[kind][0].owner in AGENTS for kind in self.kinds)
+        suspended = self.pick({'': 5, EVERYTHING: 3, AGENTS[0]: 4 * is_served})
+        # An agent cannot delete a secret during a suspension.
+        secrets = [kind for kind in self.kinds if kind.startswith('kv-')]
+        spared = suspended and self.dice.choice(secrets or self.kinds)
         for kind, admin in zip(self.kinds, ADMINS[1:]):
             if kind == spared:
                 self.add(SETUP, 'create', kind, 'ann')

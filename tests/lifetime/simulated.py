@@ -57,7 +57,8 @@ def main(text, kept=None):
         life = Life(ByHand(), ['lost'], history.seed)
     else:
         clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
-        team = operators.Operators(kept, clients, lambda who: history.clients == 'mixed' and who not in ('ann', *AGENTS))
+        is_mixed = history.clients == 'mixed'
+        team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS))
         checks = list(CHECKS) if history.checks == 'all' else ['lost', 'ended']
         life = Life(team, checks, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)

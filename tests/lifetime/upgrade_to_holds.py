@@ -79,7 +79,8 @@ def released_programs(old, team):
     old.does('ann', 'repair', '--all')
     old.does('ann', 'key', 'unfreeze', '--key', 'missed', *old.approval('ann', 'key', 'unfreeze', '--key', 'missed'))
     done = old.at('ann', 'drill', '--key', 'missed')
-    ok('it repairs and unfreezes that key', done.returncode == 0 and old.does('ann', 'sign', '--key', 'missed'), said(done))
+    ok('it repairs and unfreezes that key',
+       done.returncode == 0 and old.does('ann', 'sign', '--key', 'missed'), said(done))
     ok('which frees the copy', 'missed' not in ' '.join(piece['text'] for piece in team.status()['advice']
                                                         if piece['status'] != 'ok'))
 

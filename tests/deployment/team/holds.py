@@ -232,7 +232,8 @@ def missed():
     away.kill()
     deletion = team.approval('ann', 'key', 'delete', '--key', 'deleted')
     for name, who, *command in (('frozen', 'cy', 'freeze'), ('deleted', 'ann', 'delete', *deletion),
-                                ('narrowed', 'cy', 'disallow', '--to', 'ann', '--op', 'sign'), ('undone', 'cy', 'freeze')):
+                                ('narrowed', 'cy', 'disallow', '--to', 'ann', '--op', 'sign'),
+                                ('undone', 'cy', 'freeze')):
         works(f'{name}: the command succeeds', team.at(who, 'key', *command, '--key', name))
     team.does('ann', 'team', 'add', '--role', 'admin', 'dee=' + team.join('dee'), *team.quorum())
     works('the signer leaves', team.at('ann', 'team', 'remove', 'cy', *team.quorum()))
@@ -300,7 +301,8 @@ def unrecorded():
     handle = team.handle('uncounted')  # It passes through a vault whose own copy then stops counting.
     courier.deliver(other, courier.seal(handle, source, other))
     courier.deliver(target, courier.seal(handle, other, target))
-    ok('no recorded holder counts the second copy', target not in courier.call(source, f'keys/{handle}?copies')['holders'])
+    ok('no recorded holder counts the second copy',
+       target not in courier.call(source, f'keys/{handle}?copies')['holders'])
     ok('both hidden copies sign', team.signs_at(away, 'counted') and team.signs_at(away, 'uncounted'))
     away.kill()
     for name in 'counted', 'uncounted':
