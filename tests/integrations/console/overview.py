@@ -79,6 +79,9 @@ def test():
     page = agrees('the totals also agree while that vault is down', team)
     ok('a partial backup gets no receipts',
        next(key for key in page['keys'] if key['name'] == 'joint')['not_backed_up'], page)
+    team.does('cy', 'team', 'suspend', 'agent1')
+    page = overview(3)
+    ok('it shows a suspension first', 'cy suspended agent1' in page['summary']['advice'][0]['text'], page['summary'])
 
 
 play(test, end)
