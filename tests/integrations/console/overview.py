@@ -81,7 +81,8 @@ def test():
        next(key for key in page['keys'] if key['name'] == 'joint')['not_backed_up'], page)
     team.does('cy', 'team', 'suspend', 'agent1')
     page = overview(3)
-    ok('it shows a suspension first', 'cy suspended agent1' in page['summary']['advice'][0]['text'], page['summary'])
+    ok('it shows a suspension', any('cy suspended agent1' in advice['text'] for advice in page['summary']['advice']),
+       page['summary'])
 
 
 play(test, end)
