@@ -113,10 +113,10 @@ class Reference:
         """The options with which this administrator changes the roster."""
         return '--sign-with', self.folder(self.colleague(admin)) + '/identity.pem'
 
-    def approval(self, admin, *request, option='--out'):
+    def approval(self, admin, *request, option='--out', **more):
         """Runs a command that writes a request, and has a colleague sign it. Returns the options that present it."""
         file = self.new_name('request')
-        self.does(admin, *request, option, file)
+        self.does(admin, *request, option, file, **more)
         self.does(self.colleague(admin), 'approval', 'sign', file, '--yes', '--out', file + '.signed')
         return '--approval', file + '.signed'
 

@@ -85,11 +85,11 @@ class Operators(Reference):
             raise Broken(f'status {done.returncode}: {command}\n{done.stderr}')
         return done
 
-    def does(self, who, *args, **more):
+    def does(self, who, *args, restricts=False, **more):
         """Nobody has a request signed after the warning that it leaves out a vault, so that is a temporary failure.
-        A deletion does not need that vault."""
+        A restriction does not need that vault."""
         done = self.at(who, *args, **more)
-        if done.returncode or (PARTIAL_REQUEST.search(done.stderr) and 'delete' not in args):
+        if done.returncode or (PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in args):
             raise Failed(done.returncode or 3, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
 

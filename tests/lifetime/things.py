@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from user_model import Promises, Violation
-from harness.reference import AGENTS, ANCHOR, APP, PLEIAD, Build, b64, policy, read, write
+from harness.reference import AGENTS, ANCHOR, APP, PLEIAD, Build, Failed, b64, policy, read, said, write
 from roles import Role
 from smuggling import Smuggled
 from harness.agents import must
@@ -540,12 +540,16 @@ class TransitKey(Served, Key):
     def set_guest(self, admin, guest):
         """`key allow` refuses a policy whose rules name all clients, and advises `policy set`."""
         team, key = self.team, ('--key', self.key)
-        document = json.loads(team.does(admin, 'policy', 'show', *key, '--json'))[0]['policy']
+        shown = team.at(admin, 'policy', 'show', *key, '--json')  # It exits with 3 while a vault is down.
+        document = next((row['policy'] for row in json.loads(shown.stdout or '[]') if 'policy' in row), None)
+        if not document:
+            raise Failed(shown.returncode, said(shown), admin)
         clients = document['principals']['clients'] = {'agents': document['principals']['clients']['agents']}
         if guest:
             clients[guest] = {'kind': 'team', 'member': guest, 'team': clients['agents']['team']}
         file = write('policy.json', json.dumps(document))
-        approval = team.approval(admin, 'approval', 'request', '--op', 'update-policy', '--policy', file, *key)
+        approval = team.approval(admin, 'approval', 'request', '--op', 'update-policy', '--policy', file, *key,
+                                 restricts=not guest)
         team.does(admin, 'policy', 'set', '--yes', *key, *approval, file)
 
     allow = set_guest
