@@ -260,18 +260,21 @@ static pl_err digest_change(uint8_t out[static 32], struct pl_crypto *c,
     return pl_sha256_one(c, out, pl_wr_span(&display));
 }
 
+static struct pl_statement_draft draft_like(const struct pl_statement *s, enum pl_typ typ)
+{
+    struct pl_statement_draft d = {
+        .typ = typ, .op = s->op, .iat_s = s->iat_s, .exp_s = s->exp_s, .requester = s->requester};
+    memcpy(d.nonce, s->nonce, sizeof(d.nonce));
+    return d;
+}
+
 /* The statement says what the file says, and nothing else. */
 static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
 {
     struct pl_wr again PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     const struct pl_statement *s = &f->statement;
-    struct pl_statement_draft d = {.typ = PL_TYP_APPROVAL,
-                                   .op = s->op,
-                                   .iat_s = s->iat_s,
-                                   .exp_s = s->exp_s,
-                                   .requester = s->requester};
+    struct pl_statement_draft d = draft_like(s, PL_TYP_APPROVAL);
     struct pl_act act[PL_STATEMENT_TARGETS];
-    memcpy(d.nonce, s->nonce, sizeof(d.nonce));
     PL_REQUIRE(asked_for(s->op), APPROVAL_OP);
     PL_REQUIRE(f->m.has_document == pl_change_has_document(s->op) || pl_use_document_allowed(s->op),
                APPROVAL_FILE);
@@ -357,6 +360,38 @@ static pl_err judge_token(struct pl_crypto *c, const struct pl_approval_file *f,
     return PL_OK;
 }
 
+/* ---- the requester's own statement ---- */
+
+pl_err pl_approval_request_text(struct pl_wr *out, struct pl_crypto *c,
+                                const struct pl_approval_file *f)
+{
+    struct pl_statement_draft d = draft_like(&f->statement, PL_TYP_REQUEST);
+    struct pl_act act[PL_STATEMENT_TARGETS];
+    for (size_t i = 0; i < f->vaults; i++)
+        act[i] = f->at[i].act;
+    set_words(&d, &f->at[0]);
+    return build(out, c, &d, f->m.fill, act, f->vaults);
+}
+
+static bool is_requesters(struct pl_crypto *c, const struct pl_approval_file *f,
+                          struct pl_span carrier)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct pl_statement s;
+    return pl_statement_verify(c, &s, carrier, NULL) == PL_OK &&
+           memcmp(s.signer.authenticator, f->statement.requester, 32) == 0 &&
+           pl_approval_request_text(&text, c, f) == PL_OK && pl_span_eq(pl_wr_span(&text), s.text);
+}
+
+pl_err pl_approval_attach_request(struct pl_wr *out, const struct pl_approval_file *f,
+                                  struct pl_span carrier)
+{
+    struct pl_api_approval_file m = f->m;
+    PL_REQUIRE(!m.approvals.n, APPROVAL_TWICE);
+    m.approvals = (struct pl_spans){&carrier, 1};
+    return pl_api_write_approval_file(out, &m);
+}
+
 /* ---- who approved ---- */
 
 static pl_err judge(struct pl_crypto *c, const struct pl_approval_file *f,
@@ -390,6 +425,10 @@ pl_err pl_approval_read(struct pl_approval_file *out, struct pl_crypto *c, struc
         struct pl_approval_by *by = &out->by[out->approvals++];
         by->carrier = out->m.approvals.v[i];
         by->proof = judge(c, out, by);
+        if (by->proof != PL_OK && !out->request.n && is_requesters(c, out, by->carrier)) {
+            out->request = by->carrier;
+            out->by[--out->approvals] = (struct pl_approval_by){0};
+        }
     }
     return PL_OK;
 }
@@ -402,6 +441,8 @@ pl_err pl_approval_attach(struct pl_wr *out, struct pl_crypto *c, const struct p
     struct pl_approval_by mine = {.carrier = carrier};
     size_t n = 0;
     PL_TRY(judge(c, f, &mine));
+    if (f->request.n)
+        all[n++] = f->request;
     for (size_t i = 0; i < f->approvals; i++) {
         const struct pl_approval_by *by = &f->by[i];
         const bool same = memcmp(by->authenticator, mine.authenticator, 32) == 0;

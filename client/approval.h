@@ -76,6 +76,7 @@ struct pl_approval_file {
          * signed it only vaults can tell, who believe that issuer. */
         char iss[PL_ISSUER_TEXT + 1], sub[PL_ISSUER_TEXT + 1];
     } by[PL_STATEMENTS_MAX];
+    struct pl_span request;        /* pl_approval_request_text() with its proof; may be empty */
     struct pl_api_approval_file m; /* all this borrows from it */
     struct pl_wr copy;
     void *scratch;
@@ -97,5 +98,13 @@ PL_CHECKED pl_err pl_approval_token(struct pl_wr *out, struct pl_crypto *c,
  * nothing, as its own judge says. */
 PL_CHECKED pl_err pl_approval_attach(struct pl_wr *out, struct pl_crypto *c,
                                      const struct pl_approval_file *f, struct pl_span carrier);
+
+/* Appends the requester's own statement of the same acts, a pleiad-request-1. Once the requester
+ * has signed it, anybody can present the file, provided that the answer is only a receipt. */
+PL_CHECKED pl_err pl_approval_request_text(struct pl_wr *out, struct pl_crypto *c,
+                                           const struct pl_approval_file *f);
+/* Appends the file with the signed envelope of that statement, which goes among its approvals. */
+PL_CHECKED pl_err pl_approval_attach_request(struct pl_wr *out, const struct pl_approval_file *f,
+                                             struct pl_span carrier);
 
 #endif

@@ -155,6 +155,15 @@ void pl_key_vaults_free(struct pl_key_vaults *k)
     pl_descriptor_free(&k->d);
 }
 
+static void put_statements(struct pl_jw *j, const struct pl_approval_file *f)
+{
+    for (size_t by = 0; by < f->approvals; by++)
+        if (f->by[by].proof == PL_OK) /* else a vault refuses them all */
+            pl_jw_raw(j, f->by[by].carrier);
+    if (f->request.n)
+        pl_jw_raw(j, f->request);
+}
+
 pl_err pl_key_vaults_body(struct pl_wr *out, const struct pl_key_vaults *k, struct pl_app *app,
                           size_t i, const struct pl_member *member)
 {
@@ -171,10 +180,8 @@ pl_err pl_key_vaults_body(struct pl_wr *out, const struct pl_key_vaults *k, stru
     if (k->files) {
         pl_jw_key(&j, "statements");
         pl_jw_open(&j, '[');
-        for (const struct pl_approval_file *f = k->file; f < k->file + k->files; f++)
-            for (size_t by = 0; by < f->approvals; by++)
-                if (f->by[by].proof == PL_OK) /* else a vault refuses them all */
-                    pl_jw_raw(&j, f->by[by].carrier);
+        for (size_t f = 0; f < k->files; f++)
+            put_statements(&j, &k->file[f]);
         if (own.n)
             pl_jw_raw(&j, pl_wr_span(&own));
         pl_jw_close(&j, ']');

@@ -25,6 +25,7 @@ subdir('backup')
 subdir('custodians')
 subdir('inbox')
 subdir('logins')
+subdir('requests')
 subdir('sdk')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
   include_directories: root_inc,

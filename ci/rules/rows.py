@@ -18,7 +18,7 @@ CLIENT_ROWS = [
     'custody/',
     'keys/ admin/ approvals/ import/',
     'team/ kv/ backup/ custodians/ inbox/ logins/',
-    'repair/ sdk/',
+    'repair/ requests/ sdk/',
 ]
 CYCLE_FILES_MAX = 15
 

@@ -91,6 +91,9 @@ PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
 /* Plans a policy that was computed from those in a->update. The descriptor must be locked. */
 PL_CHECKED pl_err pl_admin_plan_derived(struct pl_admin *a, const char *owner,
                                         struct pl_span policy);
+/* Plans the change of policy that an approval has as its document. It begins and leaves the handle.
+ */
+PL_CHECKED pl_err pl_admin_plan_document(struct pl_admin *a, struct pl_span document);
 
 /* ---- threshold.c ----------------------------------------------------------------------------- */
 

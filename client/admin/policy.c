@@ -396,6 +396,24 @@ pl_err pl_admin_plan_derived(struct pl_admin *a, const char *owner, struct pl_sp
     return PL_OK;
 }
 
+static pl_err plan_document(struct pl_admin *a, struct pl_span document)
+{
+    if (a->path)
+        PL_TRY(pl_update_lock(&a->lock, a->path));
+    PL_TRY(pl_admin_read(a));
+    pl_wr_bytes(&a->document, document);
+    PL_TRY(pl_wr_end(&a->document));
+    PL_TRY(pl_admin_compute(a, PL_OP_UPDATE_POLICY));
+    offer_plan(a);
+    return PL_OK;
+}
+
+pl_err pl_admin_plan_document(struct pl_admin *a, struct pl_span document)
+{
+    PL_TRY(pl_admin_begin(a));
+    return pl_admin_leave(a, plan_document(a, document));
+}
+
 pl_err pl_admin_plan_policy(struct pl_admin *admin, const struct pl_policy_spec *spec)
 {
     struct pl_policy_spec s;

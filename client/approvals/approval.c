@@ -1,6 +1,7 @@
 /* Opening an approval file and adding signatures to it. */
 #include "client/approvals/approval.h"
 #include "client/identity/signing_key.h"
+#include "client/records/request_head.h"
 #include "platform/input/input.h"
 
 #include <stdio.h>
@@ -29,19 +30,6 @@ static void content_free(struct pl_approval_content *c)
     free(c);
 }
 
-/* Twelve digits of Crockford's base 32, in groups of four. */
-static void write_code(char *out, const uint8_t digest[static 32])
-{
-    struct pl_rd r = pl_rd(pl_span(digest, 8));
-    uint64_t bits = pl_rd_be64(&r);
-    for (unsigned i = 0; i < 12; i++, bits <<= 5) {
-        if (i && i % 4 == 0)
-            *out++ = '-';
-        *out++ = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"[bits >> 59];
-    }
-    *out = '\0';
-}
-
 static void fill_info(struct pl_approval_content *c)
 {
     const struct pl_approval_file *f = &c->file;
@@ -64,7 +52,7 @@ static void fill_info(struct pl_approval_content *c)
     memcpy(c->info.challenge, s->sha256, sizeof(c->info.challenge));
     memcpy(c->info.requester, s->requester, sizeof(c->info.requester));
     pl_approval_nonce(f, c->info.nonce);
-    write_code(c->info.code, s->sha256);
+    pl_request_code(c->info.code, s->sha256);
 }
 
 static void fill_target(struct pl_approval_target *t, const struct pl_approval_seat *s)
@@ -143,7 +131,7 @@ static pl_err fill_roster(struct pl_approval_content *c, struct pl_crypto *crypt
                                         .file_name = ""};
     memcpy(c->info.challenge, next->sha256, sizeof(c->info.challenge));
     pl_b64u(c->info.nonce, PL_ARR(next->sha256));
-    write_code(c->info.code, next->sha256);
+    pl_request_code(c->info.code, next->sha256);
     for (size_t i = 0; i < next->envelopes.n; i++) {
         struct pl_approval_signature *s = &c->signature[i];
         *s = (struct pl_approval_signature){.error = PL_OK, .iss = "", .sub = ""};
@@ -377,6 +365,19 @@ pl_err pl_approval_sign(struct pl_approval *a, const struct pl_signing_key *key)
                                         pl_span_of(a->content->info.statement));
     PL_TRY(pl_hsm_explain(e, "the signing key gave no valid signature"));
     return pl_approval_add_envelope(a, pl_bytes_of(pl_wr_span(&envelope)));
+}
+
+pl_err pl_approval_sign_as_requester(struct pl_approval *a, const struct pl_signing_key *key)
+{
+    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
+    PL_TRY(pl_approval_request_text(&statement, a->crypto, &a->content->file));
+    const pl_err e = pl_any_signed_make(a->crypto, &envelope, pl_signing_priv(key),
+                                        pl_typ_word(PL_TYP_REQUEST), pl_wr_span(&statement));
+    PL_TRY(pl_hsm_explain(e, "the signing key gave no valid signature"));
+    PL_TRY(pl_approval_attach_request(&text, &a->content->file, pl_wr_span(&envelope)));
+    return replace(a, pl_wr_span(&text));
 }
 
 /* The COSE key of this credential as a JSON string; empty if no policy in the file names it. */

@@ -24,5 +24,8 @@ struct pl_approval {
 
 /* pl_team_check() for a roster. */
 PL_CHECKED pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *roster);
+/* Adds the requester's own signed statement to a request for a key that nobody has signed yet. */
+PL_CHECKED pl_err pl_approval_sign_as_requester(struct pl_approval *a,
+                                                const struct pl_signing_key *key);
 
 #endif

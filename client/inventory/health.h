@@ -224,6 +224,7 @@ struct pl_health {
     struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
     struct pl_build_memo *memos;      /* builds.c */
     struct pl_deletion *deletions;    /* deletions.c */
+    struct pl_waiting_info *requests; /* requests.c: one for each slot; NULL without any */
     struct pl_records_health records;
     struct pl_hold_set holds;
     struct {

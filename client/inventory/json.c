@@ -1,6 +1,7 @@
 /* Reports as JSON; pleiad-drill(1) and pleiad-status(1) list the members. */
 #include "client/inventory/health.h"
 #include "client/store/app_names.h"
+#include "private/requests.h"
 
 enum { JSON_BYTES = 1 << 30 };
 
@@ -152,6 +153,18 @@ static void put_items(struct pl_jw *j, const struct pl_health *h)
     pl_jw_close(j, ']');
 }
 
+static void put_requests(struct pl_jw *j, const struct pl_health *h)
+{
+    const struct pl_waiting_info *request;
+    pl_jw_put_open(j, "requests", '[');
+    for (size_t i = 0; (request = pl_inventory_request(h, i)); i++) {
+        pl_jw_open(j, '{');
+        pl_waiting_put(j, request);
+        pl_jw_close(j, '}');
+    }
+    pl_jw_close(j, ']');
+}
+
 pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h, bool with_items)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
@@ -184,6 +197,7 @@ pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h, 
     pl_jw_put_i64(&j, "custodians", s->custodians);
     pl_jw_put_bool(&j, "awaiting_restore", s->awaiting_restore);
     pl_jw_put_raw(&j, "losses", pl_span_str(*s->losses ? s->losses : "null"));
+    put_requests(&j, h);
     put_advice(&j, s);
     if (with_items)
         put_items(&j, h);

@@ -3,6 +3,7 @@
 #include "client/inventory/sources.h"
 #include "client/inventory/builds.h"
 #include "client/inventory/deletions.h"
+#include "client/inventory/requests.h"
 #include "client/records/pins.h"
 #include "client/records/bundle.h"
 #include "client/vault_list/team.h"
@@ -309,7 +310,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     named->removed = v->removed;
     if (v->removed)
         pl_deletions_take(s->report, v->name, NULL);
-    if (pl_builds_take(s->report, v) || v->removed)
+    if (pl_requests_take(s->report, v) || pl_builds_take(s->report, v) || v->removed)
         return PL_OK;
     if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
         return take_path(s, named, v);

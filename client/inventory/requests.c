@@ -1,0 +1,36 @@
+#include "client/inventory/requests.h"
+#include "client/records/request_head.h"
+#include "client/vault_list/team.h"
+#include "platform/failure.h"
+
+bool pl_requests_take(struct pl_health *h, const struct pl_value *v)
+{
+    const size_t slot = pl_request_slot_of(v->name);
+    if (slot == PL_WAITING_SLOTS)
+        return false;
+    const struct pl_span contents = pl_request_contents(v);
+    const struct pl_request_head head = pl_request_head_parse(contents);
+    const struct pl_failure before = *pl_failure_last();
+    struct pl_request_manifest manifest;
+    if (!h->requests)
+        h->requests = pl_health_alloc(h, PL_WAITING_SLOTS * sizeof(*h->requests));
+    if (!h->requests)
+        return contents.n > 0;
+    h->requests[slot] = (struct pl_waiting_info){0};
+    if (contents.n && head.complete)
+        pl_request_manifest_read(&h->requests[slot], &manifest, h->crypto,
+                                 pl_anchor_roster(h->hsm->anchor), head.manifest);
+    h->requests[slot].last_written_s = head.written_s;
+    pl_failure_clear();
+    if (before.error)
+        (void)pl_failure_restore(&before);
+    return contents.n > 0;
+}
+
+const struct pl_waiting_info *pl_inventory_request(const struct pl_health *h, size_t i)
+{
+    for (size_t slot = 0; h->requests && slot < PL_WAITING_SLOTS; slot++)
+        if (h->requests[slot].error == PL_OK && i-- == 0)
+            return &h->requests[slot];
+    return NULL;
+}

@@ -1,0 +1,231 @@
+/* The keys of a waiting request: what has become of them, and making their change. */
+#include "client/requests/request.h"
+#include "client/admin/profiles.h"
+#include "platform/input/input.h"
+#include "private/cleanup.h"
+
+#include <string.h>
+
+static const struct state_change {
+    enum pl_op op;
+    enum pl_hsm_change change;
+    const char *result, *other_result;
+} state_changes[] = {
+    {PL_OP_FREEZE, PL_HSM_FREEZE, "frozen", ""},
+    {PL_OP_UNFREEZE, PL_HSM_UNFREEZE, "active", ""},
+    {PL_OP_DELETE, PL_HSM_DELETE, "deleted", ""},
+    {PL_OP_RESTORE, PL_HSM_RESTORE, "frozen", "active"},
+    {PL_OP_DESTROY, PL_HSM_DESTROY, "", ""},
+};
+
+static enum pl_op op_of(const struct pl_approval *item) { return item->content->file.statement.op; }
+
+/* NULL unless the item changes a key's state. */
+static const struct state_change *state_change_of(const struct pl_approval *item)
+{
+    for (size_t i = 0; i < sizeof(state_changes) / sizeof(*state_changes); i++)
+        if (state_changes[i].op == op_of(item))
+            return &state_changes[i];
+    return NULL;
+}
+
+bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor)
+{
+    const struct pl_approval_target *target;
+    char handle[PL_B64U_LEN(16) + 1];
+    for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++) {
+        pl_b64u(handle, PL_ARR(target->handle));
+        if (pl_text_from(descriptor, handle).n)
+            return true;
+    }
+    return false;
+}
+
+/* ---- Examining ------------------------------------------------------------------------------- */
+
+/* Sets of the descriptor's vaults. */
+struct findings {
+    uint64_t named, answered, done, changed, inactive;
+};
+
+static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
+
+/* One vault may lie, or may only now have been repaired, so it takes half of them. */
+static bool is_shown(uint64_t by, uint64_t among) { return by && 2 * count(by) >= count(among); }
+
+static const struct pl_approval_target *target_at(const struct pl_approval *item,
+                                                  const struct pl_admin *key, size_t vault)
+{
+    const struct pl_descriptor_place *copy = &key->info.vault[vault];
+    const struct pl_approval_target *target;
+    for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++)
+        if (memcmp(target->vault_id, copy->place.vault_id, PL_ID_BYTES) == 0 &&
+            memcmp(target->handle, copy->handle, sizeof(target->handle)) == 0)
+            return target;
+    return NULL;
+}
+
+/* A vault denies every request for a copy that it has destroyed. */
+static pl_err read_states(struct findings *f, const struct pl_approval *item, struct pl_admin *key)
+{
+    const struct state_change *change = state_change_of(item);
+    const pl_err e = pl_admin_status(key);
+    for (size_t v = 0; v < key->report.vaults; v++) {
+        const struct pl_report_vault *row = &key->report.vault[v];
+        const struct pl_approval_target *target = target_at(item, key, v);
+        const uint64_t bit = target ? UINT64_C(1) << v : 0;
+        f->named |= bit;
+        if (row->why && pl_err_code(row->why) == PL_E_DENIED && op_of(item) == PL_OP_DESTROY)
+            f->done |= bit;
+        if (row->why || !target)
+            continue;
+        f->answered |= bit;
+        f->inactive |= strcmp(row->state, "active") != 0 ? bit : 0;
+        if (change && !row->pending &&
+            (strcmp(row->state, change->result) == 0 ||
+             strcmp(row->state, change->other_result) == 0))
+            f->done |= bit;
+        else if (row->policy_version != target->policy_version)
+            f->changed |= bit;
+    }
+    return f->done ? PL_OK : e;
+}
+
+/* A vault whose policy has changed may have the very one that the item asks for. */
+static pl_err read_policies(struct findings *f, const struct pl_approval *item,
+                            struct pl_admin *key)
+{
+    if (!f->changed || !pl_approval_target_at(item, 0)->next.n)
+        return PL_OK;
+    PL_TRY(pl_admin_read_policy(key));
+    for (size_t v = 0; v < key->info.vaults; v++) {
+        const uint64_t bit = f->changed & UINT64_C(1) << v;
+        if (!bit)
+            continue;
+        const struct pl_span policy = pl_span_of(key->view[v].policy);
+        if (!policy.n)
+            f->answered &= ~bit;
+        else if (!pl_span_eq(policy, pl_span_of(target_at(item, key, v)->next)))
+            continue;
+        f->changed &= ~bit;
+        f->done |= policy.n && !key->update.at[v].pending ? bit : 0;
+    }
+    return PL_OK;
+}
+
+struct restriction {
+    uint64_t vaults;
+    bool deletes;
+};
+
+static bool note_restriction(void *arg, const struct pl_audit_entry *entry)
+{
+    struct restriction *found = arg;
+    const enum pl_op op = entry->op && !entry->error ? pl_op_of(pl_span_str(entry->op)) : PL_OP_NONE;
+    if (op != PL_OP_FREEZE && op != PL_OP_DELETE)
+        return true;
+    found->vaults |= UINT64_C(1) << entry->vault;
+    found->deletes = op == PL_OP_DELETE;
+    return false;
+}
+
+static bool find_mark(uint64_t *out, const struct pl_waiting *w, const uint8_t *vault_id)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    struct pl_json j;
+    pl_hex(id, pl_span(vault_id, PL_ID_BYTES));
+    pl_json_init(&j, pl_json_member(w->manifest.marks, id));
+    return pl_json_u53(&j, PL_U53_MAX, out);
+}
+
+/* Freezing a frozen key changes nothing that a description shows, so this reads the key's log. A
+ * policy that keeps the log from the caller leaves the question to the signers. */
+static pl_err check_unrestricted(const struct findings *f, const struct pl_waiting *w,
+                                 struct pl_admin *key)
+{
+    struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
+    struct restriction found = {0};
+    uint64_t read = f->answered & ~f->inactive, mark;
+    PL_TRY(pl_audit_open(&reader, key, NULL));
+    for (size_t v = 0; v < key->info.vaults; v++) {
+        if (!(f->inactive >> v & 1) || !find_mark(&mark, w, key->info.vault[v].place.vault_id))
+            continue;
+        PL_TRY(pl_audit_seek(reader, v, mark, 0, NULL));
+        if (pl_audit_read(reader, v, note_restriction, &found) == PL_OK || found.vaults >> v & 1)
+            read |= UINT64_C(1) << v;
+    }
+    pl_hsm_enter();
+    if (is_shown(found.vaults, read))
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN), "was %s after the request was made",
+                              found.deletes ? "deleted" : "frozen");
+    return PL_OK;
+}
+
+static pl_err examine(bool *out_done, const struct pl_waiting *w, const struct pl_approval *item,
+                      struct pl_admin *key)
+{
+    struct findings f = {0};
+    PL_TRY(read_states(&f, item, key));
+    PL_TRY(read_policies(&f, item, key));
+    if (!f.named)
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                              "has moved or got new shares since the request was made");
+    *out_done = f.done == f.named;
+    if (*out_done)
+        return PL_OK;
+    if (is_shown(f.changed, f.answered))
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                              "has got another policy since the request was made");
+    return f.inactive && !pl_op_row(op_of(item))->narrows ? check_unrestricted(&f, w, key) : PL_OK;
+}
+
+pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
+                          struct pl_admin *key)
+{
+    char shown[PL_HSM_NAME_MAX + 1];
+    *out_done = false;
+    const pl_err e = examine(out_done, w, w->item[i], key);
+    if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
+        return e;
+    return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command",
+                          pl_team_key_name(shown, key->info.name), pl_hsm_detail());
+}
+
+/* ---- Applying -------------------------------------------------------------------------------- */
+
+static pl_err plan(const struct pl_waiting *w, size_t i, struct pl_admin *key)
+{
+    const struct pl_span document = pl_span_of(pl_approval_about(w->item[i])->document);
+    const enum pl_op op = op_of(w->item[i]);
+    char name[2 * PL_SHA256_BYTES + 1] = "";
+    struct pl_json j;
+    if (op == PL_OP_UPDATE_POLICY) {
+        PL_TRY(pl_admin_plan_document(key, document));
+        key->derived = w->plan[i] & PL_PLAN_DERIVED;
+        key->widens = w->plan[i] & PL_PLAN_WIDENS;
+        return PL_OK;
+    }
+    if (op == PL_OP_RETIRE) {
+        pl_json_init(&j, pl_json_member(document, "profile"));
+        PL_REQUIRE(pl_json_str(&j, name, sizeof(name), 1, NULL), APPROVAL_FILE);
+        return pl_admin_plan_retire(key, name);
+    }
+    pl_hex(name, PL_ARR(w->item[i]->content->file.at[0].act.params.document_sha256));
+    return op == PL_OP_PROMOTE ? pl_admin_plan_reviewed(key, name, document)
+                               : pl_admin_plan_drop(key, name);
+}
+
+pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
+{
+    const struct pl_bytes file = pl_approval_bytes(w->item[i]);
+    const struct pl_admin_options options =
+        PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1, .resume = true);
+    const struct state_change *change = state_change_of(w->item[i]);
+    PL_REQUIRE(pl_op_is_portable(op_of(w->item[i])), APPROVAL_OP);
+    if (change)
+        return pl_admin_change(key, change->change, &options);
+    const pl_err e = plan(w, i, key);
+    if (op_of(w->item[i]) == PL_OP_REVOKE && pl_err_code(e) == PL_E_STAGED_NONE)
+        return pl_admin_all_done(key);
+    return e == PL_OK ? pl_admin_apply(key, &options) : e;
+}

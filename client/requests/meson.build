@@ -1,0 +1,2 @@
+# Requests that wait for the quorum: include/private/requests.h.
+client_sources += files('encoding.c', 'keys.c', 'request.c', 'slots.c')

@@ -1,0 +1,296 @@
+/* Making a waiting request, and what its items say. */
+#include "client/requests/request.h"
+#include "client/identity/signing_key.h"
+#include "pleiad/changes.h"
+#include "pleiad/inbox.h"
+#include "private/cleanup.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    RENEWABLE_S = 7 * 86400, /* for so long, a colleague can take over an expired request */
+    MARKS_BYTES = 8192,
+};
+
+pl_err pl_waiting_new(struct pl_waiting **out)
+{
+    struct pl_waiting *w = *out = calloc(1, sizeof(*w));
+    PL_REQUIRE(w, NO_MEMORY);
+    w->info.error = PL_OK;
+    w->slot = PL_WAITING_SLOTS;
+    w->signed_manifest = pl_wr_heap(PL_CARRIER_MAX);
+    w->marks = pl_wr_heap(PL_CARRIER_MAX);
+    w->body = pl_wr_heap(PL_WAITING_FILE_BYTES);
+    w->proofs = pl_wr_heap(PL_WAITING_FILE_BYTES);
+    return pl_crypto_new(&w->crypto);
+}
+
+void pl_waiting_close(struct pl_waiting *w)
+{
+    if (!w)
+        return;
+    for (size_t i = 0; i < w->items; i++)
+        pl_approval_close(w->item[i]);
+    free((void *)w->item);
+    free(w->plan);
+    pl_wr_free(&w->signed_manifest);
+    pl_wr_free(&w->marks);
+    pl_wr_free(&w->body);
+    pl_wr_free(&w->proofs);
+    pl_crypto_free(w->crypto);
+    free(w);
+}
+
+pl_err pl_waiting_append(struct pl_waiting *w, struct pl_span text, uint8_t plan)
+{
+    PL_REQUIRE(w->items < PL_WAITING_ITEMS, LIST_LONG);
+    PL_REQUIRE(!pl_waiting_roster(w), APPROVAL_FILE); /* that item is the last */
+    struct pl_approval **item =
+        (struct pl_approval **)reallocarray((void *)w->item, w->items + 1, sizeof(*item));
+    w->item = item ? item : w->item;
+    uint8_t *plans = item ? realloc(w->plan, w->items + 1) : NULL;
+    PL_REQUIRE(plans, NO_MEMORY);
+    w->plan = plans;
+    PL_TRY(pl_approval_open(&w->item[w->items], text.p, text.n));
+    w->plan[w->items++] = plan;
+    return PL_OK;
+}
+
+pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
+                      const struct pl_admin *planned)
+{
+    const bool derived = planned && planned->derived, widens = planned && planned->widens;
+    PL_TRY(*w ? PL_OK : pl_waiting_new(w));
+    return pl_waiting_append(*w, pl_span_of(pl_approval_bytes(item)),
+                             (derived ? PL_PLAN_DERIVED : 0) | (widens ? PL_PLAN_WIDENS : 0));
+}
+
+/* ---- What the items say ---------------------------------------------------------------------- */
+
+const struct pl_waiting_info *pl_waiting_about(const struct pl_waiting *w) { return &w->info; }
+
+struct pl_approval *const *pl_waiting_items(const struct pl_waiting *w, size_t *out_n)
+{
+    *out_n = w->items;
+    return w->item;
+}
+
+struct pl_approval *pl_waiting_roster(const struct pl_waiting *w)
+{
+    struct pl_approval *last = w->items ? w->item[w->items - 1] : NULL;
+    return last && last->content->roster.next ? last : NULL;
+}
+
+static size_t count_keys(const struct pl_waiting *w)
+{
+    return w->items - (pl_waiting_roster(w) != NULL);
+}
+
+/* A rotation's answer is a receipt too, but a threshold key's takes a ceremony. */
+bool pl_op_is_portable(enum pl_op op)
+{
+    return pl_change_has_document(op) || op == PL_OP_FREEZE || op == PL_OP_UNFREEZE ||
+           op == PL_OP_DELETE || op == PL_OP_RESTORE || op == PL_OP_DESTROY;
+}
+
+static enum pl_op op_of(const struct pl_approval *item) { return item->content->file.statement.op; }
+
+bool pl_waiting_is_portable(const struct pl_waiting *w)
+{
+    for (size_t i = 0; i < count_keys(w); i++)
+        if (!pl_op_is_portable(op_of(w->item[i])))
+            return false;
+    return true;
+}
+
+int64_t pl_waiting_valid_until(const struct pl_waiting *w)
+{
+    int64_t until_s = INT64_MAX;
+    for (size_t i = 0; i < count_keys(w); i++) {
+        const int64_t expires_s = pl_approval_about(w->item[i])->expires_s;
+        until_s = expires_s < until_s ? expires_s : until_s;
+    }
+    return until_s;
+}
+
+pl_err pl_waiting_describe(struct pl_waiting_info *out, const struct pl_waiting *w)
+{
+    struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(64 + (size_t)32 * PL_WAITING_ITEMS);
+    const struct pl_approval *roster = pl_waiting_roster(w);
+    PL_REQUIRE(w->items, APPROVAL_FILE);
+    const struct pl_approval_info *first = pl_approval_about(w->item[0]);
+    pl_wr_str(&all, PL_MANIFEST_TYP);
+    for (size_t i = 0; i < w->items; i++)
+        pl_wr_bytes(&all, PL_ARR(pl_approval_about(w->item[i])->challenge));
+    PL_TRY(pl_wr_end(&all));
+    memcpy(out->id, first->challenge, sizeof(out->id));
+    PL_TRY(w->items > 1 ? pl_sha256_one(w->crypto, out->id, pl_wr_span(&all)) : PL_OK);
+    pl_request_code(out->code, out->id);
+    (void)snprintf(out->op, sizeof(out->op), "%s", first->op);
+    out->keys = count_keys(w);
+    out->serial = roster ? roster->content->roster.current->m.serial : 0;
+    out->lapses_s = !out->keys                  ? first->expires_s
+                    : pl_waiting_is_portable(w) ? first->issued_s + RENEWABLE_S
+                                                : pl_waiting_valid_until(w);
+    return PL_OK;
+}
+
+pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team)
+{
+    for (size_t i = 0; !w->info.in_force && i < w->items; i++)
+        PL_TRY(pl_team_check(team, w->item[i]));
+    return PL_OK;
+}
+
+size_t pl_waiting_missing(const struct pl_waiting *w)
+{
+    size_t most = 0;
+    for (size_t i = 0; !w->info.in_force && i < w->items; i++) {
+        const size_t missing = pl_approval_missing(w->item[i]);
+        most = missing > most ? missing : most;
+    }
+    return most;
+}
+
+static bool is_named(const struct pl_roster *roster, const uint8_t *credential, const char *name)
+{
+    const struct pl_roster_member *who = pl_roster_by_credential(roster, credential);
+    return who && strcmp(who->name, name) == 0;
+}
+
+static bool has_signed(const struct pl_approval *item, const char *member)
+{
+    const struct pl_roster *next = item->content->roster.next;
+    const struct pl_approval_signature *by;
+    for (size_t i = 0; (by = pl_approval_signature_at(item, i)); i++)
+        if (by->error == PL_OK && (is_named(item->team, by->authenticator, member) ||
+                                   is_named(next, by->authenticator, member)))
+            return true;
+    return !next && is_named(item->team, pl_approval_about(item)->requester, member);
+}
+
+bool pl_waiting_has_signed(const struct pl_waiting *w, const char *member)
+{
+    for (size_t i = 0; i < w->items; i++)
+        if (!has_signed(w->item[i], member))
+            return false;
+    return true;
+}
+
+static bool has_same_targets(const struct pl_approval *a, const struct pl_approval *b)
+{
+    const struct pl_approval_target *x, *y;
+    for (size_t i = 0; (x = pl_approval_target_at(a, i)) && (y = pl_approval_target_at(b, i)); i++)
+        if (memcmp(x->vault_id, y->vault_id, sizeof(x->vault_id)) != 0 ||
+            memcmp(x->handle, y->handle, sizeof(x->handle)) != 0 ||
+            x->policy_version != y->policy_version ||
+            !pl_span_eq(pl_span_of(x->policy), pl_span_of(y->policy)))
+            return false;
+    return pl_approval_about(a)->targets == pl_approval_about(b)->targets;
+}
+
+/* A roster's display is its whole difference from the roster that it replaces. */
+static bool is_same_item(const struct pl_approval *a, const struct pl_approval *b)
+{
+    const struct pl_approval_info *x = pl_approval_about(a), *y = pl_approval_about(b);
+    const struct pl_roster *was = a->content->roster.current, *other = b->content->roster.current;
+    if (was || other)
+        return was && other && memcmp(was->sha256, other->sha256, sizeof(was->sha256)) == 0 &&
+               strcmp(x->display, y->display) == 0;
+    return memcmp(x->change_sha256, y->change_sha256, sizeof(x->change_sha256)) == 0 &&
+           pl_span_eq(pl_span_of(x->document), pl_span_of(y->document)) && has_same_targets(a, b);
+}
+
+bool pl_waiting_is_same(const struct pl_waiting *a, const struct pl_waiting *b)
+{
+    for (size_t i = 0; a->items == b->items && i < a->items; i++)
+        if (!is_same_item(a->item[i], b->item[i]))
+            return false;
+    return a->items == b->items;
+}
+
+/* ---- Signing the list ------------------------------------------------------------------------ */
+
+/* A vault that does not answer gets no mark, and is later not asked what has happened since. */
+static pl_err write_marks(struct pl_wr *out, const struct pl_waiting *w, struct pl_hsm *hsm)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(MARKS_BYTES);
+    struct pl_changes *changes PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*changes));
+    struct pl_jw j = pl_jw(&text);
+    char id[2 * PL_ID_BYTES + 1];
+    PL_REQUIRE(changes, NO_MEMORY);
+    PL_TRY(count_keys(w) ? pl_hsm_changes(changes, hsm) : PL_OK);
+    pl_jw_open(&j, '{');
+    for (size_t i = 0; i < changes->vaults; i++) {
+        pl_hex(id, PL_ARR(changes->vault[i].vault_id));
+        if (changes->vault[i].starts)
+            pl_jw_put_u64(&j, id, changes->vault[i].changed);
+    }
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&text));
+    return pl_jcs(out, pl_wr_span(&text));
+}
+
+static pl_err write_body(struct pl_waiting *w, const struct pl_signing_key *key)
+{
+    for (size_t i = 0; i < w->items; i++) {
+        if (i < count_keys(w) && pl_op_is_portable(op_of(w->item[i])))
+            PL_TRY(pl_approval_sign_as_requester(w->item[i], key));
+        pl_wr_u8(&w->body, w->plan[i]);
+        pl_wr_vec(&w->body, pl_span_of(pl_approval_bytes(w->item[i])));
+    }
+    return pl_wr_end(&w->body);
+}
+
+pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_signing_key *key)
+{
+    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    pl_hsm_enter();
+    PL_TRY(w->marks.n ? PL_OK : write_marks(&w->marks, w, hsm));
+    PL_TRY(write_body(w, key));
+    PL_TRY(pl_waiting_describe(&w->info, w));
+    PL_TRY(pl_clock_wall(&w->info.date_s));
+    struct pl_request_manifest m = {.body_bytes = w->body.n, .marks = pl_wr_span(&w->marks)};
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    PL_TRY(pl_sha256_one(w->crypto, m.body_sha256, pl_wr_span(&w->body)));
+    pl_request_manifest_write(&statement, &w->info, &m, roster->team);
+    PL_TRY(pl_wr_end(&statement));
+    const pl_err e = pl_any_signed_make(w->crypto, &w->signed_manifest, pl_signing_priv(key),
+                                        PL_MANIFEST_TYP, pl_wr_span(&statement));
+    PL_TRY(pl_hsm_explain(e, "the signing key gave no valid signature"));
+    pl_request_manifest_read(&w->info, &w->manifest, w->crypto, roster,
+                             pl_wr_span(&w->signed_manifest));
+    return w->info.error;
+}
+
+static pl_err renew_item(struct pl_waiting *next, const struct pl_waiting *old, size_t i,
+                         struct pl_hsm *hsm, const struct pl_signing_key *key)
+{
+    char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
+    struct pl_approval *item PL_CLEANUP(pl_approval_cleanup) = NULL;
+    const struct pl_approval_info *info = pl_approval_about(old->item[i]);
+    const struct pl_bytes like = pl_approval_bytes(old->item[i]);
+    const struct pl_approval_order order = {.op = info->op,
+                                            .requester = pl_signing_key_sha256(key),
+                                            .life_s = PL_STATEMENT_LIFE_MAX_S,
+                                            .document = info->document.p,
+                                            .document_bytes = info->document.n};
+    PL_TRY(pl_hsm_unlock(hsm, pl_approval_renew(&json, pl_hsm_lock(hsm), like.p, like.n, &order)));
+    PL_TRY(pl_approval_open_claimed(&item, json, info->reason, info->file_name));
+    return pl_waiting_append(next, pl_span_of(pl_approval_bytes(item)), old->plan[i]);
+}
+
+pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old, struct pl_hsm *hsm,
+                        const struct pl_signing_key *key)
+{
+    const struct pl_approval *roster = pl_waiting_roster(old);
+    pl_hsm_enter();
+    PL_TRY(pl_waiting_new(out));
+    for (size_t i = 0; i < count_keys(old); i++)
+        PL_TRY(renew_item(*out, old, i, hsm, key));
+    PL_TRY(roster ? pl_waiting_append(*out, pl_span_of(pl_approval_bytes(roster)), 0) : PL_OK);
+    pl_wr_bytes(&(*out)->marks, old->manifest.marks);
+    return pl_wr_end(&(*out)->marks);
+}

@@ -1,0 +1,139 @@
+/* Requests that wait in a team's records until colleagues have approved them. The conventions of
+ * pleiad/admin.h apply, and docs/protocols/requests.md describes the protocol.
+ *
+ * A waiting request is a list of items, each of which is a pl_approval: any number about keys, and
+ * then at most one for the roster. Its requester signs the list. Whoever can write records can
+ * erase a request or bring back an old one, but cannot alter it.
+ *
+ *     the requester   pl_waiting_add(), pl_waiting_seal(), pl_waiting_post()
+ *     a colleague     pl_waiting_list(), pl_waiting_load(), pl_waiting_examine(), then signs each
+ *                     item, and calls pl_waiting_store(), or pl_waiting_apply() and _remove()
+ *
+ * One thread at a time may use a pl_waiting. A function that refuses a request gives the cause in
+ * pl_hsm_detail(), as a clause that needs no other text. */
+#ifndef PL_PRIVATE_REQUESTS_H
+#define PL_PRIVATE_REQUESTS_H
+
+#include "base/base.h"
+#include "pleiad/inventory.h"
+#include "pleiad/team.h"
+
+enum {
+    PL_WAITING_SLOTS = 32,
+    PL_WAITING_ITEMS = 10000,
+    PL_WAITING_FILE_BYTES = 256 << 20,
+};
+
+struct pl_waiting;
+
+/* What the requester has signed about the list. */
+struct pl_waiting_info {
+    /* Success, or why the request is refused: APPROVAL_FILE if it is forged or damaged,
+     * ROSTER_STALE if another roster has overtaken it, STATEMENT_EXPIRED. ROSTER_FORK and
+     * STATEMENT_EARLY may pass. The members from `id` on are zero for a forgery. */
+    pl_err error;
+    char cause[256];
+    uint8_t id[32]; /* the challenge of the only item, or a digest of all challenges */
+    char code[15];
+    char requester[32]; /* a member's name */
+    char op[32];        /* of the first item */
+    size_t keys;
+    uint64_t serial;        /* of the roster that it replaces; 0: it has no item for the roster */
+    int64_t date_s;         /* Unix time */
+    int64_t lapses_s;       /* from then on, nobody can approve or renew it */
+    bool in_force;          /* its roster is the present one, so the change is only unfinished */
+    int64_t last_written_s; /* as the last writer claims */
+};
+
+/* ---- In an inventory ------------------------------------------------------------------------- */
+
+/* Request i of those that are not refused; NULL after the last. */
+const struct pl_waiting_info *pl_inventory_request(const struct pl_health *h, size_t i);
+/* Writes the members of its JSON object, which pleiad-approve(1) lists. */
+void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
+
+/* ---- Making one ------------------------------------------------------------------------------ */
+
+/* pl_admin_request() for a plan whose application the vaults have just denied. */
+PL_CHECKED pl_err pl_admin_request_denied(struct pl_admin *admin,
+                                          const struct pl_request_spec *spec,
+                                          struct pl_approval **out);
+/* Appends a copy of an item to *w, which is created if it is NULL. `planned` is the handle that has
+ * planned the change, or NULL. LIST_LONG. */
+PL_CHECKED pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
+                                 const struct pl_admin *planned);
+/* Signs the list with a member's key, and also each item that a colleague can complete. */
+PL_CHECKED pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm,
+                                  const struct pl_signing_key *key);
+/* A request for the same changes of keys and the same prior policies, with new dates and with the
+ * member of `key` as its requester. So that no freeze is older than those dates and yet unnoticed,
+ * examine the old request after this call and before sealing the new one. Close *out in any case. */
+PL_CHECKED pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old,
+                                   struct pl_hsm *hsm, const struct pl_signing_key *key);
+void pl_waiting_close(struct pl_waiting *w); /* NULL is allowed */
+static inline void pl_waiting_cleanup(struct pl_waiting **w) { pl_waiting_close(*w); }
+
+/* ---- Reading one ----------------------------------------------------------------------------- */
+
+const struct pl_waiting_info *pl_waiting_about(const struct pl_waiting *w);
+/* The items of a request that was made, loaded or opened; the array has *out_n of them. */
+struct pl_approval *const *pl_waiting_items(const struct pl_waiting *w, size_t *out_n);
+struct pl_approval *pl_waiting_roster(const struct pl_waiting *w); /* that item, or NULL */
+/* Tells each item who the team's members are; see pl_team_check(). */
+PL_CHECKED pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
+/* After that check: the most signatures that any item still needs. */
+size_t pl_waiting_missing(const struct pl_waiting *w);
+/* Whether a member has signed or requested every item. */
+bool pl_waiting_has_signed(const struct pl_waiting *w, const char *member);
+/* Whether the last signer can complete it. Otherwise only its requester can use the approvals. */
+bool pl_waiting_is_portable(const struct pl_waiting *w);
+/* The earliest time at which the statement about a key expires; INT64_MAX without any. */
+int64_t pl_waiting_valid_until(const struct pl_waiting *w);
+/* Whether both ask for the same changes, of the same prior state, apart from their dates. */
+bool pl_waiting_is_same(const struct pl_waiting *a, const struct pl_waiting *b);
+
+/* ---- As a file ------------------------------------------------------------------------------- */
+
+/* The text of a file with the request and all signatures. */
+PL_CHECKED pl_err pl_waiting_write(struct pl_wr *out, const struct pl_waiting *w);
+/* Reads such a file, or a request for a roster, and checks it. The errors are those of `error` in
+ * struct pl_waiting_info, and APPROVAL_OP for any other approval file. */
+PL_CHECKED pl_err pl_waiting_open(struct pl_waiting **out, const struct pl_team *team,
+                                  struct pl_span text);
+
+/* ---- In the records -------------------------------------------------------------------------- */
+
+struct pl_waiting_list {
+    struct pl_waiting *at[PL_WAITING_SLOTS]; /* the oldest first */
+    size_t n;
+};
+void pl_waiting_list_free(struct pl_waiting_list *list);
+/* Reads what each request says about itself, including those that are refused. RECORD_*. */
+PL_CHECKED pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm);
+/* Reads and checks the items of a listed request. A refusal is also kept in its `error`. */
+PL_CHECKED pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm,
+                                  const struct pl_team *team);
+/* Writes a sealed request. RECORDS_FULL if no slot is free, RECORD_SIZE, RECORD_DENIED. */
+PL_CHECKED pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm);
+/* Adds the signatures that others have stored. *out_gone: it is no longer in the records. */
+PL_CHECKED pl_err pl_waiting_refresh(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
+/* The same, and then stores all signatures, unless it is gone. */
+PL_CHECKED pl_err pl_waiting_store(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
+/* Succeeds also if the request is gone already, or has never been in the records. */
+PL_CHECKED pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
+
+/* ---- Its keys -------------------------------------------------------------------------------- */
+
+/* Whether the descriptor has a copy that the item is about. */
+bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor);
+/* Asks the vaults about the key of item i. *out_done: all that the item names have its change.
+ * CHANGE_OVERTAKEN if the key's policy has changed, or the key was frozen or deleted, since the
+ * request was made. RECOVER_FEW. */
+PL_CHECKED pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
+                                     struct pl_admin *key);
+/* Presents item i of a portable request to the vaults. The caller's own connection counts as an
+ * approval, so call this only for a person who has agreed. The errors are those of
+ * pl_admin_change() and pl_admin_apply(). */
+PL_CHECKED pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key);
+
+#endif
