@@ -75,6 +75,12 @@ static void put_character(struct pl_wr *w, unsigned long c)
     pl_wr_bytes(w, pl_span(bytes, encode(bytes, is_safe(c) ? (uint32_t)c : '?')));
 }
 
+void pl_put_safe_text(struct pl_wr *w, const char *text)
+{
+    while (*text)
+        put_character(w, next_character(&text));
+}
+
 /* Returns false, and consumes nothing, unless the text starts with a whole run. */
 static bool unescape_run(struct pl_wr *w, const char **text)
 {

@@ -14,4 +14,9 @@ const char *pl_name_unescape(char out[static PL_PERSON_NAME_SIZE], const char *s
 /* The unescaped name, valid until the end of the enclosing block. */
 #define PL_NAME_SHOWN(stored) pl_name_unescape((char[PL_PERSON_NAME_SIZE]){0}, stored)
 
+/* Appends untrusted text with a question mark for invalid UTF-8, and for each character that could
+ * steer a terminal or reorder a line. */
+struct pl_wr;
+void pl_put_safe_text(struct pl_wr *w, const char *text);
+
 #endif

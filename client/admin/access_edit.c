@@ -36,7 +36,7 @@ static uint64_t allowed_to(const struct pl_policy *p, uint64_t who)
     return ops & ~pl_policy_never(p);
 }
 
-static bool has_a_say(const struct pl_policy *p, uint64_t who)
+bool pl_has_a_say(const struct pl_policy *p, uint64_t who)
 {
     uint64_t all = pl_policy_approvers(p) | pl_policy_staging(p);
     for (enum pl_guard g = PL_GUARD_NONE + 1; g < PL_GUARD_COUNT; g++)
@@ -206,7 +206,7 @@ static pl_err add_principal(struct pl_access_edit *e)
         (void)snprintf(json, sizeof(json), "{\"kind\":\"team\",\"team\":\"%s\",\"%s\":\"%s\"}", hex,
                        e->who.kind == PL_KIND_MEMBER ? "member" : "group", wish);
     PL_TRY(set_client(e, name, pl_span_str(json)));
-    if (!has_a_say(e->policy, e->who.own) &&
+    if (!pl_has_a_say(e->policy, e->who.own) &&
         !(allowed_to(e->policy, e->who.own) & ~(e->ops | incidental)))
         return PL_OK;
     return pl_access_refuse(e->app, PL_FAIL(POLICY_WEAK),
@@ -310,7 +310,8 @@ static pl_err remove_client(struct pl_access_edit *e)
 {
     char reference[REFERENCE_SIZE], name[PL_POLICY_NAME + 1];
     if (!e->who.own || principal(e)->group != PL_GROUP_CLIENTS ||
-        has_a_say(e->policy, e->who.own) || !pl_policy_guard_is_open(e->policy, PL_GUARD_CLIENTS))
+        pl_has_a_say(e->policy, e->who.own) ||
+        !pl_policy_guard_is_open(e->policy, PL_GUARD_CLIENTS))
         return PL_OK;
     const uint64_t left = allowed_to(e->policy, e->who.own);
     write_reference(reference, e);
