@@ -186,14 +186,35 @@ static pl_err check_names(const struct tool *t, struct pl_approval *a)
     return PL_OK;
 }
 
+/* The SPKI hash of the key that will sign, if its public file says so. The key itself may need a
+ * passphrase, which is asked for only after the signer has agreed. */
+static bool find_reader(uint8_t out[static 32], const struct tool *t)
+{
+    char own[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE + sizeof(".pub")];
+    const char *key = tool_nth_if_taken(t, "identity", 0);
+    if (tool_nth_if_taken(t, "fido2", 0) || !tool_takes(t, "dir") ||
+        (!key && pl_folder_key_name(own, tool_home_name(t)) != PL_OK))
+        return false;
+    return snprintf(path, sizeof(path), "%s.pub", key ? key : own) < (int)sizeof(path) &&
+           tool_exists(path) && tool_key_digest(out, path) == PL_OK;
+}
+
 /* Shows the approver what a request asks for, if it can still be signed. */
 static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
 {
+    struct pl_summary_spec spec = {.request = &a, .requests = 1};
+    const bool details = tool_approval_wants_details(t);
+    uint8_t reader[32];
     PL_TRY(check_names(t, a));
     PL_TRY(pl_approval_current(a));
-    tool_approval_show(stderr, a);
+    if (!pl_approval_about(a)->targets && find_reader(reader, t))
+        spec.reader = reader;
+    if (details)
+        tool_approval_show(stderr, a);
+    else
+        PL_TRY(tool_approval_summarise(stderr, &spec));
     providers_show(stderr, t, a);
-    return tool_approval_show_policy(stderr, a);
+    return details ? tool_approval_show_policy(stderr, a) : PL_OK;
 }
 
 /* The first step of an approval by sign-in: whoever reads on from here knows what it is for. */
@@ -291,6 +312,7 @@ static int sign(struct tool *t)
     const char *stick = tool_text(t, "fido2"), *token = tool_text(t, "token");
     if ((tool_text(t, "identity") != NULL) + (stick != NULL) + (token != NULL) > 1)
         return tool_usage(t, "name the approver with --identity, --fido2 or --token");
+    tool_approval_choose_details(t);
     if (tool_is_folder(t->args[0]))
         return sign_folder(t);
     pl_err e = read_one(&a, t->args[0]);
@@ -310,7 +332,7 @@ static int sign(struct tool *t)
 
 /* ---- verify, list ---- */
 
-static pl_err print_one(const struct tool *t, const struct pl_approval *a, const char *path)
+static pl_err print_one(const struct tool *t, struct pl_approval *a, const char *path)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_APPROVAL_JSON);
     struct pl_jw j = pl_jw(&w);
@@ -327,6 +349,7 @@ static pl_err print_one(const struct tool *t, const struct pl_approval *a, const
 static int show(struct tool *t)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    tool_approval_choose_details(t);
     if (tool_is_folder(t->args[0]))
         return tool_show_folder(t, t->args[0]);
     pl_err e = read_one(&a, t->args[0]);
@@ -568,6 +591,7 @@ static const struct tool_opt sign_opts[] = {
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "sign although a name could lose its pins, or a restore could undo a freeze"},
+    TOOL_DETAILS_OPT,
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     TOOL_HOME_OPT,

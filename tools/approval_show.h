@@ -3,20 +3,27 @@
 #define PL_TOOLS_APPROVAL_SHOW_H
 
 #include "pleiad/team.h"
+#include "private/summary.h"
 #include "tools/tool.h"
 
 enum { TOOL_APPROVAL_JSON = 16 << 20 };
 
-/* Prints what is signed, for which key and vaults, and who has signed. */
-void tool_approval_show(FILE *out, const struct pl_approval *a);
-/* Two parts of that: what is signed, with the requester's claims; and who has signed. */
-void tool_approval_show_change(FILE *out, const struct pl_approval *a);
-void tool_approval_show_signatures(FILE *out, const struct pl_approval *a);
-/* Appends a line for each value that a change of policy drops where the sentence only says WIDENS.
- */
-PL_CHECKED pl_err tool_approval_losses(struct pl_wr *out, const struct pl_approval *a);
-/* Prints n > 0 requests for keys, with each distinct change and policy once. `team` may be NULL.
- * retired[i] says that request i acts only on retired shares. */
+#define TOOL_DETAILS_OPT                                                                           \
+    {.name = "details",                                                                            \
+     .arg = TOOL_FLAG,                                                                             \
+     .help = "also show the signed text, the vaults and the unchanged policy"}
+
+PL_CHECKED pl_err tool_approval_summarise(FILE *out, const struct pl_summary_spec *spec);
+/* Prints the summary, then the signed text and the vaults. */
+void tool_approval_show(FILE *out, struct pl_approval *a);
+/* Prints the signed text, with each change of policy on a line of its own. */
+void tool_approval_show_display(FILE *out, const struct pl_approval *a);
+/* Whether this command shows details: it was given --details, or does not take that flag. */
+bool tool_approval_wants_details(const struct tool *t);
+/* Has tool_approval_show_many() add the details from now on, if this command shows them. */
+void tool_approval_choose_details(const struct tool *t);
+/* Prints the summary of n > 0 requests for keys. They have passed pl_team_check() unless `team` is
+ * NULL. retired[i] says that request i acts only on retired shares. */
 PL_CHECKED pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request,
                                           const bool *retired, size_t n,
                                           const struct pl_team *team);

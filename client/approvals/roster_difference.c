@@ -3,6 +3,7 @@
 #include "client/approvals/logins_warnings.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
+#include "client/approvals/summary_policy.h"
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 #include "policy/backup.h"
@@ -17,6 +18,7 @@ struct page {
     struct pl_crypto *c;
     const struct pl_roster_request *request;
     const struct pl_roster *was, *is;
+    bool brief; /* approved policies are summarised */
 };
 
 struct hex {
@@ -324,6 +326,18 @@ static bool has_policy(const struct pl_roster *r, const struct pl_api_team_polic
     return false;
 }
 
+static pl_err tell_policy_text(const struct page *p, const struct pl_policy *policy)
+{
+    if (p->brief) {
+        pl_summarise_policy(p->w, policy, p->is);
+        return PL_OK;
+    }
+    pl_wr_u8(p->w, '\n');
+    PL_TRY(pl_policy_render(p->w, policy));
+    p->w->n--;
+    return PL_OK;
+}
+
 static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy *one,
                           struct pl_spans given)
 {
@@ -336,9 +350,7 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
         PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
         pl_display_line(
             p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
-        pl_wr_u8(p->w, '\n');
-        PL_TRY(pl_policy_render(p->w, policy));
-        p->w->n--;
+        PL_TRY(tell_policy_text(p, policy));
         if (pl_policy_exporters(policy) && pl_policy_group(policy, PL_GROUP_CLIENTS))
             pl_display_line(
                 p->w, "If KV secrets use this policy, `export` reads them, and the creators among "
@@ -575,26 +587,44 @@ bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roste
     return next->m.quorum > now->m.quorum || is_founding(now, next);
 }
 
-pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
-                            const struct pl_roster_request *r)
+static pl_err tell_request(struct page change, bool with_whole)
 {
     static const struct pl_roster nothing = {.m.name = ""};
-    const struct page change = {out, c, r, r->current, r->next};
-    const struct page whole = {out, c, r, &nothing, r->next};
+    const struct pl_roster_request *r = change.request;
+    struct pl_wr *out = change.w;
+    struct page whole = change;
+    whole.was = &nothing;
     char date[PL_TIME_LEN + 1];
     pl_time_format(date, r->next->m.date);
     pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
                     (unsigned long long)r->current->m.serial, r->current->m.name,
                     hex(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
-    PL_TRY(pl_display_holds(out, c, r));
+    PL_TRY(pl_display_holds(out, change.c, r));
     tell_descent(&change);
     PL_TRY(tell_losses(&change));
-    if (pl_roster_is_shown_whole(r->current, r->next)) {
+    if (with_whole) {
         pl_display_line(
             out, "Your signature also accepts all that was decided before. This is the WHOLE "
                  "new roster, as if the team were founded now:");
         PL_TRY(tell_all(&whole));
     }
     return pl_wr_end(out);
+}
+
+pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
+                            const struct pl_roster_request *r)
+{
+    return tell_request((struct page){out, c, r, r->current, r->next, false},
+                        pl_roster_is_shown_whole(r->current, r->next));
+}
+
+pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster_request *r,
+                         bool is_for_admin)
+{
+    const bool is_new_to_all =
+        r->next->m.quorum > r->current->m.quorum || is_founding(r->current, r->next);
+    return tell_request((struct page){out, c, r, r->current, r->next, true},
+                        is_for_admin ? is_new_to_all
+                                     : pl_roster_is_shown_whole(r->current, r->next));
 }

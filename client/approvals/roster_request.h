@@ -31,6 +31,10 @@ PL_CHECKED pl_err pl_roster_request_show(struct pl_roster_request *r, struct pl_
  */
 PL_CHECKED pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                                        const struct pl_roster_request *r);
+/* The same with approved policies summarised. An administrator of the current roster has accepted
+ * the rest of it, and is not shown it again merely because another one joins. */
+PL_CHECKED pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c,
+                                    const struct pl_roster_request *r, bool is_for_admin);
 /* Whether the signers see all of `next`: it has a new administrator or a higher quorum, or is the
  * first with vaults of a team that was founded with a quorum. */
 bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roster *next);

@@ -8,7 +8,7 @@ cd "$work" || exit 99
 json() { python3 -c "import json,sys; d=json.load(open('$work/out')); sys.exit(not ($1))"; }
 key() { verb=$1; shift; "$PLEIAD" key "$verb" --as owner --identity asker.pem --anchor anchor.json --descriptor paper.key "$@"; }
 ask() { "$PLEIAD" approval request --as owner --identity asker.pem --anchor anchor.json --descriptor paper.key "$@"; }
-sign() { PLEIAD_HOME=$work/nowhere "$PLEIAD" approval sign "$1" --identity "$2" --yes --out "$3"; }
+sign() { PLEIAD_HOME=$work/nowhere "$PLEIAD" approval sign "$1" --identity "$2" --yes --out "$3" "${@:4}"; }
 none() { test ! -s "$work/out"; }
 shows_no_escape() { ! grep -qP '\x1b|\xe2\x80\xae' "$work/out" "$work/err"; }
 
@@ -39,7 +39,7 @@ ok "he asks, for a connection key that is made" run 0 ask --out ask.json
 ok "a file that is there stays" run 1 ask --out ask.json
 ok "looked at" run 0 "$PLEIAD" approval verify --json ask.json
 ok "it is for four vaults, and approved by nobody" json 'len(d["vaults"]) == 4 and d["approvals"] == [] and d["state"] == "asked" and "export this key by rule boot, with-two" in d["display"]'
-ok "alice, who has files only, reads and signs" run 0 sign ask.json alice.pem alice.json
+ok "alice, who has files only, reads and signs" run 0 sign ask.json alice.pem alice.json --details
 ok "she was shown what it is and the policy" says 'export this key by rule boot, with-two'
 ok "in sentences" says 'managers/alice'
 python3 - << 'END'

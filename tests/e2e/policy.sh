@@ -259,7 +259,7 @@ ok "the owner alone may not" run 1 "$PLEIAD" policy set --yes --anchor anchor.js
 ok "and is not told to try again" eval 'says "denied by 3 of 3" && ! grep -E "again|--resume" "$work/err"'
 ok "he asks" run 0 guarded approval request --op update-policy --policy is.json --minutes 50 --out ask.json
 ok "without the policy he cannot ask" run 2 guarded approval request --op update-policy
-ok "she agrees" run 0 "$PLEIAD" approval sign ask.json --identity ann/owner.pem --yes --out agreed.json
+ok "she agrees" run 0 "$PLEIAD" approval sign ask.json --identity ann/owner.pem --details --yes --out agreed.json
 ok "having read what changes" says 'It WIDENS /operations/mine/allow. .mine. owner/me may export.$'
 ok "what that would get" run 0 guarded policy explain --approval agreed.json
 ok "is said before" prints ': "ok"'

@@ -264,4 +264,5 @@ def main():
     print(f"1..{number}")
     sys.exit(1 if failed else 0)
 
-main()
+if __name__ == "__main__":
+    main()

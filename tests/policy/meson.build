@@ -14,3 +14,7 @@ test('policy_words', simulated, args: [files('snapshots.py'), pleiad, meson.proj
   protocol: 'tap')
 test('policy_scenarios', simulated, args: [files('scenarios.py'), pleiad, meson.project_source_root()],
   suite: ['policy', 'manual'], protocol: 'tap')
+summary_driver = executable('summary_driver', 'summary_driver.c', include_directories: [test_inc, root_inc],
+  dependencies: client_sim_dep)
+test('policy_summaries', find_program('summaries.py'), args: summary_driver, suite: ['policy', 'long'], protocol: 'tap',
+  timeout: 120)

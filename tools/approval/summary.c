@@ -1,5 +1,5 @@
-/* Many requests as one summary. Requests share a group only if they differ in nothing but their
- * keys, their present policies and their times, and the summary shows those too. */
+/* The summary of many requests, and their details. In those, requests share a group only if they
+ * differ in nothing that is signed but their keys, their present policies and their times. */
 #include "platform/input/input.h"
 #include "pleiad/team.h"
 #include "policy/change.h"
@@ -10,6 +10,8 @@
 #include <string.h>
 
 enum { TEXT_MAX = 16 << 20 };
+
+static bool shows_details;
 
 struct row {
     const struct pl_approval *request;
@@ -45,19 +47,10 @@ static pl_err digest_change(struct summary *s, struct row *row)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     const struct pl_approval_info *info = pl_approval_about(row->request);
-    const struct pl_approval_signature *by;
     PL_REQUIRE(info->targets, APPROVAL_FILE);
     put_field(&w, PL_ARR(info->change_sha256));
-    put_field(&w, pl_span_str(info->signs));
-    put_field(&w, pl_span_str(info->reason));
-    put_field(&w, pl_span_str(info->file_name));
     pl_wr_u8(&w, *info->known_key != '\0');
     pl_wr_u8(&w, row->retired);
-    for (size_t i = 0; (by = pl_approval_signature_at(row->request, i)); i++) {
-        pl_wr_u8(&w, by->error == PL_OK);
-        put_field(&w, PL_ARR(by->authenticator));
-    }
-    PL_TRY(tool_approval_losses(&w, row->request));
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(s->crypto, row->change_sha256, pl_wr_span(&w));
 }
@@ -158,16 +151,15 @@ static void print_change(const struct summary *s, size_t change)
     size_t n;
     const struct pl_approval *sample = sample_of(&n, s, change);
     print_heading(s, change);
-    tool_approval_show_change(s->out, sample);
-    tool_approval_show_signatures(s->out, sample);
+    tool_approval_show_display(s->out, sample);
     for (const struct row *row = s->row; row < s->row + s->rows; row++)
         if (row->change == change)
             print_key(s, row);
     (void)fputc('\n', s->out);
 }
 
-pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, const bool *retired,
-                               size_t n, const struct pl_team *team)
+static pl_err show_details(FILE *out, struct pl_approval *const *request, const bool *retired,
+                           size_t n, const struct pl_team *team)
 {
     struct summary s PL_CLEANUP(summary_free) = {
         .out = out, .team = team, .row = calloc(n, sizeof(*s.row)), .rows = n};
@@ -192,4 +184,25 @@ pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, co
     for (size_t change = 1; change <= s.changes; change++)
         print_heading(&s, change);
     return PL_OK;
+}
+
+bool tool_approval_wants_details(const struct tool *t)
+{
+    return !tool_takes(t, "details") || tool_flag(t, "details");
+}
+
+void tool_approval_choose_details(const struct tool *t)
+{
+    shows_details = tool_approval_wants_details(t);
+}
+
+pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, const bool *retired,
+                               size_t n, const struct pl_team *team)
+{
+    const struct pl_summary_spec spec = {.request = request, .requests = n, .retired = retired};
+    PL_TRY(tool_approval_summarise(out, &spec));
+    if (!shows_details)
+        return PL_OK;
+    (void)fputs("\nIn full:\n", out);
+    return show_details(out, request, retired, n, team);
 }

@@ -38,7 +38,7 @@ def one_key():
 
 def all_keys():
     access('allow', 'jobs', '--all', '--yes', '--out', 'requests')
-    done = at('cy', 'approval', 'sign', 'requests', '--yes')
+    done = at('cy', 'approval', 'sign', 'requests', '--yes', '--details')
     ok('an approver sees one change for all keys', done.stderr.count('Pleiad approval 1') == 1, said(done))
     done = access('allow', 'jobs', '--all', '--approval', 'requests')
     ok('a group gets every key that can sign', signs('ci', 'a') and signs('ci', 'b')

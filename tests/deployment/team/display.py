@@ -194,8 +194,18 @@ def headings():
        shown(policies=[{'name': 'pleiad.annex', 'sha256': {**ANNEX, 'later': 1}}]) is None)
 
 
+def summary():
+    first = {**BARE, 'vaults': FULL['vaults'][1:]}
+    now = {**FULL, 'previous': [], 'new_basis': True}
+    display, = displays(first, [now])
+    shown = pleiad('approval', 'show', write('request.json', canonical(request(first, now))))
+    kinds = 'passkey', 'CUSTODIAN', 'Add the vault', 'BUILD', 'configuration', 'logins', 'UNFREEZE', 'group jobs'
+    ok('the summary has every change of a roster', display in shown.split('In full:')[0]
+       and all(kind in display for kind in kinds), shown)
+
+
 def test():
-    for case in [policies] if sys.argv[1:] == ['--policies'] else [leaves, headings]:
+    for case in [policies] if sys.argv[1:] == ['--policies'] else [leaves, headings, summary]:
         case()
 
 

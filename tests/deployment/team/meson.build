@@ -45,3 +45,7 @@ foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_appro
 endforeach
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
   depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+foreach name : ['many_keys', 'one_key', 'rosters']
+  test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+endforeach

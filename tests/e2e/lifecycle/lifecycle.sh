@@ -62,7 +62,7 @@ p["quotas"] = [{"id": "few", "ops": ["export"], "max": 2, "per": "1d", "by": "ke
 json.dump(p, open("next.json", "w"))'
 run 0 "$PLEIAD" approval request --as owner --key disk --op update-policy --policy next.json \
     --identity provider.pem --out ask.json
-ok "an approver signs a change" run 0 "$PLEIAD" approval sign ask.json --identity provider.pem --yes
+ok "an approver signs a change" run 0 "$PLEIAD" approval sign ask.json --identity provider.pem --details --yes
 ok "and sees the policy once" test "$(grep -c '^The policy' err)" = 1
 run 0 "$PLEIAD" approval verify --json ask.json
 ok "programs get the change once, too" json "[len(c['vaults']) for c in d['changes']] == [2]"

@@ -1,0 +1,385 @@
+/* The summary of requests. Requests for keys share a paragraph only if everything that it says,
+ * apart from the keys' names and the times, is the same for each of them. */
+#include "private/summary.h"
+#include "client/approvals/approval.h"
+#include "client/approvals/roster_display.h"
+#include "client/approvals/summary_policy.h"
+#include "platform/name.h"
+#include "policy/params.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { TEXT_MAX = 64 << 20, LABEL_COLUMNS = 11, LINE_COLUMNS = 100, LONG_LIST = 50 };
+
+struct row {
+    const struct pl_approval *request;
+    bool retired;
+    size_t index;       /* in the caller's list */
+    uint8_t digest[32]; /* of its paragraph */
+};
+
+/* The rows that share a paragraph. */
+struct group {
+    const struct row *row;
+    size_t n;
+};
+
+static const struct pl_approval_info *info_of(const struct row *row)
+{
+    return &row->request->content->info;
+}
+
+/* ---- Operations ------------------------------------------------------------------------------ */
+
+/* An operation without a row is shown in the words of the signed display. */
+static const struct {
+    const char *verb, *effect;
+} acts[PL_OP_COUNT] = {
+    [PL_OP_EXPORT] = {"export", "The requester would then have the secret itself, for good."},
+    [PL_OP_SIGN] = {"sign with"},
+    [PL_OP_VERIFY] = {"verify a signature with"},
+    [PL_OP_WRAP] = {"encrypt with"},
+    [PL_OP_UNWRAP] = {"decrypt with", "The requester would then have the plaintext."},
+    [PL_OP_MAC] = {"compute a MAC with"},
+    [PL_OP_MAC_VERIFY] = {"verify a MAC with"},
+    [PL_OP_DERIVE] = {"derive a key from"},
+    [PL_OP_AGREE] = {"agree on a secret with", "The requester would then have the shared secret."},
+    [PL_OP_DESCRIBE] = {"read the metadata of"},
+    [PL_OP_READ_POLICY] = {"read the policy of"},
+    [PL_OP_UPDATE_POLICY] = {"change the policy of"},
+    [PL_OP_PROMOTE] = {"admit a new build to"},
+    [PL_OP_RETIRE] = {"retire a build of"},
+    [PL_OP_ROTATE] = {"rotate"},
+    [PL_OP_REPLICATE] = {"replicate", "Another vault would then have a copy."},
+    [PL_OP_HAND_OVER] = {"hand over", "Other vaults could then have copies or shares."},
+    [PL_OP_FREEZE] = {"freeze", "Nobody can use a frozen key until it is unfrozen."},
+    [PL_OP_UNFREEZE] = {"unfreeze"},
+    [PL_OP_DELETE] = {"delete", "Nobody can use a deleted key. It can be restored for seven days."},
+    [PL_OP_RESTORE] = {"restore", "A restored key is frozen, and can then be unfrozen."},
+    [PL_OP_DESTROY] = {"destroy", "This CANNOT BE UNDONE."},
+};
+
+static void put_effect_at(struct pl_wr *w, const struct pl_approval *a, size_t vault)
+{
+    const struct pl_approval_seat *at = &a->content->file.at[vault];
+    if (at->next)
+        pl_summarise_change(w, at->policy, at->next, a->team);
+    else if (at->act.op == PL_OP_UNFREEZE)
+        pl_summarise_thaw(w, at->policy, a->team);
+}
+
+/* The vaults' policies may differ where the signed display is silent, so each one is read. */
+static void put_effects(struct pl_wr *w, const struct pl_approval *a)
+{
+    const struct pl_approval_file *f = &a->content->file;
+    struct pl_wr text[PL_STATEMENT_TARGETS];
+    size_t first[PL_STATEMENT_TARGETS]; /* the first vault with the same effect */
+    bool differ = false;
+    char vault[17];
+    for (size_t i = 0; i < f->vaults; i++) {
+        text[i] = pl_wr_heap(TEXT_MAX);
+        put_effect_at(&text[i], a, i);
+        w->bad |= text[i].bad;
+        for (first[i] = 0; !pl_span_eq(pl_wr_span(&text[first[i]]), pl_wr_span(&text[i]));)
+            first[i]++;
+        differ |= first[i] != 0;
+    }
+    for (size_t i = 0; i < f->vaults; i++) {
+        pl_hex(vault, pl_span(f->at[i].act.vault_id, 8));
+        if (first[i] == i && text[i].n) {
+            if (differ)
+                pl_display_line(w, "The vaults' policies DIFFER. At %s and those like it:", vault);
+            pl_wr_u8(w, '\n');
+            pl_wr_bytes(w, pl_wr_span(&text[i]));
+        }
+        pl_wr_free(&text[i]);
+    }
+}
+
+/* Opening the file has verified these lines. */
+static void put_items(struct pl_wr *w, struct pl_span document)
+{
+    const struct pl_span items = pl_json_member(document, "items");
+    char line[PL_BATCH_LINE];
+    struct pl_json j;
+    size_t n = 0;
+    if (items.n == 0)
+        return;
+    pl_json_init(&j, items);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, line, sizeof(line), 1, NULL);)
+        pl_display_line(w, "item %-5zu %s", ++n, line);
+}
+
+static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
+{
+    const struct pl_act *act = &c->file.at[0].act;
+    const struct pl_span document = pl_span_of(c->info.document);
+    char vault[65];
+    pl_hex(vault, PL_ARR(act->params.to_vault));
+    if (*act->params.summary)
+        pl_display_line(w, "with       %s", act->params.summary);
+    else if (pl_op_row(act->op)->binds == PL_BINDS_TARGET)
+        pl_display_line(w, "to         the vault %s", vault);
+    if (*c->info.signs)
+        pl_display_line(w, "signs      %s", c->info.signs);
+    if (pl_op_is_use(act->op))
+        put_items(w, document);
+    if (act->op == PL_OP_REVOKE) /* the display names the proposal only by its digest */
+        pl_display_line(w, "proposal   %.*s", (int)document.n, (const char *)document.p);
+    if (act->op == PL_OP_ROTATE && strstr(act->params.summary, "the versions below"))
+        pl_display_line(w, "note       any retired version that is not below this one becomes "
+                           "USABLE again");
+    /* See pl_hsm_key_check_provenance(). */
+    if (act->op == PL_OP_UPDATE_POLICY && pl_policy_names_team(c->file.at[0].policy))
+        pl_display_line(w, "note       agents trust a key whose policy the quorum has changed, "
+                           "even if one member planted it");
+}
+
+/* ---- People and their claims ----------------------------------------------------------------- */
+
+static void put_client(struct pl_wr *w, const uint8_t spki_sha256[static 32])
+{
+    char hex[65];
+    pl_hex(hex, pl_span(spki_sha256, 32));
+    pl_wr_str(w, "The client with key ");
+    pl_wr_str(w, hex);
+}
+
+static void put_requester(struct pl_wr *w, const struct pl_approval *a)
+{
+    const uint8_t *key = a->content->info.requester;
+    const struct pl_roster_member *member = pl_roster_by_key(a->team, key);
+    if (member)
+        pl_wr_str(w, member->name);
+    else
+        put_client(w, key);
+}
+
+static void put_signature(struct pl_wr *w, const struct pl_approval_signature *s)
+{
+    char hex[65];
+    pl_hex(hex, PL_ARR(s->authenticator));
+    if (s->error != PL_OK)
+        pl_display_line(w, "approved   NOT PROVED by %s", pl_error_name(s->error));
+    else if (s->iss[0])
+        pl_display_line(w, "claimed    %s of %s, by a token that the vaults will verify", s->sub,
+                        s->iss);
+    else
+        pl_display_line(w, "approved   %s %.16s%s%s", s->form, hex, s->principal[0] ? "  " : "",
+                        s->principal);
+}
+
+static void put_claim(struct pl_wr *w, const char *label, const char *text)
+{
+    if (!*text)
+        return;
+    pl_display_line(w, "%-11sthe requester claims: ", label);
+    pl_put_safe_text(w, text);
+}
+
+static void put_claims_and_signatures(struct pl_wr *w, const struct pl_approval_content *c)
+{
+    put_claim(w, "reason", c->info.reason);
+    put_claim(w, "file", c->info.file_name);
+    for (size_t i = 0; i < c->info.signatures; i++)
+        put_signature(w, &c->signature[i]);
+}
+
+/* ---- Rosters --------------------------------------------------------------------------------- */
+
+/* Only the roster in force names the first signer, since the new one could give a stranger any
+ * name. */
+static void put_roster_heading(struct pl_wr *w, const struct pl_approval *a)
+{
+    const struct pl_roster_request *r = &a->content->roster;
+    const bool is_signed = a->content->info.signatures > 0;
+    const struct pl_roster_member *who = is_signed ? pl_roster_signer(r->next, 0, a->team) : NULL;
+    if (who)
+        pl_wr_str(w, who->name);
+    else if (is_signed)
+        put_client(w, a->content->signature[0].authenticator);
+    else
+        pl_wr_str(w, "Somebody who has NOT SIGNED the request");
+    pl_wr_str(w, " asks to change the team's roster.");
+}
+
+static bool has_seen_the_rest(const struct pl_approval *a, const uint8_t *reader)
+{
+    const struct pl_roster_member *who = reader ? pl_roster_by_key(a->team, reader) : NULL;
+    return who && who->admin_bit;
+}
+
+static void put_roster(struct pl_wr *w, const struct pl_approval *a, const uint8_t *reader)
+{
+    w->bad |=
+        pl_roster_summary(w, a->crypto, &a->content->roster, has_seen_the_rest(a, reader)) != PL_OK;
+    put_claims_and_signatures(w, a->content);
+    pl_display_line(w, "code       %s", a->content->info.code);
+}
+
+/* ---- Paragraphs ------------------------------------------------------------------------------ */
+
+static void put_heading(struct pl_wr *w, struct group g)
+{
+    char text[PL_HSM_NAME_MAX + 64], name[PL_HSM_NAME_MAX + 1];
+    const struct pl_approval *a = g.row->request;
+    const char *verb = acts[a->content->file.statement.op].verb, *plural = g.n == 1 ? "" : "s";
+    if (a->content->roster.next) {
+        put_roster_heading(w, a);
+        return;
+    }
+    put_requester(w, a);
+    pl_wr_str(w, verb ? " asks to " : " asks for `");
+    pl_wr_str(w, verb ? verb : info_of(g.row)->op);
+    pl_wr_str(w, verb ? " " : "` on ");
+    if (g.row->retired)
+        (void)snprintf(text, sizeof(text), "%zu set%s of retired shares.", g.n, plural);
+    else if (!*a->known_key)
+        (void)snprintf(text, sizeof(text), "%zu key%s whose name%s NOT VERIFIED.", g.n, plural,
+                       g.n == 1 ? " is" : "s are");
+    else if (g.n == 1)
+        (void)snprintf(text, sizeof(text), "the key %s.", pl_team_key_name(name, a->known_key));
+    else
+        (void)snprintf(text, sizeof(text), "%zu keys.", g.n);
+    pl_put_safe_text(w, text);
+}
+
+/* An unverified name is any text, so it is quoted and cannot end its quotation. */
+static void put_name(struct pl_wr *w, const struct row *row)
+{
+    char buffer[PL_HSM_NAME_MAX + 1];
+    const struct pl_approval_info *info = info_of(row);
+    const char *quote = *info->known_key ? "" : "\"";
+    pl_wr_str(w, quote);
+    const size_t start = w->n;
+    pl_put_safe_text(w, pl_team_key_name(buffer, *info->known_key ? info->known_key : info->key));
+    for (size_t i = start; i < w->n; i++)
+        w->p[i] = w->p[i] == '"' ? '\'' : w->p[i];
+    pl_wr_str(w, quote);
+}
+
+static void put_names(struct pl_wr *w, struct group g)
+{
+    pl_display_line(w, "%-*s", LABEL_COLUMNS, g.n == 1 ? "key" : "keys");
+    for (size_t i = 0, line = w->n; i < g.n; i++) {
+        if (i && LABEL_COLUMNS + w->n - line + strlen(info_of(&g.row[i])->key) > LINE_COLUMNS) {
+            pl_display_line(w, "%*s", LABEL_COLUMNS, "");
+            line = w->n;
+        } else if (i) {
+            pl_wr_u8(w, ' ');
+        }
+        put_name(w, &g.row[i]);
+        pl_wr_u8(w, ',');
+    }
+    pl_wr_str(w, *info_of(g.row)->known_key ? " as verified by your folder"
+                                            : " as named by the requester; NOT VERIFIED");
+}
+
+static void put_body(struct pl_wr *w, const struct pl_approval *a)
+{
+    const enum pl_op op = a->content->file.statement.op;
+    if (!acts[op].verb)
+        pl_display_line(w, "  %s", a->content->info.display);
+    if (acts[op].effect)
+        pl_display_line(w, "  %s", acts[op].effect);
+    put_effects(w, a);
+    put_parameters(w, a->content);
+    put_claims_and_signatures(w, a->content);
+}
+
+static void put_paragraph(struct pl_wr *w, struct group g, const uint8_t *reader)
+{
+    char until[PL_TIME_LEN + 1];
+    int64_t expires_s = 0;
+    put_heading(w, g);
+    if (g.row->request->content->roster.next) {
+        put_roster(w, g.row->request, reader);
+        return;
+    }
+    put_names(w, g);
+    put_body(w, g.row->request);
+    for (const struct row *row = g.row; row < g.row + g.n; row++)
+        expires_s = info_of(row)->expires_s > expires_s ? info_of(row)->expires_s : expires_s;
+    pl_time_format(until, expires_s);
+    pl_display_line(w, "expires    %s", until);
+    if (g.n == 1)
+        pl_display_line(w, "code       %s", info_of(g.row)->code);
+}
+
+/* ---- Grouping -------------------------------------------------------------------------------- */
+
+static pl_err digest_paragraph(struct row *row)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
+    const struct pl_approval *a = row->request;
+    const struct pl_approval_info *info = info_of(row);
+    pl_wr_bytes(&w, a->content->roster.next ? PL_ARR(info->challenge) : PL_ARR(info->requester));
+    pl_wr_u8(&w, (uint8_t)a->content->file.statement.op);
+    pl_wr_u8(&w, *info->known_key != '\0');
+    pl_wr_u8(&w, row->retired);
+    if (a->content->roster.next)
+        pl_wr_be64(&w, row->index); /* it shares its paragraph with no other */
+    else
+        put_body(&w, a);
+    PL_TRY(pl_wr_end(&w));
+    return pl_sha256_one(a->crypto, row->digest, pl_wr_span(&w));
+}
+
+static int by_paragraph_and_name(const void *a, const void *b)
+{
+    const struct row *x = a, *y = b;
+    const int order = memcmp(x->digest, y->digest, sizeof(x->digest));
+    return order ? order : strcmp(info_of(x)->key, info_of(y)->key);
+}
+
+/* The smallest groups come last, where they stay on the screen. */
+static int by_size(const void *a, const void *b)
+{
+    const struct group *x = a, *y = b;
+    if (x->n != y->n)
+        return x->n > y->n ? -1 : 1;
+    return (x->row->index > y->row->index) - (x->row->index < y->row->index);
+}
+
+/* Returns the number of groups. */
+static size_t divide(struct group *out, struct row *row, size_t rows)
+{
+    size_t n = 0;
+    qsort(row, rows, sizeof(*row), by_paragraph_and_name);
+    for (size_t i = 0; i < rows; i++) {
+        if (i == 0 || memcmp(row[i].digest, row[i - 1].digest, sizeof(row->digest)) != 0)
+            out[n++].row = &row[i];
+        out[n - 1].n++;
+    }
+    qsort(out, n, sizeof(*out), by_size);
+    return n;
+}
+
+pl_err pl_approvals_summary(struct pl_hsm_result **out, const struct pl_summary_spec *spec)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
+    struct row *row PL_CLEANUP(pl_heap_cleanup) = calloc(spec->requests + 1, sizeof(*row));
+    struct group *group PL_CLEANUP(pl_heap_cleanup) = calloc(spec->requests + 1, sizeof(*group));
+    *out = NULL;
+    PL_REQUIRE(row && group, NO_MEMORY);
+    for (size_t i = 0; i < spec->requests; i++) {
+        row[i] = (struct row){
+            .request = spec->request[i], .retired = spec->retired && spec->retired[i], .index = i};
+        PL_TRY(digest_paragraph(&row[i]));
+    }
+    const size_t groups = divide(group, row, spec->requests);
+    for (size_t i = 0; i < groups; i++) {
+        pl_wr_str(&w, i ? "\n" : "");
+        put_paragraph(&w, group[i], spec->reader);
+        pl_wr_u8(&w, '\n');
+    }
+    const bool recaps = groups > 1 || spec->requests > LONG_LIST;
+    pl_wr_str(&w, recaps ? "\nIn short:\n" : "");
+    for (size_t i = 0; recaps && i < groups; i++) {
+        put_heading(&w, group[i]);
+        pl_wr_u8(&w, '\n');
+    }
+    return pl_result_of(out, &w, 0);
+}

@@ -1,0 +1,470 @@
+/* Policies in a signer's summary. policy/change.h decides what differs and what widens. This file
+ * only puts the simple cases into plain words, and shows all others as they are signed. */
+#include "client/approvals/summary_policy.h"
+#include "client/admin/access.h"
+#include "client/approvals/roster_display.h"
+#include "platform/input/input.h"
+#include "policy/change.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { REFERENCE_SIZE = 2 * PL_POLICY_NAME + 2 };
+#define BIT(i) (UINT64_C(1) << (i))
+
+/* ---- Rights ---------------------------------------------------------------------------------- */
+
+struct rights {
+    struct pl_wr *w;
+    const struct pl_policy *p;
+    const struct pl_roster *roster;
+    uint64_t altered; /* principals that the signed words below describe */
+};
+
+static void write_reference(char out[static REFERENCE_SIZE], const struct pl_principal *pr)
+{
+    (void)snprintf(out, REFERENCE_SIZE, "%s/%s", pl_group_word(pr->group), pr->name);
+}
+
+static bool is_of(const struct pl_principal *pr, const struct pl_roster *roster)
+{
+    return roster && pl_is_of_team(pr) && memcmp(pr->spki_sha256, roster->team, 32) == 0;
+}
+
+static void put_group(const struct rights *r, struct pl_span group)
+{
+    size_t n = 0;
+    pl_wr_str(r->w, "the group ");
+    pl_display_text(r->w, group);
+    for (size_t i = 0; i < r->roster->m.members.n; i++) {
+        if (!pl_roster_in_group(r->roster, &r->roster->member[i], group))
+            continue;
+        pl_wr_str(r->w, n++ ? ", " : " (now ");
+        pl_wr_str(r->w, r->roster->member[i].name);
+    }
+    pl_wr_str(r->w, n ? ")" : " (now empty)");
+}
+
+/* A principal's name in a policy is the requester's choice, so only the roster names a person. */
+static void put_principal(const struct rights *r, size_t i)
+{
+    const struct pl_principal *pr = pl_policy_principal(r->p, i);
+    char reference[REFERENCE_SIZE];
+    if (!is_of(pr, r->roster)) {
+        write_reference(reference, pr);
+        pl_wr_str(r->w, reference);
+        pl_wr_str(r->w, r->altered & BIT(i) ? " (see below)" : "");
+    } else if (pr->kind == PL_KIND_TEAM) {
+        pl_wr_str(r->w, "a quorum of the administrators");
+    } else if (pr->kind == PL_KIND_TEAM_GROUP) {
+        put_group(r, pl_principal_team_name(r->p, pr));
+    } else {
+        const struct pl_span name = pl_principal_team_name(r->p, pr);
+        pl_wr_str(r->w, pl_roster_named(r->roster, name) ? "" : "whoever later joins the team as ");
+        pl_display_text(r->w, name);
+    }
+}
+
+static void put_subject(const struct rights *r, uint64_t who)
+{
+    pl_display_line(r->w, "  ");
+    while (who) {
+        put_principal(r, (size_t)__builtin_ctzll(who));
+        who &= who - 1;
+        pl_wr_str(r->w, !who ? "" : (who & (who - 1)) ? ", " : " and ");
+    }
+    pl_wr_str(r->w, " could then ");
+}
+
+/* "  ann and ben could then sign `suffix`, if ... (rule use)." */
+static void put_right(const struct rights *r, size_t rule, uint64_t who, uint64_t ops,
+                      const char *suffix)
+{
+    const struct pl_rule_info info = pl_policy_rule(r->p, rule);
+    put_subject(r, who);
+    pl_put_operations(r->w, ops);
+    pl_wr_str(r->w, suffix);
+    if (info.conditional) {
+        pl_wr_str(r->w, ", if ");
+        pl_describe_condition(r->w, r->p, rule);
+    }
+    pl_wr_str(r->w, " (rule ");
+    pl_wr_str(r->w, info.id);
+    pl_wr_str(r->w, ").");
+}
+
+static void put_rules(const struct rights *r, uint64_t ops, const char *suffix)
+{
+    for (size_t i = 0; i < pl_policy_rules(r->p); i++) {
+        const struct pl_rule_info rule = pl_policy_rule(r->p, i);
+        const uint64_t allowed = rule.ops & ops & ~pl_policy_never(r->p);
+        if (!rule.deny && rule.to && allowed)
+            put_right(r, i, rule.to, allowed, suffix);
+    }
+}
+
+void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+{
+    uint64_t stopped = 0;
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++)
+        stopped |= pl_op_row(op)->event != PL_EVENT_LOOK ? PL_OP_BIT(op) : 0;
+    put_rules(&(struct rights){.w = w, .p = p, .roster = roster}, stopped, " again");
+}
+
+/* ---- A change -------------------------------------------------------------------------------- */
+
+/* The sets are of the new policy's principals and rules. */
+struct change {
+    struct rights is;
+    const struct pl_policy *was;
+    size_t differences;
+    uint64_t added;               /* principals */
+    uint64_t rewritten, narrowed; /* rules; the former in more than `to` and `allow` */
+    uint64_t told_principals, told_rules;
+    struct pl_span unread; /* the signed words that have not been shown or skipped yet */
+};
+
+/* What follows `prefix` and `name` in the pointer; NULL if it is about something else. */
+static const char *below(const char *pointer, const char *prefix, const char *name)
+{
+    const size_t a = strlen(prefix), b = strlen(name);
+    if (strncmp(pointer, prefix, a) != 0 || strncmp(pointer + a, name, b) != 0)
+        return NULL;
+    return pointer[a + b] == '\0' || pointer[a + b] == '/' ? pointer + a + b : NULL;
+}
+
+static uint64_t principal_at(const struct pl_policy *p, const char *pointer)
+{
+    char reference[REFERENCE_SIZE];
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        write_reference(reference, pl_policy_principal(p, i));
+        if (below(pointer, "/principals/", reference))
+            return BIT(i);
+    }
+    return 0;
+}
+
+static uint64_t apps_of_profile_at(const struct pl_policy *p, const char *pointer)
+{
+    uint64_t apps = 0;
+    for (size_t k = 0; k < pl_policy_profiles(p); k++)
+        for (size_t i = 0; i < pl_policy_principals(p); i++)
+            if (pl_policy_principal(p, i)->profiles & BIT(k) &&
+                below(pointer, "/profiles/", pl_policy_profile_name(p, k)))
+                apps |= BIT(i);
+    return apps;
+}
+
+static uint64_t rule_at(const char **out_member, const struct pl_policy *p, const char *pointer)
+{
+    for (size_t i = 0; i < pl_policy_rules(p); i++)
+        if ((*out_member = below(pointer, "/operations/", pl_policy_rule(p, i).id)))
+            return BIT(i);
+    *out_member = "";
+    return 0;
+}
+
+static void note_difference(void *arg, const struct pl_difference *d)
+{
+    struct change *c = arg;
+    const char *member;
+    const uint64_t rule = rule_at(&member, c->is.p, d->pointer);
+    const uint64_t principal = principal_at(c->is.p, d->pointer);
+    c->differences++;
+    if (d->narrows) {
+        c->narrowed |= rule;
+        return;
+    }
+    if (*member && strcmp(member, "/to") != 0 && strcmp(member, "/allow") != 0)
+        c->rewritten |= rule;
+    c->is.altered |= principal | apps_of_profile_at(c->is.p, d->pointer);
+}
+
+/* The principal of the old policy that has the name of principal i; 0 if there is none. */
+static uint64_t former_principal(const struct change *c, size_t i)
+{
+    const struct pl_principal *is = pl_policy_principal(c->is.p, i);
+    for (size_t k = 0; k < pl_policy_principals(c->was); k++) {
+        const struct pl_principal *was = pl_policy_principal(c->was, k);
+        if (was->group == is->group && strcmp(was->name, is->name) == 0)
+            return BIT(k);
+    }
+    return 0;
+}
+
+/* The operations that this rule gives the principal, and did not give them on the same terms. */
+static uint64_t gain(const struct change *c, size_t rule, size_t principal)
+{
+    const struct pl_rule_info is = pl_policy_rule(c->is.p, rule);
+    if (is.deny || !(is.to & BIT(principal)))
+        return 0;
+    const uint64_t ops = is.ops & ~pl_policy_never(c->is.p);
+    if (c->rewritten & BIT(rule) || c->is.altered & BIT(principal))
+        return ops;
+    for (size_t i = 0; i < pl_policy_rules(c->was); i++) {
+        const struct pl_rule_info was = pl_policy_rule(c->was, i);
+        if (strcmp(was.id, is.id) == 0 && !was.deny && was.to & former_principal(c, principal))
+            return ops & ~(was.ops & ~pl_policy_never(c->was));
+    }
+    return ops;
+}
+
+/* Writes a sentence for each set of operations that is gained, and returns who gains any. */
+static uint64_t put_gains(const struct change *c, size_t rule)
+{
+    const size_t n = pl_policy_principals(c->is.p);
+    uint64_t ops[PL_POLICY_PRINCIPALS], told = 0;
+    for (size_t i = 0; i < n; i++)
+        ops[i] = gain(c, rule, i);
+    for (size_t i = 0; i < n; i++) {
+        uint64_t who = 0;
+        if (!ops[i] || told & BIT(i))
+            continue;
+        for (size_t k = i; k < n; k++)
+            who |= ops[k] == ops[i] ? BIT(k) : 0;
+        put_right(&c->is, rule, who, ops[i], "");
+        told |= who;
+    }
+    return told;
+}
+
+/* A wildcard can give a new principal a part in any condition. */
+static bool is_in_condition(const struct change *c, const struct pl_principal *pr)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    char reference[REFERENCE_SIZE];
+    write_reference(reference, pr);
+    for (size_t i = 0; i < pl_policy_rules(c->is.p); i++)
+        if (pl_policy_rule(c->is.p, i).conditional)
+            pl_describe_condition(&text, c->is.p, i);
+    return text.bad || pl_span_contains(pl_wr_span(&text), reference);
+}
+
+/* Whether the sentences about rules say who this principal is, and all that it may do. */
+static bool is_plain_client(const struct change *c, size_t i)
+{
+    const struct pl_principal *pr = pl_policy_principal(c->is.p, i);
+    return pr->group == PL_GROUP_CLIENTS && is_of(pr, c->is.roster) &&
+           !pl_has_a_say(c->is.p, BIT(i)) && !is_in_condition(c, pr);
+}
+
+/* A right that a denial overrides is left to the signed words, since it may take effect later. */
+static void tell_gains(struct change *c)
+{
+    uint64_t gaining = 0, overridden = 0;
+    for (size_t i = 0; i < pl_policy_rules(c->is.p); i++) {
+        const struct pl_rule_info rule = pl_policy_rule(c->is.p, i);
+        const uint64_t who = put_gains(c, i);
+        gaining |= who;
+        if (!rule.deny && rule.ops & pl_policy_never(c->is.p))
+            overridden |= rule.to;
+        else if (who)
+            c->told_rules |= BIT(i) & ~(c->rewritten | c->narrowed);
+    }
+    for (size_t i = 0; i < pl_policy_principals(c->is.p); i++) {
+        c->added |= former_principal(c, i) ? 0 : BIT(i);
+        if (c->added & gaining & ~overridden & BIT(i) && is_plain_client(c, i))
+            c->told_principals |= BIT(i);
+    }
+}
+
+static bool starts_with(struct pl_span text, size_t at, const char *word)
+{
+    return text.n - at >= strlen(word) && memcmp(text.p + at, word, strlen(word)) == 0;
+}
+
+/* The length of the words about the first difference. */
+static size_t first_difference(struct pl_span words)
+{
+    size_t n = words.n ? 1 : 0;
+    while (n < words.n && !starts_with(words, n, " It WIDENS /") &&
+           !starts_with(words, n, " It takes away /"))
+        n++;
+    return n;
+}
+
+static struct pl_span without_first(struct pl_span words, size_t n)
+{
+    return n < words.n ? pl_span_sub(words, n, words.n - n) : (struct pl_span){0};
+}
+
+static void put_words(struct pl_wr *w, struct pl_span words)
+{
+    if (words.n)
+        pl_display_line(w, " %.*s", (int)words.n, (const char *)words.p);
+}
+
+static void put_untold(void *arg, const struct pl_difference *d)
+{
+    struct change *c = arg;
+    const char *member;
+    const size_t n = first_difference(c->unread);
+    if (!(rule_at(&member, c->is.p, d->pointer) & c->told_rules) &&
+        !(principal_at(c->is.p, d->pointer) & c->told_principals))
+        put_words(c->is.w, pl_span(c->unread.p, n));
+    c->unread = without_first(c->unread, n);
+}
+
+/* The signed words have a passage for each difference, and then one about who joins. They are
+ * shown whole unless they divide exactly so, because a profile's values could imitate a passage. */
+static void tell_rest(struct change *c, struct pl_span words)
+{
+    size_t passages = 0, end = words.n;
+    for (size_t at = 0; c->added && at < words.n; at++)
+        end = starts_with(words, at, " Who joins is meant here:") ? at : end;
+    c->unread = pl_span(words.p, end);
+    for (struct pl_span s = c->unread; s.n; s = without_first(s, first_difference(s)))
+        passages++;
+    if (passages != c->differences ||
+        pl_policy_owner_quorum(c->was) != pl_policy_owner_quorum(c->is.p)) {
+        for (; words.n; words = without_first(words, first_difference(words)))
+            put_words(c->is.w, pl_span(words.p, first_difference(words)));
+        return;
+    }
+    pl_policy_change(c->was, c->is.p, put_untold, c);
+    if (c->added != c->told_principals)
+        put_words(c->is.w, without_first(words, end));
+}
+
+static bool has_item(struct pl_span array, struct pl_span item)
+{
+    struct pl_json j;
+    struct pl_span other;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &other);)
+        if (pl_span_eq(other, item))
+            return true;
+    return false;
+}
+
+static void put_loss(struct pl_wr *w, struct pl_span value, const char *pointer)
+{
+    pl_display_line(w, "removes    %.*s from %s", (int)value.n, (const char *)value.p, pointer);
+}
+
+/* Where the signed words say WIDENS, they do not say which values are dropped. */
+static void put_losses(void *w, const struct pl_difference *d)
+{
+    struct pl_json j;
+    struct pl_span item;
+    if (d->narrows || !d->was.n)
+        return;
+    if (d->was.p[0] != '[' || !d->is.n) {
+        put_loss(w, d->was, d->pointer);
+        return;
+    }
+    pl_json_init(&j, d->was);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);)
+        if (!has_item(d->is, item))
+            put_loss(w, item, d->pointer);
+}
+
+void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
+                         const struct pl_roster *roster)
+{
+    struct pl_wr words PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    struct change c = {.is = {.w = w, .p = is, .roster = roster}, .was = was};
+    w->bad |= pl_policy_say_change(&words, was, is) != PL_OK;
+    pl_policy_change(was, is, note_difference, &c);
+    tell_gains(&c);
+    tell_rest(&c, pl_wr_span(&words));
+    pl_policy_change(was, is, put_losses, w);
+}
+
+/* ---- A whole policy -------------------------------------------------------------------------- */
+
+static bool has_only_teams_vaults(const struct pl_policy *p, const struct pl_roster *roster)
+{
+    char id[65], own[80];
+    struct pl_span name, profile;
+    struct pl_json j;
+    pl_hex(id, PL_ARR(roster->team));
+    (void)snprintf(own, sizeof(own), "{\"team\":\"%s\"}", id);
+    pl_json_init(&j, pl_json_member(pl_policy_text(p), "vault_profiles"));
+    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);)
+        if (!pl_span_is(profile, own))
+            return false;
+    return true;
+}
+
+/* Whether the policy names nobody and no vault outside the team, and only the quorum widens it. */
+static bool stays_in_team(const struct pl_policy *p, const struct pl_roster *roster)
+{
+    const struct pl_lifecycle *life = pl_policy_lifecycle(p);
+    const uint64_t owner = pl_policy_team_owner(p, roster->team);
+    bool stays = owner == pl_policy_group(p, PL_GROUP_OWNER) && has_only_teams_vaults(p, roster) &&
+                 (!life->has_unlock || memcmp(life->unlock, roster->team, 32) == 0);
+    for (size_t i = 0; i < pl_policy_principals(p); i++)
+        stays &= is_of(pl_policy_principal(p, i), roster);
+    for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)
+        stays &= (pl_policy_guard_by(p, g) & ~owner) == 0;
+    return stays;
+}
+
+/* The quorum can give itself any of these rights, so only others are named. */
+static void put_acts(const struct rights *r)
+{
+    static const struct {
+        enum pl_guard guard;
+        const char *words;
+    } acts[] = {{PL_GUARD_NARROW, "freeze those keys and take rights away."},
+                {PL_GUARD_TRANSFER, "copy those keys to the team's other vaults."},
+                {PL_GUARD_LIFECYCLE_ACTS, "DELETE and destroy those keys."}};
+    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++) {
+        const uint64_t who =
+            pl_policy_guard_by(r->p, acts[i].guard) & ~pl_policy_group(r->p, PL_GROUP_OWNER);
+        if (!who)
+            continue;
+        put_subject(r, who);
+        pl_wr_str(r->w, acts[i].words);
+    }
+}
+
+/* The sentence of a line "12. Sentence." */
+static struct pl_span take_sentence(struct pl_span *text)
+{
+    const uint8_t *end = memchr(text->p, '\n', text->n), *space = memchr(text->p, ' ', text->n);
+    PL_ASSERT(end && space && space < end);
+    *text = without_first(*text, (size_t)(end + 1 - text->p));
+    return pl_span(space + 1, (size_t)(end - space - 1));
+}
+
+/* The predicate of a sentence "`field` may be changed by ..."; empty for any other. */
+static struct pl_span changers(struct pl_span sentence)
+{
+    return sentence.p[0] == '`' ? pl_text_from(sentence, " may be changed by ")
+                                : (struct pl_span){0};
+}
+
+/* Writes every sentence, but only one for all fields that the same principals may change. */
+static void put_folded(struct pl_wr *w, struct pl_span text)
+{
+    struct pl_span previous = {0};
+    while (text.n) {
+        const struct pl_span sentence = take_sentence(&text), who = changers(sentence);
+        if (who.n && pl_span_eq(who, previous) && !w->bad) {
+            w->n -= who.n;
+            pl_wr_str(w, ", ");
+        } else {
+            pl_display_line(w, "    ");
+        }
+        pl_wr_bytes(w, sentence);
+        previous = who;
+    }
+}
+
+void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    const struct rights rights = {.w = w, .p = p, .roster = roster};
+    if (stays_in_team(p, roster)) {
+        put_rules(&rights, UINT64_MAX, "");
+        put_acts(&rights);
+        pl_display_line(w,
+                        "  The team owns those keys, and only its quorum can widen their policy.");
+    } else if (pl_policy_render(&text, p) == PL_OK) {
+        put_folded(w, pl_wr_span(&text));
+    } else {
+        w->bad = true;
+    }
+}

@@ -1,0 +1,17 @@
+/* What a summary says about policies. Each function starts its lines with pl_display_line(), and
+ * errors show in the writer. `roster` may be NULL. */
+#ifndef PL_CLIENT_APPROVALS_SUMMARY_POLICY_H
+#define PL_CLIENT_APPROVALS_SUMMARY_POLICY_H
+
+#include "policy/roster.h"
+
+/* Who could use a key with this policy again once it is unfrozen. */
+void pl_summarise_thaw(struct pl_wr *w, const struct pl_policy *p, const struct pl_roster *roster);
+/* The rights that the rules newly give, then every other difference in the signed words. */
+void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const struct pl_policy *is,
+                         const struct pl_roster *roster);
+/* A policy that this roster approves. */
+void pl_summarise_policy(struct pl_wr *w, const struct pl_policy *p,
+                         const struct pl_roster *roster);
+
+#endif
