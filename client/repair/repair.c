@@ -782,7 +782,7 @@ pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
                               "a loss is accepted for all keys, and for real");
     const bool records_left = !r.order.key && repair_records(&r);
     read_role(&r);
-    PL_TRY(r.order.key && r.maintains ? pl_hsm_spread_holds(hsm) : PL_OK);
+    PL_TRY(r.order.key && r.maintains && !r.order.dry_run ? pl_hsm_spread_holds(hsm) : PL_OK);
     PL_TRY(r.order.key ? run_job(&each, r.order.key) : repair_keys(&r, &each));
     pl_hsm_enter();
     if (awaits_restore(&r) && !r.order.records_only && !r.order.changes_only)

@@ -5,6 +5,7 @@
 """
 import copy
 import json
+import os
 import shutil
 import signal
 import sys
@@ -13,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import holds
 from harness import simulator_control as control
-from harness.desks import b64u, unb64u
+from harness.desks import b64u, canonical, unb64u
 from harness.held_team import REST_S, Team
 from harness.parcel import Courier
 from harness.reference import CUSTODIANS, Host, end, ok, play, read, refused, said, until, works, write
@@ -109,6 +110,19 @@ def guards():
     ok('a lifted hold does not return', len(team.signers('release')) == 3)
     forged_requests(team)
     flood(team)
+
+
+def dry_run():
+    team = Team()
+    team.create('release')
+    first, folder = team.hosts[0].endpoint, team.folder('ann') + '/holds'
+    hold = holds.Signer(team, 'cy').hold_on_other_keys()
+    os.makedirs(folder, exist_ok=True)
+    write(folder + '/undelivered.jsonl', canonical(hold))
+    works('a dry run repairs a key', team.at('ann', 'repair', '--key', 'release', '--dry-run'))
+    ok('and gives no vault a hold', not any(holds.count_at(host.endpoint) for host in team.hosts))
+    team.does('ann', 'repair', '--key', 'release')
+    ok('a real one does', holds.count_at(first) == 1)
 
 
 def forged_requests(team):
@@ -351,4 +365,4 @@ def restore():
 
 
 play({part.__name__: part for part in (suspension, guards, missed, old_approval, other_owner, lagging_leaver,
-                                       costly_lists, unrecorded, restore)}[sys.argv[1]], end)
+                                       costly_lists, unrecorded, restore, dry_run)}[sys.argv[1]], end)
