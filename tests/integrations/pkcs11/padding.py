@@ -47,6 +47,10 @@ def command(team):
     ok('the default policy does not allow the padding', done.returncode and 'unwrap_pkcs1' in done.stderr, said(done))
     rotation = 'ann', 'key', 'rotate', '--key', 'old'
     ok('so a rotation needs no warning', 'PKCS#1' not in team.does(*rotation))
+    limit = {'id': 'limit', 'ops': ['unwrap_pkcs1'], 'max': 1, 'per': '1d', 'by': 'key'}
+    change_policy(team, 'old', lambda document: document.update(quotas=[limit]))
+    ok('nor does a quota on the padding cause one', 'PKCS#1' not in team.does(*rotation))
+    change_policy(team, 'old', lambda document: document.update(quotas=[]))
     change_policy(team, 'old', allow_padding)
     ok('but with the padding, it warns of earlier ciphertexts', 'wrong plaintexts' in team.does(*rotation))
     ok('the quorum adds it', unwrap('--key-version', '1').stdout == 'hello')
@@ -59,6 +63,8 @@ def command(team):
     denial = {'id': 'never', 'deny': ['unwrap'], 'to': ['*']}
     change_policy(team, 'old', lambda p: p.update(quotas=[], operations=[*p['operations'], denial]))
     ok('a denial of unwrap applies', unwrap('--key-version', '1').returncode)
+    change_policy(team, 'old', lambda document: document['operations'][-1].update(deny=['unwrap_pkcs1']))
+    ok('a rotation needs no warning if the padding is denied', 'PKCS#1' not in team.does(*rotation))
 
 
 def decrypt(team, agent, key):
