@@ -766,7 +766,7 @@ struct pl_turn {
     uint32_t next_version;          /* rotate: the number that is expected; 0: any */
     uint32_t version;               /* export: which; rotate: the new minimum; 0: not given */
     bool has_source;                /* create: change.spent[0] is an import or a ticket */
-    bool keeps;                     /* derive: it asks for a ticket, so `keep` is decided too */
+    enum pl_op further;             /* of a use: see pl_further_op() */
     bool has_parent;                /* create: from a ticket of this key: */
     uint8_t parent[PL_HANDLE_BYTES];
     uint8_t handle[PL_HANDLE_BYTES]; /* create: the new one */

@@ -78,7 +78,7 @@ static bool is_twin(const struct pl_policy *p, size_t i)
 pl_err pl_prepare_quotas(struct pl_turn *t, struct pl_crypto *c)
 {
     const struct pl_policy *p = t->policy->policy;
-    const uint64_t ops = PL_OP_BIT(pl_turn_ruling_op(t, t->asked)) | PL_OP_BIT(pl_further_op(t));
+    const uint64_t ops = PL_OP_BIT(pl_turn_ruling_op(t, t->asked)) | PL_OP_BIT(t->further);
     for (size_t i = 0; i < pl_policy_quotas(p); i++) {
         const struct pl_quota *q = pl_policy_quota(p, i);
         uint64_t who = q->by_principal ? pl_facts_is(&t->facts) : 1;

@@ -124,7 +124,7 @@ PL_CHECKED pl_err pl_finish_stored_blob(const struct pl_turn *t, const struct pl
 /* ---- further.c ------------------------------------------------------------------------------ */
 
 /* The operation that the policy must allow in addition to the request's own: `keep`,
- * `unwrap_pkcs1` or NONE. */
+ * `unwrap_pkcs1` or NONE. It reads every item, so the turn keeps the result in `further`. */
 enum pl_op pl_further_op(const struct pl_turn *t);
 /* Decides that operation under the mutex, after the request's own was allowed. Leaves a denial in
  * the turn. */

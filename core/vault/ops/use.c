@@ -93,7 +93,7 @@ pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements, struct p
         PL_REQUIRE(t->use.item[i].round == t->use.item->round, JSON_VALUE);
     }
     t->use.round = (unsigned)t->use.item->round;
-    t->keeps = t->call.op == PL_OP_DERIVE && t->use.item->has_keep;
+    t->further = pl_further_op(t);
     t->use.state = (void *)pl_arena_take(in->scratch, t->use.items * sizeof(*t->use.state));
     PL_REQUIRE(t->use.state, NO_MEMORY);
     return PL_OK;
