@@ -18,18 +18,20 @@ static bool says_generated(struct pl_crypto *c, struct pl_span envelope)
            m.origin == PL_API_ORIGIN_GENERATED && m.version == 1;
 }
 
-struct pl_hsm_origin pl_hsm_key_origin(const struct pl_hsm_key *key)
+bool pl_hsm_key_was_generated(const struct pl_hsm_key *key)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    struct pl_hsm_origin origin = {.exportable = key->exportable};
     if (pl_crypto_new(&c) != PL_OK ||
         pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)) != PL_OK)
-        return origin;
-    for (size_t i = 0; i < d.m.vaults.n && !origin.generated; i++)
-        origin.generated = says_generated(c, d.m.vaults.v[i].statement);
-    return origin;
+        return false;
+    for (size_t i = 0; i < d.m.vaults.n; i++)
+        if (says_generated(c, d.m.vaults.v[i].statement))
+            return true;
+    return false;
 }
+
+bool pl_hsm_key_is_exportable(const struct pl_hsm_key *key) { return key->exportable; }
 
 static uint64_t mix(uint64_t stamp, uint64_t value) { return (stamp ^ value) * 0x100000001b3U; }
 

@@ -223,18 +223,19 @@ struct agent_key {
     const char *name;
     struct agent_session *session;
     uint32_t prior_versions; /* as in struct pl_hsm_key_spec */
+    bool exportable;
     _Atomic unsigned references;
     /* From the last description that a vault gave. */
     _Atomic uint32_t newest;
-    _Atomic bool inactive, frozen, exportable;
+    _Atomic bool inactive, frozen;
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
     _Atomic int64_t describe_after_ms;
     _Atomic bool decrypts_pkcs1; /* its policy lets the agent do that without approvals */
     /* pl_hsm_key_stamp() at the last description, if that was denied or allowed the agent no use of
      * the key; otherwise 0. */
     _Atomic uint64_t unusable_at;
-    struct pl_hsm_origin origin;
-    _Atomic unsigned restrictions; /* see agent_key_check_use() */
+    _Atomic bool origin_known, generated; /* found when a listing first needs it */
+    _Atomic unsigned restrictions;        /* see agent_key_check_use() */
     _Atomic int64_t restrictions_due_ms;
     _Atomic int64_t synced_ms; /* when its record was last read; 0: never */
     _Atomic bool syncing;

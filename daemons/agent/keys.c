@@ -185,7 +185,7 @@ static pl_err load(struct agent_key **out, const char *name)
                                session,
                                .references = 1,
                                .newest = 1,
-                               .origin = pl_hsm_key_origin(handle)};
+                               .exportable = pl_hsm_key_is_exportable(handle)};
     (*out)->prior_versions =
         (uint32_t)json_integer_value(json_object_get(descriptor, "prior_versions"));
     session = NULL;
@@ -275,10 +275,8 @@ static json_t *learn(struct agent_key *key, const struct pl_hsm_result *descript
     const struct pl_span text = agent_result_span(description);
     json_t *json = json_loadb((const char *)text.p, text.n, 0, NULL);
     const char *state = json_string_value(json_object_get(json, "state"));
-    if (state && pl_hsm_result_version(description)) {
+    if (state && pl_hsm_result_version(description))
         key->newest = pl_hsm_result_version(description);
-        key->exportable = json_is_true(json_object_get(json, "exportable"));
-    }
     if (state) {
         key->inactive = strcmp(state, "active") != 0;
         key->frozen = strcmp(state, "frozen") == 0;
@@ -496,7 +494,6 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     /* A key that had this name a moment ago may still be remembered. */
     recall(out, name, &(struct stat){0});
     PL_TRY(agent_key_get(out, c, name));
-    (*out)->exportable = spec.exportable;
     (*out)->synced_ms = pl_clock_mono_ms();
     return PL_OK;
 }

@@ -14,15 +14,24 @@ struct exchange {
 
 enum form { BRIEF, DETAILED, COMPLETE };
 
-static pl_err write_detailed(struct exchange *x, const struct agent_key *key,
-                             struct pl_agent_key entry, enum form form)
+static bool was_generated(struct agent_key *key)
+{
+    if (!key->origin_known) {
+        key->generated = pl_hsm_key_was_generated(key->handle);
+        key->origin_known = true;
+    }
+    return key->generated;
+}
+
+static pl_err write_detailed(struct exchange *x, struct agent_key *key, struct pl_agent_key entry,
+                             enum form form)
 {
     struct agent_labels labels;
     json_auto_t *identity = agent_key_identity(key);
     PL_TRY(agent_labels_read(&labels, x->client->agent, key->name));
     entry.flags |= PL_AGENT_KEY_DETAILED;
     if (form == COMPLETE)
-        entry.flags |= PL_AGENT_KEY_COMPLETE | (key->origin.generated ? PL_AGENT_KEY_GENERATED : 0);
+        entry.flags |= PL_AGENT_KEY_COMPLETE | (was_generated(key) ? PL_AGENT_KEY_GENERATED : 0);
     else if (x->request.op == PL_AGENT_LIST && !agent_labels_are_plain(&labels))
         return PL_OK;
     entry.identity = pl_span_str(json_string_value(identity));
@@ -52,7 +61,7 @@ static pl_err write_key(struct exchange *x, struct agent_key *key, enum form for
     }
     PL_TRY(agent_id_read(&id, agent, key->name));
     entry.id = pl_wr_span(&id);
-    entry.flags |= key->exportable || key->origin.exportable ? PL_AGENT_KEY_EXPORTABLE : 0;
+    entry.flags |= key->exportable ? PL_AGENT_KEY_EXPORTABLE : 0;
     entry.flags |= pl_hsm_key_threshold(key->handle) ? PL_AGENT_KEY_THRESHOLD : 0;
     entry.flags |= agent_permits(x->client, key->name, true) ? PL_AGENT_KEY_MANAGED : 0;
     entry.flags |= agent_key_is_certified(agent, key->name) ? PL_AGENT_KEY_CERTIFIED : 0;

@@ -42,9 +42,7 @@ static pl_err make(struct agent_key **out, const struct agent_client *c,
     PL_TRY(agent_sdk(pl_import_key_read(&material, order->type->word, agent_bytes(raw),
                                         &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW))));
     PL_TRY(agent_key_import_as(c, order, material));
-    PL_TRY(agent_key_get(out, c, order->name));
-    (*out)->exportable = order->custody == AGENT_EXPORTABLE;
-    return PL_OK;
+    return agent_key_get(out, c, order->name);
 }
 
 /* systemd-cryptenroll encrypts to the key without trying to decrypt, so nothing fails in time. */
