@@ -2,8 +2,8 @@
 #include "daemons/agent/internal.h"
 #include "pleiad/replicas.h"
 
-pl_err agent_key_import_as(const struct agent_client *c, const struct agent_key_order *order,
-                           const struct pl_import_key *material)
+pl_err agent_key_import(const struct agent_client *c, const struct agent_key_order *order,
+                        const struct pl_import_key *material)
 {
     const char *name = order->name;
     const struct pl_type_row *type = order->type;
@@ -29,14 +29,4 @@ pl_err agent_key_import_as(const struct agent_client *c, const struct agent_key_
     if (replicate.replicas < 2)
         return PL_OK;
     return agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &replicate));
-}
-
-pl_err agent_key_import(const struct agent_client *c, const char *name,
-                        const struct pl_type_row *type, const struct pl_import_key *material,
-                        bool exportable, uint32_t prior_versions)
-{
-    const struct agent_key_order order = {name, type,
-                                          exportable ? AGENT_EXPORTABLE : AGENT_RESTORED,
-                                          .prior_versions = prior_versions};
-    return agent_key_import_as(c, &order, material);
 }

@@ -307,9 +307,6 @@ struct agent_key_order {
 };
 PL_CHECKED pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
                                      const struct agent_key_order *order);
-PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_client *c,
-                                   const char *name, const struct pl_type_row *type,
-                                   enum agent_custody custody, uint32_t prior_versions);
 /* pl_hsm_key_caveat() for a key that the agent has created, or "". */
 enum { AGENT_CAVEAT_SIZE = 256 };
 void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key);
@@ -334,16 +331,11 @@ static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_
 
 /* ---- import.c -------------------------------------------------------------------------------- */
 
-/* Creates a key with the agent's policy and replicas, as for AGENT_RESTORED. The caller has checked
- * that the client may. */
-PL_CHECKED pl_err agent_key_import(const struct agent_client *c, const char *name,
-                                   const struct pl_type_row *type,
-                                   const struct pl_import_key *material, bool exportable,
-                                   uint32_t prior_versions);
-/* The same, where the custody decides only whether the key is exportable. */
-PL_CHECKED pl_err agent_key_import_as(const struct agent_client *c,
-                                      const struct agent_key_order *order,
-                                      const struct pl_import_key *material);
+/* Creates a key with the agent's policy and replicas, as for AGENT_RESTORED; the order's custody
+ * decides only whether it is exportable. The caller has checked that the client may. */
+PL_CHECKED pl_err agent_key_import(const struct agent_client *c,
+                                   const struct agent_key_order *order,
+                                   const struct pl_import_key *material);
 
 /* ---- catalog.c ------------------------------------------------------------------------------- */
 
@@ -467,6 +459,8 @@ struct agent_labels {
     uint8_t restrictions;
 };
 
+/* Whether the bytes are UTF-8 without the control characters of ASCII. */
+bool agent_is_text(struct pl_span bytes);
 static inline struct pl_span agent_label_span(const struct agent_label *label)
 {
     return pl_span(label->bytes, label->n);

@@ -497,11 +497,3 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     (*out)->synced_ms = pl_clock_mono_ms();
     return PL_OK;
 }
-
-pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, const char *name,
-                        const struct pl_type_row *type, enum agent_custody custody,
-                        uint32_t prior_versions)
-{
-    return agent_key_generate(
-        out, c, &(struct agent_key_order){name, type, custody, .prior_versions = prior_versions});
-}

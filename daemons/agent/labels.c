@@ -109,14 +109,6 @@ static bool is_unlabelled(const struct change *ch)
            pl_span_is(agent_label_span(&ch->labels.label[ch->at]), ch->key->name);
 }
 
-static bool is_printable(struct pl_span id)
-{
-    for (size_t i = 0; i < id.n; i++)
-        if (id.p[i] < ' ' || id.p[i] == 0x7f)
-            return false;
-    return id.n > 0 && pl_utf8_ok(id);
-}
-
 /* Java generates a key without a label and then gives it only an id, which is the entry's alias.
  * The label follows that id where it can, so that other programs find the key by the alias too. */
 static pl_err set_id(struct change *ch, struct pl_span id)
@@ -130,7 +122,8 @@ static pl_err set_id(struct change *ch, struct pl_span id)
     PL_TRY(agent_id_read(&old, agent, name));
     PL_TRY(agent_id_store(agent, name, id));
     const bool follows = is_unlabelled(ch) || pl_span_eq(pl_wr_span(&old), label);
-    if (is_automatic(name) && follows && is_printable(id) && assign(ch, ch->at, id) != PL_OK)
+    if (is_automatic(name) && follows && id.n && agent_is_text(id) &&
+        assign(ch, ch->at, id) != PL_OK)
         agent_detail_clear();
     return PL_OK;
 }

@@ -35,17 +35,17 @@ pl_err agent_label_copy(struct agent_label *out, struct pl_span bytes)
     return PL_OK;
 }
 
-static bool is_text(const struct agent_label *label)
+bool agent_is_text(struct pl_span bytes)
 {
-    for (size_t i = 0; i < label->n; i++)
-        if (label->bytes[i] < ' ' || label->bytes[i] == 0x7f)
+    for (size_t i = 0; i < bytes.n; i++)
+        if (bytes.p[i] < ' ' || bytes.p[i] == 0x7f)
             return false;
-    return pl_utf8_ok(agent_label_span(label));
+    return pl_utf8_ok(bytes);
 }
 
 static bool is_plain(const struct agent_label *label)
 {
-    return label->n <= PL_AGENT_NAME_MAX && is_text(label);
+    return label->n <= PL_AGENT_NAME_MAX && agent_is_text(agent_label_span(label));
 }
 
 bool agent_labels_are_plain(const struct agent_labels *labels)
@@ -141,7 +141,7 @@ pl_err agent_labels_read(struct agent_labels *out, const struct agent *agent, co
 static json_t *text_of(const struct agent_label *label)
 {
     char hex[2 * PL_AGENT_LABEL_MAX + 1];
-    if (is_text(label))
+    if (agent_is_text(agent_label_span(label)))
         return json_stringn((const char *)label->bytes, label->n);
     pl_hex(hex, agent_label_span(label));
     return json_pack("{ss}", "hex", hex);

@@ -19,17 +19,15 @@ static struct agent_key_order order_of(const struct pl_agent_key *wanted, const 
                                        bool decrypts)
 {
     const struct pl_type_row *type = pl_type_row_of_agent(wanted->type);
-    bool lists_pkcs1 = wanted->mechanisms.n == 0;
     enum { RSA_PKCS = 1 }; /* CKM_RSA_PKCS */
-    for (struct pl_rd r = pl_rd(wanted->mechanisms); pl_rd_left(&r);)
-        lists_pkcs1 |= pl_rd_be32(&r) == RSA_PKCS;
     return (struct agent_key_order){
         name, type,
         /* PKCS#11 encrypts only with plain AES-GCM, which a threshold key cannot do. */
         .custody = wanted->flags & PL_AGENT_KEY_EXPORTABLE ? AGENT_EXPORTABLE
                    : pl_type_has(type, PL_OP_WRAP)         ? AGENT_WHOLE
                                                            : AGENT_DEFAULT_CUSTODY,
-        .unwrap_pkcs1 = decrypts && type->family == PL_FAMILY_RSA && lists_pkcs1};
+        .unwrap_pkcs1 =
+            decrypts && type->family == PL_FAMILY_RSA && pl_agent_key_lists(wanted, RSA_PKCS)};
 }
 
 static pl_err make(struct agent_key **out, const struct agent_client *c,
@@ -41,7 +39,7 @@ static pl_err make(struct agent_key **out, const struct agent_client *c,
     PL_TRY(agent_key_check_manager(c, order->name));
     PL_TRY(agent_sdk(pl_import_key_read(&material, order->type->word, agent_bytes(raw),
                                         &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW))));
-    PL_TRY(agent_key_import_as(c, order, material));
+    PL_TRY(agent_key_import(c, order, material));
     return agent_key_get(out, c, order->name);
 }
 

@@ -288,8 +288,9 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
         PL_TRY(transit_flag(&exportable, x->request.body, "exportable"));
     transit_exclusively(x);
     PL_TRY(prepare_settings(x, type));
-    const pl_err e = agent_key_create(out, x->client, x->request.name, type,
-                                      exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY, 0);
+    const struct agent_key_order order = {
+        x->request.name, type, .custody = exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY};
+    const pl_err e = agent_key_generate(out, x->client, &order);
     transit_end_exclusion(x);
     if (e == PL_OK)
         agent_key_caveat(x->caveat, *out);

@@ -203,8 +203,10 @@ static pl_err import(const struct restore *r, const char *name, uint32_t version
 {
     struct pl_import_key *material PL_CLEANUP(pl_import_key_cleanup) = NULL;
     PL_TRY(read_material(&material, r, version));
-    return agent_key_import(r->x->client, name, r->backup.type, material, false,
-                            version == r->backup.versions ? older_versions(r) : 0);
+    const struct agent_key_order order = {
+        name, r->backup.type, AGENT_RESTORED,
+        .prior_versions = version == r->backup.versions ? older_versions(r) : 0};
+    return agent_key_import(r->x->client, &order, material);
 }
 
 /* A key from an earlier attempt may still lack replicas. */
@@ -249,8 +251,9 @@ static pl_err keep_hmac_key(json_t *names, const struct restore *r, uint32_t ver
     if (!exists)
         return PL_OK;
     PL_TRY(read_hmac_material(&material, r, version));
-    const pl_err e =
-        agent_key_import(r->x->client, name, pl_type_row(PL_KEY_HMAC_SHA256), material, false, 0);
+    const struct agent_key_order order = {name, pl_type_row(PL_KEY_HMAC_SHA256),
+                                          .custody = AGENT_RESTORED};
+    const pl_err e = agent_key_import(r->x->client, &order, material);
     return pl_err_code(e) == PL_E_NAME_TAKEN ? finish_import(name) : e;
 }
 
@@ -290,8 +293,9 @@ static pl_err create_key(struct restore *r)
 {
     const struct transit_exchange *x = r->x;
     const char *name = x->request.name;
-    const pl_err e = r->backup.cipher ? agent_key_create(&r->key, x->client, name, r->backup.type,
-                                                         custody_of(r), older_versions(r))
+    const struct agent_key_order order = {name, r->backup.type, custody_of(r),
+                                          .prior_versions = older_versions(r)};
+    const pl_err e = r->backup.cipher ? agent_key_generate(&r->key, x->client, &order)
                                       : import(r, name, r->backup.versions);
     /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
     const bool may_exist = agent_status(e) == PL_AGENT_EXISTS || (e == PL_OK && r->backup.cipher);

@@ -198,6 +198,15 @@ struct pl_agent_key {
     struct pl_span subject, sealed;
 };
 
+/* Whether the key allows this PKCS#11 mechanism. */
+static inline bool pl_agent_key_lists(const struct pl_agent_key *key, uint64_t mechanism)
+{
+    bool listed = key->mechanisms.n == 0;
+    for (struct pl_rd r = pl_rd(key->mechanisms); pl_rd_left(&r);)
+        listed |= pl_rd_be32(&r) == mechanism;
+    return listed;
+}
+
 /* The type that agrees on secrets with the same key as a type that signs with ECDSA; NONE's row if
  * there is none. A session key has the uses of both. */
 static inline const struct pl_type_row *pl_agent_agreeing_twin(const struct pl_type_row *row)

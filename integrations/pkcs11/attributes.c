@@ -78,7 +78,7 @@ static struct pl_span id(struct pl_wr *w, const struct p11_object *o)
 static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
 {
     for (const struct p11_mechanism *m = p11_mechanisms; m->flags; m++)
-        if (p11_key_takes(&o->key, m) && p11_key_lists(&o->key, m) &&
+        if (p11_key_takes(&o->key, m) && pl_agent_key_lists(&o->key, m->type) &&
             (m->flags & p11_key_uses(&o->key)))
             number(w, m->type);
     return pl_wr_span(w);

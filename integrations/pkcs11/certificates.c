@@ -133,14 +133,12 @@ static CK_RV attach(CK_OBJECT_HANDLE *out, struct pl_agent_key key, const struct
 static CK_RV store(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, struct new_certificate *n)
 {
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
-    struct pl_agent_key key, own = {0};
+    struct pl_agent_key key;
     *out = CK_INVALID_HANDLE;
     P11_TRY(p11_keys_list(&reply, PL_AGENT_ANY, PL_LIT("")));
     n->listing = reply.response.data;
-    for (struct pl_rd r = pl_rd(n->listing); p11_key_next(&key, &r, slot);)
-        if (pl_span_eq(key.public_key, n->certificate.public_key) &&
-            (!own.type || (n->id.n && pl_span_eq(key.id, n->id))))
-            own = key;
+    const struct pl_agent_key own =
+        p11_key_with_public(n->listing, slot, n->certificate.public_key, n->id);
     if (own.type)
         return attach(out, own, n);
     for (struct pl_rd r = pl_rd(n->listing); p11_key_next(&key, &r, slot);)

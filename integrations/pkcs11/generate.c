@@ -168,13 +168,11 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_ATTRIB
 
 static CK_RV choose_rsa(struct p11_new_key *k)
 {
-    struct pl_span exponent = either(k, CKA_PUBLIC_EXPONENT);
+    const struct pl_span exponent = either(k, CKA_PUBLIC_EXPONENT);
     const struct pl_span size = either(k, CKA_MODULUS_BITS);
     CK_ULONG bits = 0;
     P11_REQUIRE(size.n, CKR_TEMPLATE_INCOMPLETE);
-    while (exponent.n > 1 && exponent.p[0] == 0)
-        exponent = pl_span_sub(exponent, 1, exponent.n - 1);
-    if (exponent.n && !pl_span_eq(exponent, PL_LIT("\x01\x00\x01")))
+    if (exponent.n && !pl_span_eq(p11_without_zeros(exponent), PL_LIT("\x01\x00\x01")))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "the public exponent is 65537");
     if (size.n == sizeof(bits))
         memcpy(&bits, size.p, sizeof(bits));

@@ -6,7 +6,7 @@
 
 enum { MATERIAL_MAX = 4096, RSA_DERIVED_NUMBERS = 3 };
 
-static struct pl_span without_zeros(struct pl_span number)
+struct pl_span p11_without_zeros(struct pl_span number)
 {
     while (number.n && number.p[0] == 0)
         number = pl_span_sub(number, 1, number.n - 1);
@@ -28,7 +28,8 @@ static CK_RV choose_type(struct p11_new_key *k)
     P11_REQUIRE(given.n == sizeof(type), CKR_TEMPLATE_INCOMPLETE);
     memcpy(&type, given.p, sizeof(type));
     if (type == CKK_RSA)
-        return p11_choose_modulus(k, 8 * without_zeros(p11_template_get(k->main, CKA_MODULUS)).n);
+        return p11_choose_modulus(k,
+                                  8 * p11_without_zeros(p11_template_get(k->main, CKA_MODULUS)).n);
     if (type == P11_ML_DSA_KEY)
         return p11_choose_parameter_set(k);
     if (type == CKK_EC || type == CKK_EC_EDWARDS || type == P11_MONTGOMERY)
@@ -69,7 +70,7 @@ static CK_RV write_private(struct pl_wr *out, const struct pl_type_row *row, str
         return p11_refuse(CKR_TEMPLATE_INCOMPLETE,
                           "the key needs CKA_VALUE, or for ML-DSA CKA_SEED");
     if (row->family == PL_FAMILY_EC) {
-        value = without_zeros(value);
+        value = p11_without_zeros(value);
         pl_wr_zeros(out, value.n < row->raw_max ? row->raw_max - value.n : 0);
     }
     pl_wr_bytes(out, row->family == PL_FAMILY_OKP ? bare(value, row->raw_max) : value);
@@ -122,12 +123,9 @@ static CK_RV store_public_key(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, struct p11
 {
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     const struct pl_span id = p11_template_get(t, CKA_ID);
-    struct pl_agent_key key, found = {0};
     P11_TRY(p11_keys_list(&reply, PL_AGENT_ANY, PL_LIT("")));
-    for (struct pl_rd r = pl_rd(reply.response.data); p11_key_next(&key, &r, slot);)
-        if (public_key.n && pl_span_eq(key.public_key, public_key) &&
-            (!found.type || pl_span_eq(key.id, id)))
-            found = key;
+    const struct pl_agent_key found =
+        p11_key_with_public(reply.response.data, slot, public_key, id);
     if (found.type)
         return adopt_public_key(out, found, t);
     return p11_refuse(CKR_TEMPLATE_INCONSISTENT,

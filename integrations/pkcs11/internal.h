@@ -185,6 +185,10 @@ void p11_objects_free(void); /* the caller holds the lock */
 CK_RV p11_keys_list(struct p11_reply *out, enum pl_agent_search search, struct pl_span value);
 /* Reads the next key of a listing that belongs to this slot. */
 bool p11_key_next(struct pl_agent_key *out, struct pl_rd *listing, CK_SLOT_ID slot);
+/* The listed key with this public key, preferably one with this id. Its type is 0 if there is none.
+ */
+struct pl_agent_key p11_key_with_public(struct pl_span listing, CK_SLOT_ID slot,
+                                        struct pl_span public_key, struct pl_span id);
 
 /* ---- session_objects.c: the caller holds the lock -------------------------------------------- */
 
@@ -215,7 +219,6 @@ void p11_restrictions_apply(struct pl_agent_key *key, const struct p11_restricti
 CK_FLAGS p11_key_uses(const struct pl_agent_key *key);
 /* Whether the mechanism works with the key's type, and whether its attributes list it. */
 bool p11_key_takes(const struct pl_agent_key *key, const struct p11_mechanism *m);
-bool p11_key_lists(const struct pl_agent_key *key, const struct p11_mechanism *m);
 /* Refuses a use that the key's attributes rule out. */
 CK_RV p11_key_check_use(const struct pl_agent_key *key, const struct p11_mechanism *m,
                         CK_FLAGS use);
@@ -248,6 +251,8 @@ struct p11_new_key {
 
 /* Finds the type of a key on a curve, from CKA_EC_PARAMS and its uses. */
 CK_RV p11_choose_curve(struct p11_new_key *k, CK_KEY_TYPE key_type);
+/* A big-endian number without its leading zeros. */
+struct pl_span p11_without_zeros(struct pl_span number);
 CK_RV p11_choose_modulus(struct p11_new_key *k, CK_ULONG bits);
 CK_RV p11_choose_parameter_set(struct p11_new_key *k);
 uint8_t p11_secret_type(bool aes);

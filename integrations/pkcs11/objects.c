@@ -221,6 +221,17 @@ bool p11_key_next(struct pl_agent_key *out, struct pl_rd *listing, CK_SLOT_ID sl
     return false;
 }
 
+struct pl_agent_key p11_key_with_public(struct pl_span listing, CK_SLOT_ID slot,
+                                        struct pl_span public_key, struct pl_span id)
+{
+    struct pl_agent_key key, found = {0};
+    for (struct pl_rd r = pl_rd(listing); public_key.n && p11_key_next(&key, &r, slot);)
+        if (pl_span_eq(key.public_key, public_key) &&
+            (!found.type || (id.n && pl_span_eq(key.id, id))))
+            found = key;
+    return found;
+}
+
 static CK_RV consider(struct p11_session *s, struct p11_template t, const struct p11_object *object)
 {
     CK_OBJECT_HANDLE handle = CK_INVALID_HANDLE;

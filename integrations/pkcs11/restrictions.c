@@ -157,17 +157,9 @@ bool p11_key_takes(const struct pl_agent_key *key, const struct p11_mechanism *m
            (p11_mechanism_takes(m, key->type) || (twin && p11_mechanism_takes(m, twin)));
 }
 
-bool p11_key_lists(const struct pl_agent_key *key, const struct p11_mechanism *m)
-{
-    bool listed = key->mechanisms.n == 0;
-    for (struct pl_rd r = pl_rd(key->mechanisms); pl_rd_left(&r);)
-        listed |= pl_rd_be32(&r) == m->type;
-    return listed;
-}
-
 CK_RV p11_key_check_use(const struct pl_agent_key *key, const struct p11_mechanism *m, CK_FLAGS use)
 {
-    if (!p11_key_lists(key, m))
+    if (!pl_agent_key_lists(key, m->type))
         return p11_refuse(CKR_MECHANISM_INVALID,
                           "the key's CKA_ALLOWED_MECHANISMS lacks mechanism 0x%lx", m->type);
     if (p11_key_uses(key) & use)
