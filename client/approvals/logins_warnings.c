@@ -235,20 +235,17 @@ static void review_mount(struct review *r, struct pl_span mount)
                 r->name);
 }
 
-pl_err pl_logins_warn(struct pl_span document, pl_logins_warning *warn, void *arg)
+pl_err pl_logins_warn_unescaped(struct pl_span document, pl_logins_warning *warn, void *arg)
 {
-    struct pl_wr meant PL_CLEANUP(pl_wr_free) = pl_wr_heap(document.n + 1);
     struct review r = {.warn = warn, .arg = arg};
     char more[TEXT_SIZE];
     struct pl_span value;
     struct pl_json j;
-    pl_input_marks_unescape(&meant, document);
-    PL_TRY(pl_wr_end(&meant));
-    r.is_first_version = pl_span_is(pl_json_member(pl_wr_span(&meant), "pleiad_logins"), "1");
-    begin(&j, pl_wr_span(&meant), "mounts");
+    r.is_first_version = pl_span_is(pl_json_member(document, "pleiad_logins"), "1");
+    begin(&j, document, "mounts");
     for (pl_json_object(&j); next_named(&r, &j, &value);)
         review_mount(&r, value);
-    begin(&j, pl_wr_span(&meant), "policies");
+    begin(&j, document, "policies");
     for (pl_json_object(&j); next_named(&r, &j, &value);)
         PL_TRY(review_policy(&r, value));
     if (r.warnings > WARNINGS_MAX) {
@@ -257,4 +254,12 @@ pl_err pl_logins_warn(struct pl_span document, pl_logins_warning *warn, void *ar
         warn(arg, more);
     }
     return PL_OK;
+}
+
+pl_err pl_logins_warn(struct pl_span document, pl_logins_warning *warn, void *arg)
+{
+    struct pl_wr meant PL_CLEANUP(pl_wr_free) = pl_wr_heap(document.n + 1);
+    pl_input_marks_unescape(&meant, document);
+    PL_TRY(pl_wr_end(&meant));
+    return pl_logins_warn_unescaped(pl_wr_span(&meant), warn, arg);
 }

@@ -394,7 +394,40 @@ static bool issues_tokens(const struct pl_roster *r, const char *logins, const c
            pl_roster_in_group(r, who, pl_span_sub(quoted, 1, quoted.n - 2));
 }
 
-static void tell_token_issuers(const struct page *p)
+static void tell_token_issuers(const struct page *p, const char *name, struct pl_span document)
+{
+    (void)document;
+    for (size_t i = 0; pl_is_policy_name(pl_span_str(name)) && i < p->is->m.members.n; i++) {
+        const struct pl_api_team_member *is = &p->is->m.members.v[i];
+        if (issues_tokens(p->is, name, is->name) &&
+            !(issues_tokens(p->was, name, is->name) &&
+              pl_span_eq(member_in(p->was, is->name)->key, is->key)))
+            pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.", is->name,
+                            name);
+    }
+}
+
+static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNING: %s.", text); }
+
+/* A new version changes the meaning of rules that the difference does not show. */
+static void tell_logins(const struct page *p, const char *name, struct pl_span is)
+{
+    const struct pl_span was = pl_json_member(pl_json_member(p->was->annex, "logins"), name);
+    if (pl_span_eq(was, is))
+        return;
+    if (was.n &&
+        !pl_span_eq(pl_json_member(was, "pleiad_logins"), pl_json_member(is, "pleiad_logins")))
+        pl_display_line(p->w,
+                        "The logins %s change their version, and with it the meaning of ALL "
+                        "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
+                        "only version 1.",
+                        name);
+    p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
+}
+
+/* Calls `tell` for each logins document of the new roster. */
+static void each_logins(const struct page *p, void (*tell)(const struct page *p, const char *name,
+                                                           struct pl_span document))
 {
     const struct pl_span all = pl_json_member(p->is->annex, "logins");
     char name[PL_JSON_KEY_BYTES + 1];
@@ -403,42 +436,8 @@ static void tell_token_issuers(const struct page *p)
     pl_json_init(&j, all.n ? all : PL_LIT("{}"));
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        if (!pl_json_raw(&j, &document) || !pl_is_policy_name(pl_span_str(name)))
-            continue;
-        for (size_t i = 0; i < p->is->m.members.n; i++) {
-            const struct pl_api_team_member *is = &p->is->m.members.v[i];
-            if (issues_tokens(p->is, name, is->name) &&
-                !(issues_tokens(p->was, name, is->name) &&
-                  pl_span_eq(member_in(p->was, is->name)->key, is->key)))
-                pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.",
-                                is->name, name);
-        }
-    }
-}
-
-static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNING: %s.", text); }
-
-/* A new version changes the meaning of rules that the difference does not show. */
-static void tell_logins(const struct page *p)
-{
-    const struct pl_span all = pl_json_member(p->is->annex, "logins");
-    char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, is;
-    struct pl_json j;
-    pl_json_init(&j, all.n ? all : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        const struct pl_span was = pl_json_member(pl_json_member(p->was->annex, "logins"), name);
-        if (!pl_json_raw(&j, &is) || pl_span_eq(was, is))
-            continue;
-        if (was.n &&
-            !pl_span_eq(pl_json_member(was, "pleiad_logins"), pl_json_member(is, "pleiad_logins")))
-            pl_display_line(p->w,
-                            "The logins %s change their version, and with it the meaning of ALL "
-                            "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
-                            "only version 1.",
-                            name);
-        p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
+        if (pl_json_raw(&j, &document))
+            tell(p, name, document);
     }
 }
 
@@ -478,7 +477,7 @@ static void tell_annex(const struct page *p)
     if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
         pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
                               "mount's keys or jwks_url has all of its roles.");
-    tell_logins(p);
+    each_logins(p, tell_logins);
 }
 
 /* ---- The page -------------------------------------------------------------------------------- */
@@ -563,7 +562,7 @@ static pl_err tell_all(const struct page *p)
     PL_TRY(tell_config(p));
     PL_TRY(tell_policies(p));
     tell_annex(p);
-    tell_token_issuers(p);
+    each_logins(p, tell_token_issuers);
     tell_settings(p);
     tell_rest(p);
     return PL_OK;

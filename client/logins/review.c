@@ -30,7 +30,7 @@ pl_err pl_logins_review(struct pl_bytes document, pl_logins_warning *warn, void 
     pl_hsm_enter();
     pl_input_marks_unescape(&meant, pl_span_of(document));
     PL_TRY(pl_wr_end(&meant));
-    PL_TRY(pl_logins_warn(pl_span_of(document), warn, arg));
+    PL_TRY(pl_logins_warn_unescaped(pl_wr_span(&meant), warn, arg));
     return review_keys(pl_json_member(pl_wr_span(&meant), "mounts"),
                        (struct login_listener){warn, arg});
 }
