@@ -23,6 +23,9 @@ const struct pl_hold *pl_hold_set_find(const struct pl_hold_set *set,
                                        const uint8_t id[static PL_HOLD_ID]);
 /* The administrators of whom the set has more holds than a vault takes, one bit each. */
 uint32_t pl_hold_set_flooding(const struct pl_hold_set *set);
+/* Finds the roster's annex, and leaves a zeroed *out empty unless that has a manifest. */
+PL_CHECKED pl_err pl_annex_with_holds(struct pl_wr *out, struct pl_document_sources from,
+                                      const struct pl_roster *of);
 /* Finds the roster's annex, and reads the folder's holds. It asks the vaults only for an annex that
  * the folder lacks. Free a zeroed *out in any case. */
 PL_CHECKED pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from,

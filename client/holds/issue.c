@@ -15,9 +15,8 @@ pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
     pl_hsm_lock(hsm);
     const struct pl_document_sources from = pl_hsm_sources(hsm);
-    const struct pl_roster *roster = pl_anchor_roster(from.anchor);
-    const pl_err e = pl_roster_has_annex(roster) ? pl_annex_obtain(&annex, from, roster) : PL_OK;
-    *out = e == PL_OK && annex.n && pl_json_member(pl_wr_span(&annex), "holds").n;
+    const pl_err e = pl_annex_with_holds(&annex, from, pl_anchor_roster(from.anchor));
+    *out = e == PL_OK && annex.n;
     return pl_hsm_unlock(hsm, e);
 }
 

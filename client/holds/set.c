@@ -138,16 +138,25 @@ pl_err pl_hold_set_read(struct pl_hold_set *set, struct pl_crypto *c, const char
     return read_folder(set, c, folder, false);
 }
 
+pl_err pl_annex_with_holds(struct pl_wr *out, struct pl_document_sources from,
+                           const struct pl_roster *of)
+{
+    if (!pl_roster_has_annex(of))
+        return PL_OK;
+    PL_TRY(pl_annex_obtain(out, from, of));
+    if (out->n && !pl_json_member(pl_wr_span(out), "holds").n)
+        out->n = 0;
+    return PL_OK;
+}
+
 /* Other threads may be using the caller's roster, so the annex goes into a copy. */
 pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from,
                         const struct pl_roster *of)
 {
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
-    if (!pl_roster_has_annex(of))
-        return PL_OK;
-    PL_TRY(pl_annex_obtain(&annex, from, of));
-    if (!pl_json_member(pl_wr_span(&annex), "holds").n)
+    PL_TRY(pl_annex_with_holds(&annex, from, of));
+    if (!annex.n)
         return PL_OK;
     PL_TRY(pl_roster_load(&r, from.app->crypto, of->text, NULL));
     PL_TRY(pl_annex_offer(r, from.app->crypto, pl_wr_span(&annex)));
