@@ -3,6 +3,7 @@
 #include "client/approvals/logins_warnings.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
+#include "client/approvals/summary_policy.h"
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 #include "policy/backup.h"
@@ -17,6 +18,7 @@ struct page {
     struct pl_crypto *c;
     const struct pl_roster_request *request;
     const struct pl_roster *was, *is;
+    bool brief; /* approved policies are summarised */
 };
 
 struct hex {
@@ -324,6 +326,18 @@ static bool has_policy(const struct pl_roster *r, const struct pl_api_team_polic
     return false;
 }
 
+static pl_err tell_policy_text(const struct page *p, const struct pl_policy *policy)
+{
+    if (p->brief) {
+        pl_summarise_policy(p->w, policy, p->is);
+        return PL_OK;
+    }
+    pl_wr_u8(p->w, '\n');
+    PL_TRY(pl_policy_render(p->w, policy));
+    p->w->n--;
+    return PL_OK;
+}
+
 static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy *one,
                           struct pl_spans given)
 {
@@ -336,9 +350,7 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
         PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
         pl_display_line(
             p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
-        pl_wr_u8(p->w, '\n');
-        PL_TRY(pl_policy_render(p->w, policy));
-        p->w->n--;
+        PL_TRY(tell_policy_text(p, policy));
         if (pl_policy_exporters(policy) && pl_policy_group(policy, PL_GROUP_CLIENTS))
             pl_display_line(
                 p->w, "If KV secrets use this policy, `export` reads them, and the creators among "
@@ -382,7 +394,40 @@ static bool issues_tokens(const struct pl_roster *r, const char *logins, const c
            pl_roster_in_group(r, who, pl_span_sub(quoted, 1, quoted.n - 2));
 }
 
-static void tell_token_issuers(const struct page *p)
+static void tell_token_issuers(const struct page *p, const char *name, struct pl_span document)
+{
+    (void)document;
+    for (size_t i = 0; pl_is_policy_name(pl_span_str(name)) && i < p->is->m.members.n; i++) {
+        const struct pl_api_team_member *is = &p->is->m.members.v[i];
+        if (issues_tokens(p->is, name, is->name) &&
+            !(issues_tokens(p->was, name, is->name) &&
+              pl_span_eq(member_in(p->was, is->name)->key, is->key)))
+            pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.", is->name,
+                            name);
+    }
+}
+
+static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNING: %s.", text); }
+
+/* A new version changes the meaning of rules that the difference does not show. */
+static void tell_logins(const struct page *p, const char *name, struct pl_span is)
+{
+    const struct pl_span was = pl_json_member(pl_json_member(p->was->annex, "logins"), name);
+    if (pl_span_eq(was, is))
+        return;
+    if (was.n &&
+        !pl_span_eq(pl_json_member(was, "pleiad_logins"), pl_json_member(is, "pleiad_logins")))
+        pl_display_line(p->w,
+                        "The logins %s change their version, and with it the meaning of ALL "
+                        "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
+                        "only version 1.",
+                        name);
+    p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
+}
+
+/* Calls `tell` for each logins document of the new roster. */
+static void each_logins(const struct page *p, void (*tell)(const struct page *p, const char *name,
+                                                           struct pl_span document))
 {
     const struct pl_span all = pl_json_member(p->is->annex, "logins");
     char name[PL_JSON_KEY_BYTES + 1];
@@ -391,42 +436,8 @@ static void tell_token_issuers(const struct page *p)
     pl_json_init(&j, all.n ? all : PL_LIT("{}"));
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        if (!pl_json_raw(&j, &document) || !pl_is_policy_name(pl_span_str(name)))
-            continue;
-        for (size_t i = 0; i < p->is->m.members.n; i++) {
-            const struct pl_api_team_member *is = &p->is->m.members.v[i];
-            if (issues_tokens(p->is, name, is->name) &&
-                !(issues_tokens(p->was, name, is->name) &&
-                  pl_span_eq(member_in(p->was, is->name)->key, is->key)))
-                pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.",
-                                is->name, name);
-        }
-    }
-}
-
-static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNING: %s.", text); }
-
-/* A new version changes the meaning of rules that the difference does not show. */
-static void tell_logins(const struct page *p)
-{
-    const struct pl_span all = pl_json_member(p->is->annex, "logins");
-    char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, is;
-    struct pl_json j;
-    pl_json_init(&j, all.n ? all : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        const struct pl_span was = pl_json_member(pl_json_member(p->was->annex, "logins"), name);
-        if (!pl_json_raw(&j, &is) || pl_span_eq(was, is))
-            continue;
-        if (was.n &&
-            !pl_span_eq(pl_json_member(was, "pleiad_logins"), pl_json_member(is, "pleiad_logins")))
-            pl_display_line(p->w,
-                            "The logins %s change their version, and with it the meaning of ALL "
-                            "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
-                            "only version 1.",
-                            name);
-        p->w->bad |= pl_logins_warn(is, tell_warning, p->w) != PL_OK;
+        if (pl_json_raw(&j, &document))
+            tell(p, name, document);
     }
 }
 
@@ -466,7 +477,7 @@ static void tell_annex(const struct page *p)
     if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
         pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
                               "mount's keys or jwks_url has all of its roles.");
-    tell_logins(p);
+    each_logins(p, tell_logins);
 }
 
 /* ---- The page -------------------------------------------------------------------------------- */
@@ -551,7 +562,7 @@ static pl_err tell_all(const struct page *p)
     PL_TRY(tell_config(p));
     PL_TRY(tell_policies(p));
     tell_annex(p);
-    tell_token_issuers(p);
+    each_logins(p, tell_token_issuers);
     tell_settings(p);
     tell_rest(p);
     return PL_OK;
@@ -575,26 +586,44 @@ bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roste
     return next->m.quorum > now->m.quorum || is_founding(now, next);
 }
 
-pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
-                            const struct pl_roster_request *r)
+static pl_err tell_request(struct page change, bool with_whole)
 {
     static const struct pl_roster nothing = {.m.name = ""};
-    const struct page change = {out, c, r, r->current, r->next};
-    const struct page whole = {out, c, r, &nothing, r->next};
+    const struct pl_roster_request *r = change.request;
+    struct pl_wr *out = change.w;
+    struct page whole = change;
+    whole.was = &nothing;
     char date[PL_TIME_LEN + 1];
     pl_time_format(date, r->next->m.date);
     pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
                     (unsigned long long)r->current->m.serial, r->current->m.name,
                     hex(r->current->team).text, date);
     PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
-    PL_TRY(pl_display_holds(out, c, r));
+    PL_TRY(pl_display_holds(out, change.c, r));
     tell_descent(&change);
     PL_TRY(tell_losses(&change));
-    if (pl_roster_is_shown_whole(r->current, r->next)) {
+    if (with_whole) {
         pl_display_line(
             out, "Your signature also accepts all that was decided before. This is the WHOLE "
                  "new roster, as if the team were founded now:");
         PL_TRY(tell_all(&whole));
     }
     return pl_wr_end(out);
+}
+
+pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
+                            const struct pl_roster_request *r)
+{
+    return tell_request((struct page){out, c, r, r->current, r->next, false},
+                        pl_roster_is_shown_whole(r->current, r->next));
+}
+
+pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster_request *r,
+                         bool is_for_admin)
+{
+    const bool is_new_to_all =
+        r->next->m.quorum > r->current->m.quorum || is_founding(r->current, r->next);
+    return tell_request((struct page){out, c, r, r->current, r->next, true},
+                        is_for_admin ? is_new_to_all
+                                     : pl_roster_is_shown_whole(r->current, r->next));
 }

@@ -39,9 +39,14 @@ foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner'
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach
 foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_approval': ['long'], 'other_owner': ['long'],
-    'lagging_leaver': ['long'], 'costly_lists': ['long'], 'unrecorded': ['long'], 'restore': ['long']}
+    'lagging_leaver': ['long'], 'costly_lists': ['long'], 'unrecorded': ['long'], 'restore': ['long'],
+    'dry_run': ['long']}
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
 endforeach
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
   depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+foreach name : ['many_keys', 'one_key', 'rosters']
+  test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+endforeach
