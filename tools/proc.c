@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -223,6 +224,45 @@ int tool_proc_finish(const char *const *argv, int64_t limit_ms)
     while (waitpid(p.pid, &status, 0) < 0 && errno == EINTR)
         ;
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+static bool spawn_into(pid_t *out, const char *const *argv, int out_fd)
+{
+    posix_spawn_file_actions_t actions;
+    union {
+        const char *const *from;
+        char *const *to; /* posix_spawnp changes nothing in it */
+    } args = {.from = argv};
+    if (posix_spawn_file_actions_init(&actions) != 0)
+        return false;
+    const bool started =
+        posix_spawn_file_actions_adddup2(&actions, out_fd, STDOUT_FILENO) == 0 &&
+        posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0) == 0 &&
+        posix_spawnp(out, argv[0], &actions, NULL, args.to, environ) == 0;
+    posix_spawn_file_actions_destroy(&actions);
+    return started;
+}
+
+int tool_proc_capture(struct pl_wr *out, const char *const *argv)
+{
+    uint8_t *bytes PL_CLEANUP(pl_heap_cleanup) = malloc(out->max);
+    int ends[2], status = -1;
+    size_t n = 0;
+    pid_t pid;
+    if (!bytes || pipe2(ends, O_CLOEXEC) != 0)
+        return -1;
+    int from PL_CLEANUP(close_fd) = ends[0];
+    const bool started = spawn_into(&pid, argv, ends[1]);
+    close(ends[1]);
+    if (!started)
+        return -1;
+    const bool is_whole = pl_fd_read(from, bytes, out->max, &n) == PL_OK;
+    pl_wr_bytes(out, pl_span(bytes, n));
+    if (!is_whole)
+        kill(pid, SIGKILL);
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    return is_whole && !out->bad && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 static pl_err open_log(int *out, const char *path)

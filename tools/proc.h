@@ -44,6 +44,10 @@ PL_CHECKED pl_err tool_proc_wait(const char *const *argv, const char *out, const
 /* Runs with its output on standard error, and returns its exit status. Returns -1 if it cannot be
  * started, is killed, or outlasts the limit, which ends its whole process group. */
 int tool_proc_finish(const char *const *argv, int64_t limit_ms);
+/* Runs a program of PATH to its end, and appends its standard output. It gets no input, but keeps
+ * this terminal for its questions. Returns its exit status, or -1 if it cannot be started, is
+ * killed, or prints more than `out` takes. */
+int tool_proc_capture(struct pl_wr *out, const char *const *argv);
 
 /* Acts as a service manager. It returns in a child process, whose pid is then in `pid_file`. When
  * that child exits with status 75, or ends after the parent got SIGHUP, it returns in a new child.

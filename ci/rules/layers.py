@@ -75,7 +75,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/attest/tpm/authority.h', 'core/attest/tpm/eventlog.h', 'core/attest/tpm/tpm.h', 'core/attest/x509.h',
               'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h', 'core/attest/issued.h',
               'core/attest/ratls.h', 'core/attest/session.h', 'core/attest/session_state.h', 'core/attest/tpm/provider.h',
-              'core/api/route.def', 'platform/tee/container.h', 'core/crypto/remembering.h',
+              'core/attest/tpm/personal.h', 'core/api/route.def', 'platform/tee/container.h', 'core/crypto/remembering.h',
               'core/ledger/note.h', 'core/ledger/pack.h', 'core/ledger/receipt.h',
               'core/ledger/rounds.h', 'core/ledger/tree.h', 'core/ledger/witness.h',
               'core/policy/backup.h', 'core/vault/auditable.h', 'core/vault/map.h', 'core/vault/backup.h',
