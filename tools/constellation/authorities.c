@@ -1,9 +1,13 @@
-/* Replacing a team's TPM enrolment authority. The configuration has each authority's certificate,
- * and the roster has a profile for it. Both changes are a new basis, so the chain of rosters shows
- * every authority that was ever accepted, and a stale file cannot bring one back. */
+/* A team's TPM enrolment authorities. The configuration has each authority's certificate, and the
+ * roster has a profile for it. Adding or withdrawing one is a new basis, so the chain of rosters
+ * shows every authority that was ever accepted, and a stale file cannot bring one back.
+ *
+ * A personal authority is in the roster only while it certifies a vault. Its certificate stays in
+ * the configuration until another one is added, because each change of the roots freezes keys. */
+#include "attest/tpm/personal.h"
 #include "attest/x509.h"
 #include "policy/config.h"
-#include "tools/constellation/constellation.h"
+#include "tools/constellation/tpms.h"
 #include "tools/roots.h"
 
 #include <stdlib.h>
@@ -22,6 +26,8 @@ struct change {
     struct pl_jw roots;               /* writes c->roots */
     const char *withdraws;            /* a label, or "" */
     bool configures;
+    bool adds_shared; /* the configuration gets an authority that is not personal */
+    bool prunes;      /* the roots change anyway, so unused personal authorities can go */
 };
 
 static void change_free(struct change **ch)
@@ -56,6 +62,31 @@ static bool has_enrolled_vault(const struct record *r)
     for (const struct member *m = r->member; m < r->member + r->members; m++)
         if (!m->leaves && member_authority(digest, m))
             return true;
+    return false;
+}
+
+/* A vault that leaves must be verifiable until it is retired. */
+static bool certifies_member(const struct record *r, const struct pl_authority *authority)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        if ((!m->leaves || m->retires) && member_authority(digest, m) &&
+            memcmp(digest, authority->spki_sha256, sizeof(digest)) == 0)
+            return true;
+    return false;
+}
+
+/* Whether a vault that joins has an authority whose label the configuration lacks. */
+static bool brings_authority(const struct record *r)
+{
+    char tee[PL_TEE_NAME_MAX + 1];
+    uint8_t digest[PL_SHA256_BYTES];
+    for (const struct member *m = r->member; m < r->member + r->members; m++) {
+        tool_json_text(tee, sizeof(tee), pl_span_str(m->evidence), "tee");
+        if (m->joins && member_authority(digest, m) &&
+            !pl_span_contains(record_setting(r, "roots"), tee + strlen(PL_CUSTOM_TEE)))
+            return true;
+    }
     return false;
 }
 
@@ -98,15 +129,21 @@ static pl_err keep_root(struct change *ch, struct pl_span root)
         ch->configures = true;
         return PL_OK;
     }
-    pl_jw_raw(&ch->roots, root);
-    if (!is_authority)
+    if (!is_authority) {
+        pl_jw_raw(&ch->roots, root);
         return PL_OK;
+    }
     pl_json_init(&j, pl_json_member(root, "cert"));
     pl_json_b64u(&j, der, sizeof(der), &n);
     PL_TRY(pl_json_end(&j));
     PL_TRY(identify(&one, ch->crypto, pl_span(der, n)));
+    const bool is_listed = pl_authorities_find(&ch->listed, one.spki_sha256) != NULL;
+    const bool is_personal = pl_label_is_personal(one.label);
+    if (ch->prunes && is_personal && !is_listed && !certifies_member(&ch->c->r, &one))
+        return PL_OK;
+    pl_jw_raw(&ch->roots, root);
     pl_authorities_add(&ch->configured, &one);
-    if (pl_authorities_find(&ch->listed, one.spki_sha256))
+    if (is_listed && (!is_personal || certifies_member(&ch->c->r, &one)))
         pl_authorities_add(&ch->c->r.authorities, &one);
     return PL_OK;
 }
@@ -137,9 +174,12 @@ static pl_err propose_file(struct change *ch, const struct pl_root_path *file, e
     PL_TRY(tool_root_read(&der, file->path));
     PL_TRY(identify(&one, ch->crypto, pl_wr_span(&der)));
     const struct pl_authority *configured = pl_authorities_find(&ch->configured, one.spki_sha256);
-    if (configured && what == PROPOSE_ALL)
+    const bool is_personal = pl_label_is_personal(one.label);
+    if (configured && what == PROPOSE_ALL && !pl_label_is_personal(configured->label))
         pl_authorities_add(&c->r.authorities, configured);
-    if (configured || is_withdrawn(ch, one.spki_sha256))
+    if (configured ||
+        (is_personal ? !certifies_member(&c->r, &one) || strcmp(one.label, ch->withdraws) == 0
+                     : is_withdrawn(ch, one.spki_sha256)))
         return PL_OK;
     if (named(&ch->configured, one.label) || strcmp(one.label, ch->withdraws) == 0) {
         tool_note(c->t, "%s has the name of another enrolment authority; rename it to propose it",
@@ -151,6 +191,7 @@ static pl_err propose_file(struct change *ch, const struct pl_root_path *file, e
         return PL_OK;
     pl_authorities_add(&c->r.authorities, &one);
     ch->configures = true;
+    ch->adds_shared |= !is_personal;
     return tool_config_write_root(&ch->roots, file);
 }
 
@@ -173,6 +214,13 @@ static int admit_member(struct change *ch, const struct member *m)
     if (m->leaves || !member_authority(digest, m))
         return -1;
     const struct pl_authority *own = pl_authorities_find(&ch->configured, digest);
+    if (own && pl_label_is_personal(own->label) && !tpms_are_listed(ch->c))
+        return tool_fail_with(ch->c->t, m->endpoint, PL_FAIL(CONSTELLATION_MEMBER),
+                              "its TPM's certificate is from a personal authority, which needs a "
+                              "roster that lists the TPMs; %s",
+                              tpms_can_be_listed(&ch->c->r)
+                                  ? "add --list-tpms"
+                                  : "a team with sealed vaults must use its shared authority");
     if (own) {
         pl_authorities_add(&ch->c->r.authorities, own);
         return -1;
@@ -190,6 +238,19 @@ static int admit_member(struct change *ch, const struct member *m)
     return tool_exit_of(PL_E_CONSTELLATION_MEMBER);
 }
 
+static const char *caveat(const struct change *ch, bool withdraws)
+{
+    if (withdraws)
+        return "This withdraws a TPM enrolment authority, so disks and applications that it "
+               "certified can no longer attest. " FREEZES;
+    if (!tpms_are_listed(ch->c))
+        return "This adds a TPM enrolment authority, whose key can forge a vault's "
+               "evidence. " FREEZES;
+    return ch->adds_shared ? "This adds a TPM enrolment authority, whose key can forge the "
+                             "evidence of applications that it certifies. " FREEZES
+                           : "This adds a personal TPM enrolment authority. " FREEZES;
+}
+
 static int announce(struct change *ch)
 {
     struct constellation *c = ch->c;
@@ -205,10 +266,7 @@ static int announce(struct change *ch)
         return -1;
     }
     c->pending = c->order.configures = true;
-    c->team.caveat = withdraws ? "This withdraws a TPM enrolment authority, so disks and "
-                                 "applications that it certified can no longer attest. " FREEZES
-                               : "This adds a TPM enrolment authority, whose key can forge a "
-                                 "vault's evidence. " FREEZES;
+    c->team.caveat = caveat(ch, withdraws);
     if (withdraws)
         tool_note(c->t,
                   "disks and applications that %s certified will no longer be able to attest; "
@@ -223,6 +281,7 @@ static pl_err begin(struct change **out, struct constellation *c, const char *wi
     PL_REQUIRE(ch, NO_MEMORY);
     ch->c = c;
     ch->withdraws = withdraws ? withdraws : "";
+    ch->prunes = brings_authority(&c->r);
     c->roots = pl_wr_heap(PL_CONFIG_BYTES);
     ch->roots = pl_jw(&c->roots);
     pl_jw_open(&ch->roots, '[');
@@ -234,8 +293,9 @@ static pl_err begin(struct change **out, struct constellation *c, const char *wi
 int authorities_plan(struct constellation *c, enum proposal what, const char *withdraws)
 {
     struct change *ch PL_CLEANUP(change_free) = NULL;
-    if (!c->team.team || (!withdraws && !has_enrolled_vault(&c->r)))
-        return -1;
+    int code = tpms_plan(c);
+    if (code >= 0 || !c->team.team || (!withdraws && !has_enrolled_vault(&c->r)))
+        return code;
     const pl_err e = begin(&ch, c, withdraws);
     if (e != PL_OK)
         return tool_use_fail(c->t, c->h.dir, e);
@@ -244,7 +304,7 @@ int authorities_plan(struct constellation *c, enum proposal what, const char *wi
                           "the roster has no enrolment authority %s; `pleiad team show` lists "
                           "each one as the TEE custom-NAME",
                           withdraws);
-    int code = what == PROPOSE_NONE ? -1 : propose_files(ch, what);
+    code = what == PROPOSE_NONE ? -1 : propose_files(ch, what);
     for (size_t i = 0; code < 0 && i < c->r.members; i++)
         code = admit_member(ch, &c->r.member[i]);
     return code < 0 ? announce(ch) : code;
@@ -264,6 +324,8 @@ void tool_team_warn_of_authorities(const struct tool *t, const struct tool_team 
         is_admin |=
             strcmp(name, leaver) == 0 && pl_span_is(pl_json_member(member, "role"), "\"admin\"");
     }
+    if (pl_tpm_rule_of_roster(tool_roster(team)) == PL_TPMS_LISTED)
+        return;
     pl_authorities_of_roster(&listed, tool_roster(team));
     for (size_t i = 0; is_admin && i < listed.n; i++)
         tool_note(t,

@@ -2,6 +2,8 @@
 #include "platform/platform.h"
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
+#include "tools/constellation/ssh.h"
+#include "tools/constellation/tpms.h"
 #include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
@@ -149,20 +151,20 @@ static bool sets_config(const struct tool *t)
 static bool sets_nothing(const struct tool *t)
 {
     return !sets_config(t) && !sets_tcb(t) && !sets_defaults(t) &&
-           !is_given(t, "withdraw-authority");
+           !is_given(t, "withdraw-authority") && !is_given(t, "list-tpms");
 }
 
 static int ask_for_setting(struct tool *t)
 {
     return tool_usage(t, "give --with, --allow, --disallow, --replicas, --threshold, "
-                         "--pin-witnesses, --tcb, --min-tcb or --withdraw-authority, or put a "
-                         "team's new enrolment authority into roots/tpm");
+                         "--pin-witnesses, --tcb, --min-tcb, --list-tpms or --withdraw-authority, "
+                         "or put a team's new enrolment authority into roots/tpm");
 }
 
 static bool has_change(const struct constellation *c)
 {
-    return c->pending || c->new_authorities || sets_tcb(c->t) || is_given(c->t, "succeeds") ||
-           (c->team.team && sets_defaults(c->t));
+    return c->pending || c->new_authorities || c->new_tpms || sets_tcb(c->t) ||
+           is_given(c->t, "succeeds") || (c->team.team && sets_defaults(c->t));
 }
 
 /* Carries out what has been planned, including the authorities. */
@@ -440,6 +442,8 @@ static const struct tool_opt init_opts[] = {
 };
 static const struct tool_opt add_opts[] = {
     TOOL_HOME_OPT,
+    SSH_OPT,
+    LIST_TPMS_OPT,
     {.name = "measurement",
      .arg = TOOL_TEXT,
      .meta = "HEX",
@@ -503,6 +507,7 @@ static const struct tool_opt set_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "NAME",
      .help = "stop trusting this TPM enrolment authority, which no vault may still need"},
+    LIST_TPMS_OPT,
     TCB_OPT,
     MIN_TCB_OPT,
     TOOL_DEFAULT_REPLICAS_OPT,

@@ -41,6 +41,7 @@ struct member {
     bool retires;             /* it leaves and was running, so it is told to stop serving */
     char successor[HEX_SIZE]; /* of one that leaves; "": none */
     bool skipped;             /* this command does not wait for it; never stored */
+    bool is_named;            /* this command was asked to add it; never stored */
     /* Only in a derived record: */
     bool listed;   /* in the roster or the vault list */
     pl_err unseen; /* why `evidence` is empty; 0 if it is not */
@@ -105,6 +106,7 @@ struct constellation {
     bool losses_named;     /* this command has accepted the losses of its change */
     bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */
     bool new_authorities;  /* the change adds or withdraws a TPM enrolment authority */
+    bool new_tpms;         /* the change lists a TPM that the roster does not */
     struct pl_wr roots;    /* the next configuration's; empty if they stay */
 };
 
@@ -151,6 +153,8 @@ bool health_serves(const struct health *h);
 PL_CHECKED pl_err member_inspect(struct member *m, struct pl_app *app, bool waiting);
 /* Whether its evidence shows this configuration. */
 bool member_has_root(const struct member *m, const char *root);
+/* Whether its evidence shows that nobody can unlock it after an update. */
+bool member_is_sealed(const struct member *m);
 int member_must_answer(const struct constellation *c, const struct member *m, pl_err why);
 
 /* ---- configs.c ---- */
@@ -194,8 +198,9 @@ enum proposal {
     PROPOSE_NEW, /* those that the configuration lacks, unless they were withdrawn */
     PROPOSE_ALL, /* also those that it has, which may have been meant only for applications */
 };
-/* Sets c->r.authorities, c->new_authorities and c->roots, once the members are planned. It refuses
- * if a vault that stays would lack its authority. `withdraws` is a label, or NULL. */
+/* Sets c->r.authorities, c->new_authorities, c->new_tpms and c->roots, once the members are
+ * planned. It refuses if a vault that stays would lack its authority. `withdraws` is a label, or
+ * NULL. */
 int authorities_plan(struct constellation *c, enum proposal what, const char *withdraws);
 /* Whether the member runs on an enrolled TPM, and if so the digest of its authority's key. */
 bool member_authority(uint8_t out_sha256[static PL_SHA256_BYTES], const struct member *m);

@@ -1,6 +1,5 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
-#include "policy/unlock.h"
 #include "tools/cli/pins.h"
 
 #include <stdlib.h>
@@ -123,20 +122,12 @@ static int refuse_stranding(const struct constellation *c)
 
 static bool follows_roster(const char *profiles) { return strstr(profiles, "{\"team\":") != NULL; }
 
-static bool is_sealed(const struct member *m)
-{
-    char hex[HEX_SIZE];
-    uint8_t id[PL_ID_BYTES];
-    tool_json_text(hex, sizeof(hex), pl_span_str(m->evidence), "operator");
-    return pl_unhex(id, sizeof(id), pl_span_str(hex)) == PL_OK && !pl_operator_unlocks(id);
-}
-
 static unsigned count_accepted(const void *record, const char *profiles, bool sealed)
 {
     const struct record *r = record;
     unsigned n = 0;
     for (const struct member *m = r->member; m < r->member + r->members; m++)
-        n += m->joins && (!sealed || is_sealed(m)) &&
+        n += m->joins && (!sealed || member_is_sealed(m)) &&
              (follows_roster(profiles) || profiles_accept(pl_span_str(profiles), m));
     return n;
 }

@@ -3,6 +3,7 @@
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
+#include "tools/constellation/ssh.h"
 #include "tools/image/image.h"
 
 #include <stdlib.h>
@@ -74,7 +75,15 @@ static int check_newcomer(const struct constellation *c, const struct member *m,
 /* A member that answers at another address has moved, unless it still answers at its own. */
 static int add_known(struct constellation *c, struct member *known, const struct member *seen)
 {
-    if (strcmp(known->endpoint, seen->endpoint) == 0)
+    const bool has_moved = strcmp(known->endpoint, seen->endpoint) != 0;
+    if (known->unseen && !has_moved && c->quorum_lost)
+        return refuse(c, seen->endpoint,
+                      "this vault was not lost, and answers again; repeat the command");
+    if (known->unseen)
+        memcpy(known->evidence, seen->evidence, sizeof(known->evidence));
+    known->unseen = 0;
+    known->is_named = true;
+    if (!has_moved)
         return -1;
     if (member_health(c, known).error == PL_OK)
         return tool_fail_with(c->t, seen->endpoint, PL_FAIL(CONSTELLATION_MEMBER),
@@ -82,9 +91,6 @@ static int add_known(struct constellation *c, struct member *known, const struct
     tool_note(c->t, "vault %.8s has moved from %s to %s", known->id, known->endpoint,
               seen->endpoint);
     memcpy(known->endpoint, seen->endpoint, sizeof(known->endpoint));
-    if (known->unseen)
-        memcpy(known->evidence, seen->evidence, sizeof(known->evidence));
-    known->unseen = 0;
     c->pending = true;
     return -1;
 }
@@ -95,7 +101,7 @@ static int add_one(struct constellation *c, const char *address, const char *ope
     if (r->members == sizeof(r->member) / sizeof(*r->member))
         return refuse(c, address, "there are too many vaults");
     struct member *m = &r->member[r->members];
-    *m = (struct member){.joins = true};
+    *m = (struct member){.joins = true, .is_named = true};
     if (!endpoint_of(m->endpoint, address))
         return tool_usage(c->t, "%s is not an address; give HOST or HOST:PORT", address);
     const pl_err e = member_inspect(m, c->app, c->team.team != NULL);
@@ -118,7 +124,7 @@ static int add_one(struct constellation *c, const char *address, const char *ope
 
 static bool names_builds(const struct tool *t)
 {
-    return tool_nth(t, "measurement", 0) || tool_nth(t, "build", 0);
+    return tool_nth_if_taken(t, "measurement", 0) || tool_nth_if_taken(t, "build", 0);
 }
 
 static bool is_expected(const struct tool *t, const struct builds *given, const struct member *m)
@@ -139,6 +145,8 @@ static bool runs_trusted_program(const struct constellation *c, const struct bui
 {
     if (names_builds(c->t))
         return is_expected(c->t, given, m);
+    if (ssh_is_wanted(c->t)) /* ssh_confirm() has compared it with what its host reports */
+        return true;
     if (c->quorum_lost) /* no member may be left to compare it with */
         return profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m);
     for (const struct member *other = c->r.member; other <= m; other++)
@@ -179,8 +187,13 @@ int plan_additions(struct constellation *c, const char *const *address, size_t n
     const pl_err e = tool_operator(operator_id, &c->h, NULL, failed);
     struct builds given = {.n = 0};
     int code = e == PL_OK ? builds_given(&given, c->t) : tool_fail(c->t, failed, e);
+    struct ssh_hosts hosts = {.n = 0};
+    if (code < 0 && ssh_is_wanted(c->t))
+        code = ssh_enrol(&hosts, c, address, n);
     for (size_t i = 0; code < 0 && i < n; i++)
         code = add_one(c, address[i], operator_id);
+    for (size_t i = 0; code < 0 && hosts.n && i < c->r.members; i++)
+        code = c->r.member[i].is_named ? ssh_confirm(c, &hosts, &c->r.member[i]) : -1;
     for (size_t i = before; code < 0 && !c->order.builds && i < c->r.members; i++) {
         const struct member *m = &c->r.member[i];
         describe(c, m);
@@ -442,7 +455,8 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
 
 static const char *first_question(const struct constellation *c)
 {
-    const bool unverified = tool_takes(c->t, "measurement") && !names_builds(c->t);
+    const bool unverified =
+        tool_takes(c->t, "measurement") && !names_builds(c->t) && !ssh_is_wanted(c->t);
     if (!c->team.team || tool_roster_field(&c->team, "custodians").n)
         return unverified ? "Is this the measurement of the build that you trust?" : NULL;
     tool_note(c->t, "the team has no custodians, so updating two hosts at once can destroy every "

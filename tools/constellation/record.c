@@ -4,7 +4,8 @@
 #include "platform/platform.h"
 #include "pleiad/admin.h"
 #include "policy/config.h"
-#include "tools/constellation/constellation.h"
+#include "policy/unlock.h"
+#include "tools/constellation/ssh.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -106,6 +107,9 @@ static pl_err read_record(struct record *r, const char *path)
 
 static int open_for_team(struct constellation *c)
 {
+    const int code = ssh_is_wanted(c->t) ? ssh_prepare(c->t, &c->h) : -1;
+    if (code >= 0)
+        return code;
     pl_err e = tool_team_open(&c->team, &c->h);
     if (e != PL_OK)
         return c->team.app ? tool_use_fail(c->t, c->h.dir, e)
@@ -120,6 +124,9 @@ static int open_for_team(struct constellation *c)
 static int open_for_owner(struct constellation *c)
 {
     char path[PATH_MAX];
+    const int code = ssh_is_wanted(c->t) ? ssh_prepare(c->t, &c->h) : -1;
+    if (code >= 0)
+        return code;
     tool_path(path, &c->h, PENDING_FILE);
     c->pending = tool_exists(path);
     tool_path(path, &c->h, c->pending ? PENDING_FILE : RECORD_FILE);
@@ -137,8 +144,8 @@ static int open_for_owner(struct constellation *c)
 
 static int refuse_team_options(struct tool *t)
 {
-    static const char *const names[] = {"sign-with", "reason", "out", "succeeds",
-                                        "withdraw-authority"};
+    static const char *const names[] = {"sign-with",          "reason",   "out", "succeeds",
+                                        "withdraw-authority", "list-tpms"};
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
         if (tool_takes(t, names[i]) && tool_nth(t, names[i], 0))
             return tool_usage(t, "--%s is for a team's folder", names[i]);
@@ -356,6 +363,14 @@ bool member_has_root(const struct member *m, const char *root)
     char shown[HEX_SIZE];
     tool_json_text(shown, sizeof(shown), pl_span_str(m->evidence), "config_root");
     return *shown && strcmp(shown, root) == 0;
+}
+
+bool member_is_sealed(const struct member *m)
+{
+    char hex[HEX_SIZE];
+    uint8_t id[PL_ID_BYTES];
+    tool_json_text(hex, sizeof(hex), pl_span_str(m->evidence), "operator");
+    return pl_unhex(id, sizeof(id), pl_span_str(hex)) == PL_OK && !pl_operator_unlocks(id);
 }
 
 int member_must_answer(const struct constellation *c, const struct member *m, pl_err why)

@@ -12,6 +12,7 @@
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
 #include "tools/constellation/terms.h"
+#include "tools/constellation/tpms.h"
 
 #include <string.h>
 
@@ -79,6 +80,7 @@ static pl_err draft(struct constellation *c)
     PL_TRY(c->order.builds ? profiles_write(c, transition)
                            : profiles_draft(&drafts, &c->r, transition));
     PL_TRY(terms_keep_each(&l.profiles, c, &drafts));
+    PL_TRY(tpms_put(&l.profiles, c));
     PL_TRY(list_vaults(&l, &c->r));
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         PL_TRY(*m->successor ? add_succession(&l, m->id, m->successor) : PL_OK);
@@ -174,6 +176,8 @@ static int close_change(struct constellation *c)
         !memmem(profiles.p, profiles.n, c->r.replaces, HEX_SIZE - 1))
         return -1;
     pl_err e = profiles_copy(&closed, profiles, c->r.root);
+    if (e == PL_OK)
+        e = tpms_put(&closed, c);
     if (e == PL_OK)
         e = roster_set_profiles(c, &closed);
     return e == PL_OK

@@ -2,6 +2,7 @@
 #include "crypto/crypto.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
+#include "pleiad/team.h"
 #include "tools/boot/boot.h"
 #include "tools/client.h"
 #include "tools/tee/tee.h"
@@ -9,7 +10,7 @@
 
 #include <string.h>
 
-enum { TEXT_BYTES = 16384, NAME_BYTES = 64, DEFAULT_DAYS = 3650 };
+enum { TEXT_BYTES = 16384, NAME_BYTES = 64 };
 
 /* Writes PEM text to --out, replacing the file, or to standard output. */
 static int deliver(struct tool *t, struct pl_span pem)
@@ -26,8 +27,14 @@ static int key(struct tool *t)
     pl_err e = pl_tee_tpm_key(&spki);
     if (e != PL_OK)
         return tool_tee_fail(t, "TPM", e);
-    pl_wr_pem(&pem, pl_wr_span(&spki), "PUBLIC KEY");
-    return deliver(t, pl_wr_span(&pem));
+    if (!tool_flag(t, "digest")) {
+        pl_wr_pem(&pem, pl_wr_span(&spki), "PUBLIC KEY");
+        return deliver(t, pl_wr_span(&pem));
+    }
+    char line[66] = "";
+    e = tool_tpm_digest(line, pl_wr_span(&spki));
+    line[64] = '\n';
+    return e == PL_OK ? deliver(t, pl_span_str(line)) : tool_fail(t, "TPM", e);
 }
 
 /* Returns -1 to go on, or an exit code. */
@@ -74,6 +81,20 @@ static pl_err read_public_key(uint8_t out[static PL_RSA_SPKI_MAX], size_t *out_n
     return PL_OK;
 }
 
+static int certify_personally(struct tool *t, struct pl_span spki, const char *name, int64_t days)
+{
+    struct tool_home h;
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return tool_usage(t, "--personal is for a team's folder");
+    pl_err e = tool_home(&h, t, false);
+    if (e == PL_OK)
+        e = tool_tpm_personal_open(&h);
+    if (e == PL_OK)
+        e = tool_tpm_personal_certify(&h, &pem, spki, name, days);
+    return e == PL_OK ? deliver(t, pl_wr_span(&pem)) : tool_fail(t, TOOL_TPM_PERSONAL_KEY, e);
+}
+
 static int certify(struct tool *t)
 {
     struct tool_home h;
@@ -88,11 +109,13 @@ static int certify(struct tool *t)
     if (e != PL_OK)
         return tool_fail_with(t, from_file ? t->args[0] : "standard input", e,
                               "expected the PEM public key that `pleiad tpm key` prints");
+    const int64_t days = (int64_t)tool_number(t, "days", TOOL_TPM_DAYS);
+    if (tool_flag(t, "personal"))
+        return certify_personally(t, pl_span(spki, n), name, days);
     const int code = open_ca(t, &h);
     if (code >= 0)
         return code;
-    e = tool_tpm_ca_certify(&h, &pem, pl_span(spki, n), name, PL_PROVIDER_NONE,
-                            (int64_t)tool_number(t, "days", DEFAULT_DAYS));
+    e = tool_tpm_ca_certify(&h, &pem, pl_span(spki, n), name, PL_PROVIDER_NONE, days);
     return e == PL_OK ? deliver(t, pl_wr_span(&pem)) : tool_fail(t, TOOL_TPM_CA_KEY, e);
 }
 
@@ -112,7 +135,10 @@ static int measure(struct tool *t)
         .help = "write this file instead of standard output"                                       \
     }
 
-static const struct tool_opt key_opts[] = {OUT_OPT, {0}};
+static const struct tool_opt key_opts[] = {
+    {.name = "digest", .arg = TOOL_FLAG, .help = "print its digest, under which a roster lists it"},
+    OUT_OPT,
+    {0}};
 static const struct tool_opt ca_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt certify_opts[] = {
     {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .help = "the certificate's common name"},
@@ -121,7 +147,10 @@ static const struct tool_opt certify_opts[] = {
      .meta = "N",
      .help = "validity in days (default 3650)",
      .min = 1,
-     .max = DEFAULT_DAYS},
+     .max = TOOL_TPM_DAYS},
+    {.name = "personal",
+     .arg = TOOL_FLAG,
+     .help = "use your personal authority, for the host of a team's vault"},
     OUT_OPT,
     TOOL_HOME_OPT,
     {0}};

@@ -2,7 +2,7 @@
 
 #include "attest/attest.h"
 #include "attest/runtime.h"
-#include "attest/tpm/authority.h"
+#include "attest/tpm/personal.h"
 #include "attest/tpm/tpm.h"
 #include "base/der.h"
 #include "platform/platform.h"
@@ -58,9 +58,9 @@ static void ca_end(struct ca *ca)
     pl_locked_unmap(&ca->memory);
 }
 
-static pl_err ca_begin(struct ca *ca, const struct tool_home *h)
+static pl_err ca_begin(struct ca *ca, const struct tool_home *h, const char *key_file)
 {
-    tool_path(ca->path, h, TOOL_TPM_CA_KEY);
+    tool_path(ca->path, h, "%s", key_file);
     PL_TRY(pl_locked_map(&ca->memory, sizeof(*ca->secrets)));
     ca->secrets = (void *)ca->memory.base;
     return pl_crypto_new(&ca->crypto);
@@ -193,34 +193,85 @@ static pl_err make_folder(const struct tool_home *h, const char *name)
     return mkdir(path, 0700) == 0 || errno == EEXIST ? PL_OK : pl_file_err(errno);
 }
 
+static pl_err trust(const struct tool_home *h, const char *path, struct pl_span pem)
+{
+    if (tool_exists(path))
+        return PL_OK;
+    PL_TRY(make_folder(h, "roots"));
+    PL_TRY(make_folder(h, "roots/tpm"));
+    return pl_file_write(path, pem, 0644, PL_FILE_NEW);
+}
+
 pl_err tool_tpm_ca_open(const struct tool_home *h, bool *out_created)
 {
     struct ca ca PL_CLEANUP(ca_end) = {0};
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     char path[PATH_MAX];
-    PL_TRY(ca_begin(&ca, h));
+    PL_TRY(ca_begin(&ca, h, TOOL_TPM_CA_KEY));
     tool_path(path, h, TOOL_TPM_CA);
     *out_created = !tool_exists(ca.path) && !tool_exists(path);
     if (*out_created)
         PL_TRY(create(&ca));
     PL_TRY(load(&ca, &pem));
-    if (tool_exists(path))
-        return PL_OK;
-    PL_TRY(make_folder(h, "roots"));
-    PL_TRY(make_folder(h, "roots/tpm"));
-    return pl_file_write(path, pl_wr_span(&pem), 0644, PL_FILE_NEW);
+    return trust(h, path, pl_wr_span(&pem));
+}
+
+pl_err tool_tpm_personal_open(const struct tool_home *h)
+{
+    struct ca ca PL_CLEANUP(ca_end) = {0};
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    char path[PATH_MAX], digest[65];
+    PL_TRY(ca_begin(&ca, h, TOOL_TPM_PERSONAL_KEY));
+    PL_TRY(tool_exists(ca.path) ? PL_OK : create(&ca));
+    PL_TRY(load(&ca, &pem));
+    PL_TRY(tool_tpm_digest(digest, pl_span(ca.spki, ca.spki_n)));
+    tool_path(path, h, "roots/tpm/" PL_PERSONAL_LABEL "%.*s.pem", (int)PL_PERSONAL_DIGITS, digest);
+    return trust(h, path, pl_wr_span(&pem));
+}
+
+pl_err tool_tpm_ca_identify(uint8_t out_sha256[static PL_SHA256_BYTES], const struct tool_home *h)
+{
+    struct ca ca PL_CLEANUP(ca_end) = {0};
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    PL_TRY(ca_begin(&ca, h, TOOL_TPM_CA_KEY));
+    PL_TRY(load(&ca, &pem));
+    return pl_sha256_one(ca.crypto, out_sha256, pl_span(ca.spki, ca.spki_n));
+}
+
+static pl_err certify(struct pl_wr *out, const struct tool_home *h, const char *key_file,
+                      const struct subject *subject)
+{
+    struct ca ca PL_CLEANUP(ca_end) = {0};
+    struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    PL_TRY(ca_begin(&ca, h, key_file));
+    PL_TRY(load(&ca, &own));
+    PL_TRY(issue(&ca, out, subject));
+    pl_wr_bytes(out, pl_wr_span(&own));
+    return pl_wr_end(out);
 }
 
 pl_err tool_tpm_ca_certify(const struct tool_home *h, struct pl_wr *out, struct pl_span spki,
                            const char *name, enum pl_provider provider, int64_t days)
 {
-    struct ca ca PL_CLEANUP(ca_end) = {0};
-    struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
-    PL_TRY(ca_begin(&ca, h));
-    PL_TRY(load(&ca, &own));
-    PL_TRY(issue(&ca, out, &(struct subject){name, spki, PL_ARR(key_extensions), days, provider}));
-    pl_wr_bytes(out, pl_wr_span(&own));
-    return pl_wr_end(out);
+    return certify(out, h, TOOL_TPM_CA_KEY,
+                   &(struct subject){name, spki, PL_ARR(key_extensions), days, provider});
+}
+
+pl_err tool_tpm_personal_certify(const struct tool_home *h, struct pl_wr *out, struct pl_span spki,
+                                 const char *name, int64_t days)
+{
+    return certify(out, h, TOOL_TPM_PERSONAL_KEY,
+                   &(struct subject){name, spki, PL_ARR(key_extensions), days, PL_PROVIDER_NONE});
+}
+
+pl_err tool_tpm_digest(char out[static 65], struct pl_span spki)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_sha256_one(c, digest, spki));
+    pl_hex(out, PL_ARR(digest));
+    return PL_OK;
 }
 
 pl_err tool_tpm_ca_of(bool *out_found, uint8_t out_sha256[static PL_SHA256_BYTES],

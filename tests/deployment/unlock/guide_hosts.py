@@ -1,24 +1,20 @@
-"""Hosts on which the shell blocks of the deployment guides run as they stand, with the production programs.
-
-Each host has its own network and mount namespaces and its own swtpm. The programs in STAND_INS take the place of
-SSH, systemd, APT and the firmware: a boot restarts the TPM and measures the host's file `image` into it.
-"""
+"""The shell blocks of the deployment guides run as they stand, on the hosts of harness/hosts.py."""
 import os
 import pty
 import re
 import shutil
-import subprocess
 from types import SimpleNamespace
 
+from harness import ROOT
 from harness.updates import all_serve, status
 
-from harness.custodians import PLEIAD, ok, read, roster, said, until, write
+from harness.custodians import ok, read, roster, said, until, write
 from harness.agents import path
+from harness.hosts import lose, make_site, must, on, shell
 
 from harness.reference import Reference
 from harness.maintainer import Service, eventually, is_safe
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', '..')
 GUIDES = 'deployment', 'operate', 'recover', 'maintenance'
 # The four steps that the guides abbreviate with the comment `# quorum`.
 QUORUM = '''quorum() {
@@ -30,94 +26,6 @@ QUORUM = '''quorum() {
 }
 '''
 HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
-STAND_INS = {
-    'ssh': '''host=$SCENE/$1; shift
-exec nsenter -t "$(cat "$host/pid")" -n -m env -C "$host" PLEIAD_TPM="swtpm:path=$host/tpm" \\
-    STATE_DIRECTORY="$host/state" sh -c "$*"''',
-    'systemctl': '''[ "$*" = 'restart pleiad-vaultd.service' ] || exit 0
-touch enabled running; : > start.log
-(while [ -e running ] && { sh -c 'echo $$ > vault.pid; exec pleiad-vaultd --system'; [ $? = 75 ]; }; do :; done) \\
-    < /dev/null 2>&1 | tee -a vault.log start.log > /dev/null 2>&1 &
-for _ in $(seq 600); do grep -qE '"event":"(ready|locked|waiting-for-witnesses)"' start.log && exit; sleep 0.1; done
-exit 1''',
-    'systemd-sysusers': '',
-    'systemd-tmpfiles': '',
-    'pleiad-hold': '',  # these hosts have no packages to hold
-    'apt-get': 'cp "$SCENE/archive" image',
-    'power-on': '''swtpm socket --tpm2 --tpmstate dir=chip --flags not-need-init,startup-clear \\
-    --server "type=unixio,path=$PWD/tpm" --ctrl "type=unixio,path=$PWD/tpm.ctrl" < /dev/null > /dev/null 2>&1 &
-echo $! > swtpm.pid
-until tpm2_pcrread -T "$PLEIAD_TPM" sha256:11 > /dev/null 2>&1; do sleep 0.05; done
-tpm2_pcrextend -T "$PLEIAD_TPM" "11:sha256=$(sha256sum < image | cut -c 1-64)"
-ip link set eth0 up
-[ ! -e enabled ] || systemctl restart pleiad-vaultd.service''',
-    'power-off': '''rm -f running
-[ "$1" != KILL ] || ip link set eth0 down
-for file in vault.pid swtpm.pid; do
-    [ -e $file ] || continue
-    kill -"$1" "$(cat $file)"
-    while kill -0 "$(cat $file)"; do sleep 0.05; done
-    rm $file
-done 2> /dev/null
-ip link set eth0 down''',
-    'reboot': '(power-off TERM; sleep 2; power-on) < /dev/null > reboot.log 2>&1 &',
-}
-
-
-def shell(command, env=None, **more):
-    return subprocess.run(['bash', '-euo', 'pipefail', '-c', command], text=True, capture_output=True, timeout=600,
-                          env={**os.environ, **(env or {})}, **more)
-
-
-def must(command):
-    done = shell(command)
-    if done.returncode:
-        raise RuntimeError(f'{command}: {done.stderr}')
-    return done.stdout
-
-
-def on(hosts, command):
-    must('; '.join(f"ssh {host} '{command}'" for host in hosts))
-
-
-def make_desk():
-    for folder in 'bin', 'etc', 'etc/pleiad':
-        os.mkdir(folder)
-    for name, body in STAND_INS.items():
-        write('bin/' + name, f'#!/bin/sh\n{body}\n', 0o700)
-    for program in PLEIAD, os.environ['VAULTD'], os.path.join(ROOT, 'packaging', 'pleiad-service'):
-        os.symlink(program, 'bin/' + os.path.basename(program))
-    os.environ.update(PATH=path('bin') + ':/usr/sbin:/usr/bin:/sbin:/bin', SCENE=path(),
-                      PLEIAD_PASSPHRASE_FILE=write(path('passphrase'), 'a long passphrase\n', 0o600))
-    for name in 'ld.so.cache', 'passwd':
-        shutil.copy('/etc/' + name, 'etc')
-    write('etc/nsswitch.conf', 'hosts: files\n')
-    write('etc/hosts', ''.join(f'203.0.113.{i} {host}\n' for i, host in enumerate(HOSTS, 1)))
-    must(f"mount --bind {path('etc')} /etc; ip link set lo up; ip link add lan type bridge;"
-         'ip address add 203.0.113.100/24 dev lan; ip link set lan up')
-
-
-def make_host(number, host):
-    shutil.copytree('etc', host + '/etc')
-    holder = subprocess.Popen(['unshare', '--net', '--mount', 'sh', '-ec', f'mount --bind {host}/etc /etc;'
-                               f'mount -t tmpfs run /run; mkdir -p /run/systemd/system; echo $$ > {host}/pid;'
-                               'exec sleep infinity'])
-    until(lambda: shell(f'test -s {host}/pid').returncode == 0)
-    must(f'ip link add {host} type veth peer name eth0 netns {holder.pid}; ip link set {host} master lan up')
-    on([host], f'ip link set lo up && ip address add 203.0.113.{number}/24 dev eth0')
-    install(host)
-
-
-def install(host):
-    on([host], 'mkdir -p -m 700 state chip etc/pleiad && apt-get && power-on')
-
-
-def lose(*hosts):
-    """Each burns down, and a new machine gets its name. The remains are in lost-HOST."""
-    on(hosts, 'power-off KILL')
-    for host in hosts:
-        must(f'rm -rf lost-{host}; mkdir lost-{host}; mv {host}/{{state,chip,etc/pleiad,image,enabled}} lost-{host}')
-        install(host)
 
 
 def follow(section, number=0, person=None, lines=slice(None), awaits_quorum=False):
@@ -167,10 +75,8 @@ class Hosts:
 
     def __init__(self):
         self.releases, self.team = 0, Team()
-        write('archive', '0')
-        make_desk()
-        for number, host in enumerate(HOSTS, 1):
-            make_host(number, host)
+        make_site(HOSTS)
+        os.environ['PLEIAD_PASSPHRASE_FILE'] = write(path('passphrase'), 'a long passphrase\n', 0o600)
 
     def set_up(self, custodians):
         must('for who in ben cy; do pleiad identity new --out $who.pem; done')

@@ -9,22 +9,17 @@ As in that guide, two administrators are the quorum, and a maintainer does the r
 import base64
 import os
 import shutil
-import subprocess
 import sys
 from contextlib import contextmanager
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
+from harness import hosts
+
 ON_HOSTS, KEYS, UPDATES = sys.argv[1] == 'hosts', int(sys.argv[2]), int(sys.argv[3])
-MOUNTS = os.readlink('/proc/self/ns/mnt')
-# The hosts replace /etc and add network devices, so this script first starts itself again in new namespaces.
-if ON_HOSTS and os.environ.setdefault('YEAR_OUTER_MOUNTS', MOUNTS) == MOUNTS:
-    isolate = ['unshare', '--map-root-user', '--pid', '--fork', '--kill-child', '--mount-proc', '--net']
-    if subprocess.run([*isolate, 'true']).returncode:
-        print('1..0 # SKIP this user cannot create namespaces')
-        sys.exit(0)
-    os.execvp('unshare', [*isolate, 'bash', '-c', '"$@"; exit', 'init', sys.executable, *sys.argv])
+if ON_HOSTS:
+    hosts.isolate()
 os.environ['VAULTD'] = os.path.abspath(os.environ['VAULTD'])
 from guide_hosts import Hosts  # noqa: E402
 from harness.custodians import Custodian, end, keyring, ok, play, pleiad, refused, said, until, write  # noqa: E402
