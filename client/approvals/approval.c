@@ -1,5 +1,6 @@
 /* Opening an approval file and adding signatures to it. */
 #include "client/approvals/approval.h"
+#include "client/approvals/enrolment.h"
 #include "client/identity/signing_key.h"
 #include "platform/input/input.h"
 
@@ -279,6 +280,7 @@ pl_err pl_approval_current(const struct pl_approval *a)
 {
     const struct pl_approval_file *f = &a->content->file;
     PL_REQUIRE(!pl_use_document_unlisted(&f->at[0].act.params, f->m.document), APPROVAL_UNLISTED);
+    PL_TRY(pl_check_enrolment(a->content));
     return check_time(a);
 }
 

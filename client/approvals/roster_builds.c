@@ -1,5 +1,6 @@
 /* How a roster changes the accepted builds. A heading says what a profile's change means, and the
  * lines below it are the whole structural difference. */
+#include "client/approvals/enrolment.h"
 #include "client/approvals/roster_display.h"
 #include "policy/roster.h"
 
@@ -122,6 +123,7 @@ void pl_display_builds(struct pl_wr *w, struct pl_spans was, struct pl_spans is)
     struct pl_span former[PL_ROSTER_BUILDS] = {0};
     const struct pl_span none = {0};
     const unsigned taken = pair(former, was, is);
+    pl_display_enrolment(w, was, is);
     for (size_t k = 0; k < was.n; k++)
         if (!(taken >> k & 1))
             tell(w, heading(was, is, was.v[k], none), was.v[k], none);

@@ -1,4 +1,5 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
+#include "attest/tpm/personal.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/holds.h"
 #include "client/inventory/lost.h"
@@ -522,7 +523,7 @@ static void advise_on_authorities(struct advisor *a)
 {
     const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
     struct pl_authorities listed = {0};
-    if (roster)
+    if (roster && pl_tpm_rule_of_roster(roster->statement) == PL_TPMS_ANY)
         pl_authorities_of_roster(&listed, roster->statement);
     for (const struct pl_authority *one = listed.one; one < listed.one + listed.n; one++) {
         const char *keeper = pl_health_former_keeper(a->report, one);
@@ -530,8 +531,8 @@ static void advise_on_authorities(struct advisor *a)
         if (!keeper)
             say(&p, "",
                 "whoever has the key of the TPM authority %s can forge a vault's evidence, "
-                "whatever "
-                "the quorum is; pleiad-tpm(1) says how to keep or destroy it",
+                "whatever the quorum is; unless the vaults are sealed, end that with `pleiad "
+                "constellation set --list-tpms`",
                 one->label);
         else
             say(&p, "",

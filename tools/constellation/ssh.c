@@ -33,10 +33,16 @@ struct login {
 bool ssh_is_wanted(const struct tool *t) { return tool_nth_if_taken(t, "ssh", 0) != NULL; }
 
 /* A valid endpoint has only letters, digits, dots, hyphens and colons, apart from its brackets. */
+bool ssh_takes(const char *endpoint)
+{
+    return strlen(endpoint) < HOST_SIZE && pl_endpoint_ok(pl_span_str(endpoint)) &&
+           *endpoint != '-';
+}
+
 static int login_for(struct login *out, const struct tool *t, const char *endpoint)
 {
     *out = (struct login){.t = t, .port = ""};
-    if (strlen(endpoint) >= HOST_SIZE || !pl_endpoint_ok(pl_span_str(endpoint)) || *endpoint == '-')
+    if (!ssh_takes(endpoint))
         return tool_fail_with(t, endpoint, PL_FAIL(CONSTELLATION_MEMBER),
                               "this is not a host name that ssh can take; use a DNS name or an IP "
                               "address");

@@ -30,6 +30,8 @@ struct ssh_hosts {
 };
 
 bool ssh_is_wanted(const struct tool *t);
+/* Whether the host of an endpoint is a name or address that ssh cannot take for anything else. */
+bool ssh_takes(const char *endpoint);
 
 /* The following return -1 to go on, or else the exit code of an error that they have reported. */
 

@@ -34,12 +34,14 @@ bool tpms_are_listed(const struct constellation *c)
 
 bool tpms_has(struct pl_span statement, const char *digest)
 {
+    char quoted[HEX_SIZE + 3];
+    snprintf(quoted, sizeof(quoted), "\"%s\"", digest);
     struct pl_span profile;
     struct pl_json j;
     pl_json_init(&j, pl_json_member(statement, "vault_profiles"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
-        if (pl_profile_is_enrolled(profile) && strlen(digest) == HEX_SIZE - 1 &&
-            pl_span_contains(pl_json_member(profile, "platforms"), digest))
+        if (pl_profile_may_be_enrolled(profile) &&
+            pl_span_contains(pl_json_member(profile, "platforms"), quoted))
             return true;
     return false;
 }

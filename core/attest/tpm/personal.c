@@ -34,9 +34,15 @@ bool pl_profile_is_personal(struct pl_span profile)
     return is_personal(tee_of(profile), PL_LIT(PL_CUSTOM_TEE PL_PERSONAL_LABEL));
 }
 
-bool pl_profile_is_enrolled(struct pl_span profile)
+bool pl_profile_may_be_enrolled(struct pl_span profile)
 {
     return begins_with(tee_of(profile), PL_LIT(PL_CUSTOM_TEE)) &&
+           pl_span_contains(pl_json_member(profile, "measurements"), "\"pcr");
+}
+
+bool pl_profile_is_enrolled(struct pl_span profile)
+{
+    return pl_profile_may_be_enrolled(profile) &&
            pl_json_member(pl_json_member(profile, "measurements"), "pcr_digest").n;
 }
 

@@ -18,6 +18,8 @@ bool pl_label_is_personal(const char *label);
 bool pl_profile_is_personal(struct pl_span profile);
 /* Whether it is a vault's profile for TPMs under any enrolment authority. */
 bool pl_profile_is_enrolled(struct pl_span profile);
+/* The same for any profile that such a TPM might satisfy, such as one that names its registers. */
+bool pl_profile_may_be_enrolled(struct pl_span profile);
 bool pl_profile_lists_platforms(struct pl_span profile);
 
 enum pl_tpm_rule {

@@ -1,0 +1,108 @@
+#include "client/approvals/enrolment.h"
+#include "attest/tpm/personal.h"
+#include "client/approvals/roster_display.h"
+#include "policy/roster.h"
+
+#include <stdio.h>
+
+/* ---- Refusing -------------------------------------------------------------------------------- */
+
+static bool is_open(struct pl_span profile)
+{
+    return pl_profile_is_personal(profile) && !pl_profile_lists_platforms(profile);
+}
+
+static pl_err refuse(pl_err e, struct pl_span profile, const char *where)
+{
+    const struct pl_span tee = pl_json_member(profile, "tee");
+    return pl_hsm_explain(e,
+                          "%s accepts any TPM under the enrolment authority %.*s, so whoever has "
+                          "its key could forge evidence alone; have the request made again with a "
+                          "list of `platforms`",
+                          where, (int)tee.n, (const char *)tee.p);
+}
+
+static pl_err check_policy(struct pl_span next, struct pl_span present)
+{
+    static const char *const sets[] = {"profiles", "vault_profiles"};
+    char name[PL_JSON_KEY_BYTES + 1];
+    for (size_t i = 0; i < sizeof(sets) / sizeof(*sets); i++) {
+        struct pl_span key, profile;
+        struct pl_json j;
+        pl_json_init(&j, pl_json_member(next, sets[i]));
+        for (pl_json_object(&j); pl_json_key(&j, &key);) {
+            (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+            if (pl_json_raw(&j, &profile) && is_open(profile) &&
+                !pl_span_eq(profile, pl_json_member(pl_json_member(present, sets[i]), name)))
+                return refuse(PL_FAIL(POLICY_VALUE), profile, "the policy");
+        }
+    }
+    return PL_OK;
+}
+
+/* The requester chooses an authority's label. Once a roster lists its TPMs, every authority
+ * therefore needs the list. */
+static pl_err check_roster(const struct pl_roster_request *r)
+{
+    const bool has_lists = pl_tpm_rule_of_roster(r->current->statement) == PL_TPMS_LISTED;
+    for (size_t i = 0; i < r->next->m.vault_profiles.n; i++) {
+        const struct pl_span profile = r->next->m.vault_profiles.v[i];
+        if (is_open(profile) ||
+            (has_lists && pl_profile_may_be_enrolled(profile) && !pl_profile_lists_platforms(profile)))
+            return refuse(PL_FAIL(ROSTER_FORM), profile, "the roster");
+    }
+    for (size_t i = 0; i < r->m.policies.n; i++)
+        PL_TRY(check_policy(r->m.policies.v[i], (struct pl_span){0}));
+    return PL_OK;
+}
+
+pl_err pl_check_enrolment(const struct pl_approval_content *request)
+{
+    if (request->roster.next)
+        return check_roster(&request->roster);
+    for (size_t i = 0; i < request->file.vaults; i++) {
+        const struct pl_approval_seat *at = &request->file.at[i];
+        PL_TRY(at->next ? check_policy(pl_policy_text(at->next), pl_policy_text(at->policy))
+                        : PL_OK);
+    }
+    return PL_OK;
+}
+
+/* ---- Showing --------------------------------------------------------------------------------- */
+
+/* Whether one of the first n profiles of an enrolment authority has the value in this list. */
+static bool is_listed(struct pl_spans profiles, size_t n, const char *list, struct pl_span value)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct pl_span one;
+        struct pl_json j;
+        pl_json_init(&j, pl_json_member(profiles.v[i], list));
+        for (pl_json_array(&j); pl_json_item(&j) && pl_json_plain(&j, &one);)
+            if (pl_span_eq(one, value) && pl_profile_may_be_enrolled(profiles.v[i]))
+                return true;
+    }
+    return false;
+}
+
+static void tell_own(struct pl_wr *w, struct pl_spans own, struct pl_spans other, const char *list,
+                     const char *title)
+{
+    for (size_t i = 0; i < own.n; i++) {
+        struct pl_span value;
+        struct pl_json j;
+        if (!pl_profile_may_be_enrolled(own.v[i]))
+            continue;
+        pl_json_init(&j, pl_json_member(own.v[i], list));
+        for (pl_json_array(&j); pl_json_item(&j) && pl_json_plain(&j, &value);)
+            if (!is_listed(other, other.n, list, value) && !is_listed(own, i, list, value))
+                pl_display_line(w, "%s %.*s", title, (int)value.n, (const char *)value.p);
+    }
+}
+
+void pl_display_enrolment(struct pl_wr *w, struct pl_spans was, struct pl_spans is)
+{
+    tell_own(w, is, was, "platforms", "Accept the TPM");
+    tell_own(w, was, is, "platforms", "Drop the TPM");
+    tell_own(w, is, was, "roots", "Accept the enrolment authority");
+    tell_own(w, was, is, "roots", "Drop the enrolment authority");
+}

@@ -1,0 +1,71 @@
+"""A team on the hosts of harness/hosts.py. Ann has founded it, and two of Ann, Ben and Cy are its quorum."""
+import json
+
+from harness.desks import at, does, key_of, ok, pleiad, read, said, until, write
+from harness.updates import all_serve, states
+
+FOUR = ['host1', 'host2', 'host3', 'host4']
+
+
+def init():
+    for who in 'ben', 'cy':
+        pleiad('identity', 'new', '--no-passphrase', '--out', who + '.pem')
+    pleiad('team', 'init', 'ann', '--no-passphrase', '--admin', 'ben=ben.pem.pub', '--admin', 'cy=cy.pem.pub')
+
+
+def invite():
+    write('invitation.json', pleiad('team', 'invite'))
+    for who in 'ben', 'cy':
+        does(who, 'join', 'invitation.json', '--identity', who + '.pem')
+
+
+def create_keys():
+    """One of each kind, which the member `app` may use."""
+    pleiad('join', 'invitation.json', '--dir', 'app', '--no-passphrase')
+    pleiad('team', 'add', f'app={key_of("app")}.pub', '--sign-with', 'ben.pem')
+    for purpose in 'signing', 'encryption':
+        write(purpose, pleiad('policy', 'new', purpose, '--client', 'app'))
+    for name, kind, purpose in [('joint', 'ed25519', 'signing'), ('whole', 'p256', 'signing'),
+                                ('data', 'aes256_gcm', 'encryption')]:
+        pleiad('key', 'create', '--type', kind, '--name', name, '--policy', purpose)
+    pleiad('key', 'split', '--name', 'db', '-k', '2', '-n', '4', input='a secret')
+
+
+def roster():
+    return json.loads(does('cy', 'team', 'show', '--json'))['roster']
+
+
+def profiles():
+    return {profile['tee']: profile['platforms'] for profile in roster()['vault_profiles']}
+
+
+def ask(admin, *args):
+    """Runs a command that needs the quorum. Its request then waits in the team's records."""
+    done = at(admin, *args)
+    if 'pleiad approve' not in said(done):
+        raise RuntimeError(f'{args}: {said(done)}')
+    return done
+
+
+def approve(admin, *args):
+    return at(admin, 'approve', '--yes', *args)
+
+
+def altered(request, change):
+    """Returns a copy of a request that nobody has signed, with `change` applied to each vault profile."""
+    document = json.loads(read(request))
+    document['next']['proofs'] = []
+    for profile in document['next']['roster']['vault_profiles']:
+        change(profile)
+    return write('altered.json', json.dumps(document))
+
+
+def check_health(after):
+    ok(f'{after}: all vaults serve', all_serve(), states())
+    done = at('cy', 'drill', '--all')
+    ok(f'{after}: every key has all its copies', done.returncode == 0, said(done))
+    ok(f'{after}: the keys sign, and the secret opens',
+       all(at('app', 'sign', '--json', '--key', key, 'signing').returncode == 0 for key in ('joint', 'whole')) and
+       does('ben', 'key', 'recover', '--key', 'db') == 'a secret')
+    ok(f'{after}: the status has no problems', until(lambda: 'no problems' in said(at('cy', 'status'))),
+       said(at('cy', 'status')))
