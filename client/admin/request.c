@@ -1,6 +1,5 @@
 /* Requesting an approval for an operation on a handle's key. */
 #include "client/admin/admin.h"
-#include "private/requests.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -17,14 +16,13 @@ static pl_err own_requester(uint8_t out[static 32], struct pl_admin *a)
     return PL_FAIL(CALL_ARGUMENT);
 }
 
-static pl_err request(char **out_json, struct pl_admin *a, const struct pl_request_spec *spec,
-                      bool has_plan)
+static pl_err request(char **out_json, struct pl_admin *a, const struct pl_request_spec *spec)
 {
     const struct pl_recover_order key = pl_admin_order(a, NULL);
     struct pl_approval_order order = {
         .key = &key, .op = spec->op, .requester = spec->requester, .life_s = spec->life_s};
     uint8_t requester[32];
-    if (!order.op && !has_plan) {
+    if (!order.op && !a->apply) {
         pl_app_say(a->app, "", "name an operation, or make a plan first");
         return PL_FAIL(CALL_ARGUMENT);
     }
@@ -38,30 +36,18 @@ static pl_err request(char **out_json, struct pl_admin *a, const struct pl_reque
         order.requester = requester;
     }
     /* A plan relies on the report of the call that made it. */
-    return pl_approval_request(out_json, a->app, &order, has_plan ? &a->step : &a->report);
+    return pl_approval_request(out_json, a->app, &order, a->apply ? &a->step : &a->report);
 }
 
-static pl_err open_request(struct pl_approval **out, struct pl_admin *admin,
-                           const struct pl_request_spec *spec, bool has_plan)
+pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
+                        struct pl_approval **out)
 {
     char *json PL_CLEANUP(pl_heap_cleanup) = NULL;
     struct pl_request_spec s;
     *out = NULL;
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     PL_TRY(pl_admin_enter(admin));
-    PL_TRY(pl_admin_leave(admin, request(&json, admin, &s, has_plan)));
+    PL_TRY(pl_admin_leave(admin, request(&json, admin, &s)));
     PL_ASSERT(json);
     return pl_approval_open_claimed(out, json, s.reason, s.file_name);
-}
-
-pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
-                        struct pl_approval **out)
-{
-    return open_request(out, admin, spec, admin->apply != NULL);
-}
-
-pl_err pl_admin_request_denied(struct pl_admin *admin, const struct pl_request_spec *spec,
-                               struct pl_approval **out)
-{
-    return open_request(out, admin, spec, admin->plan.op != NULL);
 }

@@ -54,10 +54,6 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
 
 /* ---- Making one ------------------------------------------------------------------------------ */
 
-/* pl_admin_request() for a plan whose application the vaults have just denied. */
-PL_CHECKED pl_err pl_admin_request_denied(struct pl_admin *admin,
-                                          const struct pl_request_spec *spec,
-                                          struct pl_approval **out);
 /* Appends a copy of an item to *w, which is created if it is NULL. `planned` is the handle that has
  * planned the change, or NULL. LIST_LONG. */
 PL_CHECKED pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,

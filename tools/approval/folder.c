@@ -47,6 +47,16 @@ static pl_err set_path(struct folder *f, const char *folder, size_t i)
     return PL_OK;
 }
 
+static pl_err check_one(struct folder *f, struct tool *t, struct pl_approval *request, size_t i,
+                        size_t n)
+{
+    PL_TRY(pl_approval_current(request));
+    PL_TRY(tool_names_check(&f->names, t, request));
+    f->retired[i] = tool_names_retired(&f->names, t, request);
+    tool_progress(t, "checking requests", i, n);
+    return PL_OK;
+}
+
 static pl_err read_all(struct folder *f, struct tool *t, const char *folder)
 {
     const int n = scandir(folder, &f->file, tool_is_request_file, alphasort);
@@ -60,10 +70,7 @@ static pl_err read_all(struct folder *f, struct tool *t, const char *folder)
         PL_TRY(set_path(f, folder, i));
         PL_TRY(tool_read(&text, f->path, PL_APPROVAL_BYTES_MAX));
         PL_TRY(pl_approval_open(&f->request[i], text.p, text.n));
-        PL_TRY(pl_approval_current(f->request[i]));
-        PL_TRY(tool_names_check(&f->names, t, f->request[i]));
-        f->retired[i] = tool_names_retired(&f->names, t, f->request[i]);
-        tool_progress(t, "checking requests", i, f->n);
+        PL_TRY(check_one(f, t, f->request[i], i, f->n));
     }
     return PL_OK;
 }
@@ -75,6 +82,12 @@ static bool ends_with_templates(const struct folder *f)
 }
 
 /* The use of a key needs a look at its data, and a roster has a display of its own. */
+static bool is_change(const struct pl_approval *request)
+{
+    const struct pl_approval_info *info = pl_approval_about(request);
+    return info->targets && !pl_op_is_use(pl_op_of(pl_span_str(info->op)));
+}
+
 static int read_and_show(struct folder *f, struct tool *t, const char *folder, FILE *out)
 {
     pl_err e = read_all(f, t, folder);
@@ -84,14 +97,25 @@ static int read_and_show(struct folder *f, struct tool *t, const char *folder, F
     if (e != PL_OK)
         return tool_use_fail(t, *f->path ? f->path : folder, e);
     f->keys = f->n - ends_with_templates(f);
-    for (size_t i = 0; i < f->keys; i++) {
-        const struct pl_approval_info *info = pl_approval_about(f->request[i]);
-        if (!info->targets || pl_op_is_use(pl_op_of(pl_span_str(info->op))))
+    for (size_t i = 0; i < f->keys; i++)
+        if (!is_change(f->request[i]))
             return tool_usage(t, "%s is no change of a key; sign it on its own",
                               f->file[i]->d_name);
-    }
     e = tool_approval_show_many(out, f->request, f->retired, f->keys, f->names.team);
     return e == PL_OK ? -1 : tool_fail(t, folder, e);
+}
+
+int tool_present_keys(struct tool *t, struct pl_approval *const *request, size_t n,
+                      const char *subject)
+{
+    struct folder f PL_CLEANUP(folder_free) = {0};
+    pl_err e = n <= REQUESTS_MAX ? PL_OK : PL_FAIL(LIST_LONG);
+    for (size_t i = 0; e == PL_OK && i < n; i++)
+        e = is_change(request[i]) ? check_one(&f, t, request[i], i, n) : PL_FAIL(APPROVAL_OP);
+    tool_progress_end(t);
+    if (e == PL_OK)
+        e = tool_approval_show_many(stderr, request, f.retired, n, f.names.team);
+    return e == PL_OK ? tool_check_signers_pins(t, request, n) : tool_use_fail(t, subject, e);
 }
 
 int tool_show_folder(struct tool *t, const char *folder)

@@ -1,15 +1,18 @@
 #include "tools/cli/each_change.h"
 #include "base/message.h"
+#include "platform/failure.h"
 #include "platform/platform.h"
 #include "pleiad/policy.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "tools/cli/asking.h"
 #include "tools/cli/keys.h"
 #include "tools/console/send.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -21,7 +24,12 @@ struct run {
     unsigned approvals;      /* the most that any key needs; 0: not known */
     size_t partial;          /* requests that omit a vault because it did not answer */
     char requests[PATH_MAX]; /* the file or folder that they were written to */
+    bool writes_files;
+    struct tool_asking asking;
+    const struct pl_wr *confirmed; /* the document of the one key's plan; NULL for a list */
 };
+
+static void run_end(struct run *r) { tool_asking_end(&r->asking); }
 
 pl_err tool_change_set(const struct tool_changing *k, enum tool_outcome outcome, const char *text)
 {
@@ -132,9 +140,13 @@ static pl_err request(struct run *r, struct tool_changing *k)
         return PL_OK;
     PL_TRY(text ? tool_open_request(&made, k->each->t, pl_hsm_result_bytes(text, NULL))
                 : tool_change_request(&made, k, r->change->op));
-    const pl_err why = write_request(r, k, made);
+    const pl_err why = r->writes_files ? write_request(r, k, made) : PL_OK;
     if (why != PL_OK)
         return fail_at_file(k, r->requests, why);
+    if (tool_may_ask(k->each->t)) {
+        PL_TRY(pl_waiting_add(&r->asking.request, made, k->admin));
+        (void)pl_waiting_items(r->asking.request, &k->key->item);
+    }
     r->partial += !k->key->retired && omits_failed_vault(made, k->admin, true);
     r->approvals = k->key->approvals > r->approvals ? k->key->approvals : r->approvals;
     k->key->outcome = TOOL_KEY_REQUESTED;
@@ -154,7 +166,7 @@ int tool_request_save(struct tool *t, const char *subject, pl_err e,
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_text(t, "request"), e);
 }
 
-static void say_next(const struct run *r, const struct tool *t)
+static void say_how_to_sign(const struct run *r, const struct tool *t)
 {
     char others[32] = "the others";
     if (r->approvals)
@@ -167,6 +179,16 @@ static void say_next(const struct run *r, const struct tool *t)
               r->one_file ? " --out SIGNED.json" : "");
     tool_note(t, "then repeat this command with --approval %s",
               r->one_file ? "SIGNED.json, once for each" : r->requests);
+}
+
+static void say_next(const struct run *r, const struct tool *t)
+{
+    if (r->asking.state == TOOL_ASKED)
+        tool_asking_tell(&r->asking);
+    if (r->asking.state == TOOL_ASKED && *r->requests)
+        tool_note(t, "a copy of it for `pleiad approval sign` is in %s", r->requests);
+    else if (*r->requests)
+        say_how_to_sign(r, t);
     if (r->partial)
         tool_note(
             t,
@@ -321,9 +343,22 @@ static const char *cause_of(const struct tool_change *c, const struct tool_chang
                  "reason [DENIED]";
 }
 
+/* Whether the call that has just failed lacks only approvals, for which colleagues can be asked. */
+static bool lacks_approvals(const struct tool_changing *k, pl_err why)
+{
+    const struct pl_admin_vault *v;
+    bool approvable = why != PL_OK && pl_failure_last()->diagnosis.approvable;
+    for (size_t i = 0; why != PL_OK && k->admin && (v = pl_admin_vault_at(k->admin, i)); i++)
+        approvable |= v->approvable;
+    return approvable && !k->approvals->n && tool_may_ask(k->each->t);
+}
+
 static void explain_refusal(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
+    const bool approvable = lacks_approvals(k, why);
+    k->key->plan = k->key->text;
     tool_each_fail(k->each, k->key, k->admin, why);
+    k->key->denial = approvable ? k->key->text : NULL;
     char stated[1024];
     const char *cause = stated_cause(k->admin);
     if (cause)
@@ -435,6 +470,23 @@ void tool_change_plan(struct tool_each *e, const struct tool_change *change)
     tool_each_run(e, "reading keys", TOOL_KEY_OPEN, plan_key, &(struct run){.change = change});
 }
 
+/* Those that colleagues have left in the key's waiting request. */
+static void take_approvals(struct tool_approvals *out, const struct run *r,
+                           const struct tool_each_key *key)
+{
+    size_t n;
+    if (r->asking.state == TOOL_APPROVED && key->item)
+        out->file[out->n++] =
+            pl_approval_bytes(pl_waiting_items(r->asking.request, &n)[key->item - 1]);
+}
+
+static bool is_as_confirmed(const struct run *r, const struct tool_changing *k)
+{
+    const struct pl_admin_plan *plan = pl_admin_planned(k->admin);
+    return !r->confirmed || !plan ||
+           pl_span_eq(tool_span(plan->document), pl_wr_span(r->confirmed));
+}
+
 static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                         void *arg)
 {
@@ -444,17 +496,95 @@ static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct p
     struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
     struct tool_changing k PL_CLEANUP(changing_end) = changing(e, key, admin, c);
     k.approvals = &approvals;
+    take_approvals(&approvals, r, key);
     PL_TRY(c->plan ? plan_and_sort(c, &k) : PL_OK);
     key->warning = NULL; /* it was shown with the plan */
     if (key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
-    if (key->text != shown)
+    if (key->text != shown || !is_as_confirmed(r, &k))
         return tool_each_set(e, key, TOOL_KEY_FAILED,
                              "the key has changed since its plan was shown; repeat the command");
-    if (only_requests(e->t, c) || (key->approvals && !is_approved(e->t)))
+    const bool is_denied = key->denial || (key->retired && tool_may_ask(e->t));
+    if (only_requests(e->t, c) || (key->approvals && !is_approved(e->t)) ||
+        (is_denied && !approvals.n))
         return request(r, &k);
     return apply(c, &k, &approvals, key->approvals || !(c->counts_approvals || key->has_it));
 }
+
+/* ---- Asking colleagues ----------------------------------------------------------------------- */
+
+static void set_all(struct tool_each *e, enum tool_outcome from, enum tool_outcome to)
+{
+    for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
+        if (key->outcome != from || (!key->denial && !key->item))
+            continue;
+        key->outcome = to;
+        key->text = to == TOOL_KEY_FAILED && key->denial ? key->denial
+                    : key->denial                        ? key->plan
+                                                         : key->text;
+    }
+}
+
+/* Makes the requests of the keys that were denied, and of their retired copies. */
+static pl_err request_denied(struct run *r, struct tool_each *e)
+{
+    bool any = false;
+    for (size_t i = 0; i < e->keys; i++)
+        any |= e->key[i].denial != NULL;
+    if (!any)
+        return PL_OK;
+    set_all(e, TOOL_KEY_FAILED, TOOL_KEY_PLANNED);
+    if (r->change->removes) {
+        PL_TRY(tool_each_add_retired(e));
+        tool_change_plan(e, r->change);
+    }
+    tool_each_run(e, "making requests", TOOL_KEY_PLANNED, carry_out, r);
+    return PL_OK;
+}
+
+static pl_err add_roster(struct run *r, struct tool *t)
+{
+    struct pl_approval *roster PL_CLEANUP(pl_approval_cleanup) = NULL;
+    const struct tool_change *c = r->change;
+    PL_TRY(c->request_roster ? c->request_roster(&roster, t, c->arg) : PL_OK);
+    return roster ? pl_waiting_add(&r->asking.request, roster, NULL) : PL_OK;
+}
+
+/* Posts the requests, and for a person waits until they are approved or completed. It returns an
+ * exit code only if that wait has failed. */
+static int ask_colleagues(struct run *r, struct tool_each *e)
+{
+    struct tool_asking *a = &r->asking;
+    pl_err why = request_denied(r, e);
+    if (why == PL_OK && a->request)
+        why = add_roster(r, e->t);
+    if (why != PL_OK)
+        (void)tool_use_fail(e->t, "the request", why);
+    else if (a->request)
+        tool_ask(a, e->t);
+    if (a->state == TOOL_UNASKED && a->request && !*r->requests) {
+        tool_asking_save(a);
+        set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_FAILED);
+    }
+    if (why != PL_OK)
+        set_all(e, TOOL_KEY_PLANNED, TOOL_KEY_FAILED);
+    return a->state == TOOL_ASKED && tool_is_typed(e->t) ? tool_asking_wait(a) : -1;
+}
+
+static int ask_for_list(struct run *r, struct tool_each *e)
+{
+    const int code = ask_colleagues(r, e);
+    if (r->asking.state == TOOL_COMPLETED)
+        set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_CHANGED);
+    if (r->asking.state != TOOL_APPROVED)
+        return code;
+    set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_PLANNED);
+    tool_each_run(e, "changing keys", TOOL_KEY_PLANNED, carry_out, r);
+    tool_asking_close(&r->asking);
+    return -1;
+}
+
+/* ---- Confirming and carrying out ------------------------------------------------------------- */
 
 /* Approvers would sign an earlier command's requests together with the new ones. */
 static bool has_requests(const char *folder)
@@ -501,8 +631,10 @@ static int confirm(struct tool_each *e, const struct tool_change *c)
 int tool_change_planned(struct tool_each *e, const struct tool_change *change)
 {
     const struct tool *t = e->t;
-    struct run r = {.change = change,
-                    .one_file = !e->items.has_pattern && tool_each_to_request(e) == 1};
+    struct run r PL_CLEANUP(run_end) = {
+        .change = change,
+        .one_file = !e->items.has_pattern && tool_each_to_request(e) == 1,
+        .writes_files = !tool_may_ask(t) || (change->counts_approvals && !tool_is_typed(t))};
     if (tool_use_option(t, "out"))
         (void)snprintf(r.requests, sizeof(r.requests), "%s", tool_use_option(t, "out"));
     int code = check_files(t, change);
@@ -512,12 +644,15 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
         return code;
     tool_each_run(e, only_requests(t, change) ? "writing requests" : "changing keys",
                   TOOL_KEY_PLANNED, carry_out, &r);
+    code = ask_for_list(&r, e);
+    if (code >= 0)
+        return code;
     code = tool_each_finish(e, change->list.done);
     (void)fflush(stdout);
     if (tool_each_count(e, TOOL_KEY_REQUESTED))
         say_next(&r, t);
     else if (e->denied && tool_takes(t, "out") && !change->counts_approvals && !is_approved(t) &&
-             !tool_use_option(t, "out"))
+             !tool_use_option(t, "out") && !r.asking.request)
         tool_note(t, "if others must approve this, write the requests with --out FOLDER");
     else if (e->items.n && code == TOOL_UNREACHABLE && tool_use_option(t, "approval"))
         tool_note(t, "when the vaults answer, the same command does what is left, until the "
@@ -585,11 +720,64 @@ static int open_one(struct tool_each *e, const struct tool_change *c, bool as_ow
     return e->key->descriptor ? -1 : tool_fail(t, tool_key_given(t), PL_FAIL(NO_MEMORY));
 }
 
+/* Asks colleagues for a change that the vaults have denied, as for a list of one. `k` stays valid,
+ * and so does the denial that its printer reports. */
+static int ask_for_one(struct run *r, struct tool_changing *k)
+{
+    struct pl_wr confirmed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX);
+    const struct pl_admin_plan *plan = k->admin ? pl_admin_planned(k->admin) : NULL;
+    const struct pl_failure denial = *pl_failure_last();
+    struct tool_each *e = k->each;
+    if (plan)
+        pl_wr_bytes(&confirmed, tool_span(plan->document));
+    r->confirmed = &confirmed;
+    e->alone = false;
+    if (!e->hsm) {
+        free(e->key->descriptor);
+        e->key->descriptor = NULL;
+    }
+    e->key->outcome = TOOL_KEY_OPEN;
+    int code = e->hsm ? -1 : tool_each_open(e, true, NULL);
+    if (code < 0)
+        tool_change_plan(e, r->change);
+    if (e->key->outcome == TOOL_KEY_PLANNED) {
+        e->key->plan = e->key->text;
+        e->key->denial = "";
+    }
+    code = code < 0 ? ask_colleagues(r, e) : -1;
+    r->confirmed = NULL;
+    e->alone = true;
+    k->key = &e->key[e->keys - 1]; /* retired copies come first */
+    (void)pl_failure_restore(&denial);
+    return code;
+}
+
+/* Returns -1 if the printer is to report k->error. */
+static int send_one(struct run *r, struct tool_changing *k, struct tool_approvals *approvals)
+{
+    k->error = send_change(r->change, k);
+    const int code = lacks_approvals(k, k->error) ? ask_for_one(r, k) : -1;
+    if (r->asking.state == TOOL_COMPLETED) {
+        printf("request %s is complete\n", pl_waiting_about(r->asking.request)->code);
+        return TOOL_DONE;
+    }
+    if (r->asking.state != TOOL_APPROVED)
+        return code;
+    take_approvals(approvals, r, k->key);
+    k->approvals = approvals;
+    k->error = send_change(r->change, k);
+    const struct pl_failure result = *pl_failure_last();
+    tool_asking_close(&r->asking);
+    (void)pl_failure_restore(&result);
+    return -1;
+}
+
 /* The handle stays open during the prompt, so it applies the plan that was shown. */
 static int change_one(struct tool_each *e, const struct tool_change *c, bool as_owner)
 {
     struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
     struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
+    struct run r PL_CLEANUP(run_end) = {.change = c};
     int code = open_one(e, c, as_owner);
     if (code < 0 && !c->one.seats)
         code = tool_approvals_read(e->t, &approvals);
@@ -607,8 +795,13 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
         k.error = c->request(&k);
         return tool_request_save(e->t, k.subject, k.error, text);
     }
-    k.error = send_change(c, &k);
-    code = c->one.print(&k);
+    code = send_one(&r, &k, &approvals);
+    if (code < 0) {
+        code = c->one.print(&k);
+        (void)fflush(stdout);
+        if (r.asking.state == TOOL_ASKED)
+            say_next(&r, e->t);
+    }
     tell_warning(&k);
     touch_descriptor(&k);
     return code;

@@ -1,4 +1,5 @@
-/* Every change of keys: of one key, or of many, for which others may have to sign:
+/* Every change of keys: of one key, or of many, for which others may have to sign. In a team, a
+ * change that lacks only approvals becomes a waiting request; see asking.h. With files it takes:
  *
  *     pleiad COMMAND --key ... --out FOLDER         writes a request for each key
  *     pleiad approval sign FOLDER                   by each approver
@@ -79,6 +80,8 @@ struct tool_change {
     /* Plans say who must approve. Other keys are changed at once, and --out has a default. */
     bool counts_approvals;
     pl_err (*answered)(struct tool_each *e); /* runs after a person has agreed; may be NULL */
+    /* Makes the request for a roster that goes with a waiting request, if one does; may be NULL. */
+    pl_err (*request_roster)(struct pl_approval **out, struct tool *t, void *arg);
 };
 
 /* Runs the command for the keys of its command line. */

@@ -357,7 +357,7 @@ bool tool_each_names_one(const struct tool_each *e)
     return e->items.n == 1 && !e->items.has_pattern;
 }
 
-static const char *keep_text(struct tool_each *e, const char *text)
+const char *tool_each_keep_text(struct tool_each *e, const char *text)
 {
     for (size_t i = 0; i < e->texts; i++)
         if (strcmp(e->text[i], text) == 0)
@@ -373,7 +373,7 @@ static const char *keep_text(struct tool_each *e, const char *text)
 pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_outcome outcome,
                      const char *text)
 {
-    const char *kept = keep_text(e, text);
+    const char *kept = tool_each_keep_text(e, text);
     /* Retired copies may be gone with their vault. If any are left, their key fails. */
     if (key->retired && outcome == TOOL_KEY_FAILED)
         outcome = TOOL_KEY_SKIPPED;
@@ -419,6 +419,12 @@ void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct
     tool_each_set(e, key, TOOL_KEY_FAILED, text);
 }
 
+void tool_each_note_silent(struct tool_each *e, const struct pl_admin *admin)
+{
+    for (size_t i = 0; i < pl_admin_report(admin)->vaults; i++)
+        note_vault(e, &pl_admin_key(admin)->vault[i].place, pl_admin_report(admin)->vault[i].why);
+}
+
 void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome from,
                    tool_each_step *step, void *arg)
 {
@@ -435,9 +441,8 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
             why = step(e, key, admin, arg);
         if (why != PL_OK)
             tool_each_fail(e, key, admin, why);
-        for (size_t i = 0; admin && i < pl_admin_report(admin)->vaults; i++)
-            note_vault(e, &pl_admin_key(admin)->vault[i].place,
-                       pl_admin_report(admin)->vault[i].why);
+        if (admin)
+            tool_each_note_silent(e, admin);
         pl_admin_close(admin);
     }
     tool_progress_end(e->t);
@@ -513,11 +518,13 @@ static pl_err print_json(const struct tool_each *e)
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '[');
     for (const struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
+        /* To a script, a denied change has failed even if it now waits for approval. */
+        const bool denied = key->denial && key->outcome == TOOL_KEY_REQUESTED;
         pl_jw_open(&j, '{');
-        put_text(&j, "detail", key->text);
+        put_text(&j, "detail", denied ? key->denial : key->text);
         put_text(&j, "id", key->id);
         put_text(&j, "key", key->health->name);
-        put_text(&j, "outcome", words[key->outcome]);
+        put_text(&j, "outcome", words[denied ? TOOL_KEY_FAILED : key->outcome]);
         put_text(&j, "seen", key->seen);
         pl_jw_close(&j, '}');
         PL_TRY(tool_json_flow(&w));

@@ -35,6 +35,10 @@ struct tool_each_key {
     bool retired;       /* it stands for the retired copies of another key of the list */
     bool has_it;        /* it seems to have the change, so it may lack a request */
     unsigned approvals; /* that its change needs, if the plan tells */
+    /* Why the vaults have denied its change, if approvals alone would allow it; otherwise NULL. */
+    const char *denial;
+    const char *plan; /* with `denial`: the text of the plan that was denied */
+    size_t item;      /* its number in a waiting request, from 1; 0: none */
 };
 
 struct tool_each {
@@ -87,6 +91,10 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
 /* Sets a key's outcome, with a copy of `text`, and returns PL_OK. */
 pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_outcome outcome,
                      const char *text);
+/* A copy that lasts as long as the list; NULL without memory. */
+const char *tool_each_keep_text(struct tool_each *e, const char *text);
+/* Remembers the vaults that have not answered the handle's last call, so as not to wait again. */
+void tool_each_note_silent(struct tool_each *e, const struct pl_admin *admin);
 /* Fails a key with the error of the last call. `admin` may be NULL. */
 void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin,
                     pl_err why);

@@ -36,16 +36,14 @@ pl_err configs_keep(const struct tool_home *h, struct pl_span document)
     return pl_file_write(path, document, 0600, PL_FILE_REPLACE);
 }
 
-pl_err tool_keep_configs(size_t *out_n, const struct tool_home *h,
-                         const struct pl_approval *request)
+pl_err tool_keep_configs(const struct tool_home *h, const struct pl_approval *request)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     const struct pl_bytes text = pl_approval_bytes(request);
     struct pl_span config;
     struct pl_json j;
     pl_json_init(&j, pl_json_member(pl_span(text.p, text.n), "configs"));
-    *out_n = 0;
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &config); ++*out_n) {
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &config);) {
         document.n = 0;
         pl_wr_str(&document, "{\"config\":");
         pl_wr_bytes(&document, config);

@@ -78,6 +78,7 @@ struct measured_build {
 struct order {
     bool force;              /* accept too few vaults, and losses */
     bool accept_unaccounted; /* retire vaults with copies that no descriptor explains */
+    bool repairs;            /* the caller repairs the keys afterwards */
     bool configures;         /* it changes settings, and not only members */
     /* The caller runs the hosts and has the quorum's keys. Nothing is asked, no request is left for
      * others to sign, and only warnings are printed. */

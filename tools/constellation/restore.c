@@ -99,7 +99,7 @@ static pl_err ask_vaults(struct confirmation *c)
 {
     struct pl_restored all[PL_VAULTS_MAX];
     size_t n;
-    PL_TRY(pl_backup_restored(c->hsm, tool_flag(c->t, "force"), all, &n));
+    PL_TRY(pl_backup_restored(c->hsm, tool_nth_if_taken(c->t, "force", 0) != NULL, all, &n));
     c->vaults = 0;
     for (size_t i = 0; i < n; i++)
         if (!all[i].confirmed)
@@ -150,7 +150,8 @@ static int propose(struct confirmation *c)
 
 static int await_vaults(struct confirmation *c)
 {
-    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)tool_number(c->t, "wait", WAIT_S);
+    const uint64_t wait_s = tool_takes(c->t, "wait") ? tool_number(c->t, "wait", WAIT_S) : WAIT_S;
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)wait_s;
     for (;; poll(NULL, 0, POLL_MS)) {
         const pl_err e = ask_vaults(c);
         if (e != PL_OK)
@@ -162,6 +163,16 @@ static int await_vaults(struct confirmation *c)
                                   "%zu vaults are still unfreezing keys; run the command again",
                                   c->vaults);
     }
+}
+
+int tool_await_confirmation(struct tool *t)
+{
+    struct confirmation c PL_CLEANUP(confirmation_free) = {.t = t};
+    const int code = tool_team_begin(t, &c.team);
+    if (code >= 0)
+        return code;
+    const pl_err e = pl_hsm_open(&c.hsm, &PL_HSM_CONFIG(.folder = c.team.h.dir, .as_owner = true));
+    return e == PL_OK ? await_vaults(&c) : tool_use_fail(t, c.team.h.dir, e);
 }
 
 static int check_order(const struct confirmation *c, bool awaited)

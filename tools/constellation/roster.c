@@ -159,7 +159,7 @@ int roster_close(struct constellation *c, const char *still)
     const bool changes = request != NULL;
     pl_approval_close(request);
     if (e == PL_OK && changes)
-        e = quorum == 1 || c->order.cosigner || tool_nth(c->t, "sign-with", quorum - 2)
+        e = quorum == 1 || c->order.cosigner || tool_nth_if_taken(c->t, "sign-with", quorum - 2)
                 ? tool_team_commit_now(c->t, &c->team)
                 : PL_FAIL(ROSTER_QUORUM);
     if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
@@ -206,7 +206,7 @@ static void tell_next_steps(const struct constellation *c)
         tool_note(c->t, "agents and creators now wait for a restore. The custodians run `pleiad "
                         "constellation recover --backup`, and you then run `pleiad constellation "
                         "confirm`, with --no-restore if there is no backup");
-    } else if (tool_roster_field(&c->team, "lost").n) {
+    } else if (tool_roster_field(&c->team, "lost").n && !c->order.repairs) {
         tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
                         "of the keys that survived");
     }

@@ -178,6 +178,7 @@ static int accept_builds(struct update *u)
         return tool_use_fail(c->t, "roster", e);
     if (u->locked && 2 * (c->r.members - u->locked) <= c->r.members)
         return tool_team_leave_for_custodians(c->t, &c->team);
+    c->team.waits = true;
     return tool_team_commit(c->t, &c->team);
 }
 
@@ -191,6 +192,7 @@ static int withdraw_builds(struct update *u)
     if (!all_done)
         return -1;
     c->team.caveat = NULL;
+    c->team.waits = false;
     const pl_err e = draft(u, &none);
     return e == PL_OK ? roster_close(c, "the previous build too, until the next update or until "
                                         "the quorum signs `pleiad constellation update --close`")
@@ -360,7 +362,8 @@ static int begin(struct update *u, struct tool *t)
     return read_wanted(u);
 }
 
-int constellation_update(struct tool *t)
+/* *out_again: colleagues have accepted the builds, so the roster must be read again. */
+static int update(bool *out_again, struct tool *t)
 {
     struct update *u PL_CLEANUP(update_free) = calloc(1, sizeof(*u));
     if (!u)
@@ -372,9 +375,17 @@ int constellation_update(struct tool *t)
         code = check_owners(u);
     if (code < 0)
         code = accept_builds(u);
+    *out_again = code == TOOL_DONE && u->c->team.completed;
     if (code < 0)
         code = update_hosts(u);
     if (code < 0)
         code = withdraw_builds(u);
     return code < 0 ? status_print(u->c) : code;
+}
+
+int constellation_update(struct tool *t)
+{
+    bool again = false;
+    const int code = update(&again, t);
+    return again ? update(&again, t) : code;
 }

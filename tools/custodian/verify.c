@@ -12,7 +12,7 @@ static pl_err keep_input(struct tool *t, struct pl_bytes request)
 {
     static char path[32];
     struct stat st;
-    if (stat(t->args[0], &st) == 0 && S_ISREG(st.st_mode))
+    if (!t->n_args || stat(t->args[0], &st) != 0 || S_ISREG(st.st_mode))
         return PL_OK;
     const int inherited = memfd_create("request", 0);
     if (inherited < 0 || write(inherited, request.p, request.n) != (ssize_t)request.n)

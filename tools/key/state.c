@@ -264,7 +264,7 @@ static int print(const struct tool_changing *k)
     const int code = tool_seats_done(t, j, e);
     if (destroys && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
         tool_note(t, "a vault also denies this if it has already destroyed the key");
-    if (is_denied_for_a_reason(&j->report) && !tool_text(t, "approval"))
+    if (is_denied_for_a_reason(&j->report) && !tool_text(t, "approval") && !k->key->item)
         tool_note(t, "if others must approve this, write the request with --out FOLDER");
     return code;
 }

@@ -17,6 +17,7 @@ enum step {
     STEP_UPLOAD,
     STEP_VERIFY,
     STEP_INVENTORY,
+    STEP_REQUESTS,
     STEPS,
 };
 
@@ -37,7 +38,8 @@ struct maintainer {
     int64_t interval_ms;
     struct pl_changes now;
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
-    struct chore repair, backup, verify, inventory;
+    struct chore repair, backup, verify, inventory, requests;
+    bool has_requests; /* the last inventory has shown a waiting request */
 
     bool failing[STEPS];
     uint64_t failures[STEPS];

@@ -2,6 +2,8 @@
 #include "platform/platform.h"
 #include "pleiad/repair.h"
 #include "private/cleanup.h"
+#include "private/requests.h"
+#include "tools/approve/attend.h"
 #include "tools/maintain/maintain.h"
 
 #include <string.h>
@@ -14,6 +16,7 @@ enum {
     PROMPT_REPAIRS = 4, /* attempts that do not rest, since keys may be lacking copies */
     CLOCK_SKEW_S = 300,
     LINES_MAX = 50,
+    REQUESTS_S = 60,
 };
 
 bool maintain_is_older(int64_t then_s, int64_t seconds)
@@ -74,9 +77,22 @@ static bool take_inventory(struct maintainer *m)
     pl_err e = pl_inventory_take(&h, m->use.hsm, NULL);
     if (e == PL_OK)
         e = maintain_report_inventory(m, h);
+    if (e == PL_OK)
+        m->has_requests = pl_inventory_request(h, 0) != NULL;
     for (size_t i = 0; e == PL_OK && i < pl_inventory_summary(h)->pieces; i++)
         m->repair.wanted |= pl_inventory_summary(h)->advice[i]->repairs;
     return maintain_outcome(m, STEP_INVENTORY, e, pl_hsm_detail());
+}
+
+static void on_request(void *arg, const char *code, const char *text)
+{
+    maintain_say(arg, "request", NULL, "%s: %s", code, text);
+}
+
+static bool attend_requests(struct maintainer *m)
+{
+    const pl_err e = tool_attend_requests(m->t, on_request, m);
+    return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 
 /* ---- Watching the vaults --------------------------------------------------------------------- */
@@ -139,4 +155,6 @@ void maintain_pass(struct maintainer *m)
         m->inventory = (struct chore){.wanted = true};
     if (m->now.maintains)
         (void)attend(m, &m->inventory, HOUR_S, take_inventory);
+    if (m->now.maintains && (m->has_requests || m->requests.wanted) && !m->now.awaiting_restore)
+        (void)attend(m, &m->requests, REQUESTS_S, attend_requests);
 }

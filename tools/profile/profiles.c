@@ -148,6 +148,7 @@ struct job {
     struct tool_templates templates;
     const struct pl_stage_spec *spec;
     size_t left_out;      /* keys that have failed because the review lacks them */
+    bool templates_requested; /* together with the keys, in a waiting request */
     bool retire_promoted; /* the person has agreed to that for a revocation */
 };
 
@@ -205,11 +206,21 @@ static int change_templates(const struct job *j, int code)
     const bool is_done = code == TOOL_DONE ||
                          (j->left_out && !e->incomplete && !tool_each_count(e, TOOL_KEY_PLANNED) &&
                           tool_each_count(e, TOOL_KEY_FAILED) == j->left_out);
-    if (tool_each_count(e, TOOL_KEY_REQUESTED))
+    if (j->templates_requested)
+        return -1;
+    if (tool_each_count(e, TOOL_KEY_REQUESTED) && tool_text(t, "out"))
         return tool_templates_request(&j->templates, t, tool_text(t, "out"));
     if (is_done && tool_text(t, "approval"))
         return tool_templates_apply(&j->templates, t, tool_text(t, "approval"));
     return tool_templates_offer(&j->templates, t);
+}
+
+static pl_err request_templates(struct pl_approval **out, struct tool *t, void *job)
+{
+    struct job *j = job;
+    PL_TRY(tool_templates_draft(out, &j->templates, t, tool_home_name(t)));
+    j->templates_requested = *out != NULL;
+    return PL_OK;
 }
 
 static int run(struct tool *t, const struct pl_stage_spec *spec, struct tool_change change)
@@ -218,6 +229,7 @@ static int run(struct tool *t, const struct pl_stage_spec *spec, struct tool_cha
     if (!j.one)
         return tool_fail(t, "profile", PL_FAIL(NO_MEMORY));
     change.arg = &j;
+    change.request_roster = request_templates;
     change.one.seats = &j.one->s;
     const int code = tool_change_run(&j.each, t, &change);
     const int failure =

@@ -1,6 +1,7 @@
 /* An inventory in Prometheus's text format. */
 #include "platform/metrics.h"
 #include "platform/platform.h"
+#include "private/requests.h"
 #include "tools/key_rows.h"
 #include "tools/status/status.h"
 
@@ -106,11 +107,25 @@ static void put_owners(struct pl_wr *out, const struct pl_health *h)
     }
 }
 
+static void put_requests(struct pl_wr *out, const struct pl_health *h)
+{
+    const struct pl_waiting_info *request;
+    int64_t oldest_s = 0;
+    size_t n = 0;
+    for (; (request = pl_inventory_request(h, n)); n++)
+        oldest_s = !n || request->date_s < oldest_s ? request->date_s : oldest_s;
+    pl_metric(out, "pleiad_requests_waiting", "gauge", "requests that wait for `pleiad approve`",
+              n);
+    put_time(out, "pleiad_oldest_request_timestamp_seconds",
+             "when the oldest waiting request was made", oldest_s);
+}
+
 static void put_metrics(struct pl_wr *out, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     put_items(out, h);
     put_owners(out, h);
+    put_requests(out, h);
     pl_metric(out, "pleiad_vaults_may_fail", "gauge", "how many more vaults may fail", s->may_fail);
     pl_metric(out, "pleiad_unaccounted_copies", "gauge", "copies that no descriptor explains",
               s->unaccounted);

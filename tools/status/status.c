@@ -1,6 +1,7 @@
 /* pleiad status: the inventory on one screen. */
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
+#include "tools/cli/requests.h"
 #include "tools/status/status.h"
 
 #include <string.h>
@@ -156,6 +157,19 @@ static void print_custodies(const struct tool *t, const struct pl_health *h)
         printf("%-10s--verbose shows the other keys.\n", "");
 }
 
+static void print_requests(const struct pl_health *h)
+{
+    const struct pl_waiting_info *request;
+    char subject[96];
+    size_t n = 0;
+    for (; (request = pl_inventory_request(h, n)); n++)
+        printf("%-10s%s from %s: %s%s\n", n ? "" : "Requests", request->code, request->requester,
+               tool_request_subject(subject, request),
+               request->in_force ? ", which is approved but unfinished" : "");
+    if (n)
+        printf("%-10s%s for `pleiad approve`.\n", "", n == 1 ? "It waits" : "They wait");
+}
+
 static void print_rows(const struct tool *t, const struct pl_health *h)
 {
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
@@ -170,6 +184,7 @@ static void print_rows(const struct tool *t, const struct pl_health *h)
     print_owners(h);
     if (*s->team)
         print_team(s);
+    print_requests(h);
     print_custodies(t, h);
 }
 

@@ -243,19 +243,10 @@ static bool changes_config(const struct pl_approval *request)
                        pl_json_member(tool_span(pl_approval_about(request)->statement), "config"));
 }
 
-static int enact(struct tool *t, struct tool_team *team, struct pl_approval *request,
-                 unsigned missing)
+static int enact(struct tool *t, struct tool_team *team, struct pl_approval *request)
 {
-    size_t configs = 0;
-    const bool is_next = request && pl_team_check(team->team, request) == PL_OK;
-    int code = is_next ? tool_check_losses(t, team, request) : -1;
-    if (code >= 0)
-        return code;
-    const pl_err e = request ? tool_keep_configs(&configs, &team->h, request) : PL_OK;
-    if (e != PL_OK)
-        return tool_fail(t, team->h.dir, e);
-    code = missing ? tool_team_ask(t, team, request) : tool_team_apply(t, team, request);
-    if (code < 0 && configs && changes_config(request))
+    const int code = request ? tool_team_enact(t, team, request) : tool_team_apply(t, team, NULL);
+    if (code < 0 && request && changes_config(request))
         tool_note(t, "now give the vaults their configuration with `pleiad constellation resume`");
     return code;
 }
@@ -302,7 +293,7 @@ static int apply(struct tool *t)
         return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);
     code = tool_team_begin(t, &team);
     if (code < 0)
-        code = enact(t, &team, request, missing);
+        code = enact(t, &team, request);
     return code >= 0 ? code : tool_team_print(t, &team, false);
 }
 

@@ -6,6 +6,7 @@
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"
+#include "tools/cli/asking.h"
 #include "tools/cli/input.h"
 #include "tools/team/team.h"
 
@@ -197,34 +198,75 @@ pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
     return pl_team_apply(team->team, request, NULL);
 }
 
-/* `then` is the command that takes the signed request. */
-static int leave_request(struct tool *t, const struct tool_team *team,
-                         const struct pl_approval *request, const char *then)
+/* Writes the file of --out, or else the one whose name it puts into `name`. */
+static int write_request(const char **out_path, char name[static 64], struct tool *t,
+                         const struct tool_team *team, const struct pl_approval *request)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX + 1);
-    const char *given = tool_nth_if_taken(t, "out", 0), *who;
-    const unsigned missing = pl_team_missing(request, &who);
-    char name[64];
-    snprintf(name, sizeof(name), "roster-%llu.json",
+    const char *given = tool_nth_if_taken(t, "out", 0);
+    snprintf(name, 64, "roster-%llu.json",
              (unsigned long long)pl_team_about(team->team)->serial + 1);
-    const char *path = given ? given : name;
+    *out_path = given ? given : name;
     pl_wr_str(&text, pl_approval_bytes(request).p);
     pl_wr_u8(&text, '\n');
     const pl_err e =
-        pl_file_write(path, pl_wr_span(&text), 0644, given ? PL_FILE_NEW : PL_FILE_REPLACE);
-    if (e != PL_OK)
-        return tool_fail(t, path, e);
-    if (!missing) {
+        pl_file_write(*out_path, pl_wr_span(&text), 0644, given ? PL_FILE_NEW : PL_FILE_REPLACE);
+    return e == PL_OK ? -1 : tool_fail(t, *out_path, e);
+}
+
+/* `then` is the command that takes the signed request; NULL if its last signer completes it. */
+static int leave_request(struct tool *t, const struct tool_team *team,
+                         const struct pl_approval *request, const char *then)
+{
+    const char *path, *who;
+    const unsigned missing = pl_team_missing(request, &who);
+    char name[64];
+    const int code = write_request(&path, name, t, team, request);
+    if (code >= 0)
+        return code;
+    if (missing)
+        tool_note(t, "nothing has changed yet: %u more of %s must sign request %s", missing, who,
+                  pl_approval_about(request)->code);
+    if (!then)
+        tool_note(t, "send them the file, for `pleiad approve %s`", path);
+    else if (missing)
+        tool_note(t,
+                  "each of them runs `pleiad approval sign %s --out SIGNED` and passes SIGNED on; "
+                  "then %s SIGNED`",
+                  path, then);
+    else
         tool_note(t, "the signed request is in %s; next, %s %s`", path, then, path);
-        return given ? TOOL_DONE : TOOL_REFUSED;
+    return path == name ? TOOL_REFUSED : TOOL_DONE;
+}
+
+/* Without most of its vaults, a team has no records that could be written. */
+static bool has_records(const struct tool_team *team, const struct pl_approval *request)
+{
+    const struct pl_bytes next = pl_approval_about(request)->statement;
+    return pl_team_about(team->team)->confirmed &&
+           !pl_span_is(tool_roster_field(team, "vaults"), "[]") &&
+           pl_json_member(pl_span(next.p, next.n), "lost").n <= tool_roster_field(team, "lost").n;
+}
+
+static int ask_colleagues(struct tool *t, struct tool_team *team, const struct pl_approval *request)
+{
+    struct tool_asking a PL_CLEANUP(tool_asking_end) = {0};
+    const char *path;
+    char name[64];
+    if (!tool_nth_if_taken(t, "out", 0) && has_records(team, request) &&
+        pl_waiting_add(&a.request, request, NULL) == PL_OK)
+        tool_ask(&a, t);
+    if (a.state == TOOL_UNASKED)
+        return leave_request(t, team, request, NULL);
+    if (tool_is_typed(t) && team->waits) {
+        const int code = tool_asking_wait(&a);
+        team->completed = code < 0;
+        return code < 0 ? TOOL_DONE : code;
     }
-    tool_note(t, "nothing has changed yet: %u more of %s must sign request %s", missing, who,
-              pl_approval_about(request)->code);
-    tool_note(t,
-              "each of them runs `pleiad approval sign %s --out SIGNED` and passes SIGNED on; then "
-              "%s SIGNED`",
-              path, then);
-    return given ? TOOL_DONE : TOOL_REFUSED;
+    tool_asking_tell(&a);
+    if (!tool_is_typed(t) && write_request(&path, name, t, team, pl_waiting_roster(a.request)) < 0)
+        tool_note(t, "a copy of it is in %s", path);
+    return TOOL_REFUSED;
 }
 
 /* The survivors' KV records may be copied only once the quorum has given up the backup. */
@@ -289,6 +331,20 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
     return code;
 }
 
+int tool_team_enact(struct tool *t, struct tool_team *team, struct pl_approval *request)
+{
+    const bool is_next = pl_team_check(team->team, request) == PL_OK;
+    const int code = is_next ? tool_check_losses(t, team, request) : -1;
+    if (code >= 0)
+        return code;
+    const pl_err e = tool_keep_configs(&team->h, request);
+    if (e != PL_OK)
+        return tool_fail(t, team->h.dir, e);
+    return pl_team_missing(request, NULL) && tool_nth_if_taken(t, "to", 0)
+               ? tool_team_ask(t, team, request)
+               : tool_team_apply(t, team, request);
+}
+
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 {
     const char *who;
@@ -337,7 +393,6 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
     if (!request || !pl_team_missing(request, NULL))
         return tool_team_apply(t, team, request);
     tool_warn_of_freezes(t, request);
-    return tool_nth_if_taken(t, "to", 0)
-               ? tool_team_ask(t, team, request)
-               : leave_request(t, team, request, "any member runs `pleiad team apply");
+    return tool_nth_if_taken(t, "to", 0) ? tool_team_ask(t, team, request)
+                                         : ask_colleagues(t, team, request);
 }

@@ -13,6 +13,8 @@ struct tool_team {
     const char *caveat; /* goes before the reason of the next request; may be NULL */
     /* Further keys, ended by NULL, that sign while the quorum is incomplete; may be NULL. */
     const char *const *cosigner;
+    bool waits;     /* a typed command waits until colleagues have completed its request */
+    bool completed; /* they have, so `team` is out of date */
 };
 /* Close a zeroed *out in any case. */
 PL_CHECKED pl_err tool_team_open(struct tool_team *out, const struct tool_home *h);
@@ -23,9 +25,9 @@ struct pl_span tool_roster(const struct tool_team *team);
 struct pl_span tool_roster_field(const struct tool_team *team, const char *name);
 
 /* Signs the draft with the member's key and with each --sign-with. Once the quorum has signed, it
- * brings the roster into force. With --to it waits for that. Otherwise it writes the request to a
- * file, says who signs next, and returns an exit code. It returns -1 also if the draft changes
- * nothing. */
+ * brings the roster into force. With --to it waits for that. Otherwise it leaves the request in the
+ * team's records or in a file, says who signs next, and returns an exit code. It returns -1 also if
+ * the draft changes nothing. */
 int tool_team_commit(struct tool *t, struct tool_team *team);
 /* Its first step. *out is NULL if the draft changes nothing. */
 PL_CHECKED pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
@@ -44,6 +46,9 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
 /* The same after tool_check_losses(). */
 int tool_team_apply_approved(struct tool *t, struct tool_team *team,
                              const struct pl_approval *request);
+/* Brings a request into force that was signed elsewhere, and keeps its configurations. Losses are
+ * checked unless it is in force already. If signatures are missing, --to collects them. */
+int tool_team_enact(struct tool *t, struct tool_team *team, struct pl_approval *request);
 /* After a change of vaults, once they serve: gives them the team's records, or says that it could
  * not. */
 void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h);
@@ -65,8 +70,7 @@ void tool_team_warn_of_authorities(const struct tool *t, const struct tool_team 
 int tool_check_losses(struct tool *t, const struct tool_team *team,
                       const struct pl_approval *request);
 /* Saves the configurations that come with a request, for `pleiad constellation resume`. */
-PL_CHECKED pl_err tool_keep_configs(size_t *out_n, const struct tool_home *h,
-                                    const struct pl_approval *request);
+PL_CHECKED pl_err tool_keep_configs(const struct tool_home *h, const struct pl_approval *request);
 
 /* If the command's folder is a team's, pl_team_check(). */
 PL_CHECKED pl_err tool_team_check(const struct tool *t, struct pl_approval *request);

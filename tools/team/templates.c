@@ -1,6 +1,7 @@
 #include "tools/team/templates.h"
 #include "platform/platform.h"
 #include "private/cleanup.h"
+#include "private/explain.h"
 #include "tools/cli/keys.h"
 #include "tools/team/team.h"
 
@@ -28,61 +29,65 @@ void tool_templates_add(struct tool_templates *all, const struct tool *t, struct
         pl_hsm_result_free(draft.policy);
 }
 
-static int save(char path[static PATH_MAX], const struct tool *t, const char *folder,
-                const struct tool_template *draft)
+static pl_err save(char path[static PATH_MAX], const char *folder, const struct tool_template *draft)
 {
     (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
-    const pl_err e = pl_file_write(path, pl_span_str(pl_hsm_result_bytes(draft->policy, NULL)),
-                                   0644, PL_FILE_REPLACE);
-    return e == PL_OK ? -1 : tool_fail(t, path, e);
+    return pl_file_write(path, pl_span_str(pl_hsm_result_bytes(draft->policy, NULL)), 0644,
+                         PL_FILE_REPLACE);
 }
 
 int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
 {
     char path[PATH_MAX];
-    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++)
-        if (save(path, t, tool_home_name(t), d) < 0)
+    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
+        const pl_err e = save(path, tool_home_name(t), d);
+        if (e != PL_OK)
+            (void)tool_fail(t, path, e);
+        else
             tool_note(t,
                       "the template of %s still decides which builds get new keys; change it too "
                       "with `pleiad team add --policy %s %s`, and give the application that file; "
                       "then repeat this for the keys that it has created meanwhile",
                       d->name, path, d->name);
+    }
     return -1;
 }
 
-static pl_err write_request(const struct tool_templates *all, const struct tool *t,
-                            struct tool_team *team, const char *path)
+pl_err tool_templates_draft(struct pl_approval **out, const struct tool_templates *all,
+                            struct tool *t, const char *folder)
 {
-    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct tool_home home;
+    char path[PATH_MAX];
+    *out = NULL;
+    if (!all->n)
+        return PL_OK;
+    PL_TRY(tool_home(&home, t, false));
+    PL_TRY(tool_team_open(&team, &home));
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
         struct pl_team_change change = PL_TEAM_CHANGE(.policy_name = d->name);
         change.policy.p = pl_hsm_result_bytes(d->policy, &change.policy.n);
-        PL_TRY(pl_team_change(team->team, &change));
+        PL_TRY(pl_team_change(team.team, &change));
     }
-    PL_TRY(tool_team_show_and_sign(&request, t, team));
-    return request
-               ? pl_file_write(path, pl_span_str(pl_approval_bytes(request).p), 0600, PL_FILE_NEW)
-               : PL_OK;
+    PL_TRY(tool_team_show_and_sign(out, t, &team));
+    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
+        PL_TRY(pl_hsm_explain(save(path, folder, d), "%s", path));
+        tool_note(
+            t, "the requests also replace the template of %s, which then needs %s to create keys",
+            d->name, path);
+    }
+    return PL_OK;
 }
 
 int tool_templates_request(const struct tool_templates *all, struct tool *t, const char *folder)
 {
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     char path[PATH_MAX];
-    if (!all->n)
-        return -1;
-    int code = tool_team_begin(t, &team);
-    if (code >= 0)
-        return code;
     (void)snprintf(path, sizeof(path), "%s/" TOOL_ROSTER_REQUEST, folder);
-    const pl_err e = write_request(all, t, &team, path);
-    if (e != PL_OK)
-        return tool_use_fail(t, path, e);
-    for (size_t i = 0; i < all->n && (code = save(path, t, folder, &all->draft[i])) < 0; i++)
-        tool_note(
-            t, "the requests also replace the template of %s, which then needs %s to create keys",
-            all->draft[i].name, path);
-    return code;
+    pl_err e = tool_templates_draft(&request, all, t, folder);
+    if (e == PL_OK && request)
+        e = pl_file_write(path, pl_span_str(pl_approval_bytes(request).p), 0600, PL_FILE_NEW);
+    return e == PL_OK ? -1 : tool_use_fail(t, path, e);
 }
 
 int tool_templates_apply(const struct tool_templates *all, struct tool *t, const char *folder)

@@ -3,6 +3,7 @@
 #ifndef PL_TOOLS_TEAM_TEMPLATES_H
 #define PL_TOOLS_TEAM_TEMPLATES_H
 
+#include "pleiad/approval.h"
 #include "pleiad/policy.h"
 #include "tools/tool.h"
 
@@ -19,7 +20,11 @@ void tool_templates_free(struct tool_templates *all);
 void tool_templates_add(struct tool_templates *all, const struct tool *t, struct pl_admin *admin);
 /* Writes each draft to the member's folder, and says how to approve it. */
 int tool_templates_offer(const struct tool_templates *all, const struct tool *t);
-/* Adds the request for a roster with these templates to a folder of requests. */
+/* Signs the request for a roster with these templates, and writes them to the folder. *out is NULL
+ * if the roster needs no change. Close it in any case. */
+PL_CHECKED pl_err tool_templates_draft(struct pl_approval **out, const struct tool_templates *all,
+                                       struct tool *t, const char *folder);
+/* Adds that request to a folder of requests. */
 int tool_templates_request(const struct tool_templates *all, struct tool *t, const char *folder);
 /* Brings that roster into force. If the folder has none, this is tool_templates_offer(). */
 int tool_templates_apply(const struct tool_templates *all, struct tool *t, const char *folder);

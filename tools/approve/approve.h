@@ -1,0 +1,18 @@
+/* pleiad approve. Functions that return int give -1 to go on, or the exit code of an error that
+ * they have reported. */
+#ifndef PL_TOOLS_APPROVE_APPROVE_H
+#define PL_TOOLS_APPROVE_APPROVE_H
+
+#include "tools/cli/requests.h"
+
+/* ---- complete.c ------------------------------------------------------------------------------ */
+
+/* Refuses a roster whose removal of vaults would now lose something, unless --force is given. */
+int approve_check_losses(struct tool_requests *r, const struct pl_waiting *w);
+/* Makes the change of each key of a portable request. r->keys then has their outcomes. */
+int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w);
+/* Brings the request's roster into force, unless it is, and does what must follow: it gives the
+ * vaults their configuration, and repairs the keys. Any part can be repeated. */
+int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w);
+
+#endif

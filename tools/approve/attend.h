@@ -1,0 +1,15 @@
+/* What the maintainer does for waiting requests. It signs nothing. */
+#ifndef PL_TOOLS_APPROVE_ATTEND_H
+#define PL_TOOLS_APPROVE_ATTEND_H
+
+#include "tools/tool.h"
+
+/* Completes each change of the team that the quorum has signed and that its last signer has left
+ * unfinished, and removes the requests whose change has been made in another way. `report` hears of
+ * each. KEYS_SOME if a change stays unfinished; its cause has then been printed. */
+PL_CHECKED pl_err tool_attend_requests(struct tool *t,
+                                       void (*report)(void *arg, const char *code,
+                                                      const char *text),
+                                       void *arg);
+
+#endif

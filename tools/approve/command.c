@@ -1,0 +1,464 @@
+/* pleiad approve: finding a waiting request, showing it, and signing it. */
+#include "platform/platform.h"
+#include "private/explain.h"
+#include "tools/approval/names.h"
+#include "tools/approval_show.h"
+#include "tools/approve/approve.h"
+#include "tools/constellation/tpm_check.h"
+#include "tools/custodian/custodian.h"
+#include "tools/seats.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { JSON_BYTES = 64 * 1024 };
+
+/* One request, and where it came from. */
+struct review {
+    struct tool_requests *r;
+    struct pl_waiting *w;
+    const char *path; /* of its file; NULL if it is in the records */
+    char subject[PATH_MAX];
+};
+
+static struct review review_of(struct tool_requests *r, struct pl_waiting *w, const char *path)
+{
+    struct review v = {.r = r, .w = w, .path = path};
+    const char *code = pl_waiting_about(w)->code;
+    (void)snprintf(v.subject, sizeof(v.subject), "%s%s", path ? path : *code ? "request " : "a request",
+                   path ? "" : code);
+    return v;
+}
+
+static void discard(const struct review *v)
+{
+    const pl_err e = pl_waiting_remove(v->w, v->r->keys.hsm);
+    if (e != PL_OK)
+        tool_note(v->r->t, "%s stays in the list of waiting requests: %s", v->subject,
+                  pl_error_message(e, pl_hsm_detail()));
+}
+
+static int refuse(const struct review *v, pl_err e)
+{
+    const int code = tool_request_fail(v->r->t, v->subject, e);
+    if (tool_request_is_void(e))
+        discard(v);
+    return code;
+}
+
+/* ---- Showing and signing --------------------------------------------------------------------- */
+
+static int present(const struct review *v, const struct pl_waiting *w)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    struct pl_approval *roster = pl_waiting_roster(w);
+    char date[PL_TIME_LEN + 1];
+    size_t n;
+    struct pl_approval *const *item = pl_waiting_items(w, &n);
+    const size_t keys = n - (roster != NULL);
+    struct tool *t = v->r->t;
+    int code = roster ? tool_custodians_verify(t, roster) : -1; /* this may start the command again */
+    if (code >= 0)
+        return code;
+    pl_time_format(date, info->date_s);
+    (void)fprintf(stderr, "Request %s, made%s%s at %s:\n", info->code,
+                  *info->requester ? " by " : "", info->requester, date);
+    if (keys == 1)
+        code = tool_approval_present(t, item[0], v->subject);
+    else if (keys)
+        code = tool_present_keys(t, item, keys, v->subject);
+    if (code < 0 && roster)
+        code = tool_approval_present(t, roster, v->subject);
+    return code;
+}
+
+static int ask(const struct review *v, const char *question)
+{
+    struct tool *t = v->r->t;
+    if (!tool_flag(t, "yes") && !isatty(STDIN_FILENO)) {
+        tool_note(t, "nothing was signed; approve it at a terminal, or with `pleiad approve %s --yes`",
+                  v->path ? v->path : pl_waiting_about(v->w)->code);
+        return TOOL_REFUSED;
+    }
+    if (tool_agreed(t, question))
+        return -1;
+    tool_note(t, "nothing was signed%s", v->path ? "" : "; the request still waits, unless you remove it with --decline");
+    return TOOL_REFUSED;
+}
+
+/* A roster that has its quorum needs no further signature, and anybody may deliver it. */
+static pl_err sign(const struct review *v)
+{
+    size_t n;
+    struct pl_approval *const *item = pl_waiting_items(v->w, &n);
+    const size_t before = pl_waiting_missing(v->w);
+    for (size_t i = 0; i < n; i++) {
+        if (item[i] == pl_waiting_roster(v->w) && !pl_team_missing(item[i], NULL))
+            continue;
+        tool_progress(v->r->t, "signing", i, n);
+        const pl_err e = pl_approval_sign(item[i], v->r->key);
+        PL_TRY(pl_err_code(e) == PL_E_APPROVAL_TWICE ? PL_OK : e);
+    }
+    tool_progress_end(v->r->t);
+    if (before && pl_waiting_missing(v->w) == before)
+        return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
+                              "your signature does not count towards it, so nothing was stored");
+    return PL_OK;
+}
+
+static pl_err write_file(const char *path, const struct pl_waiting *w)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_WAITING_FILE_BYTES);
+    PL_TRY(pl_waiting_write(&text, w));
+    return pl_file_write(path, pl_wr_span(&text), 0644, PL_FILE_REPLACE);
+}
+
+/* Keeps the signatures where the next person finds them. */
+static int store(const struct review *v)
+{
+    bool gone = false;
+    pl_err e = v->path ? write_file(v->path, v->w) : pl_waiting_store(&gone, v->w, v->r->keys.hsm);
+    if (e == PL_OK && gone)
+        e = pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
+                           "it was completed, renewed or withdrawn meanwhile, so your signature "
+                           "was not stored; `pleiad approve` shows what waits now");
+    return e == PL_OK ? -1 : tool_request_fail(v->r->t, v->subject, e);
+}
+
+static void say_what_is_left(const struct review *v, const struct pl_waiting *w)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(w);
+    const size_t missing = pl_waiting_missing(w);
+    if (!missing)
+        tool_note(v->r->t, "request %s is approved; %s's command now carries it out, or does so "
+                           "when it is repeated", info->code, info->requester);
+    else
+        tool_note(v->r->t, "request %s waits for %zu more approval%s%s%s", info->code, missing,
+                  missing == 1 ? "" : "s", v->path ? "; pass on " : "", v->path ? v->path : "");
+}
+
+/* ---- Completing ------------------------------------------------------------------------------ */
+
+/* The approvals of keys are not stored first, since a stored one could outlast a refusal. */
+static int complete_keys(const struct review *v)
+{
+    struct tool_requests *r = v->r;
+    bool gone = false;
+    const pl_err e = v->path ? PL_OK : pl_waiting_refresh(&gone, v->w, r->keys.hsm);
+    if (e != PL_OK)
+        return tool_request_fail(r->t, v->subject, e);
+    if (gone)
+        return tool_request_fail(r->t, v->subject,
+                                 pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
+                                                "it was completed, renewed or withdrawn meanwhile; "
+                                                "`pleiad approve` shows what waits now"));
+    const int code = approve_complete_keys(r, v->w);
+    if (code < 0)
+        return code;
+    const bool denied = r->keys.denied;
+    const pl_err why = tool_requests_examine(r, v->w);
+    if (why == PL_OK && tool_requests_are_done(r) && !pl_waiting_roster(v->w)) {
+        tool_note(r->t, "a copy that the request does not name lacks the change; follow `pleiad "
+                        "status`, or have %s repeat the command", pl_waiting_about(v->w)->requester);
+        discard(v);
+    } else if (tool_request_is_void(why)) {
+        discard(v);
+    } else if (denied && store(v) < 0) {
+        tool_note(r->t, "your approval is stored, in case the key's policy asks for further ones");
+    } else if (!denied) {
+        tool_note(r->t, "the request still waits; the same command does what is left");
+    }
+    return code;
+}
+
+static int complete(const struct review *v)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    const bool has_roster = pl_waiting_roster(v->w) != NULL;
+    int code = info->keys ? complete_keys(v) : -1;
+    if (code < 0 && has_roster && !info->in_force)
+        code = store(v);
+    if (code >= 0)
+        return code;
+    code = has_roster ? approve_complete_roster(v->r, v->w) : -1;
+    if (code >= 0) {
+        tool_note(v->r->t, "the quorum has signed %s, but the change is unfinished; the same "
+                           "command does what is left", v->subject);
+        return code;
+    }
+    discard(v);
+    printf("request %s is complete\n", info->code);
+    return TOOL_DONE;
+}
+
+/* ---- One request ----------------------------------------------------------------------------- */
+
+/* The approver becomes the requester, and any other administrator can then complete it. */
+static int take_over(const struct review *v)
+{
+    struct pl_waiting *next PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct tool_requests *r = v->r;
+    pl_err e = tool_requests_renew(&next, r, v->w);
+    if (e != PL_OK)
+        return refuse(v, e);
+    tool_note(r->t, "%s's signature on %s has expired. You can ask for the same change yourself, "
+                    "and a colleague then completes it with `pleiad approve`.",
+              pl_waiting_about(v->w)->requester, v->subject);
+    int code = present(v, next);
+    if (code < 0)
+        code = ask(v, "Ask for this change in your own name?");
+    if (code >= 0)
+        return code;
+    e = v->path ? pl_waiting_seal(next, r->keys.hsm, r->key) : tool_requests_replace(r, v->w, next);
+    if (e == PL_OK && v->path)
+        e = write_file(v->path, next);
+    if (e != PL_OK)
+        return tool_request_fail(r->t, v->subject, e);
+    say_what_is_left(v, next);
+    return TOOL_DONE;
+}
+
+static int sign_and_pass_on(const struct review *v)
+{
+    struct pl_approval *roster = pl_waiting_roster(v->w);
+    int code = present(v, v->w);
+    if (code < 0 && roster && pl_team_missing(roster, NULL))
+        code = tool_check_new_tpms(v->r->t, roster);
+    if (code < 0 && roster)
+        code = approve_check_losses(v->r, v->w);
+    if (code < 0)
+        code = ask(v, "Approve this request?");
+    if (code >= 0)
+        return code;
+    const pl_err e = sign(v);
+    if (e != PL_OK)
+        return tool_request_fail(v->r->t, v->subject, e);
+    if (pl_waiting_is_portable(v->w) && !pl_waiting_missing(v->w))
+        return complete(v);
+    code = store(v); /* it also takes what others have signed meanwhile */
+    if (code < 0 && pl_waiting_is_portable(v->w) && !pl_waiting_missing(v->w))
+        return complete(v);
+    if (code < 0)
+        say_what_is_left(v, v->w);
+    return code < 0 ? TOOL_DONE : code;
+}
+
+static bool has_expired(const struct pl_waiting *w)
+{
+    return pl_waiting_valid_until(w) - time(NULL) < TOOL_REQUEST_MARGIN_S;
+}
+
+static int review(const struct review *v)
+{
+    struct tool_requests *r = v->r;
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    pl_err e = pl_waiting_load(v->w, r->keys.hsm, r->team);
+    if (e == PL_OK)
+        e = tool_requests_examine(r, v->w);
+    if (e != PL_OK)
+        return refuse(v, e);
+    const bool keys_done = tool_requests_are_done(r), portable = pl_waiting_is_portable(v->w);
+    const bool has_signed = pl_waiting_has_signed(v->w, tool_requests_member(r));
+    if (keys_done && (!info->serial || info->in_force))
+        return complete(v);
+    if (has_expired(v->w) && !keys_done) {
+        if (portable && strcmp(info->requester, tool_requests_member(r)) != 0)
+            return take_over(v);
+        return tool_request_fail(r->t, v->subject,
+                                 pl_hsm_explain(PL_FAIL(STATEMENT_EXPIRED),
+                                                "its requester's signature has expired, so %s must "
+                                                "repeat the command", info->requester));
+    }
+    if (!has_signed)
+        return sign_and_pass_on(v);
+    if (portable && !pl_waiting_missing(v->w))
+        return complete(v);
+    say_what_is_left(v, v->w);
+    return TOOL_DONE;
+}
+
+static int decline(const struct review *v)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->w);
+    if (info->in_force)
+        return tool_usage(v->r->t, "%s is in force already; approve it, to finish the change",
+                          v->subject);
+    const pl_err e = pl_waiting_remove(v->w, v->r->keys.hsm);
+    if (e != PL_OK)
+        return tool_use_fail(v->r->t, v->subject, e);
+    printf("request %s is removed\n", info->code);
+    tool_note(v->r->t, "that revokes no signature: a copy of the request stays valid %s",
+              info->keys ? "for up to an hour" : "until the team's next change");
+    return TOOL_DONE;
+}
+
+/* ---- Finding requests ------------------------------------------------------------------------ */
+
+/* People may type a code in lower case, without hyphens, and with O, I or L for a digit. */
+static bool is_called(const struct pl_waiting_info *info, const char *given)
+{
+    char id[2 * sizeof(info->id) + 1];
+    const char *code = info->code;
+    pl_hex(id, PL_ARR(info->id));
+    if (*code && strcasecmp(id, given) == 0)
+        return true;
+    for (; *given; given++) {
+        const int typed = toupper((unsigned char)*given);
+        if (typed == '-' || typed == ' ')
+            continue;
+        code += *code == '-';
+        if (*code++ != (typed == 'O' ? '0' : typed == 'I' || typed == 'L' ? '1' : typed))
+            return false;
+    }
+    return *info->code && !*code;
+}
+
+static int approve_file(struct tool_requests *r, const char *path)
+{
+    struct pl_waiting *w PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    if (tool_flag(r->t, "decline"))
+        return tool_usage(r->t, "--decline takes the code of a waiting request; delete a file");
+    if (tool_is_folder(path))
+        return tool_usage(r->t, "only their requester can carry out the requests in a folder; sign "
+                                "them with `pleiad approval sign %s`", path);
+    pl_err e = tool_read(&text, path, PL_WAITING_FILE_BYTES);
+    if (e != PL_OK)
+        return tool_fail(r->t, path, e);
+    e = pl_waiting_open(&w, r->team, pl_wr_span(&text));
+    if (e != PL_OK)
+        return tool_request_fail(r->t, path, e);
+    const struct review v = review_of(r, w, path);
+    return review(&v);
+}
+
+static int approve_named(struct tool_requests *r, const struct pl_waiting_list *all,
+                         const char *given)
+{
+    struct pl_waiting *found = NULL;
+    for (size_t i = 0; i < all->n; i++)
+        if (is_called(pl_waiting_about(all->at[i]), given) &&
+            (!found || pl_waiting_about(found)->error != PL_OK))
+            found = all->at[i];
+    if (found) {
+        const struct review v = review_of(r, found, NULL);
+        return tool_flag(r->t, "decline") ? decline(&v) : review(&v);
+    }
+    tool_fail_as(r->t, given, PL_FAIL(NAME_UNKNOWN),
+                 "this is neither a file nor the code of a waiting request; it may have been "
+                 "completed, renewed or removed, and `pleiad approve` shows what waits now");
+    return TOOL_REFUSED;
+}
+
+/* A new roster overtakes the other requests for the team, so each is judged when its turn comes. */
+static int approve_each(struct tool_requests *r, const struct pl_waiting_list *all)
+{
+    int worst = TOOL_DONE;
+    for (size_t i = 0; i < all->n; i++) {
+        const struct review v = review_of(r, all->at[i], NULL);
+        (void)fflush(stdout);
+        (void)fputs(i ? "\n" : "", stderr);
+        const int code = review(&v);
+        worst = code > worst ? code : worst;
+    }
+    if (!all->n)
+        puts("no request waits for approval");
+    return worst;
+}
+
+static int print_list(const struct tool *t, const struct pl_waiting_list *all)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_BYTES);
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '[');
+    for (size_t i = 0; i < all->n; i++) {
+        const struct pl_waiting_info *info = pl_waiting_about(all->at[i]);
+        pl_jw_open(&j, '{');
+        pl_waiting_put(&j, info);
+        pl_jw_put_text(&j, "error", info->error == PL_OK ? "" : pl_error_name(info->error));
+        pl_jw_put_text(&j, "cause", info->cause);
+        pl_jw_close(&j, '}');
+    }
+    pl_jw_close(&j, ']');
+    pl_err e = pl_wr_end(&w);
+    if (e == PL_OK)
+        e = tool_json(t, pl_wr_span(&w));
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
+}
+
+static int check_usage(const struct tool *t)
+{
+    if (t->json && (t->n_args || tool_flag(t, "yes") || tool_flag(t, "decline")))
+        return tool_usage(t, "--json only lists the waiting requests");
+    /* Any administrator can put another request in the place of the one that is expected. */
+    if (!t->n_args && (tool_flag(t, "yes") || tool_flag(t, "decline")))
+        return tool_usage(t, "--%s needs the request's code, which its requester's command has "
+                             "printed, and `pleiad status` lists",
+                          tool_flag(t, "yes") ? "yes" : "decline");
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
+                              "requests wait only in a team; sign a sole owner's with `pleiad "
+                              "approval sign`");
+    return -1;
+}
+
+static int approve(struct tool *t)
+{
+    struct tool_requests r PL_CLEANUP(tool_requests_end) = {0};
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    const char *given = t->n_args ? t->args[0] : NULL;
+    const int code = check_usage(t);
+    if (code >= 0)
+        return code;
+    tool_approval_choose_details(t);
+    pl_err e = tool_requests_begin(&r, t);
+    if (e == PL_OK)
+        e = tool_requests_key(&r);
+    if (e != PL_OK)
+        return tool_use_fail(t, tool_home_name(t), e);
+    if (given && (tool_exists(given) || strpbrk(given, "./")))
+        return approve_file(&r, given);
+    e = pl_waiting_list(&all, r.keys.hsm);
+    if (e != PL_OK) {
+        const int failure = tool_use_fail(t, "the waiting requests", e);
+        tool_note(t, "a requester who cannot reach the vaults gets a file for `pleiad approve FILE`");
+        return failure;
+    }
+    if (t->json)
+        return print_list(t, &all);
+    return given ? approve_named(&r, &all, given) : approve_each(&r, &all);
+}
+
+static const struct tool_opt approve_opts[] = {
+    TOOL_DETAILS_OPT,
+    {.name = "decline", .arg = TOOL_FLAG, .help = "remove the request instead, or withdraw yours"},
+    {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation; needs CODE or FILE"},
+    TOOL_TPM_OPT,
+    TOOL_CERTIFICATES_OPT,
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "approve although that loses keys or pins, or a restore could undo a freeze"},
+    {.name = "accept-unaccounted",
+     .arg = TOOL_FLAG,
+     .help = "remove a vault although it holds copies that no descriptor explains"},
+    {.name = "wait",
+     .arg = TOOL_NUMBER,
+     .meta = "SECONDS",
+     .max = 3600,
+     .help = "how long to wait for the vaults to restart (default 120)"},
+    TOOL_HOME_OPT,
+    {0},
+};
+
+const struct tool_cmd tool_approve[] = {
+    {.verb = "",
+     .summary = "read and sign the requests of your colleagues; the last signer completes each",
+     .args = "[CODE|FILE]",
+     .max_args = 1,
+     .opts = approve_opts,
+     .example = "pleiad approve",
+     .run = approve},
+    {0},
+};

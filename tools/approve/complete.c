@@ -1,0 +1,136 @@
+/* Making a change that the quorum has approved. */
+#include "pleiad/repair.h"
+#include "pleiad/restore.h"
+#include "private/cleanup.h"
+#include "private/deletions.h"
+#include "tools/approve/approve.h"
+#include "tools/constellation/backup.h"
+#include "tools/constellation/constellation.h"
+
+#include <string.h>
+
+/* ---- Keys ------------------------------------------------------------------------------------ */
+
+static pl_err change_key(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                         void *request)
+{
+    const struct pl_waiting *w = *(const struct pl_waiting **)request;
+    bool named;
+    PL_TRY(tool_note_unsearched(e->t, pl_waiting_apply(w, key->item - 1, admin)));
+    if (strcmp(pl_waiting_about(w)->op, "restore") == 0)
+        PL_TRY(pl_hsm_regain_name(&named, e->hsm, admin));
+    return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
+}
+
+/* The keys are examined again, because somebody may have frozen one while the question was open. */
+int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w)
+{
+    const pl_err why = tool_requests_examine(r, w);
+    if (why != PL_OK)
+        return tool_request_fail(r->t, "the request", why);
+    tool_each_run(&r->keys, "changing keys", TOOL_KEY_PLANNED, change_key, (void *)&w);
+    const int code = tool_each_finish(&r->keys, "changed");
+    return code == TOOL_DONE ? -1 : code;
+}
+
+/* ---- The roster ------------------------------------------------------------------------------ */
+
+int approve_check_losses(struct tool_requests *r, const struct pl_waiting *w)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    const int code = tool_team_begin(r->t, &team);
+    return code < 0 ? tool_check_losses(r->t, &team, pl_waiting_roster(w)) : code;
+}
+
+static bool changes(const struct pl_approval *request, const char *member)
+{
+    const struct pl_bytes text = pl_approval_bytes(request);
+    const struct pl_span file = pl_span(text.p, text.n);
+    const struct pl_span was = pl_json_member(pl_json_member(file, "current"), "roster");
+    const struct pl_span is = pl_json_member(pl_json_member(file, "next"), "roster");
+    return !pl_span_eq(pl_json_member(was, member), pl_json_member(is, member));
+}
+
+/* The vaults get a roster that is in force from the folder, which has all its signatures. */
+static int publish(struct tool *t, struct pl_approval *request)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    const int code = tool_team_begin(t, &team);
+    if (code >= 0)
+        return code;
+    if (memcmp(pl_team_about(team.team)->roster_sha256, pl_approval_about(request)->challenge,
+               PL_SHA256_BYTES) != 0)
+        return tool_team_enact(t, &team, request);
+    const pl_err e = tool_keep_configs(&team.h, request);
+    return e == PL_OK ? tool_team_apply(t, &team, NULL) : tool_fail(t, team.h.dir, e);
+}
+
+static int configure(struct tool *t)
+{
+    struct constellation *c PL_CLEANUP(constellation_close) = NULL;
+    int code = constellation_open(&c, t);
+    if (code < 0)
+        code = roster_check(c);
+    if (code < 0)
+        c->order.repairs = true;
+    if (code < 0)
+        code = apply(c);
+    if (code < 0)
+        tool_note(t, "all %zu vaults serve under the new roster", c->r.members);
+    return code;
+}
+
+struct tally {
+    struct tool *t;
+    size_t keys, repaired, left;
+};
+
+static void count(void *arg, const struct pl_repair_event *event)
+{
+    struct tally *tally = arg;
+    if (event->news != PL_REPAIR_FINISHED)
+        return;
+    tally->left += event->left > 0;
+    tally->repaired += event->actions > 0 && event->left == 0;
+    tool_progress(tally->t, "repairing keys", ++tally->keys, event->keys);
+}
+
+/* Some keys may need a person whatever the roster says, so those do not fail the change. */
+static int repair(struct tool *t)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct tally tally = {.t = t};
+    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
+    if (e == PL_OK && pl_hsm_awaits_restore(hsm))
+        return -1;
+    if (e == PL_OK)
+        e = pl_hsm_repair(hsm, &PL_REPAIR_ORDER(.report = count, .arg = &tally));
+    tool_progress_end(t);
+    if (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME)
+        return tool_use_fail(t, "the repair", e);
+    if (tally.repaired)
+        tool_note(t, "%zu key%s repaired", tally.repaired, tally.repaired == 1 ? " is" : "s are");
+    if (e != PL_OK)
+        tool_note(t, "the repair has left something; `pleiad status` says what to do");
+    return -1;
+}
+
+int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
+{
+    struct pl_approval *request = pl_waiting_roster(w);
+    const bool of_vaults = changes(request, "config") || changes(request, "vaults");
+    const bool confirms = pl_approval_losses(request).n > 0;
+    const bool was_upgraded = pl_team_about(r->team)->upgraded;
+    int code = publish(r->t, request);
+    if (code < 0 && of_vaults)
+        code = configure(r->t);
+    if (code < 0 && confirms)
+        code = tool_await_confirmation(r->t);
+    if (code >= 0)
+        return code;
+    const pl_err e = tool_requests_reopen(r);
+    if (e != PL_OK)
+        return tool_use_fail(r->t, "roster", e);
+    const bool upgrades = pl_team_about(r->team)->upgraded != was_upgraded;
+    return of_vaults || confirms || upgrades ? repair(r->t) : -1;
+}

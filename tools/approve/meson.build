@@ -1,0 +1,1 @@
+tool_sources += files('attend.c', 'command.c', 'complete.c')

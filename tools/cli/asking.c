@@ -1,0 +1,255 @@
+#include "tools/cli/asking.h"
+#include "platform/platform.h"
+#include "pleiad/restore.h"
+#include "private/explain.h"
+
+#include <poll.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    POLL_MS = 2000,
+    EXAMINE_MS = 20 * 1000,
+    REST_FACTOR = 10, /* so that examining many keys takes at most a tenth of the time */
+    RENEW_S = 2 * TOOL_REQUEST_MARGIN_S,
+    WAIT_HOURS = 12, /* after which a forgotten command no longer renews its consent */
+};
+
+void tool_asking_end(struct tool_asking *a)
+{
+    pl_waiting_close(a->request);
+    tool_requests_end(&a->session);
+}
+
+/* A shell with job control makes each command that is typed the leader of a process group. */
+bool tool_is_typed(const struct tool *t)
+{
+    return !t->json && isatty(STDERR_FILENO) && getpgrp() == getpid() &&
+           tcgetpgrp(STDERR_FILENO) == getpid();
+}
+
+bool tool_may_ask(const struct tool *t)
+{
+    static const char *const others[] = {"out", "request", "approval", "console", "identity",
+                                         "token"};
+    for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
+        if (tool_nth_if_taken(t, others[i], 0))
+            return false;
+    const char *as = tool_nth_if_taken(t, "as", 0);
+    return pl_team_is_folder(tool_home_name(t)) && (!as || strcmp(as, "owner") == 0);
+}
+
+/* ---- Posting --------------------------------------------------------------------------------- */
+
+/* An earlier request for keys is worth keeping only for the approvals that it has collected. */
+static bool is_worth_keeping(struct tool_requests *r, const struct pl_waiting *earlier)
+{
+    size_t n;
+    struct pl_approval *const *item = pl_waiting_items(earlier, &n);
+    return !pl_waiting_about(earlier)->keys ||
+           (pl_approval_about(item[0])->signatures > 0 &&
+            pl_waiting_valid_until(earlier) - time(NULL) > TOOL_REQUEST_MARGIN_S &&
+            tool_requests_examine(r, earlier) == PL_OK);
+}
+
+/* Takes the member's request for the same change out of the records' list; NULL if there is none.
+ */
+static pl_err find_earlier(struct pl_waiting **out, struct tool_asking *a)
+{
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    struct tool_requests *r = &a->session;
+    PL_TRY(pl_waiting_list(&all, r->keys.hsm));
+    for (size_t i = 0; !*out && i < all.n; i++) {
+        if (strcmp(pl_waiting_about(all.at[i])->requester, tool_requests_member(r)) != 0 ||
+            pl_waiting_load(all.at[i], r->keys.hsm, r->team) != PL_OK ||
+            !pl_waiting_is_same(all.at[i], a->request))
+            continue;
+        *out = all.at[i];
+        all.at[i] = NULL;
+    }
+    return PL_OK;
+}
+
+static pl_err post(struct tool_asking *a, struct tool *t)
+{
+    struct pl_waiting *earlier PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct tool_requests *r = &a->session;
+    PL_TRY(tool_requests_begin(r, t));
+    PL_TRY(tool_requests_key(r));
+    PL_TRY(pl_waiting_check(a->request, r->team));
+    /* Colleagues find the keys in the same way, so one that is not found here cannot wait. */
+    PL_TRY(tool_requests_examine(r, a->request));
+    PL_TRY(pl_waiting_seal(a->request, r->keys.hsm, r->key));
+    if (pl_hsm_awaits_restore(r->keys.hsm))
+        return pl_hsm_explain(PL_FAIL(RESTORE_AWAITED), "the team awaits a restore");
+    PL_TRY(find_earlier(&earlier, a));
+    if (earlier && is_worth_keeping(r, earlier)) {
+        struct pl_waiting *unused = a->request;
+        a->request = earlier;
+        earlier = unused;
+        return PL_OK;
+    }
+    PL_TRY(pl_waiting_post(a->request, r->keys.hsm));
+    if (earlier)
+        (void)!pl_waiting_remove(earlier, r->keys.hsm); /* it stays harmless, and lapses */
+    return PL_OK;
+}
+
+static bool is_approved(const struct pl_waiting *w)
+{
+    return !pl_waiting_is_portable(w) && !pl_waiting_missing(w);
+}
+
+void tool_ask(struct tool_asking *a, struct tool *t)
+{
+    const pl_err e = post(a, t);
+    a->state = e != PL_OK ? TOOL_UNASKED : is_approved(a->request) ? TOOL_APPROVED : TOOL_ASKED;
+    if (e != PL_OK)
+        tool_note(t, "the request cannot wait in the vaults: %s",
+                  *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e));
+}
+
+void tool_asking_tell(const struct tool_asking *a)
+{
+    const struct pl_waiting *w = a->request;
+    const struct tool *t = a->session.t;
+    const size_t missing = pl_waiting_missing(w);
+    const char *who = NULL;
+    if (!pl_waiting_about(w)->keys)
+        (void)pl_team_missing(pl_waiting_roster(w), &who);
+    if (!missing)
+        tool_note(t, "the quorum has signed request %s; `pleiad approve` completes it",
+                  pl_waiting_about(w)->code);
+    else
+        tool_note(t, "nothing has changed yet: request %s waits until %zu %s%s%s run%s `pleiad approve`",
+                  pl_waiting_about(w)->code, missing, who ? "more of " : "colleague",
+                  who ? who : "", !who && missing > 1 ? "s" : "", missing > 1 ? "" : "s");
+    if (!pl_waiting_is_portable(w) && !tool_is_typed(t))
+        tool_note(t, "only you can carry this out, so repeat the command within the hour, once "
+                     "they have approved");
+}
+
+void tool_asking_save(const struct tool_asking *a)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_WAITING_FILE_BYTES);
+    const struct pl_waiting_info *info = pl_waiting_about(a->request);
+    const struct tool *t = a->session.t;
+    char path[64];
+    (void)snprintf(path, sizeof(path), "request-%.4s.json", info->code);
+    if (!*info->requester || !pl_waiting_is_portable(a->request)) {
+        tool_note(t, "write it to files with --out FOLDER instead");
+        return;
+    }
+    pl_err e = pl_waiting_write(&text, a->request);
+    if (e == PL_OK)
+        e = pl_file_write(path, pl_wr_span(&text), 0644, PL_FILE_NEW);
+    if (e == PL_OK)
+        tool_note(t, "nothing has changed yet: send %s to a colleague, for `pleiad approve %s`",
+                  path, path);
+    else
+        (void)tool_fail(t, path, e);
+}
+
+void tool_asking_close(struct tool_asking *a)
+{
+    (void)!pl_waiting_remove(a->request, a->session.keys.hsm); /* it lapses within the hour */
+}
+
+/* ---- Waiting --------------------------------------------------------------------------------- */
+
+/* Sets the state to TOOL_COMPLETED if the change has been made. */
+static pl_err examine(struct tool_asking *a)
+{
+    struct tool_requests *r = &a->session;
+    const struct pl_waiting_info *info = pl_waiting_about(a->request);
+    if (info->keys) {
+        PL_TRY(tool_requests_examine(r, a->request));
+        a->state = tool_requests_are_done(r) ? TOOL_COMPLETED : a->state;
+        return PL_OK;
+    }
+    PL_TRY(tool_requests_reopen(r));
+    if (memcmp(pl_team_about(r->team)->roster_sha256, info->id, sizeof(info->id)) == 0)
+        a->state = TOOL_COMPLETED;
+    else if (pl_team_about(r->team)->serial > info->serial)
+        return pl_hsm_explain(PL_FAIL(ROSTER_STALE), "another change of the team has overtaken "
+                                                     "it; repeat the command");
+    return PL_OK;
+}
+
+static pl_err renew(struct tool_asking *a)
+{
+    struct pl_waiting *next PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct pl_waiting *old = a->request;
+    PL_TRY(tool_requests_reopen(&a->session));
+    PL_TRY(tool_requests_renew(&next, &a->session, old));
+    if (tool_requests_are_done(&a->session))
+        return examine(a);
+    PL_TRY(tool_requests_replace(&a->session, old, next));
+    a->request = next;
+    next = old;
+    tool_note(a->session.t, "the request was about to expire, and now waits as %s",
+              pl_waiting_about(a->request)->code);
+    return PL_OK;
+}
+
+/* Whoever gives --minutes has chosen when their consent ends. */
+static pl_err keep_valid(struct tool_asking *a)
+{
+    const int64_t left_s = pl_waiting_valid_until(a->request) - time(NULL);
+    if (!tool_nth_if_taken(a->session.t, "minutes", 0))
+        return left_s < RENEW_S ? renew(a) : PL_OK;
+    return left_s > TOOL_REQUEST_MARGIN_S
+               ? PL_OK
+               : pl_hsm_explain(PL_FAIL(STATEMENT_EXPIRED), "nobody has approved it in time");
+}
+
+static pl_err poll_once(struct tool_asking *a, int64_t *examine_ms)
+{
+    const int64_t began_ms = pl_clock_mono_ms();
+    bool gone = false;
+    PL_TRY(pl_waiting_refresh(&gone, a->request, a->session.keys.hsm));
+    const bool approved = !gone && is_approved(a->request);
+    if (gone || approved || began_ms >= *examine_ms) {
+        const pl_err e = examine(a);
+        const int64_t ended_ms = pl_clock_mono_ms();
+        *examine_ms = ended_ms + EXAMINE_MS + REST_FACTOR * (ended_ms - began_ms);
+        PL_TRY(e);
+    }
+    if (a->state == TOOL_COMPLETED)
+        return PL_OK;
+    if (gone)
+        return pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
+                              "it was declined, withdrawn or replaced before the change was "
+                              "complete; `pleiad status` shows what waits now");
+    a->state = approved ? TOOL_APPROVED : a->state;
+    return approved ? PL_OK : keep_valid(a);
+}
+
+int tool_asking_wait(struct tool_asking *a)
+{
+    const struct tool *t = a->session.t;
+    const int64_t until_s = time(NULL) + (int64_t)WAIT_HOURS * 3600;
+    int64_t examine_ms = pl_clock_mono_ms() + EXAMINE_MS;
+    char subject[32];
+    (void)fflush(stdout);
+    tool_asking_tell(a);
+    tool_note(t, "waiting for that; if you press Ctrl-C, the request stays%s",
+              pl_waiting_about(a->request)->keys ? ", and your signature lasts for an hour" : "");
+    while (a->state == TOOL_ASKED) {
+        (void)poll(NULL, 0, POLL_MS);
+        if (time(NULL) > until_s) {
+            tool_note(t, "nobody has approved it in %d hours, so this command ends", WAIT_HOURS);
+            return TOOL_REFUSED;
+        }
+        const pl_err e = poll_once(a, &examine_ms);
+        if (e == PL_OK || tool_exit_for(e) != TOOL_REFUSED) /* an outage may end */
+            continue;
+        (void)snprintf(subject, sizeof(subject), "request %s", pl_waiting_about(a->request)->code);
+        const int code = tool_request_fail(t, subject, e);
+        if (tool_request_is_void(e))
+            tool_asking_close(a);
+        return code;
+    }
+    return -1;
+}

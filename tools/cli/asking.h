@@ -1,0 +1,41 @@
+/* The requester's side of a waiting request. A command that needs the quorum leaves its request in
+ * the team's records. For a person it then waits, where that is of any use. A script gets the files
+ * and the exit status that it would get without the records. */
+#ifndef PL_TOOLS_CLI_ASKING_H
+#define PL_TOOLS_CLI_ASKING_H
+
+#include "tools/cli/requests.h"
+
+enum tool_asked {
+    TOOL_UNASKED = 0, /* nothing waits in the records */
+    TOOL_ASKED,
+    TOOL_APPROVED,  /* the items have all their approvals, which only the requester can use */
+    TOOL_COMPLETED, /* by a colleague */
+};
+
+/* Zero it, and add the items to `request` with pl_waiting_add(). */
+struct tool_asking {
+    struct tool_requests session;
+    struct pl_waiting *request;
+    enum tool_asked state;
+};
+void tool_asking_end(struct tool_asking *a);
+
+/* Whether a person has typed this command at a terminal. A script that runs there has not. */
+bool tool_is_typed(const struct tool *t);
+/* Whether the command acts as the member of a team's folder, and names no other way to approve. */
+bool tool_may_ask(const struct tool *t);
+
+/* Posts the request, or takes up the same one from an earlier run. It says why if it cannot. */
+void tool_ask(struct tool_asking *a, struct tool *t);
+/* Says what colleagues must do with a request that waits. */
+void tool_asking_tell(const struct tool_asking *a);
+/* Instead, writes an unasked request about keys to a file for `pleiad approve`, and says so. */
+void tool_asking_save(const struct tool_asking *a);
+/* Waits while the state is TOOL_ASKED, and renews statements before they expire. Returns -1 once
+ * the request is approved or completed, or else the exit code. */
+int tool_asking_wait(struct tool_asking *a);
+/* Removes the request after its requester has used the approvals. */
+void tool_asking_close(struct tool_asking *a);
+
+#endif

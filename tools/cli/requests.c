@@ -1,0 +1,224 @@
+#include "tools/cli/requests.h"
+#include "platform/platform.h"
+#include "private/cleanup.h"
+#include "private/deletions.h"
+#include "private/explain.h"
+#include "tools/cli/tracked.h"
+#include "tools/client.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+pl_err tool_requests_reopen(struct tool_requests *r)
+{
+    struct pl_team *team = NULL;
+    PL_TRY(pl_team_open(&team, r->app, tool_home_name(r->t)));
+    pl_team_close(r->team);
+    r->team = team;
+    return PL_OK;
+}
+
+pl_err tool_requests_begin(struct tool_requests *r, struct tool *t)
+{
+    struct tool_home home;
+    r->t = t;
+    tool_each_init(&r->keys, t);
+    PL_TRY(tool_home(&home, t, false));
+    PL_TRY(tool_app(&r->app, &home, false));
+    PL_TRY(tool_requests_reopen(r));
+    PL_TRY(pl_hsm_open(&r->keys.hsm,
+                       &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true,
+                                      .connections = 1, .give_up = r->keys.give_up,
+                                      .give_up_arg = &r->keys)));
+    r->keys.finder.hsm = r->keys.hsm;
+    return PL_OK;
+}
+
+void tool_requests_end(struct tool_requests *r)
+{
+    pl_signing_key_close(r->key);
+    tool_each_end(&r->keys);
+    pl_team_close(r->team);
+    tool_app_close(&r->app);
+}
+
+pl_err tool_requests_key(struct tool_requests *r)
+{
+    char name[PL_HSM_PATH_SIZE];
+    if (r->key)
+        return PL_OK;
+    PL_TRY(pl_folder_key_name(name, tool_home_name(r->t)));
+    return pl_signing_key_open(&r->key, name);
+}
+
+const char *tool_requests_member(const struct tool_requests *r)
+{
+    const char *member = r->key ? pl_team_member(r->team, pl_signing_key_sha256(r->key)) : NULL;
+    return member ? member : "";
+}
+
+/* ---- Finding the keys. A statement names only vaults and handles ----------------------------- */
+
+static bool is_about(const struct pl_approval *item, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    return tool_read(&text, path, TOOL_FILE_MAX) == PL_OK &&
+           pl_waiting_names_copy(item, pl_wr_span(&text));
+}
+
+static pl_err take_path(struct tool_each_key *key, const char *path, bool retired)
+{
+    key->retired = retired;
+    key->descriptor = strdup(path);
+    PL_REQUIRE(key->descriptor, NO_MEMORY);
+    return PL_OK;
+}
+
+static pl_err find_tracked(struct tool_each *e, struct tool_each_key *key,
+                           const struct pl_approval *item)
+{
+    char path[PATH_MAX], name[PL_DELETED_NAME_SIZE];
+    const struct pl_key_health *tracked;
+    const void *cursor = NULL;
+    PL_TRY(tool_finder_read_tracked(&e->finder));
+    for (size_t i = 0; (tracked = pl_health_key(e->finder.tracked, i)); i++) {
+        if (!tracked->outside ||
+            !pl_waiting_names_copy(item, pl_span(tracked->descriptor.p, tracked->descriptor.n)))
+            continue;
+        PL_TRY(tool_tracked_store(path, e->t, tracked, tracked->former));
+        return take_path(key, path, false);
+    }
+    for (struct pl_bytes d; (d = pl_inventory_next_deleted(name, e->finder.tracked, &cursor)).n;) {
+        if (!pl_waiting_names_copy(item, pl_span(d.p, d.n)))
+            continue;
+        PL_TRY(tool_copy_store(path, e->t, name, pl_span(d.p, d.n)));
+        return take_path(key, path, false);
+    }
+    PL_REQUIRE(!pl_inventory_summary(e->finder.tracked)->records_unread, RECORD_FEW);
+    return PL_FAIL(NAME_UNKNOWN);
+}
+
+static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
+                       const struct pl_approval *item)
+{
+    const char *name = pl_approval_about(item)->key;
+    char path[PL_HSM_PATH_SIZE];
+    if (pl_hsm_folder_file(path, tool_home_name(e->t), name, "key") != PL_OK)
+        return find_tracked(e, key, item);
+    const pl_err synced = pl_hsm_sync(e->hsm, name);
+    if (is_about(item, path))
+        return PL_OK;
+    PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
+    PL_TRY(tool_retired_list(&e->retired, e->t));
+    for (size_t i = 0; i < e->retired.n; i++)
+        if (strcmp(e->retired.file[i].key, name) == 0 && is_about(item, e->retired.file[i].path))
+            return take_path(key, e->retired.file[i].path, true);
+    return find_tracked(e, key, item);
+}
+
+/* Destroying a key frees its name, and retired copies may have gone with their vault. */
+static pl_err examine(struct tool_each *e, struct tool_each_key *key, const struct pl_waiting *w,
+                      const struct pl_approval *item)
+{
+    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    bool done = strcmp(pl_approval_about(item)->op, "destroy") == 0;
+    const pl_err found = find_key(e, key, item);
+    if (pl_err_code(found) == PL_E_NAME_UNKNOWN && !done)
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                              "the team has no record of the copies of %s that it is about, so the "
+                              "key has got new shares, is gone, or is not tracked",
+                              TOOL_KEY_SHOWN(key->health->name));
+    if (pl_err_code(found) != PL_E_NAME_UNKNOWN) {
+        PL_TRY(found);
+        PL_TRY(tool_each_admin(&admin, e, key));
+        const pl_err why = pl_waiting_examine(&done, w, key->item - 1, admin);
+        tool_each_note_silent(e, admin);
+        PL_TRY(key->retired && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
+    }
+    return tool_each_set(e, key, done ? TOOL_KEY_ALREADY : TOOL_KEY_PLANNED, "");
+}
+
+pl_err tool_requests_examine(struct tool_requests *r, const struct pl_waiting *w)
+{
+    struct tool_each *e = &r->keys;
+    struct pl_hsm *hsm = e->hsm;
+    size_t n;
+    struct pl_approval *const *item = pl_waiting_items(w, &n);
+    n -= pl_waiting_roster(w) != NULL;
+    e->hsm = NULL;
+    tool_each_end(e);
+    tool_each_init(e, r->t);
+    e->hsm = e->finder.hsm = hsm;
+    e->named = calloc(n + 1, sizeof(*e->named));
+    e->key = calloc(n + 1, sizeof(*e->key));
+    PL_REQUIRE(e->named && e->key, NO_MEMORY);
+    pl_err why = PL_OK;
+    for (size_t i = 0; why == PL_OK && i < n; i++) {
+        tool_progress(r->t, "reading keys", i, n);
+        e->named[i].name = tool_each_keep_text(e, pl_approval_about(item[i])->key);
+        PL_REQUIRE(e->named[i].name, NO_MEMORY);
+        e->key[e->keys++] =
+            (struct tool_each_key){.health = &e->named[i], .text = "", .item = i + 1};
+        why = examine(e, &e->key[i], w, item[i]);
+    }
+    tool_progress_end(r->t);
+    return why;
+}
+
+bool tool_requests_are_done(const struct tool_requests *r)
+{
+    for (const struct tool_each_key *key = r->keys.key; key < r->keys.key + r->keys.keys; key++)
+        if (key->outcome != TOOL_KEY_ALREADY && (!key->retired || r->keys.keys == 1))
+            return false;
+    return true;
+}
+
+/* ---- Renewing -------------------------------------------------------------------------------- */
+
+pl_err tool_requests_renew(struct pl_waiting **out, struct tool_requests *r,
+                           const struct pl_waiting *old)
+{
+    PL_TRY(tool_requests_key(r));
+    PL_TRY(pl_waiting_renew(out, old, r->keys.hsm, r->key));
+    PL_TRY(tool_requests_examine(r, old));
+    return pl_waiting_check(*out, r->team);
+}
+
+pl_err tool_requests_replace(struct tool_requests *r, struct pl_waiting *old,
+                             struct pl_waiting *next)
+{
+    PL_TRY(pl_waiting_seal(next, r->keys.hsm, r->key));
+    PL_TRY(pl_waiting_post(next, r->keys.hsm));
+    (void)!pl_waiting_remove(old, r->keys.hsm); /* it stays harmless, and lapses */
+    return PL_OK;
+}
+
+/* ---- Words ----------------------------------------------------------------------------------- */
+
+bool tool_request_is_void(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_APPROVAL_FILE || code == PL_E_ROSTER_STALE ||
+           code == PL_E_CHANGE_OVERTAKEN || code == PL_E_STATEMENT_EXPIRED;
+}
+
+int tool_request_fail(const struct tool *t, const char *subject, pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    const bool has_cause = tool_request_is_void(e) || code == PL_E_ROSTER_FORK ||
+                           code == PL_E_STATEMENT_EARLY || code == PL_E_STATEMENT_SPENT ||
+                           code == PL_E_APPROVAL_OP;
+    if (!has_cause || !*pl_hsm_detail())
+        return tool_use_fail(t, subject, e);
+    tool_fail_as(t, subject, e, "%s", pl_hsm_detail());
+    return TOOL_REFUSED;
+}
+
+const char *tool_request_subject(char out[static 96], const struct pl_waiting_info *info)
+{
+    if (!info->keys)
+        return "a change of the team";
+    (void)snprintf(out, 96, "%s, for %zu key%s%s", info->op, info->keys, info->keys == 1 ? "" : "s",
+                   info->serial ? ", and a change of the team" : "");
+    return out;
+}
