@@ -1,0 +1,328 @@
+#!/usr/bin/python3
+"""Requests that wait in the team's records, and `pleiad approve`. The argument names a scenario."""
+import glob
+import json
+import os
+import sys
+import time
+
+from harness.killing import can_kill, kill
+from harness.reference import HOME, Reference, end, ok, play, read, refused, said, works, write
+from harness.simulator_control import IS_SIMULATED
+from harness.waiting import CODE, Records, Typed, approve, ask, waiting
+
+
+def create(team, *names, kind='ed25519'):
+    for name in names:
+        team.does('ann', 'key', 'create', '--type', kind, '--name', name)
+
+
+def signs(team, who, key):
+    return team.at(who, 'sign', '--key', key, input='message').returncode == 0
+
+
+def members(team):
+    return team.does('cy', 'team', 'show')
+
+
+def stray_files():
+    return set(os.listdir()) - {HOME}
+
+
+def with_quorum_of_three(team):
+    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum())
+
+
+def wider_policy(team, key, member):
+    """The key's policy, with a rule that lets this member sign."""
+    document = json.loads(team.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+    clients = document['principals']['clients']
+    clients[member] = {**next(who for who in clients.values() if who.get('member') == 'ann'), 'member': member}
+    document['operations'].append({'id': 'guest', 'allow': ['sign'], 'to': ['clients/' + member]})
+    return write(team.new_name('policy'), json.dumps(document))
+
+
+def two_commands():
+    """People at terminals add a member, unfreeze twenty keys and change a policy."""
+    team = Reference()
+    keys = [f'key-{i:02}' for i in range(20)]
+    create(team, *keys)
+    team.does('cy', 'key', 'freeze', '--key', 'key-*', '--yes')
+    public, wider = team.join('dora'), wider_policy(team, 'key-00', 'cy')
+    files = stray_files()
+
+    ann = Typed(team, 'ann', 'team', 'add', 'dora=' + public)
+    ok('adding a member leaves a request', ann.ends() == 1 and CODE.search(ann.screen), ann.screen)
+    code = CODE.search(ann.screen)[1]
+    status = team.at('ben', 'status')
+    ok('the status shows it, and is still well', status.returncode == 0 and f'{code} from ann' in status.stdout,
+       said(status))
+    ben = Typed(team, 'ben', 'approve', typing='yes\n')
+    ok('a colleague completes it', ben.ends() == 0 and 'dora' in members(team), ben.screen)
+
+    ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'key-*', typing='yes\n')
+    ann.shows('waiting for that')
+    ok('twenty keys take more than one record', len(Records(team, 'cy').read()) > 2)
+    ok('nothing is unfrozen before the approval', not signs(team, 'ann', 'key-07'))
+    ben = Typed(team, 'ben', 'approve', typing='yes\n')
+    ok('a colleague unfreezes twenty keys', ben.ends() == 0 and all(signs(team, 'ann', key) for key in keys), ben.screen)
+    ok('after a summary of a few lines', ben.screen.count('\n') < 16 and 'unfreeze 20 keys' in ben.screen, ben.screen)
+    ok("the requester's command then ends", ann.ends() == 0 and '20 unfrozen' in ann.screen, ann.screen)
+
+    ann = Typed(team, 'ann', 'policy', 'set', '--key', 'key-00', wider, typing='yes\n')
+    ann.shows('waiting for that')
+    ben = Typed(team, 'ben', 'approve', typing='no\n')
+    ok('a colleague who says no changes nothing', ben.ends() == 1 and not signs(team, 'cy', 'key-00'), ben.screen)
+    ben = Typed(team, 'ben', 'approve', typing='yes\n')
+    ok('a colleague changes a policy', ben.ends() == 0 and signs(team, 'cy', 'key-00'), ben.screen)
+    ok("the requester's command then ends", ann.ends() == 0 and 'is complete' in ann.screen, ann.screen)
+    ok('no file was written', stray_files() == files, stray_files() - files)
+    ok('no record is left', Records(team, 'cy').read() == {})
+    ok('all is well', team.at('ben', 'status').returncode == 0)
+
+
+def scripts():
+    """A script gets its files and exit status, and each kind of change waits as well."""
+    team = Reference()
+    create(team, 'release')
+    code = ask(team, 'ann', 'team', 'add', 'dora=' + team.join('dora'))
+    file, = glob.glob('roster-*.json')
+    ok('a repetition leaves no second request',
+       ask(team, 'ann', 'team', 'add', f'dora={team.folder("dora")}/identity.pem.pub') == code and
+       waiting(team) == [code])
+    team.does('ann', 'maintain', '--once', '--dir', team.folder('maintainer'), '--metrics', 'metrics')
+    ok('a metric counts it', 'pleiad_requests_waiting 1\n' in read('metrics'), read('metrics'))
+    team.does('ben', 'approval', 'sign', file, '--yes', '--out', 'signed.json')
+    team.does('ann', 'team', 'apply', 'signed.json')
+    ok("the script's file still works", 'dora' in members(team))
+    works('and the waiting copy is then only removed', approve(team, 'cy', code))
+
+    code = ask(team, 'ann', 'key', 'allow', '--key', 'release', '--to', 'dora', '--op', 'sign')
+    ok('key allow writes its file too', len(glob.glob('allow-*.json')) == 1)
+    done = team.at('ben', 'approve', '--yes')
+    ok('--yes needs a code', done.returncode == 2 and not signs(team, 'dora', 'release'), said(done))
+    refused('without a terminal, nothing is signed', team.at('ben', 'approve', input='yes\n'), code, 'terminal')
+    ok('the requester cannot approve it', 'waits for 1 more' in said(approve(team, 'ann', code)) and
+       not signs(team, 'dora', 'release'))
+    refused('nor can a user', approve(team, 'dora', code), 'does not count')
+    works('a code may be typed loosely', approve(team, 'ben', code.lower().replace('-', '')))
+    ok('and gives the right', signs(team, 'dora', 'release'))
+    refused('a completed request is gone', approve(team, 'cy', code), 'completed')
+
+    listed = team.at('ann', 'key', 'delete', '--key', 'rel*', '--yes', '--json')
+    ok('JSON still reports a denial as a failure',
+       listed.returncode == 1 and json.loads(listed.stdout)[0]['outcome'] == 'failed', said(listed))
+    works('a deletion waits', approve(team, 'ben', CODE.search(listed.stderr)[1]))
+    for change, state in ('restore', 'frozen'), ('unfreeze', 'active'), ('delete', 'deleted'):
+        works(change, approve(team, 'cy', ask(team, 'ben', 'key', change, '--key', 'release')))
+        rows = json.loads(team.does('ann', 'key', 'status', '--key', 'release', '--json'))
+        ok(f'the key is then {state}', {row['state'] for row in rows} == {state}, rows)
+    works('destroy', approve(team, 'cy', ask(team, 'ben', 'key', 'destroy', '--key', 'release', '--yes')))
+    ok('nothing is left of the key', 'release' not in team.does('ann', 'key', 'list') and waiting(team) == [])
+
+    code = ask(team, 'ann', 'team', 'remove', 'dora')
+    works('a colleague declines', team.at('ben', 'approve', code, '--decline'))
+    ok('and nothing changes', waiting(team) == [] and 'dora' in members(team))
+
+
+def three():
+    """With a quorum of three, the first colleague's signatures wait too."""
+    team = Reference()
+    create(team, 'release')
+    public = team.join('dora')
+    with_quorum_of_three(team)
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    for command, is_done in ((('team', 'add', 'dora=' + public), lambda: 'dora' in members(team)),
+                             (('key', 'unfreeze', '--key', 'release'), lambda: signs(team, 'ann', 'release'))):
+        code = ask(team, 'ann', *command)
+        ok('two signatures change nothing', 'waits for 1 more' in works('approve', approve(team, 'ben', code)) and
+           not is_done())
+        ok('nor does signing twice', 'waits for 1 more' in said(approve(team, 'ben', code)) and not is_done())
+        ok('a repetition keeps the signatures', ask(team, 'ann', *command) == code)
+        works('the third completes it', approve(team, 'cy', code))
+        ok('and the change is made', is_done())
+
+
+def requesters_turn():
+    """Only the requester can present the approvals of a rotation."""
+    team = Reference()
+    team.does('ann', 'team', 'upgrade', *team.quorum())
+    create(team, 'one', 'other')
+    for key in 'one', 'other':
+        team.does('ann', 'key', 'rotate', '--key', key)
+        team.does('ann', 'key', 'rotate', '--key', key, '--min-version', '2')
+    lower = 'key', 'rotate', '--key', 'one', '--min-version', '1'
+    code = ask(team, 'ann', *lower)
+    ok('the approver is told who goes on', "ann's command" in works('approve', approve(team, 'ben', code)))
+    works('the repeated command uses the approval', team.at('ann', *lower))
+    ann = Typed(team, 'ann', 'key', 'rotate', '--key', 'oth*', '--min-version', '1', '--yes')
+    works('approve', approve(team, 'cy', ann.shows(CODE)[1]))
+    ok('so does a command that waits', ann.ends() == 0 and '1 changed' in ann.screen, ann.screen)
+    ok('nothing waits afterwards', waiting(team) == [])
+
+
+def overtaken():
+    team = Reference()
+    create(team, 'release')
+    first = ask(team, 'ann', 'team', 'add', 'dora=' + team.join('dora'))
+    second = ask(team, 'ben', 'team', 'add', 'eli=' + team.join('eli'))
+    works('one of two rivals is approved', approve(team, 'cy', second))
+    ok('the status no longer shows the other', waiting(team) == [])
+    refused('which is refused', approve(team, 'cy', first), 'overtaken', 'ROSTER_STALE')
+
+    first = ask(team, 'ann', 'key', 'allow', '--key', 'release', '--to', 'cy', '--op', 'sign')
+    works('approve', approve(team, 'cy', ask(team, 'ben', 'key', 'allow', '--key', 'release', '--to', 'eli', '--op', 'sign')))
+    refused('a request for an earlier policy is refused', approve(team, 'ben', first), 'another policy')
+
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    refused('a repeated freeze overtakes an unfreeze', approve(team, 'ben', code), 'was frozen after')
+    ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'release')
+    ann.shows('waiting for that')
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    ok('and ends a waiting command', ann.ends() == 1 and 'was frozen after' in ann.screen, ann.screen)
+    ok('the key stays frozen, and nothing waits', not signs(team, 'ann', 'release') and waiting(team) == [])
+
+    code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
+    team.does('ben', 'team', 'add', f'ann={team.join("laptop")}', '--sign-with', team.folder('cy') + '/identity.pem')
+    refused("the request of a key that has left is refused", team.at('ben', 'approve'), 'present member')
+
+
+def tampering():
+    team = Reference()
+    create(team, 'release')
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    records = Records(team, 'cy')
+    code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
+    genuine = records.read()
+    head, part = genuine
+
+    records.write({head: genuine[head].replace(b'"op":"unfreeze"', b'"op":"describe"')})
+    ok('the status does not show a forged request', waiting(team) == [])
+    refused('approve names the forgery', team.at('ben', 'approve'), 'signature does not verify')
+    records.write({**genuine, part: genuine[part].replace(b'"name":"release"', b'"name":"harmles"')})
+    refused('altered contents are refused', approve(team, 'ben', code), 'not what its requester has signed')
+    records.write({**genuine, part: b''})
+    refused('so are missing ones', approve(team, 'ben', code), 'not what its requester has signed')
+    records.write({head: b'\x01rubbish'})
+    refused('and rubbish', team.at('ben', 'approve'), 'forged or damaged')
+    ok('each is removed, and the key stays frozen', head not in records.read() and not signs(team, 'ann', 'release'))
+
+    false_proof = b'{"oidc":{"token":"a.b.c"}}'
+    records.write({**genuine, head: genuine[head] + bytes(4) + len(false_proof).to_bytes(4, 'big') + false_proof})
+    works('a false signature beside a genuine request is ignored', approve(team, 'ben', code))
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    records.write(genuine)
+    refused('a completed request that is put back undoes no later freeze', approve(team, 'ben', code), 'frozen after')
+
+    code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
+    mine = records.read()
+    head, part = mine
+    records.write({name: b'' for name in mine})
+    Records(team, 'agent1').write({f'pleiad.request.{slot}': b'\x01rubbish' for slot in range(32)})
+    works('a creator who fills every slot stops no administrator',
+          approve(team, 'ben', ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')))
+
+
+def full():
+    team = Reference()
+    create(team, 'release')
+    team.does('cy', 'key', 'freeze', '--key', 'release')
+    for i in range(32):
+        ask(team, 'ann', 'team', 'add', '--group', f'group{i}', 'ben')
+    done = team.at('ann', 'key', 'unfreeze', '--key', 'release')
+    refused('a further request goes into a file', done, '32 requests wait', 'pleiad approve request-')
+    file, = glob.glob('request-*.json')
+    write('saved.json', '\ufeff' + json.dumps(json.loads(read(file)), indent=2).replace('\n', '\r\n'))
+    write('cut.json', read(file)[:-200])
+    refused('a truncated file is refused', approve(team, 'ben', 'cut.json'), 'cut.json')
+    works('a colleague completes it from a file that an editor has saved', approve(team, 'ben', 'saved.json'))
+    ok('the key works', signs(team, 'ann', 'release'))
+    team.does('ann', 'team', 'add', 'dora=' + team.join('dora'), '--out', 'dora.json')
+    works("and a roster from the file of --out", approve(team, 'ben', 'dora.json'))
+    works('which can be repeated', approve(team, 'ben', 'dora.json'))
+    works('overtaken requests free their slots', approve(team, 'ben', ask(team, 'ann', 'team', 'remove', 'dora')))
+    team.does('ann', 'key', 'delete', '--key', 'release', '--out', 'folder')
+    refused("a request without its requester's signature is not for approve",
+            approve(team, 'ben', glob.glob('folder/*.json')[0]), 'pleiad approval sign')
+
+
+def expiry():
+    if not IS_SIMULATED:
+        return ok('requests expire # SKIP waiting for hours needs the simulator', True)
+    team = Reference()
+    create(team, 'left', 'watched', 'refrozen')
+    team.does('cy', 'key', 'freeze', '--key', 'left,watched,refrozen')
+    left = ask(team, 'ann', 'key', 'unfreeze', '--key', 'left')
+    refrozen = ask(team, 'ann', 'key', 'unfreeze', '--key', 'refrozen')
+    ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'watched')
+    ann.shows('waiting for that')
+    time.sleep(3700)
+    works('a waiting command renews its request', approve(team, 'ben', ann.shows(r'now waits as (\S+)')[1]))
+    ok('and ends with it', ann.ends() == 0 and signs(team, 'ann', 'watched'), ann.screen)
+    refused('the requester is told of an expiry', approve(team, 'ann', left), 'has expired')
+    taken = works('a colleague takes an expired request over', approve(team, 'ben', left))
+    ok('which changes nothing yet', 'has expired' in taken and not signs(team, 'ann', 'left'), taken)
+    works('any other administrator completes that', approve(team, 'ann', CODE.search(taken)[1]))
+    ok('the key works', signs(team, 'ann', 'left'))
+    team.does('cy', 'key', 'freeze', '--key', 'refrozen')
+    refused('nobody takes over a request that a freeze has overtaken', approve(team, 'ben', refrozen), 'frozen after')
+
+
+def sweep(what, prepare, command, is_done, team, who):
+    """Kills a command at every third message, and repeats it."""
+    kills = 0
+    for nth in range(1, 2000, 3):
+        arguments = command(prepare())
+        if team.at(who, *arguments, env=kill('send:*:@(POST|PUT|DELETE):*', nth)).returncode != -9:
+            break
+        kills += 1
+        again = team.at(who, *arguments)
+        if not is_done(again):
+            return ok(f'{what} can be repeated after a kill at write {nth}', False, said(again))
+    ok(f'{what} can be repeated after each of {kills} kills', kills > 2)
+
+
+def interrupted():
+    if not can_kill('interrupted commands', ok):
+        return
+    team = Reference()
+    create(team, 'release')
+    unfreeze = 'key', 'unfreeze', '--key', 'release'
+
+    def frozen():
+        team.does('cy', 'key', 'freeze', '--key', 'release')
+
+    def requested():
+        frozen()
+        return ask(team, 'ann', *unfreeze)
+
+    def regrouped():
+        return ask(team, 'ann', 'team', 'add', '--group', team.new_name('group').replace('-', ''), 'ben')
+
+    sweep('an approval of keys', requested, lambda code: ('approve', code, '--yes'),
+          lambda _: signs(team, 'ann', 'release') and waiting(team) == [], team, 'ben')
+    sweep('an approval of a roster', regrouped, lambda code: ('approve', code, '--yes'),
+          lambda _: f'group{next(team.numbers) - 1}' in members(team) and waiting(team) == [], team, 'ben')
+
+
+def maintainer():
+    """The maintainer finishes what the last signer has left, and signs nothing."""
+    if not can_kill('the maintainer', ok):
+        return
+    team = Reference()
+    create(team, 'release')
+    unsigned = ask(team, 'ann', 'key', 'delete', '--key', 'release')
+    write('limits.json', '{"log_days": 200}')
+    code = ask(team, 'ann', 'constellation', 'set', '--with', 'limits.json', '--yes')
+    done = approve(team, 'ben', code, env=kill('send:*:PUT:/v1/team/roster'))
+    ok('the last signer is killed before the roster is in force', done.returncode == -9, said(done))
+    team.start_maintainer()
+    time.sleep(300)
+    ok('the maintainer finishes the change, and leaves the unsigned one', waiting(team) == [unsigned] and
+       signs(team, 'ann', 'release'))
+    works('all vaults have the configuration', team.at('cy', 'constellation', 'status'))
+
+
+play(globals()[sys.argv[1]], end)

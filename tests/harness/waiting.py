@@ -1,0 +1,98 @@
+"""Requests that wait in a team's records, for tests of the reference deployment."""
+import fcntl
+import os
+import re
+import select
+import subprocess
+import termios
+import time
+
+from harness.reference import Failed, said
+
+CODE = re.compile(r'request (\w{4}-\w{4}-\w{4}) waits')
+
+
+def ask(team, who, *command, **more):
+    """Runs a command that needs the quorum, as a script would. Returns the code of its waiting request."""
+    done = team.at(who, *command, **more)
+    found = CODE.search(done.stderr)
+    if done.returncode != 1 or not found:
+        raise Failed(done.returncode, f'{who}: {" ".join(command)} has left no request\n{said(done)}', who)
+    return found[1]
+
+
+def approve(team, who, code, *options, **more):
+    return team.at(who, 'approve', code, '--yes', *options, **more)
+
+
+def waiting(team, who='ann'):
+    """The codes that `pleiad status` shows."""
+    return [request['code'] for request in team.status(who)['requests']]
+
+
+class Typed:
+    """A command that a person types at a terminal, where it leads the foreground process group."""
+
+    def __init__(self, team, who, *args, typing=''):
+        self.keyboard, terminal = os.openpty()
+        self.screen = ''
+        os.write(self.keyboard, typing.encode())
+        self.process = subprocess.Popen(
+            [team.program, *args], env={**os.environ, 'PLEIAD_HOME': team.folder(who)}, stdin=terminal,
+            stdout=terminal, stderr=terminal, start_new_session=True,
+            preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        self.terminal = terminal
+
+    def read(self):
+        while select.select([self.keyboard], [], [], 0)[0]:
+            self.screen += os.read(self.keyboard, 65536).decode()
+        return self.screen
+
+    def shows(self, pattern, seconds=120):
+        """Waits for text on the screen, and returns its match."""
+        deadline = time.monotonic() + seconds
+        while not (found := re.search(pattern, self.read())):
+            if time.monotonic() > deadline:
+                raise Failed(self.process.poll(), f'the terminal does not show {pattern}:\n{self.screen}')
+            time.sleep(0.5)
+        return found
+
+    def ends(self, seconds=120):
+        """Waits for the command's end, and returns its exit status."""
+        deadline = time.monotonic() + seconds
+        while self.process.poll() is None and time.monotonic() < deadline:
+            self.read()
+            time.sleep(0.5)
+        time.sleep(0.5)
+        self.read()
+        if self.process.poll() is None:
+            self.process.kill()
+        os.close(self.keyboard)
+        os.close(self.terminal)
+        return self.process.wait()
+
+
+class Records:
+    """The records of waiting requests, as a member who writes them directly sees them. It needs $REQUEST_RECORDS."""
+
+    def __init__(self, team, who):
+        self.team, self.command = team, [os.environ['REQUEST_RECORDS'], team.folder(who)]
+
+    def run(self, *args):
+        done = subprocess.run([*self.command, *args], capture_output=True, text=True)
+        if done.returncode:
+            raise Failed(done.returncode, done.stderr)
+        return done.stdout
+
+    def read(self):
+        """The contents of each by its name; a head comes before its parts."""
+        return {name: bytes.fromhex(digits) for name, digits in map(str.split, self.run('list').splitlines())}
+
+    def write(self, records):
+        """Empty contents remove a record."""
+        for name, contents in records.items():
+            path = self.team.new_name('record')
+            with open(path, 'wb') as file:
+                file.write(contents)
+            self.run('put', name, path)
+            os.unlink(path)
