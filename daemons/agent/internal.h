@@ -223,11 +223,11 @@ struct agent_key {
     const char *name;
     struct agent_session *session;
     uint32_t prior_versions; /* as in struct pl_hsm_key_spec */
-    bool exportable;
     _Atomic unsigned references;
     /* From the last description that a vault gave. */
     _Atomic uint32_t newest;
     _Atomic bool inactive, frozen;
+    _Atomic bool exportable; /* until then, from the descriptor */
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
     _Atomic int64_t describe_after_ms;
     _Atomic bool decrypts_pkcs1; /* its policy lets the agent do that without approvals */

@@ -275,8 +275,10 @@ static json_t *learn(struct agent_key *key, const struct pl_hsm_result *descript
     const struct pl_span text = agent_result_span(description);
     json_t *json = json_loadb((const char *)text.p, text.n, 0, NULL);
     const char *state = json_string_value(json_object_get(json, "state"));
-    if (state && pl_hsm_result_version(description))
+    if (state && pl_hsm_result_version(description)) {
         key->newest = pl_hsm_result_version(description);
+        key->exportable = json_is_true(json_object_get(json, "exportable"));
+    }
     if (state) {
         key->inactive = strcmp(state, "active") != 0;
         key->frozen = strcmp(state, "frozen") == 0;
