@@ -195,7 +195,7 @@ def headings():
 
 
 def summary():
-    first = {**BARE, 'vaults': FULL['vaults'][1:]}
+    first = {**BARE, 'vaults': FULL['vaults'][1:], 'vault_profiles': [{**PROFILE, 'tee': 'sgx'}]}
     now = {**FULL, 'previous': [], 'new_basis': True}
     display, = displays(first, [now])
     shown = pleiad('approval', 'show', write('request.json', canonical(request(first, now))))
