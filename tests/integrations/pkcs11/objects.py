@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa,
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness import native_socket as native
-from harness.agents import Agent, b64, end, ok, play, pleiad, read
+from harness.reference import HOME, Agent, Reference, b64, end, ok, play, read
 from harness.transit_api import verifies
 
 MODULE = os.path.abspath(os.environ['MODULE'])
@@ -17,7 +17,12 @@ P256, ED25519 = bytes.fromhex('06082a8648ce3d030107'), bytes.fromhex('06032b6570
 TOKEN = (P.CKA_TOKEN, True)
 RSA_KEY = rsa.generate_private_key(65537, 2048)
 OAEP = P.RSAOAEPMechanism(P.CKM_SHA256, P.CKG_MGF1_SHA256)
+KEYS = HOME + '/agent1/keys'
 library = P.PyKCS11Lib()
+
+
+def start_agent(team):
+    return Agent('run', '--dir', team.folder('agent1'))
 
 
 def session(slot=0, flags=P.CKF_RW_SESSION):
@@ -46,7 +51,7 @@ def find(s, label, kind=P.CKO_PRIVATE_KEY):
 
 
 def names():
-    return {file[:-len('.key')] for file in os.listdir('.pleiad/keys') if file.endswith('.key')}
+    return {file[:-len('.key')] for file in os.listdir(KEYS) if file.endswith('.key')}
 
 
 def big(number):
@@ -94,9 +99,9 @@ def labels(s, agent):
        and not find(s, 'open half') and bytes(get(s, find(s, 'secret half')[0], P.CKA_SUBJECT)[0]) == b'0\0')
 
 
-def origins(s):
+def origins(s, team):
     past = P.CKA_LOCAL, P.CKA_ALWAYS_SENSITIVE, P.CKA_NEVER_EXTRACTABLE
-    pleiad('key', 'create', '--type', 'p256', '--name', 'replicated', '--replicas', '2')
+    team.does('agent1', 'key', 'create', '--type', 'p256', '--name', 'replicated', '--replicas', '2')
     for what, key, expected in (('generated', pair(s, TOKEN)[1], [True, True, True]),
                                 ('replicated', find(s, 'replicated')[0], [True, True, True]),
                                 ('extractable', pair(s, TOKEN, (P.CKA_EXTRACTABLE, True))[1], [True, True, False]),
@@ -130,7 +135,7 @@ def imports(s):
        == ed25519.Ed25519PrivateKey.from_private_bytes(seed).sign(b'text'))
 
 
-def restrictions(s, agent):
+def restrictions(s, agent, team):
     key = import_rsa(s, TOKEN, (P.CKA_LABEL, 'decrypts'), (P.CKA_SIGN, False))
     for where, handle in ('its first handle', key), ('a search', find(s, 'decrypts')[0]):
         ok(f'CKA_SIGN false holds for {where}', get(s, handle, P.CKA_SIGN, P.CKA_DECRYPT) == [False, True]
@@ -140,10 +145,10 @@ def restrictions(s, agent):
     ok('and cannot be lifted', error(s.setAttributeValue, key, [(P.CKA_SIGN, True)]) == 'CKR_ATTRIBUTE_READ_ONLY')
     ok('release 0.3.0 gets neither the key nor a file that it would misread',
        'decrypts' not in listed_by_older_module(agent)
-       and json.loads(read('.pleiad/keys/decrypts.labels')) == {'labels2': ['decrypts'], 'forbidden': ['sign']})
+       and json.loads(read(KEYS + '/decrypts.labels')) == {'labels2': ['decrypts'], 'forbidden': ['sign']})
     key = import_rsa(s, TOKEN, (P.CKA_LABEL, 'signs'), (P.CKA_DECRYPT, False))
     ok('CKA_DECRYPT false holds', error(s.decrypt, key, bytes(256), OAEP) == 'CKR_KEY_FUNCTION_NOT_PERMITTED'
-       and 'unwrap_pkcs1' not in pleiad('policy', 'show', '--key', 'signs'))
+       and 'unwrap_pkcs1' not in team.does('ann', 'policy', 'show', '--key', 'signs'))
     only = (P.CKA_ALLOWED_MECHANISMS, P.CKM_ECDSA_SHA256.to_bytes(8, 'little'))
     public, private = pair(s, TOKEN, (P.CKA_LABEL, 'narrow'), only, public=[(P.CKA_VERIFY, False)])
     ok('CKA_ALLOWED_MECHANISMS holds', signs(s, find(s, 'narrow')[0], public_key(s, public))
@@ -169,7 +174,7 @@ def restrictions(s, agent):
            and names() == before)
 
 
-def session_objects(s, agent):
+def session_objects(s, agent, team):
     before, owner = names(), session(flags=0)
     public, private = pair(owner, (P.CKA_LABEL, 'brief'))
     ok('a read-only session generates a key that another one uses',
@@ -197,21 +202,22 @@ def session_objects(s, agent):
     ok('objects end with their session, and no vault had them', not find(s, 'brief') and names() == before
        and error(s.sign, private, b'x', P.Mechanism(P.CKM_ECDSA_SHA256)) == 'CKR_KEY_HANDLE_INVALID')
     agent.stop()
-    Agent('run')
+    start_agent(team)
     ok('and with the agent', error(s.encrypt, aes, b'text', gcm) == 'CKR_KEY_HANDLE_INVALID')
 
 
 def test():
-    pleiad('dev', 'up', '--vaults', '2')
-    agent = Agent('run')
+    team = Reference()
+    team.does('ann', 'team', 'set', '--threshold', '1', *team.quorum())  # Only a whole key signs deterministically.
+    agent = start_agent(team)
     os.environ['PLEIAD_AGENT'] = agent.env['PLEIAD_AGENT']
     library.load(MODULE)
     s = session()
     labels(s, agent)
-    origins(s)
+    origins(s, team)
     imports(s)
-    restrictions(s, agent)
-    session_objects(s, agent)
+    restrictions(s, agent, team)
+    session_objects(s, agent, team)
 
 
 play(test, end)
