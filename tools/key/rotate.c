@@ -3,26 +3,11 @@
 #include "pleiad/policy.h"
 #include "pleiad/replicas.h"
 #include "pleiad/team.h"
-#include "policy/rights.h"
 #include "private/cleanup.h"
+#include "private/rights.h"
 #include "tools/key/custody.h"
 
 #include <string.h>
-
-/* Whether a rule allows the padding, and no denial overrides it without a condition. */
-static bool policy_allows_pkcs1(struct pl_span text)
-{
-    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
-    uint64_t ops = 0;
-    if (pl_crypto_new(&c) != PL_OK || pl_policy_load(&p, c, text, NULL) != PL_OK)
-        return false;
-    for (size_t i = 0; i < pl_policy_rules(p); i++) {
-        const struct pl_rule_info rule = pl_policy_rule(p, i);
-        ops |= !rule.deny && rule.to ? rule.ops : 0;
-    }
-    return (ops & ~pl_policy_never(p) & PL_OP_BIT(PL_OP_UNWRAP_PKCS1)) != 0;
-}
 
 static bool allows_pkcs1(const struct tool_changing *k, const struct pl_hsm_key *key)
 {
@@ -34,7 +19,7 @@ static bool allows_pkcs1(const struct tool_changing *k, const struct pl_hsm_key 
         return false;
     (void)!pl_admin_read_policy(admin); /* one vault's answer is enough */
     for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
-        allows |= v->policy.n && policy_allows_pkcs1(tool_span(v->policy));
+        allows |= v->policy.n && pl_policy_allows_somebody(v->policy, "unwrap_pkcs1");
     return allows;
 }
 
