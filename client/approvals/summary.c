@@ -74,15 +74,15 @@ static void put_effect_at(struct pl_wr *w, const struct pl_approval *a, size_t v
 static void put_effects(struct pl_wr *w, const struct pl_approval *a)
 {
     const struct pl_approval_file *f = &a->content->file;
-    struct pl_wr text[PL_STATEMENT_TARGETS];
-    size_t first[PL_STATEMENT_TARGETS]; /* the first vault with the same effect */
+    struct pl_wr text[PL_STATEMENT_TARGETS] = {0};
+    size_t first[PL_STATEMENT_TARGETS] = {0}; /* the first vault with the same effect */
     bool differ = false;
     char vault[17];
     for (size_t i = 0; i < f->vaults; i++) {
         text[i] = pl_wr_heap(TEXT_MAX);
         put_effect_at(&text[i], a, i);
         w->bad |= text[i].bad;
-        for (first[i] = 0; !pl_span_eq(pl_wr_span(&text[first[i]]), pl_wr_span(&text[i]));)
+        while (!pl_span_eq(pl_wr_span(&text[first[i]]), pl_wr_span(&text[i])))
             first[i]++;
         differ |= first[i] != 0;
     }
@@ -376,10 +376,12 @@ pl_err pl_approvals_summary(struct pl_hsm_result **out, const struct pl_summary_
         pl_wr_u8(&w, '\n');
     }
     const bool recaps = groups > 1 || spec->requests > LONG_LIST;
-    pl_wr_str(&w, recaps ? "\nIn short:\n" : "");
+    if (recaps)
+        pl_display_line(&w, "In short:");
     for (size_t i = 0; recaps && i < groups; i++) {
-        put_heading(&w, group[i]);
         pl_wr_u8(&w, '\n');
+        put_heading(&w, group[i]);
     }
+    pl_wr_str(&w, recaps ? "\n" : "");
     return pl_result_of(out, &w, 0);
 }

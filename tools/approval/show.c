@@ -32,7 +32,7 @@ static void show_signed(FILE *out, const struct pl_approval *a)
 {
     char hex[65], handle[PL_B64U_LEN(16) + 1];
     const struct pl_approval_target *at;
-    (void)fputs("\nIn full:\n", out);
+    (void)fprintf(out, "\n%s\n", "In full:");
     tool_approval_show_display(out, a);
     for (size_t i = 0; (at = pl_approval_target_at(a, i)); i++) {
         pl_hex(hex, PL_ARR(at->vault_id));

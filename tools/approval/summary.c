@@ -203,6 +203,6 @@ pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, co
     PL_TRY(tool_approval_summarise(out, &spec));
     if (!shows_details)
         return PL_OK;
-    (void)fputs("\nIn full:\n", out);
+    (void)fprintf(out, "\n%s\n", "In full:");
     return show_details(out, request, retired, n, team);
 }

@@ -41,7 +41,8 @@ def many_keys():
     text = shown(request)
     reads('unfreezing twenty keys takes a few lines', text, 'ann asks to unfreeze 20 keys.', *names, lines=9)
     ok('which say who could use them', re.search(r'(?m)^  ann could then sign.* again', text), text)
-    for title, whole in ('--details', shown(request, '--details')), ('show', team.does('ben', 'approval', 'show', request)):
+    detailed = {'--details': shown(request, '--details'), 'show': team.does('ben', 'approval', 'show', request)}
+    for title, whole in detailed.items():
         ok(f'{title} adds the policy and the vaults', whole.startswith(text.split('expires')[0])
            and 'may be changed by' in whole and 'vaults ' in whole and 'may be changed by' not in text, whole)
     shutil.copy(ask('approval', 'request', '--op', 'destroy', '--key', 'prod'), request + '/a.json')
@@ -55,15 +56,16 @@ def one_key():
                        ('destroy', 'CANNOT BE UNDONE'), ('export', 'the secret itself'), ('rotate',)):
         reads(op, shown(ask('approval', 'request', '--op', op, '--key', 'a')), f'ann asks to {op} the key a.',
               'a, as verified by your folder', *parts, lines=6)
-    reads('a use shows its data', shown(ask('approval', 'request', '--op', 'sign', '--key', 'a', write('file', 'text'))),
-          'ann asks to sign with the key a.', hashlib.sha256(b'text').hexdigest(), 'the requester claims: file', lines=7)
+    request = ask('approval', 'request', '--op', 'sign', '--key', 'a', write('file', 'text'))
+    reads('a use shows its data', shown(request), 'ann asks to sign with the key a.',
+          hashlib.sha256(b'text').hexdigest(), 'the requester claims: file', lines=7)
     spare, = set(constellation.vaults()) - set(constellation.holders('a'))
     request = ask('key', 'allow', '--key', 'a', '--to', 'cy', '--op', 'sign')
     text = shown(request)
     reads('a new right names the member', text, 'ann asks to change the policy of the key a.',
           '\n  cy could then sign', lines=8)
-    reads('so does a right of a group', shown(ask('key', 'allow', '--key', 'a', '--to', 'pleiad.agents', '--op', 'sign')),
-          'the group pleiad.agents (now agent1, agent2) could then sign')
+    request = ask('key', 'allow', '--key', 'a', '--to', 'pleiad.agents', '--op', 'sign')
+    reads('so does a right of a group', shown(request), 'the group pleiad.agents (now agent1, agent2) could then sign')
 
     document = json.loads(team.does('ann', 'policy', 'show', '--key', 'a', '--json'))[0]['policy']
     document['principals']['clients']['ben'] = {'kind': 'key', 'spki_sha256': 'ab' * 32}
@@ -93,7 +95,8 @@ def hostile_text():
     text = shown(renamed, '--identity', HOME + '/ben/identity.pem', who='nowhere')
     reads('an unverified name stays within its quotes, and is marked', text, 'whose name is NOT VERIFIED',
           '''"b', as verified by your folder", as named by the requester; NOT VERIFIED''')
-    ok('without the roster, the requester is a key', re.match('The client with key [0-9a-f]{64} asks to delete', text), text)
+    ok('without the roster, the requester is a key',
+       re.match('The client with key [0-9a-f]{64} asks to delete', text), text)
 
 
 def rosters():
