@@ -121,7 +121,7 @@ static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
     if (*act->params.summary)
         pl_display_line(w, "with       %s", act->params.summary);
     else if (pl_op_row(act->op)->binds == PL_BINDS_TARGET)
-        pl_display_line(w, "to         the vault %s", vault);
+        pl_display_line(w, "goes       to vault %s", vault);
     if (*c->info.signs)
         pl_display_line(w, "signs      %s", c->info.signs);
     if (pl_op_is_use(act->op))
