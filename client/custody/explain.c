@@ -181,7 +181,7 @@ static void explain_lag(struct pl_left *out, const struct pl_plan *p, const stru
     out->at = lagging;
     snprintf(out->text, sizeof(out->text), "vault %s has missed %s; %s", id, change,
              repairs ? "an administrator's `pleiad repair --all` finishes that"
-                     : "repeat that command, with --out FOLDER if it needs the quorum");
+                     : "repeat that command, and have it approved if it needs the quorum");
 }
 
 /* A freeze reaches the vaults before its record, and a repair may have read the record before an

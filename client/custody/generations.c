@@ -181,7 +181,7 @@ static pl_err remove_shares(struct pl_custody *g, const struct pl_health_entry *
     PL_EACH_COPY(copy, &g->plan)
         if (pl_copy_is_live(copy))
             return missed(g, e, copy,
-                          earlier ? "it is only frozen; `pleiad key delete --out FOLDER` also "
+                          earlier ? "it is only frozen; the quorum's `pleiad key delete` also "
                                     "requests earlier generations"
                                   : "it is only frozen, because it may be in use; delete or "
                                     "unfreeze it by that name");

@@ -180,7 +180,7 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
 static const char *how_to_delete(const struct pl_plan *p, const struct pl_copy *former)
 {
     return pl_plan_is_superseded(p, former)
-               ? "; `pleiad key delete --out FOLDER` also requests retired shares"
+               ? "; the quorum's `pleiad key delete` also requests retired shares"
                : "; the quorum removes it with `pleiad key hand-over --destroy-source`";
 }
 

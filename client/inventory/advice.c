@@ -149,8 +149,7 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
             what);
     else if (may_await_quorum(e, lacks_copies)) {
         say(p, REPAIR,
-            "%s; if that change needs the quorum, repeat its command with --out FOLDER instead of "
-            "a repair",
+            "%s; if that change needs the quorum, repeat its command instead of a repair",
             what);
         p->kind = PL_ADVICE_REPEAT;
     } else {
@@ -194,8 +193,8 @@ static const char *key_name(const struct pl_health_entry *e)
 
 static void say_survivor_ahead(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    char command[sizeof("pleiad key reshare --force --key  --request FILE") + PL_NAME_MAX];
-    (void)snprintf(command, sizeof(command), "pleiad key reshare --force --key %s --request FILE",
+    char command[sizeof("pleiad key reshare --force --key ") + PL_NAME_MAX];
+    (void)snprintf(command, sizeof(command), "pleiad key reshare --force --key %s",
                    key_name(e));
     say(p, command,
         "a surviving vault has a newer share than the restored ones; restore a newer backup, or "
@@ -227,7 +226,7 @@ static void say_repeat(struct pl_problem *p, const char *text)
 static void say_deleted_in_part(struct pl_problem *p)
 {
     say_repeat(p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
-                  "delete` with --out FOLDER, and otherwise have the quorum run `pleiad key "
+                  "delete`, and otherwise have the quorum run `pleiad key "
                   "restore`");
 }
 
@@ -287,12 +286,12 @@ static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e
 /* Whoever froze or deleted a KV key may not know which secrets need it. */
 static bool say_if_key_stopped(struct pl_problem *p, const struct pl_health_entry *key)
 {
-    char command[sizeof("pleiad key unfreeze --key  --out FOLDER") + PL_NAME_MAX];
+    char command[sizeof("pleiad key unfreeze --key ") + PL_NAME_MAX];
     const struct pl_tally t = pl_tally(key);
     if (key->ended ? t.deleted + t.possible < key->need.to_survive
                    : key->key.verdict != PL_VERDICT_SUSPENDED)
         return false;
-    (void)snprintf(command, sizeof(command), "pleiad key %s --key %s --out FOLDER",
+    (void)snprintf(command, sizeof(command), "pleiad key %s --key %s",
                    key->ended ? "restore" : "unfreeze", key->key.name);
     p->status = key->ended ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED;
     say(p, command, "unreadable, because the KV key is %s",
@@ -369,7 +368,7 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
     else if (e->key.deletable)
         say(p, "",
             "the shares from before a reshare are frozen; once it has been opened without them, "
-            "`pleiad key delete --key '*@*' --out FOLDER` requests their deletion");
+            "`pleiad key delete --key '*@*'` requests their deletion");
     else if (!e->superseded)
         say(p, e->replaced ? "pleiad repair --all" : "",
             "the shares from before a reshare can still open it%s",
@@ -736,7 +735,7 @@ static void advise_on_leftovers(struct advisor *a)
             advise(a, PL_HEALTH_DEGRADED, e->key.name,
                    "deleted, but its former copies are not; the source of a move may need `pleiad "
                    "key hand-over --destroy-source`",
-                   "pleiad key delete --key NAME --out FOLDER");
+                   "pleiad key delete --key NAME");
     }
     advise_on_backups(a);
 }

@@ -141,7 +141,7 @@ void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h)
 
 /* ---- Warnings -------------------------------------------------------------------------------- */
 
-#define REMEDY "; the quorum keeps such a key with `pleiad key restore --key NAME --out FOLDER`"
+#define REMEDY "; the quorum keeps such a key with `pleiad key restore --key NAME`"
 
 static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_health_warning *warn,
                          void *arg)

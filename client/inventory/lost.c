@@ -167,8 +167,7 @@ const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entr
         e->key.former || e->kv_key || pl_roster_awaits_restore(roster_of(hsm)))
         return "";
     return pl_tally(e).possible
-               ? ", and otherwise the quorum deletes the rest with `pleiad key delete --key NAME "
-                 "--out FOLDER`"
+               ? ", and otherwise the quorum deletes the rest with `pleiad key delete --key NAME`"
                : ", and otherwise `pleiad repair --give-up --key NAME` gives it up";
 }
 

@@ -145,7 +145,7 @@ static pl_err check_gone(const struct pl_hsm *hsm, const struct pl_health_entry 
             PL_FAIL(STATE),
             "a vault may still have a copy of %s; start any that does not answer, "
             "and have the quorum delete what is left with `pleiad key delete "
-            "--key NAME --out FOLDER`",
+            "--key NAME`",
             e->key.name);
     return PL_OK;
 }

@@ -621,7 +621,7 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
                !e->replaced
                    ? "finish a freeze that has missed a vault"
                    : "freeze the shares from before a reshare; after the next backup, "
-                     "`pleiad key delete --key '*@*' --out FOLDER` requests their deletion",
+                     "`pleiad key delete --key '*@*'` requests their deletion",
                NULL);
     else
         report_failure(&j, "", result);

@@ -45,7 +45,7 @@ bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descri
 
 /* Sets of the descriptor's vaults. */
 struct findings {
-    uint64_t named, answered, done, changed, inactive;
+    uint64_t named, answered, done, changed, inactive, denied;
 };
 
 static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
@@ -65,6 +65,12 @@ static const struct pl_approval_target *target_at(const struct pl_approval *item
     return NULL;
 }
 
+static bool is_administrator(const struct pl_admin *key)
+{
+    const struct pl_roster_member *who = pl_anchor_member(key->key.anchor, key->app);
+    return who && (who->admin_bit || who->maintains);
+}
+
 /* A vault denies every request for a copy that it has destroyed. */
 static pl_err read_states(struct findings *f, const struct pl_approval *item, struct pl_admin *key)
 {
@@ -75,8 +81,7 @@ static pl_err read_states(struct findings *f, const struct pl_approval *item, st
         const struct pl_approval_target *target = target_at(item, key, v);
         const uint64_t bit = target ? UINT64_C(1) << v : 0;
         f->named |= bit;
-        if (row->why && pl_err_code(row->why) == PL_E_DENIED && op_of(item) == PL_OP_DESTROY)
-            f->done |= bit;
+        f->denied |= row->why && pl_err_code(row->why) == PL_E_DENIED ? bit : 0;
         if (row->why || !target)
             continue;
         f->answered |= bit;
@@ -88,6 +93,10 @@ static pl_err read_states(struct findings *f, const struct pl_approval *item, st
         else if (row->policy_version != target->policy_version)
             f->changed |= bit;
     }
+    if (op_of(item) == PL_OP_DESTROY && is_administrator(key))
+        f->done |= f->denied;
+    else if (f->named && f->denied == f->named)
+        return PL_FAIL(APPROVAL_OP);
     return f->done ? PL_OK : e;
 }
 
@@ -161,34 +170,49 @@ static pl_err check_unrestricted(const struct findings *f, const struct pl_waiti
     return PL_OK;
 }
 
-static pl_err examine(bool *out_done, const struct pl_waiting *w, const struct pl_approval *item,
-                      struct pl_admin *key)
+static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_approval *item,
+                            struct pl_admin *key)
 {
-    struct findings f = {0};
-    PL_TRY(read_states(&f, item, key));
-    PL_TRY(read_policies(&f, item, key));
-    if (!f.named)
+    *out_done = false;
+    PL_TRY(read_states(f, item, key));
+    PL_TRY(read_policies(f, item, key));
+    if (!f->named)
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has moved or got new shares since the request was made");
-    *out_done = f.done == f.named;
-    if (*out_done)
-        return PL_OK;
-    if (is_shown(f.changed, f.answered))
+    *out_done = f->done == f->named;
+    if (!*out_done && is_shown(f->changed, f->answered))
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has got another policy since the request was made");
-    return f.inactive && !pl_op_row(op_of(item))->narrows ? check_unrestricted(&f, w, key) : PL_OK;
+    return PL_OK;
+}
+
+static pl_err name_key(pl_err e, const struct pl_admin *key)
+{
+    char shown[PL_HSM_NAME_MAX + 1];
+    const char *name = pl_team_key_name(shown, key->info.name);
+    if (pl_err_code(e) == PL_E_APPROVAL_OP)
+        return pl_hsm_explain(e, "the vaults do not show you the key %s, so you cannot approve it",
+                              name);
+    if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
+        return e;
+    return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command", name,
+                          pl_hsm_detail());
+}
+
+pl_err pl_waiting_progress(bool *out_done, const struct pl_waiting *w, size_t i,
+                           struct pl_admin *key)
+{
+    return name_key(find_progress(out_done, &(struct findings){0}, w->item[i], key), key);
 }
 
 pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
                           struct pl_admin *key)
 {
-    char shown[PL_HSM_NAME_MAX + 1];
-    *out_done = false;
-    const pl_err e = examine(out_done, w, w->item[i], key);
-    if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
-        return e;
-    return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command",
-                          pl_team_key_name(shown, key->info.name), pl_hsm_detail());
+    struct findings f = {0};
+    pl_err e = find_progress(out_done, &f, w->item[i], key);
+    if (e == PL_OK && !*out_done && f.inactive && !pl_op_row(op_of(w->item[i]))->narrows)
+        e = check_unrestricted(&f, w, key);
+    return name_key(e, key);
 }
 
 /* ---- Applying -------------------------------------------------------------------------------- */

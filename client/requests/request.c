@@ -59,12 +59,12 @@ pl_err pl_waiting_append(struct pl_waiting *w, struct pl_span text, uint8_t plan
 }
 
 pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
-                      const struct pl_admin *planned)
+                      const struct pl_admin *planned, bool reserved)
 {
     const bool derived = planned && planned->derived, widens = planned && planned->widens;
     PL_TRY(*w ? PL_OK : pl_waiting_new(w));
     return pl_waiting_append(*w, pl_span_of(pl_approval_bytes(item)),
-                             (derived ? PL_PLAN_DERIVED : 0) | (widens ? PL_PLAN_WIDENS : 0));
+                             (derived ? PL_PLAN_DERIVED : 0) | (widens ? PL_PLAN_WIDENS : 0) | (reserved ? PL_PLAN_RESERVED : 0));
 }
 
 /* ---- What the items say ---------------------------------------------------------------------- */
@@ -144,12 +144,31 @@ pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team)
     return PL_OK;
 }
 
+static uint32_t admin_bit(const struct pl_roster *roster, const uint8_t *credential)
+{
+    const struct pl_roster_member *who = pl_roster_by_credential(roster, credential);
+    return who ? who->admin_bit : 0;
+}
+
+static size_t missing_for_quorum(const struct pl_approval *item)
+{
+    const struct pl_approval_signature *by;
+    uint32_t admins = admin_bit(item->team, pl_approval_about(item)->requester);
+    for (size_t i = 0; (by = pl_approval_signature_at(item, i)); i++)
+        admins |= by->error == PL_OK ? admin_bit(item->team, by->authenticator) : 0;
+    const size_t agreeing = (size_t)__builtin_popcount(admins);
+    const size_t quorum = item->team ? (size_t)item->team->m.quorum : 0;
+    return agreeing < quorum ? quorum - agreeing : 0;
+}
+
 size_t pl_waiting_missing(const struct pl_waiting *w)
 {
     size_t most = 0;
     for (size_t i = 0; !w->info.in_force && i < w->items; i++) {
         const size_t missing = pl_approval_missing(w->item[i]);
+        const size_t admins = w->plan[i] & PL_PLAN_RESERVED ? missing_for_quorum(w->item[i]) : 0;
         most = missing > most ? missing : most;
+        most = admins > most ? admins : most;
     }
     return most;
 }

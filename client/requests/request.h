@@ -5,8 +5,8 @@
 #include "client/approvals/approval.h"
 #include "client/records/request_head.h"
 
-/* How the requester has planned a change of policy; see struct pl_admin. */
-enum { PL_PLAN_DERIVED = 1, PL_PLAN_WIDENS = 2 };
+/* How the requester has planned an item. The first two are as in struct pl_admin. */
+enum { PL_PLAN_DERIVED = 1, PL_PLAN_WIDENS = 2, PL_PLAN_RESERVED = 4 };
 
 struct pl_waiting {
     struct pl_crypto *crypto;

@@ -55,9 +55,10 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
 /* ---- Making one ------------------------------------------------------------------------------ */
 
 /* Appends a copy of an item to *w, which is created if it is NULL. `planned` is the handle that has
- * planned the change, or NULL. LIST_LONG. */
+ * planned the change, or NULL. `reserved`: it needs the quorum, whatever the key's policy says.
+ * LIST_LONG. */
 PL_CHECKED pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
-                                 const struct pl_admin *planned);
+                                 const struct pl_admin *planned, bool reserved);
 /* Signs the list with a member's key, and also each item that a colleague can complete. */
 PL_CHECKED pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm,
                                   const struct pl_signing_key *key);
@@ -124,9 +125,12 @@ PL_CHECKED pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
 bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor);
 /* Asks the vaults about the key of item i. *out_done: all that the item names have its change.
  * CHANGE_OVERTAKEN if the key's policy has changed, or the key was frozen or deleted, since the
- * request was made. RECOVER_FEW. */
+ * request was made. APPROVAL_OP if the vaults do not show the caller that key. RECOVER_FEW. */
 PL_CHECKED pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
                                      struct pl_admin *key);
+/* The same for a caller that will neither sign nor apply it. It does not look for a freeze. */
+PL_CHECKED pl_err pl_waiting_progress(bool *out_done, const struct pl_waiting *w, size_t i,
+                                      struct pl_admin *key);
 /* Presents item i of a portable request to the vaults. The caller's own connection counts as an
  * approval, so call this only for a person who has agreed. The errors are those of
  * pl_admin_change() and pl_admin_apply(). */

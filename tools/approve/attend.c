@@ -26,17 +26,18 @@ static pl_err attend(const char **out_done, struct tool_requests *r, struct pl_w
     return pl_waiting_remove(w, r->keys.hsm);
 }
 
-pl_err tool_attend_requests(struct tool *t,
+pl_err tool_attend_requests(struct tool *t, bool reads_keys,
                             void (*report)(void *arg, const char *code, const char *text),
                             void *arg)
 {
-    struct tool_requests r PL_CLEANUP(tool_requests_end) = {0};
+    struct tool_requests r PL_CLEANUP(tool_requests_end) = {.only_observes = true};
     struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
     PL_TRY(tool_requests_begin(&r, t));
     PL_TRY(pl_waiting_list(&all, r.keys.hsm));
     for (size_t i = 0; i < all.n; i++) {
         const char *done = NULL;
-        PL_TRY(attend(&done, &r, all.at[i]));
+        if (reads_keys || !pl_waiting_about(all.at[i])->keys)
+            PL_TRY(attend(&done, &r, all.at[i]));
         if (done)
             report(arg, pl_waiting_about(all.at[i])->code, done);
     }

@@ -157,7 +157,7 @@ static int complete_keys(const struct review *v)
     const int code = approve_complete_keys(r, v->w);
     if (code < 0)
         return code;
-    const bool denied = r->keys.denied;
+    const bool denied = !r->keys.unreachable && !r->keys.incomplete;
     const pl_err why = tool_requests_examine(r, v->w);
     if (why == PL_OK && tool_requests_are_done(r) && !pl_waiting_roster(v->w)) {
         tool_note(r->t, "a copy that the request does not name lacks the change; follow `pleiad "

@@ -10,8 +10,9 @@
 
 enum {
     POLL_MS = 2000,
-    EXAMINE_MS = 20 * 1000,
-    REST_FACTOR = 10, /* so that examining many keys takes at most a tenth of the time */
+    SLOW_POLL_MS = 15 * 1000, /* after a quarter of an hour */
+    PROMPT_MS = 15 * 60 * 1000,
+    EXAMINE_MS = 20 * 1000, /* the first time; the vaults log it, so it gets ever rarer */
     RENEW_S = 2 * TOOL_REQUEST_MARGIN_S,
     WAIT_HOURS = 12, /* after which a forgotten command no longer renews its consent */
 };
@@ -204,18 +205,12 @@ static pl_err keep_valid(struct tool_asking *a)
                : pl_hsm_explain(PL_FAIL(STATEMENT_EXPIRED), "nobody has approved it in time");
 }
 
-static pl_err poll_once(struct tool_asking *a, int64_t *examine_ms)
+static pl_err poll_once(struct tool_asking *a, bool examines)
 {
-    const int64_t began_ms = pl_clock_mono_ms();
     bool gone = false;
     PL_TRY(pl_waiting_refresh(&gone, a->request, a->session.keys.hsm));
     const bool approved = !gone && is_approved(a->request);
-    if (gone || approved || began_ms >= *examine_ms) {
-        const pl_err e = examine(a);
-        const int64_t ended_ms = pl_clock_mono_ms();
-        *examine_ms = ended_ms + EXAMINE_MS + REST_FACTOR * (ended_ms - began_ms);
-        PL_TRY(e);
-    }
+    PL_TRY(gone || approved || examines ? examine(a) : PL_OK);
     if (a->state == TOOL_COMPLETED)
         return PL_OK;
     if (gone)
@@ -230,19 +225,23 @@ int tool_asking_wait(struct tool_asking *a)
 {
     const struct tool *t = a->session.t;
     const int64_t until_s = time(NULL) + (int64_t)WAIT_HOURS * 3600;
-    int64_t examine_ms = pl_clock_mono_ms() + EXAMINE_MS;
+    const int64_t began_ms = pl_clock_mono_ms();
+    int64_t examine_ms = EXAMINE_MS;
     char subject[32];
     (void)fflush(stdout);
     tool_asking_tell(a);
     tool_note(t, "waiting for that; if you press Ctrl-C, the request stays%s",
               pl_waiting_about(a->request)->keys ? ", and your signature lasts for an hour" : "");
     while (a->state == TOOL_ASKED) {
-        (void)poll(NULL, 0, POLL_MS);
+        const int64_t waited_ms = pl_clock_mono_ms() - began_ms;
+        const bool examines = waited_ms >= examine_ms;
+        examine_ms = examines ? 2 * waited_ms : examine_ms;
+        (void)poll(NULL, 0, waited_ms < PROMPT_MS ? POLL_MS : SLOW_POLL_MS);
         if (time(NULL) > until_s) {
             tool_note(t, "nobody has approved it in %d hours, so this command ends", WAIT_HOURS);
             return TOOL_REFUSED;
         }
-        const pl_err e = poll_once(a, &examine_ms);
+        const pl_err e = poll_once(a, examines);
         if (e == PL_OK || tool_exit_for(e) != TOOL_REFUSED) /* an outage may end */
             continue;
         (void)snprintf(subject, sizeof(subject), "request %s", pl_waiting_about(a->request)->code);

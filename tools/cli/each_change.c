@@ -144,7 +144,7 @@ static pl_err request(struct run *r, struct tool_changing *k)
     if (why != PL_OK)
         return fail_at_file(k, r->requests, why);
     if (tool_may_ask(k->each->t)) {
-        PL_TRY(pl_waiting_add(&r->asking.request, made, k->admin));
+        PL_TRY(pl_waiting_add(&r->asking.request, made, k->admin, k->key->reserved));
         (void)pl_waiting_items(r->asking.request, &k->key->item);
     }
     r->partial += !k->key->retired && omits_failed_vault(made, k->admin, true);
@@ -288,8 +288,8 @@ static bool has_unknown_signer(struct pl_approval *request, const struct tool *t
 
 static bool was_refused(const struct pl_admin *admin, pl_err why, enum pl_code code)
 {
-    const struct pl_report *report = pl_admin_report(admin);
-    for (size_t i = 0; i < report->vaults; i++)
+    const struct pl_report *report = admin ? pl_admin_report(admin) : NULL;
+    for (size_t i = 0; report && i < report->vaults; i++)
         if (report->vault[i].why && pl_err_code(report->vault[i].why) == code)
             return true;
     return pl_err_code(why) == code;
@@ -347,10 +347,14 @@ static const char *cause_of(const struct tool_change *c, const struct tool_chang
 static bool lacks_approvals(const struct tool_changing *k, pl_err why)
 {
     const struct pl_admin_vault *v;
-    bool approvable = why != PL_OK && pl_failure_last()->diagnosis.approvable;
-    for (size_t i = 0; why != PL_OK && k->admin && (v = pl_admin_vault_at(k->admin, i)); i++)
+    if (why == PL_OK || k->approvals->n || !tool_may_ask(k->each->t))
+        return false;
+    k->key->reserved =
+        was_refused(k->admin, why, PL_E_TEAM_ROLE) || was_refused(k->admin, why, PL_E_KEY_ACCEPT);
+    bool approvable = k->key->reserved || pl_failure_last()->diagnosis.approvable;
+    for (size_t i = 0; k->admin && (v = pl_admin_vault_at(k->admin, i)); i++)
         approvable |= v->approvable;
-    return approvable && !k->approvals->n && tool_may_ask(k->each->t);
+    return approvable;
 }
 
 static void explain_refusal(const struct tool_change *c, const struct tool_changing *k, pl_err why)
@@ -547,7 +551,7 @@ static pl_err add_roster(struct run *r, struct tool *t)
     struct pl_approval *roster PL_CLEANUP(pl_approval_cleanup) = NULL;
     const struct tool_change *c = r->change;
     PL_TRY(c->request_roster ? c->request_roster(&roster, t, c->arg) : PL_OK);
-    return roster ? pl_waiting_add(&r->asking.request, roster, NULL) : PL_OK;
+    return roster ? pl_waiting_add(&r->asking.request, roster, NULL, false) : PL_OK;
 }
 
 /* Posts the requests, and for a person waits until they are approved or completed. It returns an

@@ -38,6 +38,7 @@ struct tool_each_key {
     /* Why the vaults have denied its change, if approvals alone would allow it; otherwise NULL. */
     const char *denial;
     const char *plan; /* with `denial`: the text of the plan that was denied */
+    bool reserved;    /* with `denial`: only the quorum may, whatever the policy says */
     size_t item;      /* its number in a waiting request, from 1; 0: none */
 };
 

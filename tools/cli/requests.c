@@ -117,9 +117,10 @@ static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
 }
 
 /* Destroying a key frees its name, and retired copies may have gone with their vault. */
-static pl_err examine(struct tool_each *e, struct tool_each_key *key, const struct pl_waiting *w,
+static pl_err examine(struct tool_requests *r, struct tool_each_key *key, const struct pl_waiting *w,
                       const struct pl_approval *item)
 {
+    struct tool_each *e = &r->keys;
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     bool done = strcmp(pl_approval_about(item)->op, "destroy") == 0;
     const pl_err found = find_key(e, key, item);
@@ -131,7 +132,7 @@ static pl_err examine(struct tool_each *e, struct tool_each_key *key, const stru
     if (pl_err_code(found) != PL_E_NAME_UNKNOWN) {
         PL_TRY(found);
         PL_TRY(tool_each_admin(&admin, e, key));
-        const pl_err why = pl_waiting_examine(&done, w, key->item - 1, admin);
+        const pl_err why = (r->only_observes ? pl_waiting_progress : pl_waiting_examine)(&done, w, key->item - 1, admin);
         tool_each_note_silent(e, admin);
         PL_TRY(key->retired && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
     }
@@ -159,7 +160,7 @@ pl_err tool_requests_examine(struct tool_requests *r, const struct pl_waiting *w
         PL_REQUIRE(e->named[i].name, NO_MEMORY);
         e->key[e->keys++] =
             (struct tool_each_key){.health = &e->named[i], .text = "", .item = i + 1};
-        why = examine(e, &e->key[i], w, item[i]);
+        why = examine(r, &e->key[i], w, item[i]);
     }
     tool_progress_end(r->t);
     return why;

@@ -16,6 +16,7 @@ struct tool_requests {
     struct pl_team *team;
     struct tool_each keys;      /* those of one request; its hsm acts as the folder's member */
     struct pl_signing_key *key; /* NULL until tool_requests_key() */
+    bool only_observes;         /* the caller signs and applies no change of a key */
 };
 
 /* Opens the command's folder. End a zeroed *r in any case. */

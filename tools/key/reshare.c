@@ -122,7 +122,7 @@ static void name_deletions(const struct tool *t, const char *descriptor)
         if (strncmp(file->d_name, base, n) == 0 &&
             strncmp(file->d_name + n, suffix, strlen(suffix)) == 0)
             tool_note(
-                t, "the quorum deletes old shares with `pleiad key delete --key %s%s --out FOLDER`",
+                t, "the quorum deletes old shares with `pleiad key delete --key %s%s`",
                 descriptor, file->d_name + n);
     closedir(dir);
 }

@@ -17,6 +17,7 @@ enum {
     CLOCK_SKEW_S = 300,
     LINES_MAX = 50,
     REQUESTS_S = 60,
+    REQUESTED_KEYS_S = 15 * 60, /* the vaults log each read */
 };
 
 bool maintain_is_older(int64_t then_s, int64_t seconds)
@@ -91,7 +92,9 @@ static void on_request(void *arg, const char *code, const char *text)
 
 static bool attend_requests(struct maintainer *m)
 {
-    const pl_err e = tool_attend_requests(m->t, on_request, m);
+    const bool reads_keys = maintain_is_older(m->keys_read_s, REQUESTED_KEYS_S);
+    m->keys_read_s = reads_keys ? time(NULL) : m->keys_read_s;
+    const pl_err e = tool_attend_requests(m->t, reads_keys, on_request, m);
     return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 

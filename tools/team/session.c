@@ -254,7 +254,7 @@ static int ask_colleagues(struct tool *t, struct tool_team *team, const struct p
     const char *path;
     char name[64];
     if (!tool_nth_if_taken(t, "out", 0) && has_records(team, request) &&
-        pl_waiting_add(&a.request, request, NULL) == PL_OK)
+        pl_waiting_add(&a.request, request, NULL, false) == PL_OK)
         tool_ask(&a, t);
     if (a.state == TOOL_UNASKED)
         return leave_request(t, team, request, NULL);

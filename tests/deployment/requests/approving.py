@@ -30,7 +30,7 @@ def stray_files():
 
 
 def with_quorum_of_three(team):
-    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum())
+    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum(), '--sign-with', team.folder('cy') + '/identity.pem')
 
 
 def wider_policy(team, key, member):
@@ -104,7 +104,7 @@ def scripts():
     refused('without a terminal, nothing is signed', team.at('ben', 'approve', input='yes\n'), code, 'terminal')
     ok('the requester cannot approve it', 'waits for 1 more' in said(approve(team, 'ann', code)) and
        not signs(team, 'dora', 'release'))
-    refused('nor can a user', approve(team, 'dora', code), 'does not count')
+    refused('nor can a user', approve(team, 'dora', code), 'you cannot approve it')
     works('a code may be typed loosely', approve(team, 'ben', code.lower().replace('-', '')))
     ok('and gives the right', signs(team, 'dora', 'release'))
     refused('a completed request is gone', approve(team, 'cy', code), 'completed')
@@ -159,6 +159,13 @@ def requesters_turn():
     works('approve', approve(team, 'cy', ann.shows(CODE)[1]))
     ok('so does a command that waits', ann.ends() == 0 and '1 changed' in ann.screen, ann.screen)
     ok('nothing waits afterwards', waiting(team) == [])
+    with_quorum_of_three(team)
+    team.does('ann', 'key', 'rotate', '--key', 'one', '--min-version', '2')
+    code = ask(team, 'ann', *lower)
+    ok('an act that is reserved for the quorum waits for all of it',
+       'waits for 1 more' in said(approve(team, 'ben', code)) and ask(team, 'ann', *lower) == code)
+    works('approve', approve(team, 'cy', code))
+    works('and is then carried out', team.at('ann', *lower))
 
 
 def overtaken():
@@ -217,9 +224,7 @@ def tampering():
     refused('a completed request that is put back undoes no later freeze', approve(team, 'ben', code), 'frozen after')
 
     code = ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')
-    mine = records.read()
-    head, part = mine
-    records.write({name: b'' for name in mine})
+    works('a request can be withdrawn', team.at('ann', 'approve', code, '--decline'))
     Records(team, 'agent1').write({f'pleiad.request.{slot}': b'\x01rubbish' for slot in range(32)})
     works('a creator who fills every slot stops no administrator',
           approve(team, 'ben', ask(team, 'ann', 'key', 'unfreeze', '--key', 'release')))
@@ -258,7 +263,7 @@ def expiry():
     refrozen = ask(team, 'ann', 'key', 'unfreeze', '--key', 'refrozen')
     ann = Typed(team, 'ann', 'key', 'unfreeze', '--key', 'watched')
     ann.shows('waiting for that')
-    time.sleep(3700)
+    time.sleep(3500)
     works('a waiting command renews its request', approve(team, 'ben', ann.shows(r'now waits as (\S+)')[1]))
     ok('and ends with it', ann.ends() == 0 and signs(team, 'ann', 'watched'), ann.screen)
     refused('the requester is told of an expiry', approve(team, 'ann', left), 'has expired')
@@ -314,7 +319,7 @@ def maintainer():
     team = Reference()
     create(team, 'release')
     unsigned = ask(team, 'ann', 'key', 'delete', '--key', 'release')
-    write('limits.json', '{"log_days": 200}')
+    write('limits.json', '{"limits": {"log_days": 200}}')
     code = ask(team, 'ann', 'constellation', 'set', '--with', 'limits.json', '--yes')
     done = approve(team, 'ben', code, env=kill('send:*:PUT:/v1/team/roster'))
     ok('the last signer is killed before the roster is in force', done.returncode == -9, said(done))

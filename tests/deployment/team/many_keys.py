@@ -66,7 +66,7 @@ def eventually(condition):
 def signing():
     create('old-1', 'old-2', 'prod')
     delete = 'key', 'delete', '--key', 'old-*'
-    refused('one administrator is told to ask', '--out FOLDER', 'ann', *delete, '--yes')
+    refused('one administrator is told to ask', 'pleiad approve', 'ann', *delete, '--yes')
     refused('a pattern must match', 'NAME_UNKNOWN', 'ann', *delete, '--key', 'odl-*', '--out', 'none')
     team.does('ann', *delete, '--out', 'asked')
     refused('a folder is not filled twice', 'has requests already', 'ann', *delete, '--out', 'asked')
@@ -155,7 +155,7 @@ def commands():
     app = json.loads(read(policy('signing')))
     strict['principals']['apps'], strict['profiles'] = app['principals']['apps'], app['profiles']
     in_three_commands(names + singles, 'policy', 'set', *keys, *one, write('strict.json', json.dumps(strict)))
-    refused('rotating now needs the quorum', '--out FOLDER', 'ann', 'key', 'rotate', *keys)
+    refused('rotating now needs the quorum', 'pleiad approve', 'ann', 'key', 'rotate', *keys)
     in_three_commands(names, 'key', 'rotate', *keys)
     ok('one version was added', json.loads(team.does('ann', 'sign', '--key', 'b', '--json'))['version'] == 2)
     in_three_commands(names, 'key', 'rotate', *keys, '--min-version', '2')
@@ -221,7 +221,7 @@ def reshared():
     ok('or says that it does not', any(a.get('problem') == 'RESHARED' for a in acts)
        and 'last reshare' in team.at('ann', 'audit', 'read', '--key', 's1').stderr, acts)
 
-    refused('one request does not delete retired shares', '--out FOLDER', 'ann', 'key', 'delete', '--key', 's2',
+    refused('one request does not delete retired shares', 'also requests retired shares', 'ann', 'key', 'delete', '--key', 's2',
             *team.approval('ann', 'approval', 'request', '--op', 'delete', '--key', 's2'))
     refused('and the status says so', 's2: deleted, but its former copies are not', 'ann', 'status')
     destroy = 'key', 'destroy', '--key', 's2', '--yes'
@@ -368,7 +368,7 @@ def unfinished():
     team.does('ben', 'approval', 'sign', 'partial', '--yes')
     done = team.at('ann', *delete, '--approval', 'partial')
     ok('applying them stops the copies there', done.returncode == 0 and 'has not confirmed' in done.stderr, said(done))
-    refused('and the status asks for new requests', '--out FOLDER', 'ann', 'status')
+    refused('and the status asks for new requests', 'repeat its command', 'ann', 'status')
     signed = team.approval('ann', *delete)
     team.does('ann', *delete, *signed)
     ok('new requests finish the deletion', states('a') == states('b') == {'deleted'})
