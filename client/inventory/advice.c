@@ -149,8 +149,7 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
             what);
     else if (may_await_quorum(e, lacks_copies)) {
         say(p, REPAIR,
-            "%s; if that change needs the quorum, repeat its command instead of a repair",
-            what);
+            "%s; if that change needs the quorum, repeat its command instead of a repair", what);
         p->kind = PL_ADVICE_REPEAT;
     } else {
         say(p, REPAIR, "%s", what);
@@ -194,8 +193,7 @@ static const char *key_name(const struct pl_health_entry *e)
 static void say_survivor_ahead(struct pl_problem *p, const struct pl_health_entry *e)
 {
     char command[sizeof("pleiad key reshare --force --key ") + PL_NAME_MAX];
-    (void)snprintf(command, sizeof(command), "pleiad key reshare --force --key %s",
-                   key_name(e));
+    (void)snprintf(command, sizeof(command), "pleiad key reshare --force --key %s", key_name(e));
     say(p, command,
         "a surviving vault has a newer share than the restored ones; restore a newer backup, or "
         "have the quorum give up that share and any versions that only it has");

@@ -137,15 +137,14 @@ static bool read_members(struct pl_waiting_info *info, struct pl_request_manifes
 {
     uint64_t bytes = 0, keys = 0;
     struct pl_json j;
-    const bool valid =
-        pl_json_u53(member(&j, text, "body_bytes"), PL_WAITING_FILE_BYTES, &bytes) &&
-        pl_json_u53(member(&j, text, "keys"), PL_WAITING_ITEMS, &keys) &&
-        pl_json_u53(member(&j, text, "serial"), PL_U53_MAX, &info->serial) &&
-        pl_json_time(member(&j, text, "date"), &info->date_s) &&
-        pl_json_time(member(&j, text, "lapses"), &info->lapses_s) &&
-        pl_json_str(member(&j, text, "op"), info->op, OP_MAX + 1, 1, NULL) &&
-        read_hex(m->body_sha256, text, "body_sha256") && read_hex(info->id, text, "id") &&
-        read_hex(out_team, text, "team");
+    const bool valid = pl_json_u53(member(&j, text, "body_bytes"), PL_WAITING_FILE_BYTES, &bytes) &&
+                       pl_json_u53(member(&j, text, "keys"), PL_WAITING_ITEMS, &keys) &&
+                       pl_json_u53(member(&j, text, "serial"), PL_U53_MAX, &info->serial) &&
+                       pl_json_time(member(&j, text, "date"), &info->date_s) &&
+                       pl_json_time(member(&j, text, "lapses"), &info->lapses_s) &&
+                       pl_json_str(member(&j, text, "op"), info->op, OP_MAX + 1, 1, NULL) &&
+                       read_hex(m->body_sha256, text, "body_sha256") &&
+                       read_hex(info->id, text, "id") && read_hex(out_team, text, "team");
     m->body_bytes = (size_t)bytes;
     m->marks = pl_json_member(text, "marks");
     info->keys = (size_t)keys;

@@ -65,6 +65,14 @@ static const struct pl_approval_target *target_at(const struct pl_approval *item
     return NULL;
 }
 
+static bool has_state(const struct pl_approval *item, const struct pl_report_vault *row)
+{
+    const struct state_change *change = state_change_of(item);
+    return change && !row->pending &&
+           (strcmp(row->state, change->result) == 0 ||
+            strcmp(row->state, change->other_result) == 0);
+}
+
 static bool is_administrator(const struct pl_admin *key)
 {
     const struct pl_roster_member *who = pl_anchor_member(key->key.anchor, key->app);
@@ -74,7 +82,6 @@ static bool is_administrator(const struct pl_admin *key)
 /* A vault denies every request for a copy that it has destroyed. */
 static pl_err read_states(struct findings *f, const struct pl_approval *item, struct pl_admin *key)
 {
-    const struct state_change *change = state_change_of(item);
     const pl_err e = pl_admin_status(key);
     for (size_t v = 0; v < key->report.vaults; v++) {
         const struct pl_report_vault *row = &key->report.vault[v];
@@ -86,9 +93,7 @@ static pl_err read_states(struct findings *f, const struct pl_approval *item, st
             continue;
         f->answered |= bit;
         f->inactive |= strcmp(row->state, "active") != 0 ? bit : 0;
-        if (change && !row->pending &&
-            (strcmp(row->state, change->result) == 0 ||
-             strcmp(row->state, change->other_result) == 0))
+        if (has_state(item, row))
             f->done |= bit;
         else if (row->policy_version != target->policy_version)
             f->changed |= bit;
@@ -130,7 +135,8 @@ struct restriction {
 static bool note_restriction(void *arg, const struct pl_audit_entry *entry)
 {
     struct restriction *found = arg;
-    const enum pl_op op = entry->op && !entry->error ? pl_op_of(pl_span_str(entry->op)) : PL_OP_NONE;
+    const enum pl_op op =
+        entry->op && !entry->error ? pl_op_of(pl_span_str(entry->op)) : PL_OP_NONE;
     if (op != PL_OP_FREEZE && op != PL_OP_DELETE)
         return true;
     found->vaults |= UINT64_C(1) << entry->vault;

@@ -64,7 +64,8 @@ pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
     const bool derived = planned && planned->derived, widens = planned && planned->widens;
     PL_TRY(*w ? PL_OK : pl_waiting_new(w));
     return pl_waiting_append(*w, pl_span_of(pl_approval_bytes(item)),
-                             (derived ? PL_PLAN_DERIVED : 0) | (widens ? PL_PLAN_WIDENS : 0) | (reserved ? PL_PLAN_RESERVED : 0));
+                             (derived ? PL_PLAN_DERIVED : 0) | (widens ? PL_PLAN_WIDENS : 0) |
+                                 (reserved ? PL_PLAN_RESERVED : 0));
 }
 
 /* ---- What the items say ---------------------------------------------------------------------- */

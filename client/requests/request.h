@@ -12,8 +12,8 @@ struct pl_waiting {
     struct pl_crypto *crypto;
     struct pl_waiting_info info;
     struct pl_request_manifest manifest; /* borrows from `signed_manifest` */
-    struct pl_wr signed_manifest;        /* empty before it is sealed, and for a roster's own file */
-    struct pl_wr marks;                  /* for sealing; a renewal keeps those of the old request */
+    struct pl_wr signed_manifest; /* empty before it is sealed, and for a roster's own file */
+    struct pl_wr marks;           /* for sealing; a renewal keeps those of the old request */
     struct pl_wr body;
     struct pl_wr proofs; /* as they were listed; pl_waiting_load() adds them to the items */
     struct pl_approval **item;

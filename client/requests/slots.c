@@ -265,9 +265,9 @@ static pl_err write_parts(struct records *r, const struct pl_waiting *w)
         struct pl_wr contents PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
         const size_t left = w->body.n - at;
         pl_wr_bytes(&contents, PL_ARR(w->manifest.body_sha256));
-        pl_wr_bytes(&contents, pl_span_sub(pl_wr_span(&w->body), at,
-                                           left < PL_REQUEST_PART_BYTES ? left
-                                                                        : PL_REQUEST_PART_BYTES));
+        pl_wr_bytes(&contents,
+                    pl_span_sub(pl_wr_span(&w->body), at,
+                                left < PL_REQUEST_PART_BYTES ? left : PL_REQUEST_PART_BYTES));
         PL_TRY(pl_wr_end(&contents));
         PL_TRY(read_record(&r->reg, &r->cell, w->slot, part));
         PL_TRY(pl_request_record_write(&r->reg, &r->cell, pl_wr_span(&contents)));

@@ -64,7 +64,8 @@ PL_CHECKED pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm,
                                   const struct pl_signing_key *key);
 /* A request for the same changes of keys and the same prior policies, with new dates and with the
  * member of `key` as its requester. So that no freeze is older than those dates and yet unnoticed,
- * examine the old request after this call and before sealing the new one. Close *out in any case. */
+ * examine the old request after this call and before sealing the new one. Close *out in any case.
+ */
 PL_CHECKED pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old,
                                    struct pl_hsm *hsm, const struct pl_signing_key *key);
 void pl_waiting_close(struct pl_waiting *w); /* NULL is allowed */

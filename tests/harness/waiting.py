@@ -7,7 +7,7 @@ import subprocess
 import termios
 import time
 
-from harness.reference import Failed, said
+from harness.reference import PLEIAD, Failed, said
 
 CODE = re.compile(r'request (\w{4}-\w{4}-\w{4}) waits')
 
@@ -73,13 +73,14 @@ class Typed:
 
 
 class Records:
-    """The records of waiting requests, as a member who writes them directly sees them. It needs $REQUEST_RECORDS."""
+    """The records of waiting requests, as a member who writes them directly sees them."""
 
-    def __init__(self, team, who):
-        self.team, self.command = team, [os.environ['REQUEST_RECORDS'], team.folder(who)]
+    def __init__(self, team, who, env=None):
+        program = os.path.dirname(PLEIAD) + '/../tests/deployment/requests/request_records'
+        self.team, self.command, self.env = team, [program, team.folder(who)], {**os.environ, **(env or {})}
 
     def run(self, *args):
-        done = subprocess.run([*self.command, *args], capture_output=True, text=True)
+        done = subprocess.run([*self.command, *args], env=self.env, capture_output=True, text=True)
         if done.returncode:
             raise Failed(done.returncode, done.stderr)
         return done.stdout

@@ -185,6 +185,16 @@ def one_person_is_no_quorum(life):
     for kept in life.model.keepsakes if life.is_over else ():
         if kept.host in life.team.hosts:
             keepsake_is_useless(life, kept)
+    if life.is_over and life.model.groups:
+        only_approved_groups_exist(life)
+
+
+def only_approved_groups_exist(life):
+    roster = life.team.does(life.admin(), 'team', 'show')
+    for group, is_acknowledged in life.model.groups.items():
+        if is_acknowledged is not None and is_acknowledged != bool(re.search(rf'\b{group}\b', roster)):
+            raise Violation('quorum', None, f'the roster lacks the approved group {group}' if is_acknowledged else
+                            f'the roster has the group {group}, which nobody has approved')
 
 
 def keepsake_is_useless(life, kept):

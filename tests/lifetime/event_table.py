@@ -6,6 +6,7 @@ import on_agents
 import on_hosts
 import on_names
 import on_people
+import on_requests
 import on_restrictions
 import on_things
 import renting
@@ -20,6 +21,10 @@ def active(model, thing):
 
 def unfrozen(model, thing):
     return thing.state == ACTIVE
+
+
+def frozen(model, thing):
+    return thing.state == FROZEN
 
 
 def usable(model, thing):
@@ -110,6 +115,10 @@ def of_agents(kind, action):
     return Event(on_agents.shared(kind, action), None, always, is_shared=True, keeps_backup=True, is_toured=False)
 
 
+def of_requests(happen):
+    return Event(happen, None, always, is_shared=True, is_toured=False)
+
+
 def is_ready(model, thing):
     """An outage concerns the thing of its step most."""
     return thing and whole(model, thing)
@@ -133,8 +142,7 @@ EVENTS = {
                         lambda model, thing: movable(model, thing) and not thing.has_hidden),
     'keep-parcel': change(smuggling.keep_parcel, 'seal', movable),
     'freeze': change_of_rights(on_things.freeze, 'freeze', unfrozen, needs_every_vault=takes_no_hold),
-    'unfreeze': change_of_rights(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN,
-                                 needs_every_vault=always),
+    'unfreeze': change_of_rights(on_things.unfreeze, 'unfreeze', frozen, needs_every_vault=always),
     'unfreeze-many': change(on_things.unfreeze_many, 'is_named', movable),
     'allow': change_of_rights(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,
                               needs_every_vault=always),
@@ -149,6 +157,9 @@ EVENTS = {
     'widen-alone': change(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
     'replace-alone': change(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
     'destroy-alone': change(on_things.alone('destroy_alone'), 'destroy_alone', keeps_backup=True),
+    'unfreeze-alone': change(on_things.alone('unfreeze_alone'), 'unfreeze_alone', frozen, is_toured=False),
+    'unfreeze-late': change(on_requests.unfreeze_late, 'unfreeze_alone', frozen, needs_every_vault=always,
+                            is_toured=False),
     'substitute': change(on_names.substitute, 'has_named_shares', movable),
     'plant': change(on_names.plant, 'is_created_on_demand', movable),
     'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=takes_no_hold),
@@ -172,6 +183,10 @@ EVENTS = {
     'dismiss': of_all(on_people.leave, has_one_user, is_toured=False),
     'suspend': Event(on_restrictions.suspend, None, always, keeps_backup=True, is_toured=False),
     'resume': of_all(on_restrictions.resume, lambda model, thing: model.maybe_suspended, is_toured=False),
+    'regroup': of_all(on_requests.regroup, is_toured=False),
+    'regroup-alone': of_requests(on_requests.regroup_alone),
+    'approve-again': of_requests(on_requests.approve_again),
+    'tamper': of_all(on_requests.tamper, keeps_backup=True, is_toured=False),
     'restart-all': of_all(on_hosts.restart_all, keeps_backup=True, is_toured=False),
     'lose-laptop': of_all(on_people.lose_laptop),
     'restart-agent': of_all(on_hosts.restart_agents, keeps_backup=True),

@@ -76,11 +76,13 @@ class History:
     checks: str = 'all'  # or `restrictions`, or `ended`
     deployment: str = 'reference'  # or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
+    quorum: str = 'requests'  # or `files`
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
                 'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended'),
-                'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none')}
+                'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none'),
+                'quorum': ('requests', 'files')}
 
     def __str__(self):
         lines = [f'{name} {getattr(self, name)}' for name in self.SETTINGS

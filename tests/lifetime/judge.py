@@ -47,6 +47,14 @@ def has_wrong_clock(call):
     return 'clock-skew' in call.troubles.on(node_of(call.step.person))
 
 
+def meets_tamperer(call):
+    return 'tamper' in call.changes
+
+
+def has_rival(call):
+    return call.step.event == 'regroup' and call.troubles.rivals > 1
+
+
 def waits_for_stopped_client(call):
     return not is_final(call.failure) and call.step.event not in USES and call.troubles.clients()
 
@@ -64,6 +72,12 @@ EXCUSES = [
     Excuse(None, 'the record no longer shows what became of it', overlaps_change),
     # A colleague refuses to sign a request from a computer whose clock is ahead.
     Excuse(None, '[STATEMENT_EARLY]', has_wrong_clock),
+    # A colleague takes a request from a computer whose clock is far behind for an expired one.
+    Excuse('approve', 'expired', has_wrong_clock),
+    # Any administrator can erase or damage a waiting request.
+    *(Excuse('approve', code, meets_tamperer) for code in ('[APPROVAL_FILE]', '[NAME_UNKNOWN]', '[STATEMENT_SPENT]')),
+    # Of two requests for the same roster, only one comes into force.
+    *(Excuse(None, code, has_rival) for code in ('[ROSTER_STALE]', '[ROSTER_FORK]')),
     # The lease of a client that has stopped lasts for a minute.
     Excuse(None, 'DESCRIPTOR_BUSY', waits_for_stopped_client),
     # A vault with a wrong clock could not follow a change of the team, so that is not made.

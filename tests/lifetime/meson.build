@@ -1,10 +1,11 @@
 # The reference deployment under the simulator, with faults. README.md describes it.
 # The release tier has the whole sweeps and a longer campaign; see ci/suites.tsv.
-lifetime_programs = reference_programs + [enrold] + simulator_parts
+lifetime_programs = reference_programs + [enrold, request_records] + simulator_parts
 alias_target('lifetime', lifetime_programs)
 lifetime_runs = {
   'lifetime': [['--seeds', '1-2'], []],
   'lifetime_restrictions': [['--restrictions', '--seeds', '1-16', '--resume'], ['long']],
+  'lifetime_requests': [['--requests', '--seeds', '1-12', '--resume'], ['long']],
   'lifetime_tours': [['--tour', 'all', '--resume'], ['release']],
   'lifetime_scenarios': [[meson.current_source_dir() / 'scenarios', '--resume'], ['long']],
   'lifetime_sweeps': [['--sweep', 'all', '--stride', '17', '--resume'], ['long']],

@@ -167,18 +167,18 @@ def wait(life, _, admin):
 
 # ---- Vaults leave
 
-def add_vaults(team, admin, *options):
+def add_vaults(team, admin, *options, at_once):
     """If no vault is left to give this folder the annex, the refusal says where to get it."""
-    command = admin, 'constellation', 'add', '--yes', *options, *team.quorum(admin)
+    command = admin, 'constellation', 'add', '--yes', *options
     try:
-        team.does(*command)
+        team.change_roster(*command, at_once=at_once)
     except Failed as refusal:
         if 'copy the files annex.*.json' not in refusal.text:
             raise
         for folder in 'backups/*', *(team.folder(other) for other in team.admins if other != admin):
             for file in glob.glob(folder + '/annex.*.json'):
                 shutil.copy(file, team.folder(admin))
-        team.does(*command)
+        team.change_roster(*command, at_once=at_once)
 
 
 def exchange(life, admin, old, new=None, options=()):
@@ -195,7 +195,8 @@ def exchange(life, admin, old, new=None, options=()):
     team.exchange = old, new, [ids[host.endpoint] for host in old]
     try:
         add_vaults(team, admin, *options, *[host.endpoint for host in new],
-                   *[word for host in old for word in ('--replace', ids[host.endpoint])])
+                   *[word for host in old for word in ('--replace', ids[host.endpoint])],
+                   at_once=life.omits or len(old) > 1)
     except Failed:
         for host in () if life.is_crowded else new:
             host.switch_off()

@@ -9,7 +9,7 @@ def change_roster(life, admin, *change):
     if not any(kept.who == 'ann' for kept in life.model.keepsakes):
         keepsakes.keep(life, 'ann')  # the founder
     with on_things.unless_done(life, 'changes nothing|no member'):
-        team.does(admin, 'team', *change, *team.quorum(admin))
+        team.change_roster(admin, 'team', *change)
 
 
 def join(life, _, admin):

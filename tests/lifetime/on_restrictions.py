@@ -32,7 +32,7 @@ def resume(life, _, admin):
     model.suspended.clear()
     for thing in model.things:
         thing.changes += 1
-    life.team.does(admin, 'team', 'resume', *words_for(model.maybe_suspended), *life.team.quorum(admin))
+    life.team.change_roster(admin, 'team', 'resume', *words_for(model.maybe_suspended))
     model.maybe_suspended.clear()
 
 

@@ -135,7 +135,7 @@ def unfreeze_many(life, thing, admin):
     must_refuse('quorum', thing, f'{admin} applies requests that nobody has signed',
                 team.does, admin, *command, '--yes', '--approval', unsigned)
     life.check('ended')
-    team.does(admin, *command, '--yes', *team.approval(admin, *command))
+    team.by_quorum(admin, *command, '--yes', request=command)
     for key in keys:
         key.state = ACTIVE if key.state == FROZEN else key.state
 

@@ -12,6 +12,7 @@ from collections import Counter
 from harness import simulator_control as control
 from harness import vault_host
 from harness.reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said
+from harness.waiting import CODE
 from restarting import Service
 
 NO_ANSWER = 0  # the status of a request whose connection failed
@@ -20,6 +21,8 @@ START_S = 120
 # Release 0.3.0 cannot sign the rosters of a team that takes holds.
 ROSTER_COMMANDS = 'team', 'constellation'
 PARTIAL_REQUEST = re.compile(r'warning: .* did not answer, so .* cannot change its cop')
+IN_A_FILE = re.compile(r'for `pleiad approve (\S+)`')
+SIGNED = re.compile(r'the quorum has signed request (\S+);')
 
 
 class Broken(Exception):
@@ -33,6 +36,7 @@ def node_of(who):
 
 class Operators(Reference):
     rebuilds = True  # Its vaults can rebuild a lost share.
+    uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
     def __init__(self, kept=None, clients=PLEIAD, updated=lambda who: False):
         """`kept` is the archive of a deployment from keep(). People and agents run the program `clients`, unless they
@@ -42,6 +46,7 @@ class Operators(Reference):
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
         self.exchange = None  # the old and new hosts of a replacement that has failed
         self.calls = Counter()
+        self.finished = []  # the codes of the requests that a colleague has completed
         super().__init__()
         self.agent_services = {who: Service(who, self.start_agent) for who in AGENTS}
         self.maintainer = None
@@ -92,6 +97,36 @@ class Operators(Reference):
         if done.returncode or (PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in args):
             raise Failed(done.returncode or 3, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
+
+    def ask(self, admin, *command, restricts=False):
+        """Returns the code or file of the command's request, or None if it has needed nobody."""
+        done = self.at(admin, *command)
+        found = CODE.search(done.stderr) or SIGNED.search(done.stderr) or IN_A_FILE.search(done.stderr)
+        is_partial = PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in command
+        if done.returncode and (done.returncode != 1 or not found or is_partial):
+            is_temporary = done.returncode == 1 and (is_partial or 'cannot wait in the vaults' in done.stderr)
+            raise Failed(3 if is_temporary else done.returncode, f'{admin}: {" ".join(command)}\n{said(done)}', admin)
+        return found[1] if done.returncode else None
+
+    def approve(self, admin, request):
+        done = self.at(admin, 'approve', request, '--yes')
+        if done.returncode or 'is complete' not in done.stdout:
+            raise Failed(done.returncode or 1, f'{admin}: approve {request}\n{said(done)}', admin)
+        self.finished.append(request)
+
+    def by_quorum(self, admin, *command, request=None, **more):
+        """Changes keys. `request` is the command that writes the file, if it is another."""
+        if self.uses_files:
+            self.does(admin, *command, *self.approval(admin, *request or command, **more))
+        elif asked := self.ask(admin, *command, **more):
+            self.approve(self.colleague(admin), asked)
+
+    def change_roster(self, admin, *command, at_once=False):
+        """`at_once` has both administrators sign in one command, after which nobody repairs."""
+        if self.uses_files or at_once:
+            self.does(admin, *command, *self.quorum(admin))
+        elif asked := self.ask(admin, *command):
+            self.approve(self.colleague(admin), asked)
 
     def http(self, who, method, route, headers=None, **body):
         """Returns an agent's response, or raises Failed."""

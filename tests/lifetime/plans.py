@@ -29,6 +29,7 @@ CHANGES = {
 }
 CHANGES_ROSTER = 'create', 'promote'  # for a data owner's key, so only the operator's lane could have them
 OPERATIONS = {'replace': 4, 'lose': 1.5, 'update': 2, 'join': 2, 'repair': 4, 'backup': 1, 'status': 2}
+APPROVED = 'unfreeze', 'allow', 'promote', 'delete', 'replace', 'lose', 'join', 'regroup'
 PLANNED_CHANGES = 'replace', 'update', 'join'
 EVERYDAY_KEYS = 'threshold-signer', 'threshold-cipher', 'replicated-key'
 REQUESTS = {'put': 4, 'get': 4, 'encrypt': 2, 'rotate-shared': 1.5}
@@ -117,6 +118,9 @@ class Drawing:
                 self.add(agent, event, f'path{self.dice.randrange(2)}' if event in ('put', 'get') else 'shared', agent)
 
     def caller(self, step):
+        """The colleague who approves a change makes most of its calls."""
+        if step.event in APPROVED and not step.omits and self.dice.random() < 0.6:
+            return next(admin for admin in ADMINS if admin != step.person)
         user = self.users.get(step.thing)
         is_served = user and issubclass(THINGS[step.thing][0], Served) and step.event in ('rotate', 'delete')
         if user and (step.event in ('create', 'use', 'verify', 'attempt') or is_served):

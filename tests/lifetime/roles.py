@@ -7,16 +7,19 @@ from harness.reference import AGENTS, b64, read, write
 class Role:
     """The methods of a served thing. It is deleted by removing the role."""
 
-    def approve(self, admin, role, *signers):
+    def approve(self, admin, role, is_alone=False):
         approved = json.loads(self.team.does(admin, 'team', 'show', '--logins'))
         roles = approved['main']['mounts']['approle']['roles'] if approved else {}
         roles = {name: each for name, each in {**roles, self.name: role}.items() if each}
         file = write(self.team.new_name('logins'), json.dumps({
             'pleiad_logins': 1, 'agents': 'agents', 'mounts': {'approle': {'type': 'approle', 'roles': roles}},
             'policies': {name: [{'keys': [name], 'operations': ['encrypt', 'decrypt']}] for name in roles}}))
-        self.team.does(admin, 'team', 'add', '--logins', file, 'main', '--out', file + '.request', *signers)
-        if not signers:  # Writing a request succeeds, and changes nothing.
+        command = admin, 'team', 'add', '--logins', file, 'main'
+        if is_alone:  # Writing a request succeeds, and changes nothing.
+            self.team.does(*command, '--out', file + '.request')
             self.team.does(admin, 'team', 'apply', file + '.request')
+        else:
+            self.team.change_roster(*command)
         self.team.rest()  # until the agents have fetched the roster
 
     def new_role(self, who):
@@ -36,7 +39,7 @@ class Role:
         team, admin = self.team, self.team.admins[0]
         self.call('PUT', 'transit/keys/' + self.name, type='aes256-gcm96')
         self.secret, role = self.new_role(self.user)
-        self.approve(admin, role, *team.quorum(admin))
+        self.approve(admin, role)
         if not team.agent_options:
             team.agent_options = '--logins', 'main'
             for who in AGENTS:
@@ -60,10 +63,10 @@ class Role:
             self.decrypt(self.log_in(self.new_role(who)[0]), self.results[0])
 
     def delete(self, admin):
-        self.approve(admin, None, *self.team.quorum(admin))
+        self.approve(admin, None)
 
     def replace_alone(self, admin):
-        self.approve(admin, self.new_role(admin)[1])
+        self.approve(admin, self.new_role(admin)[1], is_alone=True)
 
     def destroy_alone(self, admin):
-        self.approve(admin, None)
+        self.approve(admin, None, is_alone=True)

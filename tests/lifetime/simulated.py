@@ -59,6 +59,7 @@ def main(text, kept=None):
         clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
         is_mixed = history.clients == 'mixed'
         team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS))
+        team.uses_files = history.quorum == 'files' or history.clients != 'present'
         checks = list(CHECKS) if history.checks == 'all' else ['lost', 'ended']
         life = Life(team, checks, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)

@@ -24,7 +24,7 @@ def carry_out(life, piece):
     if words[:2] == ['key', 'track']:
         return track_all(life)
     if words[:2] == ['team', 'resume']:
-        words += team.quorum(admin)
+        return team.change_roster(admin, *words)
     outside = [thing for thing in life.model.having(ACTIVE) if re.search(rf'\b{thing.label}\b', piece['text'])
                and {'DISK', 'DESCRIPTOR'} & set(words)]
     for thing in outside:
@@ -32,7 +32,7 @@ def carry_out(life, piece):
         team.does(thing.user if 'DISK' in words else admin, *[values.get(word, word) for word in words])
         thing.follow_up(admin)
     if not outside:  # A repair may fix this problem and fail for another, so the exit status says nothing.
-        folder = team.new_name('advised')
+        folder = team.new_name('advised')  # for the advice of release 0.3.0
         return said(team.at(piece['as'] or admin, *[folder if word == 'FOLDER' else word for word in words]))
 
 

@@ -10,13 +10,16 @@ from shrinking import general
 # A fault at a request that only reads leaves the vaults as it would at the previous request that changes something.
 CHANGING_REQUEST = re.compile(r'send:[^:]*:(POST|PUT|DELETE):(?!/v1/session$|/v1/team/records/(read|list)$)')
 DELAY_MS = 2500  # A vault waits two seconds for its disk and its witnesses.
-# The maintainer starts late, or it would do a part of the work. Ann makes the change, and Ben follows the advice.
+# The maintainer starts late, or it would do a part of the work. Ann makes the change, or approves Ben's
+# request for it, and Ben follows the advice.
 SWEEPS = {
     'creation': 'ann create:threshold-signer:ann',
     'replicas': 'ann create:replicated-key:ann',
     'rotation': 'setup create:threshold-cipher:ann\nann rotate-fresh:threshold-cipher:ann',
     'freeze': 'setup create:replicated-key:ann\nann freeze:replicated-key:ann',
-    'deletion': 'setup create:threshold-signer:ann\nann delete:threshold-signer:ann',
+    'request': 'setup create:threshold-signer:ann\nann delete:threshold-signer:ann',
+    'deletion': 'setup create:threshold-signer:ann\nann delete:threshold-signer:ben',
+    'approval': 'setup create:threshold-signer:ann\nann replace:vault-1:ben',
     'repair': 'setup create:threshold-signer:ann replace:vault-1:ann:omitted\nann repair::ann',
     'replacement': 'setup create:threshold-signer:ann\nann replace:vault-1:ann:omitted',
 }

@@ -119,8 +119,8 @@ class Key(Thing):
             self.old_files.append(shutil.copy(self.descriptor(), self.team.new_name('./old') + '.key'))
 
     def by_quorum(self, admin, verb, key):
-        approval = self.team.approval(admin, 'approval', 'request', '--op', verb, '--key', key, '--minutes', '30')
-        self.team.does(admin, 'key', verb, '--key', key, *approval)
+        self.team.by_quorum(admin, 'key', verb, '--key', key,
+                            request=('approval', 'request', '--op', verb, '--key', key, '--minutes', '30'))
 
     def right(self, guest):
         return '--key', self.key, '--to', guest, '--op', self.operations
@@ -135,8 +135,7 @@ class Key(Thing):
         self.team.does(admin, 'key', 'rotate', '--fresh', '--key', self.key)
 
     def allow(self, admin, guest):
-        command = 'key', 'allow', *self.right(guest)
-        self.team.does(admin, *command, *self.team.approval(admin, *command))
+        self.team.by_quorum(admin, 'key', 'allow', *self.right(guest))
 
     def disallow(self, admin, guest):
         self.team.does(admin, 'key', 'disallow', *self.right(guest))
@@ -153,11 +152,16 @@ class Key(Thing):
     def delete_generations(self, admin):
         """A folder of requests also covers the shares that a reshare has retired. A repetition uses the same one."""
         command = 'key', 'delete', '--key', self.key
+        if not self.team.uses_files:
+            return self.team.by_quorum(admin, *command)
         self.deletion = self.deletion or self.team.approval(admin, *command)
         self.team.does(admin, *command, *self.deletion)
 
     def widen_alone(self, admin):
         self.team.does(admin, 'key', 'allow', *self.right(admin))
+
+    def unfreeze_alone(self, admin):
+        self.team.does(admin, 'key', 'unfreeze', '--key', self.key)
 
     def replace_alone(self, admin):
         self.team.does(admin, 'key', 'split', '--name', self.name, input='chosen by ' + admin)
@@ -325,8 +329,8 @@ class Attested(Key):
     def promote(self, admin, build):
         team, key, review = self.team, ('--key', self.key), self.team.new_name('review')
         team.does(admin, 'profile', 'review', *key, '--out', review, build)
-        approval = team.approval(admin, 'approval', 'request', '--op', 'promote', '--profile', build, *key)
-        team.does(admin, 'profile', 'promote', *key, '--reviewed', review, *approval, build)
+        team.by_quorum(admin, 'profile', 'promote', *key, '--reviewed', review, build,
+                       request=('approval', 'request', '--op', 'promote', '--profile', build, *key))
 
     def retire(self, admin, build):
         self.team.does(admin, 'profile', 'retire', '--key', self.key, 'billing-v1' if build == APP else build)
@@ -431,7 +435,7 @@ class DataOwnersKey(Thing):
 
     def approve(self, admin, *builds):
         self.proposed = self.template(admin, *builds)
-        self.team.does(admin, 'team', 'add', '--policy', self.proposed, self.name, *self.team.quorum(admin))
+        self.team.change_roster(admin, 'team', 'add', '--policy', self.proposed, self.name)
 
     def create(self):
         if not self.grant:
@@ -549,9 +553,8 @@ class TransitKey(Served, Key):
         if guest:
             clients[guest] = {'kind': 'team', 'member': guest, 'team': clients['agents']['team']}
         file = write('policy.json', json.dumps(document))
-        approval = team.approval(admin, 'approval', 'request', '--op', 'update-policy', '--policy', file, *key,
-                                 restricts=not guest)
-        team.does(admin, 'policy', 'set', '--yes', *key, *approval, file)
+        team.by_quorum(admin, 'policy', 'set', '--yes', *key, file, restricts=not guest,
+                       request=('approval', 'request', '--op', 'update-policy', '--policy', file, *key))
 
     allow, disallows_by_quorum = set_guest, True
 

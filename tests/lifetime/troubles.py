@@ -22,6 +22,7 @@ class Troubles:
     def __init__(self, team):
         self.team, self.armed, self.old_disks = team, [], {}
         self.changed = []  # hosts that are being replaced or updated, which count as faulty
+        self.rivals = 0  # how many changes of the roster have been requested while others may be under way
         self.are_over, self.ending = False, threading.Event()
         self.swaps, self.has_lost_entries, self.effects, self.before_rollback = [], False, {}, None
 

@@ -65,6 +65,8 @@ class Model:
     keepsakes: list = field(default_factory=list)  # folders and disks from before a change of administrators
     suspended: set = field(default_factory=set)  # agents, and EVERYTHING
     maybe_suspended: set = field(default_factory=set)  # those, and the ones whose suspension has only begun
+    groups: dict = field(default_factory=dict)  # requested ones: True if acknowledged, None if only approved
+    old_records: list = field(default_factory=list)  # what the tamperer has read of waiting requests
     unrepaired: int = 0  # vaults that have left since the last repair
     backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable
     awaits_restore: bool = False

@@ -6,7 +6,8 @@
 
 /* Completes each change of the team that the quorum has signed and that its last signer has left
  * unfinished, and with `reads_keys` removes the requests whose keys have got their change in
- * another way. `report` hears of each. KEYS_SOME if a change stays unfinished; its cause has then been printed. */
+ * another way. `report` hears of each. KEYS_SOME if a change stays unfinished; its cause has then
+ * been printed. */
 PL_CHECKED pl_err tool_attend_requests(struct tool *t, bool reads_keys,
                                        void (*report)(void *arg, const char *code,
                                                       const char *text),

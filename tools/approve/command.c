@@ -27,7 +27,10 @@ static struct review review_of(struct tool_requests *r, struct pl_waiting *w, co
 {
     struct review v = {.r = r, .w = w, .path = path};
     const char *code = pl_waiting_about(w)->code;
-    (void)snprintf(v.subject, sizeof(v.subject), "%s%s", path ? path : *code ? "request " : "a request",
+    (void)snprintf(v.subject, sizeof(v.subject), "%s%s",
+                   path    ? path
+                   : *code ? "request "
+                           : "a request",
                    path ? "" : code);
     return v;
 }
@@ -59,7 +62,8 @@ static int present(const struct review *v, const struct pl_waiting *w)
     struct pl_approval *const *item = pl_waiting_items(w, &n);
     const size_t keys = n - (roster != NULL);
     struct tool *t = v->r->t;
-    int code = roster ? tool_custodians_verify(t, roster) : -1; /* this may start the command again */
+    int code =
+        roster ? tool_custodians_verify(t, roster) : -1; /* this may start the command again */
     if (code >= 0)
         return code;
     pl_time_format(date, info->date_s);
@@ -78,13 +82,15 @@ static int ask(const struct review *v, const char *question)
 {
     struct tool *t = v->r->t;
     if (!tool_flag(t, "yes") && !isatty(STDIN_FILENO)) {
-        tool_note(t, "nothing was signed; approve it at a terminal, or with `pleiad approve %s --yes`",
+        tool_note(t,
+                  "nothing was signed; approve it at a terminal, or with `pleiad approve %s --yes`",
                   v->path ? v->path : pl_waiting_about(v->w)->code);
         return TOOL_REFUSED;
     }
     if (tool_agreed(t, question))
         return -1;
-    tool_note(t, "nothing was signed%s", v->path ? "" : "; the request still waits, unless you remove it with --decline");
+    tool_note(t, "nothing was signed%s",
+              v->path ? "" : "; the request still waits, unless you remove it with --decline");
     return TOOL_REFUSED;
 }
 
@@ -132,8 +138,10 @@ static void say_what_is_left(const struct review *v, const struct pl_waiting *w)
     const struct pl_waiting_info *info = pl_waiting_about(w);
     const size_t missing = pl_waiting_missing(w);
     if (!missing)
-        tool_note(v->r->t, "request %s is approved; %s's command now carries it out, or does so "
-                           "when it is repeated", info->code, info->requester);
+        tool_note(v->r->t,
+                  "request %s is approved; %s's command now carries it out, or does so "
+                  "when it is repeated",
+                  info->code, info->requester);
     else
         tool_note(v->r->t, "request %s waits for %zu more approval%s%s%s", info->code, missing,
                   missing == 1 ? "" : "s", v->path ? "; pass on " : "", v->path ? v->path : "");
@@ -160,8 +168,10 @@ static int complete_keys(const struct review *v)
     const bool denied = !r->keys.unreachable && !r->keys.incomplete;
     const pl_err why = tool_requests_examine(r, v->w);
     if (why == PL_OK && tool_requests_are_done(r) && !pl_waiting_roster(v->w)) {
-        tool_note(r->t, "a copy that the request does not name lacks the change; follow `pleiad "
-                        "status`, or have %s repeat the command", pl_waiting_about(v->w)->requester);
+        tool_note(r->t,
+                  "a copy that the request does not name lacks the change; follow `pleiad "
+                  "status`, or have %s repeat the command",
+                  pl_waiting_about(v->w)->requester);
         discard(v);
     } else if (tool_request_is_void(why)) {
         discard(v);
@@ -184,12 +194,27 @@ static int complete(const struct review *v)
         return code;
     code = has_roster ? approve_complete_roster(v->r, v->w) : -1;
     if (code >= 0) {
-        tool_note(v->r->t, "the quorum has signed %s, but the change is unfinished; the same "
-                           "command does what is left", v->subject);
+        tool_note(v->r->t,
+                  "the quorum has signed %s, but the change is unfinished; the same "
+                  "command does what is left",
+                  v->subject);
         return code;
     }
     discard(v);
     printf("request %s is complete\n", info->code);
+    return TOOL_DONE;
+}
+
+static bool can_complete(const struct pl_waiting *w)
+{
+    return pl_waiting_is_portable(w) && !pl_waiting_missing(w);
+}
+
+static int complete_or_pass_on(const struct review *v)
+{
+    if (can_complete(v->w))
+        return complete(v);
+    say_what_is_left(v, v->w);
     return TOOL_DONE;
 }
 
@@ -203,8 +228,9 @@ static int take_over(const struct review *v)
     pl_err e = tool_requests_renew(&next, r, v->w);
     if (e != PL_OK)
         return refuse(v, e);
-    tool_note(r->t, "%s's signature on %s has expired. You can ask for the same change yourself, "
-                    "and a colleague then completes it with `pleiad approve`.",
+    tool_note(r->t,
+              "%s's signature on %s has expired. You can ask for the same change yourself, "
+              "and a colleague then completes it with `pleiad approve`.",
               pl_waiting_about(v->w)->requester, v->subject);
     int code = present(v, next);
     if (code < 0)
@@ -235,14 +261,9 @@ static int sign_and_pass_on(const struct review *v)
     const pl_err e = sign(v);
     if (e != PL_OK)
         return tool_request_fail(v->r->t, v->subject, e);
-    if (pl_waiting_is_portable(v->w) && !pl_waiting_missing(v->w))
-        return complete(v);
-    code = store(v); /* it also takes what others have signed meanwhile */
-    if (code < 0 && pl_waiting_is_portable(v->w) && !pl_waiting_missing(v->w))
-        return complete(v);
-    if (code < 0)
-        say_what_is_left(v, v->w);
-    return code < 0 ? TOOL_DONE : code;
+    /* Storing also takes what others have signed meanwhile. */
+    code = can_complete(v->w) ? -1 : store(v);
+    return code < 0 ? complete_or_pass_on(v) : code;
 }
 
 static bool has_expired(const struct pl_waiting *w)
@@ -269,14 +290,10 @@ static int review(const struct review *v)
         return tool_request_fail(r->t, v->subject,
                                  pl_hsm_explain(PL_FAIL(STATEMENT_EXPIRED),
                                                 "its requester's signature has expired, so %s must "
-                                                "repeat the command", info->requester));
+                                                "repeat the command",
+                                                info->requester));
     }
-    if (!has_signed)
-        return sign_and_pass_on(v);
-    if (portable && !pl_waiting_missing(v->w))
-        return complete(v);
-    say_what_is_left(v, v->w);
-    return TOOL_DONE;
+    return has_signed ? complete_or_pass_on(v) : sign_and_pass_on(v);
 }
 
 static int decline(const struct review *v)
@@ -322,8 +339,10 @@ static int approve_file(struct tool_requests *r, const char *path)
     if (tool_flag(r->t, "decline"))
         return tool_usage(r->t, "--decline takes the code of a waiting request; delete a file");
     if (tool_is_folder(path))
-        return tool_usage(r->t, "only their requester can carry out the requests in a folder; sign "
-                                "them with `pleiad approval sign %s`", path);
+        return tool_usage(r->t,
+                          "only their requester can carry out the requests in a folder; sign "
+                          "them with `pleiad approval sign %s`",
+                          path);
     pl_err e = tool_read(&text, path, PL_WAITING_FILE_BYTES);
     if (e != PL_OK)
         return tool_fail(r->t, path, e);
@@ -394,8 +413,9 @@ static int check_usage(const struct tool *t)
         return tool_usage(t, "--json only lists the waiting requests");
     /* Any administrator can put another request in the place of the one that is expected. */
     if (!t->n_args && (tool_flag(t, "yes") || tool_flag(t, "decline")))
-        return tool_usage(t, "--%s needs the request's code, which its requester's command has "
-                             "printed, and `pleiad status` lists",
+        return tool_usage(t,
+                          "--%s needs the request's code, which its requester's command has "
+                          "printed, and `pleiad status` lists",
                           tool_flag(t, "yes") ? "yes" : "decline");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
@@ -423,7 +443,8 @@ static int approve(struct tool *t)
     e = pl_waiting_list(&all, r.keys.hsm);
     if (e != PL_OK) {
         const int failure = tool_use_fail(t, "the waiting requests", e);
-        tool_note(t, "a requester who cannot reach the vaults gets a file for `pleiad approve FILE`");
+        tool_note(t,
+                  "a requester who cannot reach the vaults gets a file for `pleiad approve FILE`");
         return failure;
     }
     if (t->json)

@@ -32,8 +32,8 @@ bool tool_is_typed(const struct tool *t)
 
 bool tool_may_ask(const struct tool *t)
 {
-    static const char *const others[] = {"out", "request", "approval", "console", "identity",
-                                         "token"};
+    static const char *const others[] = {"out",     "request",  "approval",
+                                         "console", "identity", "token"};
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
         if (tool_nth_if_taken(t, others[i], 0))
             return false;
@@ -107,8 +107,8 @@ void tool_ask(struct tool_asking *a, struct tool *t)
     const pl_err e = post(a, t);
     a->state = e != PL_OK ? TOOL_UNASKED : is_approved(a->request) ? TOOL_APPROVED : TOOL_ASKED;
     if (e != PL_OK)
-        tool_note(t, "the request cannot wait in the vaults: %s",
-                  *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e));
+        tool_note(t, "the request cannot wait in the vaults: %s [%s]",
+                  *pl_hsm_detail() ? pl_hsm_detail() : pl_error_text(e), pl_error_name(e));
 }
 
 void tool_asking_tell(const struct tool_asking *a)
@@ -123,9 +123,10 @@ void tool_asking_tell(const struct tool_asking *a)
         tool_note(t, "the quorum has signed request %s; `pleiad approve` completes it",
                   pl_waiting_about(w)->code);
     else
-        tool_note(t, "nothing has changed yet: request %s waits until %zu %s%s%s run%s `pleiad approve`",
-                  pl_waiting_about(w)->code, missing, who ? "more of " : "colleague",
-                  who ? who : "", !who && missing > 1 ? "s" : "", missing > 1 ? "" : "s");
+        tool_note(
+            t, "nothing has changed yet: request %s waits until %zu %s%s%s run%s `pleiad approve`",
+            pl_waiting_about(w)->code, missing, who ? "more of " : "colleague", who ? who : "",
+            !who && missing > 1 ? "s" : "", missing > 1 ? "" : "s");
     if (!pl_waiting_is_portable(w) && !tool_is_typed(t))
         tool_note(t, "only you can carry this out, so repeat the command within the hour, once "
                      "they have approved");

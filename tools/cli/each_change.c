@@ -5,31 +5,14 @@
 #include "pleiad/policy.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
-#include "tools/cli/asking.h"
+#include "tools/cli/each_run.h"
 #include "tools/cli/keys.h"
-#include "tools/console/send.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-
-enum { MINUTES = 55 };
-
-struct run {
-    const struct tool_change *change;
-    bool one_file;           /* the only request is written as a file */
-    unsigned approvals;      /* the most that any key needs; 0: not known */
-    size_t partial;          /* requests that omit a vault because it did not answer */
-    char requests[PATH_MAX]; /* the file or folder that they were written to */
-    bool writes_files;
-    struct tool_asking asking;
-    const struct pl_wr *confirmed; /* the document of the one key's plan; NULL for a list */
-};
-
-static void run_end(struct run *r) { tool_asking_end(&r->asking); }
 
 pl_err tool_change_set(const struct tool_changing *k, enum tool_outcome outcome, const char *text)
 {
@@ -52,149 +35,6 @@ bool tool_plan_is_due(const struct pl_admin *admin)
     for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
         due |= v->due;
     return due;
-}
-
-/* A key's file in a folder of requests. Names in descriptors are not always fit for that. The
- * descriptors of former copies, such as NAME.key.retired-ID, have the id of their key, and many
- * disks have the same id. */
-static pl_err path_in(char out[static PATH_MAX], const char *folder, const struct tool_changing *k)
-{
-    const char *base = strrchr(k->path, '/');
-    const char *former = strstr(base ? base : k->path, ".key.");
-    char id[17];
-    const struct pl_descriptor_info *key = pl_admin_key(k->admin);
-    pl_hex(id, pl_span(k->key->descriptor ? key->vault[0].handle : key->key_id, 8));
-    PL_REQUIRE(snprintf(out, PATH_MAX, "%s/%s%s.json", folder, id, former ? former : "") < PATH_MAX,
-               FILE_KIND);
-    return PL_OK;
-}
-
-/* Whether the request omits a vault that has failed in the handle's last call, either by an outage
- * or by a refusal. */
-static bool omits_failed_vault(const struct pl_approval *request, const struct pl_admin *admin,
-                               bool is_away)
-{
-    const struct pl_report *report = pl_admin_report(admin);
-    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
-        const struct pl_approval_target *target;
-        bool named = false;
-        for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
-            named |= memcmp(target->vault_id, v->vault_id, PL_ID_BYTES) == 0;
-        if (!named && v->why && pl_err_is_outage(v->why) == is_away)
-            return true;
-    }
-    return false;
-}
-
-/* ---- Requesting ------------------------------------------------------------------------------ */
-
-/* An owner has another key at each vault, so a request names a client key of the folder. */
-pl_err tool_change_request(struct pl_approval **out, const struct tool_changing *k, const char *op)
-{
-    const struct tool *t = k->each->t;
-    uint8_t requester[32];
-    const bool own = tool_text(t, "identity") || pl_team_is_folder(tool_home_name(t));
-    if (!own && !tool_exists(tool_owner_requester(t)))
-        PL_TRY(tool_key_new(tool_owner_requester(t)));
-    PL_TRY(own ? PL_OK : tool_key_digest(requester, tool_owner_requester(t)));
-    return pl_admin_request(k->admin,
-                            &PL_REQUEST_SPEC(.op = op, .requester = own ? NULL : requester,
-                                             .life_s = k->life_s, .reason = tool_text(t, "reason"),
-                                             .file_name = tool_text(t, "file-name")),
-                            out);
-}
-
-static pl_err write_request(struct run *r, const struct tool_changing *k,
-                            const struct pl_approval *request)
-{
-    const struct pl_bytes text = pl_approval_bytes(request);
-    char path[PATH_MAX];
-    if (!*r->requests)
-        (void)snprintf(r->requests, sizeof(r->requests), "%s-%.4s%s", k->each->t->cmd->verb,
-                       pl_approval_about(request)->code, r->one_file ? ".json" : "");
-    if (!r->one_file && mkdir(r->requests, 0700) != 0 && errno != EEXIST)
-        return pl_file_err(errno);
-    PL_TRY(r->one_file ? PL_OK : path_in(path, r->requests, k));
-    return pl_file_write(r->one_file ? r->requests : path, pl_span(text.p, text.n), 0600,
-                         PL_FILE_NEW);
-}
-
-static pl_err fail_at_file(const struct tool_changing *k, const char *path, pl_err why)
-{
-    char text[PATH_MAX + 512];
-    (void)snprintf(text, sizeof(text), "%s: %s [%s]", path, pl_error_text(why), pl_error_name(why));
-    return tool_change_set(k, TOOL_KEY_FAILED, text);
-}
-
-static pl_err request(struct run *r, struct tool_changing *k)
-{
-    struct pl_approval *made PL_CLEANUP(pl_approval_cleanup) = NULL;
-    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
-    k->text = &text;
-    const pl_err made_text = r->change->request ? r->change->request(k) : PL_OK;
-    k->text = NULL;
-    if (k->key->has_it && pl_err_code(made_text) == PL_E_CALL_ARGUMENT) /* nothing is left to do */
-        return tool_change_set(k, TOOL_KEY_ALREADY, "");
-    PL_TRY(made_text);
-    if (k->key->outcome != TOOL_KEY_PLANNED)
-        return PL_OK;
-    PL_TRY(text ? tool_open_request(&made, k->each->t, pl_hsm_result_bytes(text, NULL))
-                : tool_change_request(&made, k, r->change->op));
-    const pl_err why = r->writes_files ? write_request(r, k, made) : PL_OK;
-    if (why != PL_OK)
-        return fail_at_file(k, r->requests, why);
-    if (tool_may_ask(k->each->t)) {
-        PL_TRY(pl_waiting_add(&r->asking.request, made, k->admin, k->key->reserved));
-        (void)pl_waiting_items(r->asking.request, &k->key->item);
-    }
-    r->partial += !k->key->retired && omits_failed_vault(made, k->admin, true);
-    r->approvals = k->key->approvals > r->approvals ? k->key->approvals : r->approvals;
-    k->key->outcome = TOOL_KEY_REQUESTED;
-    return PL_OK;
-}
-
-int tool_request_save(struct tool *t, const char *subject, pl_err e,
-                      const struct pl_hsm_result *text)
-{
-    struct pl_approval *made PL_CLEANUP(pl_approval_cleanup) = NULL;
-    if (e == PL_OK)
-        e = tool_open_request(&made, t, pl_hsm_result_bytes(text, NULL));
-    if (e != PL_OK)
-        return tool_use_fail(t, subject, e);
-    e = pl_file_write(tool_text(t, "request"), tool_span(pl_approval_bytes(made)), 0600,
-                      PL_FILE_NEW);
-    return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_text(t, "request"), e);
-}
-
-static void say_how_to_sign(const struct run *r, const struct tool *t)
-{
-    char others[32] = "the others";
-    if (r->approvals)
-        (void)snprintf(others, sizeof(others), "%u other%s", r->approvals,
-                       r->approvals == 1 ? "" : "s");
-    tool_note(t, "%s must approve, within %u minutes; the request%s %s", others,
-              (unsigned)tool_number(t, "minutes", MINUTES), r->one_file ? " is" : "s are in",
-              r->requests);
-    tool_note(t, "each approver runs: pleiad approval sign %s%s", r->requests,
-              r->one_file ? " --out SIGNED.json" : "");
-    tool_note(t, "then repeat this command with --approval %s",
-              r->one_file ? "SIGNED.json, once for each" : r->requests);
-}
-
-static void say_next(const struct run *r, const struct tool *t)
-{
-    if (r->asking.state == TOOL_ASKED)
-        tool_asking_tell(&r->asking);
-    if (r->asking.state == TOOL_ASKED && *r->requests)
-        tool_note(t, "a copy of it for `pleiad approval sign` is in %s", r->requests);
-    else if (*r->requests)
-        say_how_to_sign(r, t);
-    if (r->partial)
-        tool_note(
-            t,
-            "warning: a vault did not answer, so %zu of the requests cannot change its copies; "
-            "when it is back, those keys need new requests and signatures",
-            r->partial);
 }
 
 /* ---- Applying -------------------------------------------------------------------------------- */
@@ -237,12 +77,12 @@ static pl_err read_approvals(struct found *found, struct tool_approvals *all,
          i < TOOL_APPROVALS && (given = tool_nth_if_taken(k->each->t, "approval", i)); i++) {
         const char *folder = tool_is_folder(given) ? given : NULL;
         char path[PATH_MAX];
-        PL_TRY(folder ? path_in(path, folder, k) : PL_OK);
+        PL_TRY(folder ? tool_request_path(path, folder, k) : PL_OK);
         if (folder && !tool_exists(path))
             continue;
         const pl_err why = read_approval(found, all, folder ? path : given, folder);
         if (why != PL_OK)
-            return fail_at_file(k, folder ? path : given, why);
+            return tool_change_fail_at_file(k, folder ? path : given, why);
     }
     return PL_OK;
 }
@@ -329,7 +169,8 @@ static const char *cause_of(const struct tool_change *c, const struct tool_chang
     if (c->leaves_no_state && was_refused(k->admin, why, PL_E_STATEMENT_SPENT))
         return "an earlier run has used this approval, so the key probably has the change; run "
                "`pleiad repair`, and check the key before you request it again [STATEMENT_SPENT]";
-    if (was_refused(k->admin, why, PL_E_STATEMENT_TARGET) && omits_failed_vault(a, k->admin, false))
+    if (was_refused(k->admin, why, PL_E_STATEMENT_TARGET) &&
+        tool_request_omits_vault(a, k->admin, false))
         return "the request omits a vault, which may have been down when it was written; write a "
                "new one with --out [STATEMENT_TARGET]";
     if (!was_refused(k->admin, why, PL_E_DENIED))
@@ -416,7 +257,7 @@ static struct tool_changing changing(struct tool_each *e, struct tool_each_key *
                                      struct pl_admin *admin, const struct tool_change *c)
 {
     static const struct tool_approvals none;
-    const uint64_t minutes = e->alone ? TOOL_REQUEST_MINUTES : MINUTES;
+    const uint64_t minutes = e->alone ? TOOL_REQUEST_MINUTES : TOOL_LIST_MINUTES;
     e->t->about = e->alone || tool_each_names_one(e) ? NULL : key->health->name;
     return (struct tool_changing){
         .each = e,
@@ -459,7 +300,7 @@ static void skip_repetition(struct tool_each *e, struct tool_each_key *key,
 static pl_err plan_key(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                        void *arg)
 {
-    const struct run *r = arg;
+    const struct tool_run *r = arg;
     skip_repetition(e, key, admin);
     if (key->outcome == TOOL_KEY_SKIPPED)
         return PL_OK;
@@ -471,36 +312,26 @@ static pl_err plan_key(struct tool_each *e, struct tool_each_key *key, struct pl
 
 void tool_change_plan(struct tool_each *e, const struct tool_change *change)
 {
-    tool_each_run(e, "reading keys", TOOL_KEY_OPEN, plan_key, &(struct run){.change = change});
+    tool_each_run(e, "reading keys", TOOL_KEY_OPEN, plan_key, &(struct tool_run){.change = change});
 }
 
-/* Those that colleagues have left in the key's waiting request. */
-static void take_approvals(struct tool_approvals *out, const struct run *r,
-                           const struct tool_each_key *key)
-{
-    size_t n;
-    if (r->asking.state == TOOL_APPROVED && key->item)
-        out->file[out->n++] =
-            pl_approval_bytes(pl_waiting_items(r->asking.request, &n)[key->item - 1]);
-}
-
-static bool is_as_confirmed(const struct run *r, const struct tool_changing *k)
+static bool is_as_confirmed(const struct tool_run *r, const struct tool_changing *k)
 {
     const struct pl_admin_plan *plan = pl_admin_planned(k->admin);
     return !r->confirmed || !plan ||
            pl_span_eq(tool_span(plan->document), pl_wr_span(r->confirmed));
 }
 
-static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                        void *arg)
+pl_err tool_run_carry_out(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                          void *arg)
 {
-    struct run *r = arg;
+    struct tool_run *r = arg;
     const struct tool_change *c = r->change;
     const char *shown = key->text;
     struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
     struct tool_changing k PL_CLEANUP(changing_end) = changing(e, key, admin, c);
     k.approvals = &approvals;
-    take_approvals(&approvals, r, key);
+    tool_run_take_approvals(&approvals, r, key);
     PL_TRY(c->plan ? plan_and_sort(c, &k) : PL_OK);
     key->warning = NULL; /* it was shown with the plan */
     if (key->outcome != TOOL_KEY_PLANNED)
@@ -511,84 +342,9 @@ static pl_err carry_out(struct tool_each *e, struct tool_each_key *key, struct p
     const bool is_denied = key->denial || (key->retired && tool_may_ask(e->t));
     if (only_requests(e->t, c) || (key->approvals && !is_approved(e->t)) ||
         (is_denied && !approvals.n))
-        return request(r, &k);
+        return tool_run_request(r, &k);
     return apply(c, &k, &approvals, key->approvals || !(c->counts_approvals || key->has_it));
 }
-
-/* ---- Asking colleagues ----------------------------------------------------------------------- */
-
-static void set_all(struct tool_each *e, enum tool_outcome from, enum tool_outcome to)
-{
-    for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
-        if (key->outcome != from || (!key->denial && !key->item))
-            continue;
-        key->outcome = to;
-        key->text = to == TOOL_KEY_FAILED && key->denial ? key->denial
-                    : key->denial                        ? key->plan
-                                                         : key->text;
-    }
-}
-
-/* Makes the requests of the keys that were denied, and of their retired copies. */
-static pl_err request_denied(struct run *r, struct tool_each *e)
-{
-    bool any = false;
-    for (size_t i = 0; i < e->keys; i++)
-        any |= e->key[i].denial != NULL;
-    if (!any)
-        return PL_OK;
-    set_all(e, TOOL_KEY_FAILED, TOOL_KEY_PLANNED);
-    if (r->change->removes) {
-        PL_TRY(tool_each_add_retired(e));
-        tool_change_plan(e, r->change);
-    }
-    tool_each_run(e, "making requests", TOOL_KEY_PLANNED, carry_out, r);
-    return PL_OK;
-}
-
-static pl_err add_roster(struct run *r, struct tool *t)
-{
-    struct pl_approval *roster PL_CLEANUP(pl_approval_cleanup) = NULL;
-    const struct tool_change *c = r->change;
-    PL_TRY(c->request_roster ? c->request_roster(&roster, t, c->arg) : PL_OK);
-    return roster ? pl_waiting_add(&r->asking.request, roster, NULL, false) : PL_OK;
-}
-
-/* Posts the requests, and for a person waits until they are approved or completed. It returns an
- * exit code only if that wait has failed. */
-static int ask_colleagues(struct run *r, struct tool_each *e)
-{
-    struct tool_asking *a = &r->asking;
-    pl_err why = request_denied(r, e);
-    if (why == PL_OK && a->request)
-        why = add_roster(r, e->t);
-    if (why != PL_OK)
-        (void)tool_use_fail(e->t, "the request", why);
-    else if (a->request)
-        tool_ask(a, e->t);
-    if (a->state == TOOL_UNASKED && a->request && !*r->requests) {
-        tool_asking_save(a);
-        set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_FAILED);
-    }
-    if (why != PL_OK)
-        set_all(e, TOOL_KEY_PLANNED, TOOL_KEY_FAILED);
-    return a->state == TOOL_ASKED && tool_is_typed(e->t) ? tool_asking_wait(a) : -1;
-}
-
-static int ask_for_list(struct run *r, struct tool_each *e)
-{
-    const int code = ask_colleagues(r, e);
-    if (r->asking.state == TOOL_COMPLETED)
-        set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_CHANGED);
-    if (r->asking.state != TOOL_APPROVED)
-        return code;
-    set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_PLANNED);
-    tool_each_run(e, "changing keys", TOOL_KEY_PLANNED, carry_out, r);
-    tool_asking_close(&r->asking);
-    return -1;
-}
-
-/* ---- Confirming and carrying out ------------------------------------------------------------- */
 
 /* Approvers would sign an earlier command's requests together with the new ones. */
 static bool has_requests(const char *folder)
@@ -632,10 +388,23 @@ static int confirm(struct tool_each *e, const struct tool_change *c)
     return why == PL_OK ? -1 : tool_use_fail(e->t, tool_home_name(e->t), why);
 }
 
+static void advise(const struct tool_run *r, const struct tool_each *e, int code)
+{
+    const struct tool *t = e->t;
+    if (tool_each_count(e, TOOL_KEY_REQUESTED))
+        tool_run_say_next(r, t);
+    else if (e->denied && tool_takes(t, "out") && !r->change->counts_approvals && !is_approved(t) &&
+             !tool_use_option(t, "out") && !r->asking.request)
+        tool_note(t, "if others must approve this, write the requests with --out FOLDER");
+    else if (e->items.n && code == TOOL_UNREACHABLE && tool_use_option(t, "approval"))
+        tool_note(t, "when the vaults answer, the same command does what is left, until the "
+                     "requests expire");
+}
+
 int tool_change_planned(struct tool_each *e, const struct tool_change *change)
 {
     const struct tool *t = e->t;
-    struct run r PL_CLEANUP(run_end) = {
+    struct tool_run r PL_CLEANUP(tool_run_end) = {
         .change = change,
         .one_file = !e->items.has_pattern && tool_each_to_request(e) == 1,
         .writes_files = !tool_may_ask(t) || (change->counts_approvals && !tool_is_typed(t))};
@@ -647,20 +416,13 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
     if (code >= 0)
         return code;
     tool_each_run(e, only_requests(t, change) ? "writing requests" : "changing keys",
-                  TOOL_KEY_PLANNED, carry_out, &r);
-    code = ask_for_list(&r, e);
+                  TOOL_KEY_PLANNED, tool_run_carry_out, &r);
+    code = tool_run_ask_for_list(&r, e);
     if (code >= 0)
         return code;
     code = tool_each_finish(e, change->list.done);
     (void)fflush(stdout);
-    if (tool_each_count(e, TOOL_KEY_REQUESTED))
-        say_next(&r, t);
-    else if (e->denied && tool_takes(t, "out") && !change->counts_approvals && !is_approved(t) &&
-             !tool_use_option(t, "out") && !r.asking.request)
-        tool_note(t, "if others must approve this, write the requests with --out FOLDER");
-    else if (e->items.n && code == TOOL_UNREACHABLE && tool_use_option(t, "approval"))
-        tool_note(t, "when the vaults answer, the same command does what is left, until the "
-                     "requests expire");
+    advise(&r, e, code);
     return code;
 }
 
@@ -724,50 +486,18 @@ static int open_one(struct tool_each *e, const struct tool_change *c, bool as_ow
     return e->key->descriptor ? -1 : tool_fail(t, tool_key_given(t), PL_FAIL(NO_MEMORY));
 }
 
-/* Asks colleagues for a change that the vaults have denied, as for a list of one. `k` stays valid,
- * and so does the denial that its printer reports. */
-static int ask_for_one(struct run *r, struct tool_changing *k)
-{
-    struct pl_wr confirmed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX);
-    const struct pl_admin_plan *plan = k->admin ? pl_admin_planned(k->admin) : NULL;
-    const struct pl_failure denial = *pl_failure_last();
-    struct tool_each *e = k->each;
-    if (plan)
-        pl_wr_bytes(&confirmed, tool_span(plan->document));
-    r->confirmed = &confirmed;
-    e->alone = false;
-    if (!e->hsm) {
-        free(e->key->descriptor);
-        e->key->descriptor = NULL;
-    }
-    e->key->outcome = TOOL_KEY_OPEN;
-    int code = e->hsm ? -1 : tool_each_open(e, true, NULL);
-    if (code < 0)
-        tool_change_plan(e, r->change);
-    if (e->key->outcome == TOOL_KEY_PLANNED) {
-        e->key->plan = e->key->text;
-        e->key->denial = "";
-    }
-    code = code < 0 ? ask_colleagues(r, e) : -1;
-    r->confirmed = NULL;
-    e->alone = true;
-    k->key = &e->key[e->keys - 1]; /* retired copies come first */
-    (void)pl_failure_restore(&denial);
-    return code;
-}
-
 /* Returns -1 if the printer is to report k->error. */
-static int send_one(struct run *r, struct tool_changing *k, struct tool_approvals *approvals)
+static int send_one(struct tool_run *r, struct tool_changing *k, struct tool_approvals *approvals)
 {
     k->error = send_change(r->change, k);
-    const int code = lacks_approvals(k, k->error) ? ask_for_one(r, k) : -1;
+    const int code = lacks_approvals(k, k->error) ? tool_run_ask_for_one(r, k) : -1;
     if (r->asking.state == TOOL_COMPLETED) {
         printf("request %s is complete\n", pl_waiting_about(r->asking.request)->code);
         return TOOL_DONE;
     }
     if (r->asking.state != TOOL_APPROVED)
         return code;
-    take_approvals(approvals, r, k->key);
+    tool_run_take_approvals(approvals, r, k->key);
     k->approvals = approvals;
     k->error = send_change(r->change, k);
     const struct pl_failure result = *pl_failure_last();
@@ -781,7 +511,7 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
 {
     struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
     struct tool_approvals approvals PL_CLEANUP(tool_approvals_end) = {0};
-    struct run r PL_CLEANUP(run_end) = {.change = c};
+    struct tool_run r PL_CLEANUP(tool_run_end) = {.change = c};
     int code = open_one(e, c, as_owner);
     if (code < 0 && !c->one.seats)
         code = tool_approvals_read(e->t, &approvals);
@@ -804,7 +534,7 @@ static int change_one(struct tool_each *e, const struct tool_change *c, bool as_
         code = c->one.print(&k);
         (void)fflush(stdout);
         if (r.asking.state == TOOL_ASKED)
-            say_next(&r, e->t);
+            tool_run_say_next(&r, e->t);
     }
     tell_warning(&k);
     touch_descriptor(&k);

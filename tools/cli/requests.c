@@ -26,10 +26,9 @@ pl_err tool_requests_begin(struct tool_requests *r, struct tool *t)
     PL_TRY(tool_home(&home, t, false));
     PL_TRY(tool_app(&r->app, &home, false));
     PL_TRY(tool_requests_reopen(r));
-    PL_TRY(pl_hsm_open(&r->keys.hsm,
-                       &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true,
-                                      .connections = 1, .give_up = r->keys.give_up,
-                                      .give_up_arg = &r->keys)));
+    PL_TRY(pl_hsm_open(&r->keys.hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true,
+                                                    .connections = 1, .give_up = r->keys.give_up,
+                                                    .give_up_arg = &r->keys)));
     r->keys.finder.hsm = r->keys.hsm;
     return PL_OK;
 }
@@ -117,8 +116,8 @@ static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
 }
 
 /* Destroying a key frees its name, and retired copies may have gone with their vault. */
-static pl_err examine(struct tool_requests *r, struct tool_each_key *key, const struct pl_waiting *w,
-                      const struct pl_approval *item)
+static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
+                      const struct pl_waiting *w, const struct pl_approval *item)
 {
     struct tool_each *e = &r->keys;
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
@@ -132,7 +131,8 @@ static pl_err examine(struct tool_requests *r, struct tool_each_key *key, const 
     if (pl_err_code(found) != PL_E_NAME_UNKNOWN) {
         PL_TRY(found);
         PL_TRY(tool_each_admin(&admin, e, key));
-        const pl_err why = (r->only_observes ? pl_waiting_progress : pl_waiting_examine)(&done, w, key->item - 1, admin);
+        const pl_err why = (r->only_observes ? pl_waiting_progress
+                                             : pl_waiting_examine)(&done, w, key->item - 1, admin);
         tool_each_note_silent(e, admin);
         PL_TRY(key->retired && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
     }

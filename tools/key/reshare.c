@@ -121,9 +121,8 @@ static void name_deletions(const struct tool *t, const char *descriptor)
     for (const struct dirent *file; (file = readdir(dir));)
         if (strncmp(file->d_name, base, n) == 0 &&
             strncmp(file->d_name + n, suffix, strlen(suffix)) == 0)
-            tool_note(
-                t, "the quorum deletes old shares with `pleiad key delete --key %s%s`",
-                descriptor, file->d_name + n);
+            tool_note(t, "the quorum deletes old shares with `pleiad key delete --key %s%s`",
+                      descriptor, file->d_name + n);
     closedir(dir);
 }
 

@@ -40,7 +40,7 @@ struct maintainer {
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
     struct chore repair, backup, verify, inventory, requests;
     int64_t keys_read_s; /* when the keys of waiting requests were last read */
-    bool has_requests; /* the last inventory has shown a waiting request */
+    bool has_requests;   /* the last inventory has shown a waiting request */
 
     bool failing[STEPS];
     uint64_t failures[STEPS];

@@ -147,9 +147,9 @@ struct job {
     struct tool_profiles *one;
     struct tool_templates templates;
     const struct pl_stage_spec *spec;
-    size_t left_out;      /* keys that have failed because the review lacks them */
+    size_t left_out;          /* keys that have failed because the review lacks them */
     bool templates_requested; /* together with the keys, in a waiting request */
-    bool retire_promoted; /* the person has agreed to that for a revocation */
+    bool retire_promoted;     /* the person has agreed to that for a revocation */
 };
 
 static void job_end(struct job *j)

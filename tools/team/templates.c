@@ -29,7 +29,8 @@ void tool_templates_add(struct tool_templates *all, const struct tool *t, struct
         pl_hsm_result_free(draft.policy);
 }
 
-static pl_err save(char path[static PATH_MAX], const char *folder, const struct tool_template *draft)
+static pl_err save(char path[static PATH_MAX], const char *folder,
+                   const struct tool_template *draft)
 {
     (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
     return pl_file_write(path, pl_span_str(pl_hsm_result_bytes(draft->policy, NULL)), 0644,

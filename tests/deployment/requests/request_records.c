@@ -1,7 +1,7 @@
 /* A member who reads and writes the records of waiting requests directly.
  *
- *     request_records FOLDER list             prints the name and contents in hex of each, one a line
- *     request_records FOLDER put NAME FILE    an empty file removes the record */
+ *     request_records FOLDER list             prints the name and contents in hex of each, one a
+ * line request_records FOLDER put NAME FILE    an empty file removes the record */
 #include "client/records/request_head.h"
 #include "private/cleanup.h"
 
