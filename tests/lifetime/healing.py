@@ -131,7 +131,7 @@ def heal(life, history):
     time.sleep(READINGS_S[0] * control.IS_SIMULATED)
     life.run(unrepaired)
     restrictions_hold(life)
-    if history.checks == 'ended':
+    if history.checks in ('ended', 'quorum'):
         return
     end_emergency(life)
     start = max(start, control.now() - READINGS_S[0]) if unrepaired else start

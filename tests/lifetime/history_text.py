@@ -73,14 +73,14 @@ class History:
     pace: int = 200  # microseconds for each step of the scheduler
     maintainer: str = 'never'  # when it starts: first, after the faults (`late`), or never
     clients: str = 'present'  # or `released`, or `mixed`
-    checks: str = 'all'  # or `restrictions`, or `ended`
+    checks: str = 'all'  # or `restrictions`, `ended` or `quorum`
     deployment: str = 'reference'  # or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
     quorum: str = 'requests'  # or `files`
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
-                'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended'),
+                'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended', 'quorum'),
                 'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none'),
                 'quorum': ('requests', 'files')}
 

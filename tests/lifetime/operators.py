@@ -18,6 +18,7 @@ from restarting import Service
 NO_ANSWER = 0  # the status of a request whose connection failed
 REST_S = 12  # longer than the agents keep a roster, and than the vaults wait before they dial a peer again
 START_S = 120
+COLLEAGUE_S = 0.3  # for which a request waits, so that rivals and tamperers meet it
 # Release 0.3.0 cannot sign the rosters of a team that takes holds.
 ROSTER_COMMANDS = 'team', 'constellation'
 PARTIAL_REQUEST = re.compile(r'warning: .* did not answer, so .* cannot change its cop')
@@ -109,6 +110,7 @@ class Operators(Reference):
         return found[1] if done.returncode else None
 
     def approve(self, admin, request):
+        time.sleep(COLLEAGUE_S)
         done = self.at(admin, 'approve', request, '--yes')
         if done.returncode or 'is complete' not in done.stdout:
             raise Failed(done.returncode or 1, f'{admin}: approve {request}\n{said(done)}', admin)

@@ -6,6 +6,7 @@ from plans import CALLER_POINTS, Drawing
 
 KEYS = 'replicated-key', 'threshold-signer', 'threshold-cipher', 'split-secret'
 FAULTS = 'kill', 'pause', 'partition', 'power-cut'
+HEALED = 5  # Only every fifth history goes on to the healing, which takes most of the time.
 # For each state of a key: what happens to it, with its weight and the state that follows.
 CHANGES = {
     'active': {'freeze': (5, 'frozen'), 'allow': (3, 'lent'), 'widen-alone': (2, 'active'),
@@ -63,8 +64,9 @@ class RequestDrawing(Drawing):
         self.draw_others()
         self.draw_faults()
         lanes = [SETUP, 'ann', 'ben', 'first', 'rival', 'cy', CHECKED]
+        maintainer, checks = ('first', 'all') if self.seed % HEALED == 1 else ('never', 'quorum')
         return History(tuple(sorted(self.steps, key=lambda step: lanes.index(step.lane))), self.seed, self.pace,
-                       'first', name=f'requests of seed {self.seed}')
+                       maintainer, checks=checks, name=f'requests of seed {self.seed}')
 
 
 def drawn(seed):

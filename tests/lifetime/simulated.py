@@ -60,7 +60,7 @@ def main(text, kept=None):
         is_mixed = history.clients == 'mixed'
         team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS))
         team.uses_files = history.quorum == 'files' or history.clients != 'present'
-        checks = list(CHECKS) if history.checks == 'all' else ['lost', 'ended']
+        checks = {'all': list(CHECKS), 'quorum': ['ended', 'quorum']}.get(history.checks, ['lost', 'ended'])
         life = Life(team, checks, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({

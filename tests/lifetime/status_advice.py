@@ -4,6 +4,7 @@ import shlex
 
 from user_model import ACTIVE
 from harness.reference import Failed, policy, said
+from harness.waiting import CODE
 
 PIECES_MAX = 20
 
@@ -33,7 +34,11 @@ def carry_out(life, piece):
         thing.follow_up(admin)
     if not outside:  # A repair may fix this problem and fail for another, so the exit status says nothing.
         folder = team.new_name('advised')  # for the advice of release 0.3.0
-        return said(team.at(piece['as'] or admin, *[folder if word == 'FOLDER' else word for word in words]))
+        who = piece['as'] or admin
+        output = said(team.at(who, *[folder if word == 'FOLDER' else word for word in words]))
+        for code in CODE.findall(output):
+            output += said(team.at(team.colleague(who), 'approve', code, '--yes'))
+        return output
 
 
 def follow_status(life):

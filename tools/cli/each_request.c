@@ -15,7 +15,8 @@
 /* Names in descriptors are not always fit for a file's name. The
  * descriptors of former copies, such as NAME.key.retired-ID, have the id of their key, and many
  * disks have the same id. */
-pl_err tool_request_path(char out[static PATH_MAX], const char *folder, const struct tool_changing *k)
+pl_err tool_request_path(char out[static PATH_MAX], const char *folder,
+                         const struct tool_changing *k)
 {
     const char *base = strrchr(k->path, '/');
     const char *former = strstr(base ? base : k->path, ".key.");
@@ -28,7 +29,7 @@ pl_err tool_request_path(char out[static PATH_MAX], const char *folder, const st
 }
 
 bool tool_request_omits_vault(const struct pl_approval *request, const struct pl_admin *admin,
-                               bool is_away)
+                              bool is_away)
 {
     const struct pl_report *report = pl_admin_report(admin);
     for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
@@ -129,8 +130,8 @@ static void say_how_to_sign(const struct tool_run *r, const struct tool *t)
         (void)snprintf(others, sizeof(others), "%u other%s", r->approvals,
                        r->approvals == 1 ? "" : "s");
     tool_note(t, "%s must approve, within %u minutes; the request%s %s", others,
-              (unsigned)tool_number(t, "minutes", TOOL_LIST_MINUTES), r->one_file ? " is" : "s are in",
-              r->requests);
+              (unsigned)tool_number(t, "minutes", TOOL_LIST_MINUTES),
+              r->one_file ? " is" : "s are in", r->requests);
     tool_note(t, "each approver runs: pleiad approval sign %s%s", r->requests,
               r->one_file ? " --out SIGNED.json" : "");
     tool_note(t, "then repeat this command with --approval %s",
@@ -257,7 +258,7 @@ int tool_run_ask_for_one(struct tool_run *r, struct tool_changing *k)
 }
 
 void tool_run_take_approvals(struct tool_approvals *out, const struct tool_run *r,
-                           const struct tool_each_key *key)
+                             const struct tool_each_key *key)
 {
     size_t n;
     if (r->asking.state == TOOL_APPROVED && key->item)

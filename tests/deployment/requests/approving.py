@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import shutil
 import sys
 import time
 
@@ -166,6 +167,31 @@ def requesters_turn():
        'waits for 1 more' in said(approve(team, 'ben', code)) and ask(team, 'ann', *lower) == code)
     works('approve', approve(team, 'cy', code))
     works('and is then carried out', team.at('ann', *lower))
+
+
+def update():
+    """The requester's own command runs on the hosts, once a colleague has accepted the build."""
+    team = Reference()
+    team.take_over_hosts()
+    build = os.path.abspath(shutil.copy(team.hosts[0].build, 'new-vaultd'))
+    with open(build, 'ab') as program:
+        program.write(b'\0')
+    profile = write('profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', build))
+    ann = Typed(team, 'ann', 'constellation', 'update', '--build', profile, '--run', 'touch "due-$PLEIAD_ENDPOINT"')
+    works('a colleague accepts the build', approve(team, 'ben', ann.shows(CODE)[1]))
+    deadline = time.monotonic() + 600
+    while ann.process.poll() is None and time.monotonic() < deadline:
+        for host in team.hosts:
+            if host.build != build and os.path.exists('due-' + host.endpoint):
+                host.kill()
+                host.build = build
+                host.start()
+        ann.read()
+        time.sleep(0.5)
+    ok('the waiting command updates every host', ann.ends() == 0 and {host.build for host in team.hosts} == {build},
+       ann.screen)
+    works('a colleague withdraws the previous build', approve(team, 'cy', *waiting(team)))
+    works('all is well', team.at('ben', 'status'))
 
 
 def overtaken():

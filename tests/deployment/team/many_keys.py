@@ -10,7 +10,8 @@ import time
 
 from harness.desks import http
 from harness.parcel import Courier
-from harness.reference import HOME, PLEIAD, Reference, constellation, end, ok, play, policy, read, said, write
+from harness.reference import HOME, PLEIAD, Reference, constellation, end, ok, play, policy, read, said, works, write
+from harness.waiting import CODE, Typed, approve, ask, waiting
 
 team = None
 
@@ -41,6 +42,18 @@ def in_three_commands(names, *command, again='already'):
     ok(f'{title} changes every key', found == dict.fromkeys(names, 'changed'), text)
     found, text = outcomes(*command, *signed)
     ok(f'{title} can be repeated', found == dict.fromkeys(names, again), text)
+
+
+def in_two_commands(names, *command, again='already'):
+    """The same through a waiting request, if the change needs the quorum at all."""
+    title = ' '.join(command[:2])
+    ann = Typed(team, 'ann', *command, '--yes')
+    if code := ann.shows(CODE.pattern + r'|\d+ failed')[1]:
+        works(f'{title} is approved', approve(team, 'ben', code))
+    ok(f'{title} ends well', ann.ends() == 0 and ' 0 failed' in ann.screen and waiting(team) == [], ann.screen)
+    if 'rotate' not in command and 'reshare' not in command:  # These would make the change once more.
+        found, text = outcomes(*command)
+        ok(f'{title} has changed every key', found == dict.fromkeys(names, again), text)
 
 
 def refused(title, cause, who, *command):
@@ -127,22 +140,22 @@ def signing():
     refused('a key that cannot be read is named', 'prod: its log is not read', 'agent1', 'audit', 'read', '--key', 'p*')
 
 
-def commands():
+def commands(change=in_three_commands):
     names, keys = ['a', 'b'], ('--key', 'a,b')
     create(*names, options=('--replicas', '3'))
-    in_three_commands(names, 'key', 'allow', *keys, '--to', 'cy', '--op', 'sign')
+    change(names, 'key', 'allow', *keys, '--to', 'cy', '--op', 'sign')
     team.does('cy', 'key', 'freeze', *keys)
     ok('several keys are frozen', not signs('cy', 'a') and not signs('cy', 'b'))
-    in_three_commands(names, 'key', 'unfreeze', *keys)
+    change(names, 'key', 'unfreeze', *keys)
     ok('and unfrozen', signs('cy', 'a') and signs('cy', 'b'))
 
     create('t1', 't2', options=('--threshold', '2', '-n', '3'))
     for name in 's1', 's2':
         team.does('ann', 'key', 'split', '--name', name, input=name)
-    in_three_commands(['s1', 's2', 't1', 't2'], 'key', 'reshare', '--key', '[st]?', '-k', '3', '-n', '4')
+    change(['s1', 's2', 't1', 't2'], 'key', 'reshare', '--key', '[st]?', '-k', '3', '-n', '4')
     ok('the new shares work', signs('ann', 't2') and len(constellation.holders('t2')) == 4
        and team.does('ann', 'key', 'recover', '--key', 's2') == 's2')
-    in_three_commands(['t1', 't2'], 'key', 'rotate', '--key', 't?')
+    change(['t1', 't2'], 'key', 'rotate', '--key', 't?')
 
     first, second, third, _ = constellation.vaults()
     singles, one = ['m1', 'm2'], ('--key', 'm?')
@@ -154,16 +167,16 @@ def commands():
     strict['operations'].append({'id': 'rotate', 'allow': ['rotate'], 'to': ['owner/*']})
     app = json.loads(read(policy('signing')))
     strict['principals']['apps'], strict['profiles'] = app['principals']['apps'], app['profiles']
-    in_three_commands(names + singles, 'policy', 'set', *keys, *one, write('strict.json', json.dumps(strict)))
+    change(names + singles, 'policy', 'set', *keys, *one, write('strict.json', json.dumps(strict)))
     refused('rotating now needs the quorum', 'pleiad approve', 'ann', 'key', 'rotate', *keys)
-    in_three_commands(names, 'key', 'rotate', *keys)
+    change(names, 'key', 'rotate', *keys)
     ok('one version was added', json.loads(team.does('ann', 'sign', '--key', 'b', '--json'))['version'] == 2)
-    in_three_commands(names, 'key', 'rotate', *keys, '--min-version', '2')
+    change(names, 'key', 'rotate', *keys, '--min-version', '2')
     ok('the first is retired', team.at('ann', 'sign', '--key', 'b', '--key-version', '1').returncode == 1)
     move = 'key', 'hand-over', *one, '--from', first, '--to', second
-    in_three_commands(singles, *move)
-    in_three_commands(singles, *move, '--destroy-source')
-    in_three_commands(singles, 'key', 'replicate', *one, '--to', third)
+    change(singles, *move)
+    change(singles, *move, '--destroy-source')
+    change(singles, 'key', 'replicate', *one, '--to', third)
     ok('the copies have moved', set(constellation.holders('m2')) == {second, third})
 
     for build in 'v2', 'v3':
@@ -172,14 +185,17 @@ def commands():
     proposal = json.loads(team.does('ann', 'profile', 'review', *keys, '--json', '--out', 'seen', 'v2'))[0]['id']
     refused('an approval does not replace the review of a name', '--reviewed', 'ann', 'profile', 'promote', *keys, 'v2',
             '--yes', *team.approval('ann', 'profile', 'promote', *keys, 'v2'))
-    in_three_commands(names, 'profile', 'promote', *keys, '--reviewed', 'seen', proposal)
-    in_three_commands(names, 'profile', 'revoke', *keys, 'v3', again='skipped')
-    in_three_commands(names, 'profile', 'retire', *keys, 'v2', again='skipped')
+    change(names, 'profile', 'promote', *keys, '--reviewed', 'seen', proposal)
+    change(names, 'profile', 'revoke', *keys, 'v3', again='skipped')
+    change(names, 'profile', 'retire', *keys, 'v2', again='skipped')
 
     refused('a live key is not destroyed', 'not deleted', 'ann', 'key', 'destroy', *keys, '--out', 'early')
-    in_three_commands(names, 'key', 'delete', *keys)
-    in_three_commands(names, 'key', 'restore', '--key', '[ab]')
+    change(names, 'key', 'delete', *keys)
+    change(names, 'key', 'restore', '--key', '[ab]')
     unfreeze = 'key', 'unfreeze', '--all', '--include-deliberate'
+    if change is in_two_commands:
+        works('--all waits too', approve(team, 'ben', ask(team, 'ann', *unfreeze, '--yes')))
+        return ok('and unfreezes the keys', states('a') == states('b') == {'active'})
     team.does('ann', *unfreeze, *team.approval('ann', *unfreeze))
     ok('--all takes a folder too', states('a') == states('b') == {'active'})
 
@@ -451,7 +467,8 @@ def test():
     global team
     team = Reference()
     {'signing': signing, 'commands': commands, 'following': following, 'reshared': reshared, 'whole_logs': whole_logs,
-     'moved': moved, 'unfinished': unfinished, 'auditors': auditors}[sys.argv[1]]()
+     'moved': moved, 'unfinished': unfinished, 'auditors': auditors,
+     'approved': lambda: commands(in_two_commands)}[sys.argv[1]]()
 
 
 play(test, end)

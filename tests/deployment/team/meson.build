@@ -11,10 +11,11 @@ test('team_parcels', simulated, args: files('parcels.py'),
   depends: typed_programs + [vaultd_clock], protocol: 'tap', timeout: 120)
 test('team_events', simulated, args: [files('events.py'), full_size ? '1000' : '100'], env: custody_env,
   suite: ['e2e', 'plain', 'long'], depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
-foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfinished', 'whole_logs', 'auditors']
-  test('many_keys_' + name, name in ['commands', 'auditors'] ? unsimulated : simulated,
+foreach name : ['signing', 'commands', 'following', 'reshared', 'moved', 'unfinished', 'whole_logs', 'auditors',
+    'approved']
+  test('many_keys_' + name, name in ['commands', 'auditors', 'approved'] ? unsimulated : simulated,
     args: [files('many_keys.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain', name == 'commands' ? 'release' : 'long'], protocol: 'tap', timeout: 900)
+    suite: ['e2e', 'plain', name in ['commands', 'approved'] ? 'release' : 'long'], protocol: 'tap', timeout: 900)
 endforeach
 foreach name : ['warnings', 'rotation', 'names', 'selection']
   test('one_path_' + name, simulated, args: [files('one_path.py'), name], env: reference_env,
