@@ -349,7 +349,10 @@ struct pl_left {
     enum pl_action_kind failed;
     const struct pl_copy *at;
     char text[PL_DETAIL_SIZE]; /* the cause and the remedy; it calls the key KEY */
+    bool approvable;           /* approvals alone would allow the action that has failed */
 };
+/* Makes it the thread's failure, and returns its error. */
+pl_err pl_left_fail(const struct pl_left *left);
 /* Whether something is left in this part of the plan. */
 bool pl_custody_left(struct pl_left *out, struct pl_custody *c, enum pl_plan_part part);
 /* The first thing that is left in the parts with these bits, as an error with its detail. */

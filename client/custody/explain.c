@@ -246,6 +246,7 @@ static void explain_failure(struct pl_left *out, const struct pl_custody *c, str
     out->failed = a.kind == PL_DO_CHOOSE ? PL_DO_TRANSFER : a.kind;
     const struct pl_failure *f = &c->failure[out->failed];
     out->error = f->error ? f->error : PL_FAIL(KEYS_SOME);
+    out->approvable = f->error && f->diagnosis.approvable;
     snprintf(out->text, sizeof(out->text), "%s", f->error ? f->detail : "");
 }
 
@@ -268,11 +269,18 @@ bool pl_custody_left(struct pl_left *out, struct pl_custody *c, enum pl_plan_par
     return a.kind || a.obstacle;
 }
 
+pl_err pl_left_fail(const struct pl_left *left)
+{
+    struct pl_diagnosis diagnosis = pl_failure_diagnosis(left->error);
+    diagnosis.approvable = left->approvable;
+    return pl_failure_set(left->error, left->text, diagnosis);
+}
+
 pl_err pl_custody_outcome(struct pl_custody *c, unsigned parts)
 {
     struct pl_left left;
     for (unsigned part = 0; part < PL_PLAN_PARTS; part++)
         if ((parts >> part & 1) && pl_custody_left(&left, c, part))
-            return pl_hsm_explain(left.error, "%s", left.text);
+            return pl_left_fail(&left);
     return PL_OK;
 }

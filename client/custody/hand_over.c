@@ -129,7 +129,7 @@ static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy
     target->role = PL_ROLE_INCOMING;
     c->plan.moves = true;
     if (pl_custody_left(&left, c, PL_PART_TRANSFER) && left.obstacle)
-        return pl_hsm_explain(left.error, "%s", left.text);
+        return pl_left_fail(&left);
     return PL_OK;
 }
 
@@ -138,7 +138,7 @@ static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
     char detail[PL_DETAIL_SIZE];
     const struct pl_failure *f = &c->failure[PL_DO_TRANSFER];
     if (e == PL_OK && f->error)
-        e = pl_hsm_explain(f->error, "%s", f->detail);
+        e = pl_failure_restore(f);
     if (e == PL_OK)
         e = pl_custody_outcome(c, 1U << PL_PART_TRANSFER);
     if (e == PL_OK)

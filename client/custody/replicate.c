@@ -31,8 +31,9 @@ static pl_err outcome(struct pl_custody *c)
         if (have >= c->plan.copies && left.obstacle == PL_LEFT_SILENT)
             return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "the replica is kept, since %s", left.text);
         if (have >= c->plan.copies || parts[i] == PL_PART_AGREEMENT)
-            return pl_hsm_explain(left.error, "%s", left.text);
-        return pl_hsm_explain(pl_is_refusal(left.error) ? left.error : PL_FAIL(REPLICA_FEW),
+            return pl_left_fail(&left);
+        return pl_hsm_explain(pl_is_refusal(left.error) ? pl_left_fail(&left)
+                                                        : PL_FAIL(REPLICA_FEW),
                               "%u of %u replicas exist; %s", have, c->plan.copies, left.text);
     }
     return PL_OK;

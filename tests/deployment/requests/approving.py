@@ -173,6 +173,7 @@ def update():
     """The requester's own command runs on the hosts, once a colleague has accepted the build."""
     team = Reference()
     team.take_over_hosts()
+    time.sleep(15)  # until the vaults serve
     build = os.path.abspath(shutil.copy(team.hosts[0].build, 'new-vaultd'))
     with open(build, 'ab') as program:
         program.write(b'\0')
@@ -190,7 +191,8 @@ def update():
         time.sleep(0.5)
     ok('the waiting command updates every host', ann.ends() == 0 and {host.build for host in team.hosts} == {build},
        ann.screen)
-    works('a colleague withdraws the previous build', approve(team, 'cy', *waiting(team)))
+    works('withdrawing the previous build waits too',
+          approve(team, 'cy', ask(team, 'ann', 'constellation', 'update', '--close')))
     works('all is well', team.at('ben', 'status'))
 
 
