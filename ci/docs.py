@@ -8,6 +8,9 @@ file run in order in one shell (bash -e) in one folder that holds nothing but a 
 with build/bin on PATH. A block ```console after such a line lists `$ command` lines, and what
 follows each must be what the command prints (`...` stands for any lines). A fenced sh or console
 block without a run line needs <!-- no run: WHY -->.
+
+A line that starts with `pleiad approve` and lacks --yes runs at a terminal, where it must ask, and
+gets the answer yes. The command before it may exit with 1, as one does whose request waits.
 """
 import os
 import re
@@ -20,9 +23,17 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'rul
 from rule import ROOT, files, text  # noqa: E402
 
 BLOCK = re.compile(r'(?:^<!-- (no run|run): (.*?) -->\n+)?^```(sh|console)\n(.*?)^```', re.M | re.S)
+APPROVE = r'pleiad approve\b(?!.*--yes)'
+TYPED = 'typed() { echo yes >&%d; "$@" <&%d; if read -rt 0 <&%d; then echo "$*: nothing was asked"; exit 1; fi; }\n'
 SECONDS = 120
 # The second and following are those of a plain `meson setup build`.
 PROGRAMS = ('bin', 'tools', 'daemons/simd', 'daemons/vaultd', 'daemons/registryd', 'daemons/witnessd', 'examples')
+
+
+def with_approvals(lines):
+    """Shell text in which each `pleiad approve` runs as if a person had typed it."""
+    lines = re.sub(rf'( +#.*)?\n+(?=(\{{ )?{APPROVE})', ' || [ $? = 1 ]\n', lines)
+    return re.sub(rf'^(\{{ )?(?={APPROVE})', r'\1typed ', lines, flags=re.M)
 
 
 def script(kind, body, number, out):
@@ -68,10 +79,13 @@ def run_story(blocks):
     out, work = tempfile.mkdtemp(), tempfile.mkdtemp()
     os.symlink(os.path.join(ROOT, 'examples'), os.path.join(work, 'examples'))
     env = {**os.environ, 'PATH': ':'.join(os.path.join(ROOT, 'build', d) for d in PROGRAMS) + ':' + os.environ['PATH'], 'HOME': work}
+    keyboard, terminal = os.openpty()
     try:
-        shell = 'set -eu\n' + '\n'.join(script(kind, body, i, out) for i, (kind, body) in enumerate(blocks))
+        story = '\n'.join(script(kind, body, i, out) for i, (kind, body) in enumerate(blocks))
+        shell = 'set -eu\n' + TYPED % (keyboard, terminal, terminal) + with_approvals(story)
         done = subprocess.run(['bash', '-c', shell], cwd=work, env=env, stdin=subprocess.DEVNULL, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=SECONDS)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=SECONDS,
+                              pass_fds=(keyboard, terminal))
         bad = [f'exit {done.returncode}'] + done.stdout.splitlines()[-20:] if done.returncode else []
         for name in sorted(f for f in os.listdir(out) if f.endswith('.want')):
             want = open(os.path.join(out, name)).read()
@@ -84,6 +98,8 @@ def run_story(blocks):
         return [f'no end after {SECONDS} s']
     finally:
         stop_deployments(work, env)
+        os.close(keyboard)
+        os.close(terminal)
         shutil.rmtree(out)
         shutil.rmtree(work)
 

@@ -90,6 +90,8 @@ expect() {
     echo "    \$ ${*:3}"
     expect_output "$@"
 }
+# approves FOLDER: that member approves the request which the last command has left.
+approves() { run pleiad approve "$(sed -n 's/.*request \([-0-9A-Z]*\) waits.*/\1/p' "$work/said")" --yes --dir "$1"; }
 # run COMMAND...: shows the command but not its output. It must succeed.
 run() {
     echo "    \$ $*"

@@ -4,18 +4,6 @@
 
 # Each person has a folder, which stands for their machine. Ann's first is the default one, which runs the vaults.
 join() { quietly pleiad join invitation.json --dir "$1" --no-passphrase; }
-# agrees NAME: signs request.json, which becomes signed.json.
-agrees() {
-    rm -f signed.json
-    quietly pleiad approval sign request.json --dir "$1" --yes --out signed.json
-    rm request.json
-}
-# enacts NAME: signs a change of the roster, and sends it to the vaults.
-enacts() {
-    agrees "$1"
-    quietly pleiad team apply signed.json --dir "$1"
-    say "${1^} has signed the request too, and the new roster is in force."
-}
 signs() {
     pleiad sign --key release --dir "$1" app.txt > app.sig || die "$1 cannot sign"
     quietly openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in app.txt -sigfile app.sig
@@ -35,12 +23,11 @@ pleiad key public --key release > release.pem
 
 step "A CI job gets the right to sign with one key"
 join ci
-quietly pleiad team add ci=ci/identity.pem.pub --out request.json
-enacts ben
-say "The job is a member now. Ann alone cannot give it a right, so her command writes a request."
-expect 0 . pleiad key allow --key release --to ci --op sign --out request.json
-agrees ben
-expect 0 . pleiad key allow --key release --to ci --op sign --approval signed.json
+expect 1 'pleiad approve' pleiad team add ci=ci/identity.pem.pub
+approves ben
+say "The job is a member now. Ann alone cannot give it a right either, so her command leaves another request."
+expect 1 'pleiad approve' pleiad key allow --key release --to ci --op sign
+approves ben
 signs ci
 say "The job has found the key by its name, and signed. It can do nothing else."
 expect 1 DENIED pleiad sign --key firmware --dir ci app.txt
@@ -49,15 +36,15 @@ expect 1 TEAM_ROLE pleiad key create --type ed25519 --name other --dir ci
 step "Ann loses her laptop"
 join ann
 say "She has joined again with a new key. Ben requests that it replace the old one."
-expect 0 ann pleiad team add ann=ann/identity.pem.pub --reason lost --dir ben --out request.json
-enacts cy
+expect 1 ann pleiad team add ann=ann/identity.pem.pub --reason lost --dir ben
+approves cy
 signs ann
 say "Ann signs again without any backup, because the vaults keep the descriptors. The old laptop is refused."
 expect 1 'DENIED|TEAM_MEMBER' pleiad sign --key release app.txt
 
 step "Cy leaves, and keeps the whole folder"
-expect 0 'Remove cy' pleiad team remove cy --reason resigned --dir ann --out request.json
-enacts ben
+expect 1 'Remove cy' pleiad team remove cy --reason resigned --dir ann
+approves ben
 expect 1 'DENIED|TEAM_MEMBER' pleiad key freeze --key release --dir cy
 signs ci
 say "No key's policy had to change, and the CI job still signs."

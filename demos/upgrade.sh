@@ -15,11 +15,10 @@ works() {
     quietly openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in message -sigfile signature
     say "Version $1 also signs with the same key."
 }
-# by_quorum FOLDER COMMAND...: Ann requests the change, Ben signs it, and Ann applies it.
+# by_quorum COMMAND...: Ann asks for the change, and Ben approves it.
 by_quorum() {
-    run "${@:2}" --out "$1"
-    run pleiad approval sign "$1" --dir .pleiad/ben --yes
-    expect 0 ' 0 failed' "${@:2}" --approval "$1"
+    expect 1 'pleiad approve' "$@"
+    approves .pleiad/ben
 }
 
 step "The team approves version 1 of a container, which creates a disk and a signing key"
@@ -42,12 +41,12 @@ measure 2 > v2.profile
 run pleiad profile stage --key 'billing-*/*' --app billing --name billing-v2 v2.profile
 expect 1 denied container 2 luks open --test disk.img
 run pleiad profile review --key 'billing-*/*' --out review.json billing-v2
-by_quorum promotion pleiad profile promote --key 'billing-*/*' --reviewed review.json billing-v2
+by_quorum pleiad profile promote --key 'billing-*/*' --reviewed review.json billing-v2
 works 2
 
 step "Version 2 gives the disk new shares, and version 1 is retired"
 expect 0 'generation 1' container 2 luks reshare disk.img
-by_quorum retirement pleiad profile retire --key 'billing-*/*' billing-v1
+expect 0 ' 0 failed' pleiad profile retire --key 'billing-*/*' --yes billing-v1
 expect 1 'denied|refused' container 1 luks open --test snapshot.img
 say "The retirement has also reached the shares that a snapshot from before the reshare names."
 

@@ -188,6 +188,14 @@ groups:
           summary: "The vault list expires within 7 days, or has expired. Run pleiad vault-list sign."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadvaultlistexpiring
 
+      - alert: PleiadRequestWaiting
+        expr: pleiad_requests_waiting > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} requests wait for the quorum. Run pleiad approve."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadrequestwaiting
+
       # An idle maintainer takes the inventory only hourly, and has its own alerts.
       - alert: PleiadDrillStale
         expr: time() - pleiad_drill_timestamp_seconds > 1800 unless pleiad_maintain_pass_timestamp_seconds

@@ -8,7 +8,9 @@ import { click, launch, look, person, pleiad, see, signIn, startConsole, story }
 
 const sealed = process.argv[2] === 'sealed';
 const text = (path) => readFileSync(path, 'utf8');
-const guide = text(new URL('consent-with-a-passkey.md', import.meta.url));
+// There is no terminal here for Ben's `pleiad approve`, so his key signs with Ann's.
+const guide = text(new URL('consent-with-a-passkey.md', import.meta.url))
+  .replaceAll(/\npleiad approve --dir (\S+)/g, ' --sign-with $1/identity.pem');
 const [offer, , create, upgrade, readWithV2] = [...guide.matchAll(/```sh\n(.*?)```/gs)].map((match) => match[1]);
 const run = (block, user = 'alice') => execFileSync('bash', ['-ec', block.replaceAll('alice', user).replace('note.blob', `${user}.blob`)],
   { encoding: 'utf8', stdio: 'pipe', env: { ...process.env, PATH: `${dirname(process.env.PLEIAD)}:${process.env.PATH}` } });

@@ -304,6 +304,14 @@ tests:
         eval_time: 80m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
+    input_series: # a request that has waited for 40 minutes, and one that has waited for 10
+      - {series: 'pleiad_requests_waiting{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_requests_waiting{job="node", instance="good"}', values: 0+0x29 1+0x10}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRequestWaiting", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
     input_series:
       - {series: 'pleiad_maintain_awaiting_restore{job="node", instance="bad"}', values: 1+0x40}
       - {series: 'pleiad_maintain_awaiting_restore{job="node", instance="good"}', values: 0+0x40}
