@@ -90,8 +90,15 @@ expect() {
     echo "    \$ ${*:3}"
     expect_output "$@"
 }
-# approves FOLDER: that member approves the request which the last command has left.
-approves() { run pleiad approve "$(sed -n 's/.*request \([-0-9A-Z]*\) waits.*/\1/p' "$work/said")" --yes --dir "$1"; }
+# asks COMMAND...: shows the command, which must leave a request for the quorum, and the line that says so.
+asks() {
+    echo "    \$ $*"
+    "$@" > "$work/said" 2>&1 && die "the command has not waited for the quorum"
+    grep 'request .* waits' "$work/said" > "$work/request" || die "$*: $(cat "$work/said")"
+    quote < "$work/request"
+}
+# approves FOLDER: that member approves the request which `asks` has left.
+approves() { run pleiad approve "$(sed -n 's/.*request \([-0-9A-Z]*\) waits.*/\1/p' "$work/request")" --yes --dir "$1"; }
 # run COMMAND...: shows the command but not its output. It must succeed.
 run() {
     echo "    \$ $*"

@@ -23,10 +23,10 @@ pleiad key public --key release > release.pem
 
 step "A CI job gets the right to sign with one key"
 join ci
-expect 1 'pleiad approve' pleiad team add ci=ci/identity.pem.pub
+asks pleiad team add ci=ci/identity.pem.pub
 approves ben
 say "The job is a member now. Ann alone cannot give it a right either, so her command leaves another request."
-expect 1 'pleiad approve' pleiad key allow --key release --to ci --op sign
+asks pleiad key allow --key release --to ci --op sign
 approves ben
 signs ci
 say "The job has found the key by its name, and signed. It can do nothing else."
@@ -36,14 +36,14 @@ expect 1 TEAM_ROLE pleiad key create --type ed25519 --name other --dir ci
 step "Ann loses her laptop"
 join ann
 say "She has joined again with a new key. Ben requests that it replace the old one."
-expect 1 ann pleiad team add ann=ann/identity.pem.pub --reason lost --dir ben
+asks pleiad team add ann=ann/identity.pem.pub --reason lost --dir ben
 approves cy
 signs ann
 say "Ann signs again without any backup, because the vaults keep the descriptors. The old laptop is refused."
 expect 1 'DENIED|TEAM_MEMBER' pleiad sign --key release app.txt
 
 step "Cy leaves, and keeps the whole folder"
-expect 1 'Remove cy' pleiad team remove cy --reason resigned --dir ann
+asks pleiad team remove cy --reason resigned --dir ann
 approves ben
 expect 1 'DENIED|TEAM_MEMBER' pleiad key freeze --key release --dir cy
 signs ci

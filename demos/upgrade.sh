@@ -15,11 +15,6 @@ works() {
     quietly openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in message -sigfile signature
     say "Version $1 also signs with the same key."
 }
-# by_quorum COMMAND...: Ann asks for the change, and Ben approves it.
-by_quorum() {
-    expect 1 'pleiad approve' "$@"
-    approves .pleiad/ben
-}
 
 step "The team approves version 1 of a container, which creates a disk and a signing key"
 quietly pleiad dev up --team --no-maintainer
@@ -41,7 +36,8 @@ measure 2 > v2.profile
 run pleiad profile stage --key 'billing-*/*' --app billing --name billing-v2 v2.profile
 expect 1 denied container 2 luks open --test disk.img
 run pleiad profile review --key 'billing-*/*' --out review.json billing-v2
-by_quorum pleiad profile promote --key 'billing-*/*' --reviewed review.json billing-v2
+asks pleiad profile promote --key 'billing-*/*' --reviewed review.json billing-v2
+approves .pleiad/ben
 works 2
 
 step "Version 2 gives the disk new shares, and version 1 is retired"
