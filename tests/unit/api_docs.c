@@ -2,6 +2,7 @@
  * docs/LIMITS.md (`limits`), the seeds of the message fuzzer (`seeds DIR`) and its dictionary
  * (`dictionary`). */
 #include "api_sample.h"
+#include "client/records/request_head.h"
 #include "pleiad/kv.h"
 #include "pleiad/threshold.h"
 #include "policy/roster.h"
