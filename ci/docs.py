@@ -30,7 +30,7 @@ SECONDS = 120
 PROGRAMS = ('bin', 'tools', 'daemons/simd', 'daemons/vaultd', 'daemons/registryd', 'daemons/witnessd', 'examples')
 
 
-def with_approvals(lines):
+def with_approvals(lines: str) -> str:
     """Shell text in which each `pleiad approve` runs as if a person had typed it."""
     lines = re.sub(rf'( +#.*)?\n+(?=(\{{ )?{APPROVE})', ' || [ $? = 1 ]\n', lines)
     return re.sub(rf'^(\{{ )?(?={APPROVE})', r'\1typed ', lines, flags=re.M)

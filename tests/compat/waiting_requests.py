@@ -55,13 +55,14 @@ def write(c):
         c.must("approve", ask(c, *command), "--yes", "--dir", "ben")
     c.must("dev", "down")
     with tempfile.TemporaryDirectory() as stored:
-        shutil.copytree(c.directory, stored, dirs_exist_ok=True, ignore=shutil.ignore_patterns("run", "ben", "roster-*"))
+        shutil.copytree(c.directory, stored, dirs_exist_ok=True,
+                        ignore=shutil.ignore_patterns("run", "ben", "roster-*"))
         write_file(c, stored)
         with open(os.path.join(stored, "manifest.json"), "w") as manifest:
             json.dump({"written": int(time.time())}, manifest)
         os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
-        subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
-                        "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=stored, check=True)
+        subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
+                        "--exclude=*.log", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=stored, check=True)
 
 
 def cy_approves(request):
