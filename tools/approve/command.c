@@ -441,12 +441,14 @@ static int approve(struct tool *t)
     if (given && (tool_exists(given) || strpbrk(given, "./")))
         return approve_file(&r, given);
     e = pl_waiting_list(&all, r.keys.hsm);
-    if (e != PL_OK) {
-        const int failure = tool_use_fail(t, "the waiting requests", e);
-        tool_note(t,
-                  "a requester who cannot reach the vaults gets a file for `pleiad approve FILE`");
-        return failure;
+    if (pl_err_code(e) == PL_E_RECORD_FEW) {
+        tool_fail_as(t, "the waiting requests", e,
+                     "too few vaults answer; until they do, a change of the team travels as a "
+                     "file, for `pleiad approve FILE`");
+        return tool_exit_for(e);
     }
+    if (e != PL_OK)
+        return tool_use_fail(t, "the waiting requests", e);
     if (t->json)
         return print_list(t, &all);
     return given ? approve_named(&r, &all, given) : approve_each(&r, &all);

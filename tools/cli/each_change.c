@@ -185,10 +185,10 @@ static const char *cause_of(const struct tool_change *c, const struct tool_chang
 }
 
 /* Whether the call that has just failed lacks only approvals, for which colleagues can be asked. */
-static bool lacks_approvals(const struct tool_changing *k, pl_err why)
+static bool lacks_approvals(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
     const struct pl_admin_vault *v;
-    if (why == PL_OK || k->approvals->n || !tool_may_ask(k->each->t))
+    if (why == PL_OK || c->needs_files || k->approvals->n || !tool_may_ask(k->each->t))
         return false;
     k->key->reserved =
         was_refused(k->admin, why, PL_E_TEAM_ROLE) || was_refused(k->admin, why, PL_E_KEY_ACCEPT);
@@ -200,7 +200,7 @@ static bool lacks_approvals(const struct tool_changing *k, pl_err why)
 
 static void explain_refusal(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
-    const bool approvable = lacks_approvals(k, why);
+    const bool approvable = lacks_approvals(c, k, why);
     k->key->plan = k->key->text;
     tool_each_fail(k->each, k->key, k->admin, why);
     k->key->denial = approvable ? k->key->text : NULL;
@@ -490,7 +490,7 @@ static int open_one(struct tool_each *e, const struct tool_change *c, bool as_ow
 static int send_one(struct tool_run *r, struct tool_changing *k, struct tool_approvals *approvals)
 {
     k->error = send_change(r->change, k);
-    const int code = lacks_approvals(k, k->error) ? tool_run_ask_for_one(r, k) : -1;
+    const int code = lacks_approvals(r->change, k, k->error) ? tool_run_ask_for_one(r, k) : -1;
     if (r->asking.state == TOOL_COMPLETED) {
         printf("request %s is complete\n", pl_waiting_about(r->asking.request)->code);
         return TOOL_DONE;

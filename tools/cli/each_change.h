@@ -77,6 +77,8 @@ struct tool_change {
     bool removes;
     /* A key does not show whether it has had this change, so the folder of approvals records it. */
     bool leaves_no_state;
+    /* Its request names only one of its steps, which no colleague must take for the whole. */
+    bool needs_files;
     /* Plans say who must approve. Other keys are changed at once, and --out has a default. */
     bool counts_approvals;
     pl_err (*answered)(struct tool_each *e); /* runs after a person has agreed; may be NULL */

@@ -219,7 +219,9 @@ const char *tool_request_subject(char out[static 96], const struct pl_waiting_in
 {
     if (!info->keys)
         return "a change of the team";
-    (void)snprintf(out, 96, "%s, for %zu key%s%s", info->op, info->keys, info->keys == 1 ? "" : "s",
+    (void)snprintf(out, 96, "%s, for %zu key%s%s",
+                   strcmp(info->op, "update_policy") == 0 ? "a change of policy" : info->op,
+                   info->keys, info->keys == 1 ? "" : "s",
                    info->serial ? ", and a change of the team" : "");
     return out;
 }

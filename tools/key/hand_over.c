@@ -173,6 +173,7 @@ int tool_key_hand_over(struct tool *t)
                                  .arg = &m,
                                  .one = {show, print, NULL},
                                  .list = {sort, "Change these keys?", done[m.order.action]},
+                                 .needs_files = m.order.action != PL_HAND_OVER_MOVE,
                                  .leaves_no_state = m.order.action == PL_HAND_OVER_DESTROY_SOURCE});
 }
 

@@ -51,7 +51,7 @@ def in_two_commands(names, *command, again='already'):
     if code := ann.shows(CODE.pattern + r'|\d+ failed')[1]:
         works(f'{title} is approved', approve(team, 'ben', code))
     ok(f'{title} ends well', ann.ends() == 0 and ' 0 failed' in ann.screen and waiting(team) == [], ann.screen)
-    if 'rotate' not in command and 'reshare' not in command:  # These would make the change once more.
+    if command[1] not in ('rotate', 'reshare', 'replicate'):  # A key does not show whether it has had these.
         found, text = outcomes(*command)
         ok(f'{title} has changed every key', found == dict.fromkeys(names, again), text)
 
@@ -175,7 +175,7 @@ def commands(change=in_three_commands):
     ok('the first is retired', team.at('ann', 'sign', '--key', 'b', '--key-version', '1').returncode == 1)
     move = 'key', 'hand-over', *one, '--from', first, '--to', second
     change(singles, *move)
-    change(singles, *move, '--destroy-source')
+    in_three_commands(singles, *move, '--destroy-source')
     change(singles, 'key', 'replicate', *one, '--to', third)
     ok('the copies have moved', set(constellation.holders('m2')) == {second, third})
 
