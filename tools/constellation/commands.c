@@ -261,6 +261,19 @@ static int add(struct tool *t)
     return finish(c, PROPOSE_NEW);
 }
 
+int constellation_begin(struct constellation **out, struct tool *t)
+{
+    bool resumed;
+    return begin(out, t, &resumed);
+}
+
+int constellation_add(struct constellation *c, const char *const *address, size_t n)
+{
+    const int code = plan_additions(c, address, n);
+    c->r.pin_witnesses |= tool_flag(c->t, "pin-witnesses");
+    return code < 0 ? finish(c, PROPOSE_NEW) : code;
+}
+
 static int remove_vaults(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
@@ -468,6 +481,38 @@ static const struct tool_opt add_opts[] = {
     UNACCOUNTED_OPT,
     FORCE_OPT,
     WAIT_OPT,
+    {0},
+};
+const struct tool_opt tool_found_opts[] = {
+    {.name = "measurement",
+     .arg = TOOL_TEXT,
+     .meta = "HEX",
+     .repeats = true,
+     .help = "the measurement of a build that you trust (default: that of the first vault)"},
+    {.name = "build",
+     .arg = TOOL_FILE,
+     .meta = "PROFILE",
+     .repeats = true,
+     .help = "the same from a profile, such as that of a vault image"},
+    {.name = "custodian-quorum",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 2,
+     .max = PL_CUSTODIANS_MAX,
+     .help = "this many custodians can open the vaults together (default: 2)"},
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "where to write the request if others must sign (default: found.json)"},
+    TOOL_ROSTER_REASON_OPT,
+    TOOL_SIGN_WITH_OPT,
+    TCB_OPT,
+    MIN_TCB_OPT,
+    PIN_OPT,
+    YES_OPT,
+    FORCE_OPT,
+    WAIT_OPT,
+    TOOL_HOME_OPT,
     {0},
 };
 static const struct tool_opt remove_opts[] = {

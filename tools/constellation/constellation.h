@@ -106,6 +106,8 @@ struct constellation {
     bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */
     bool new_authorities;  /* the change adds or withdraws a TPM enrolment authority */
     struct pl_wr roots;    /* the next configuration's; empty if they stay */
+    /* The team's draft has its first custodians. */
+    bool appoints_custodians;
 };
 
 /* Functions that return int give -1 to go on, or else the exit code of an error that they have
@@ -353,6 +355,14 @@ int roster_close(struct constellation *c, const char *still);
 int roster_apply(struct constellation *c);
 /* Whether the team has lost most of its vaults, and has not confirmed their restore. Blocks. */
 bool roster_awaits_restore(const struct constellation *c);
+
+/* ---- commands.c: for `pleiad team found` ---- */
+
+/* constellation_open(), and then it finishes an interrupted change. */
+int constellation_begin(struct constellation **out, struct tool *t);
+/* The rest of `pleiad constellation add`. The roster gets the team's other drafted changes too. It
+ * always returns an exit code. */
+int constellation_add(struct constellation *c, const char *const *address, size_t n);
 
 /* ---- status.c ---- */
 

@@ -443,7 +443,7 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
 static const char *first_question(const struct constellation *c)
 {
     const bool unverified = tool_takes(c->t, "measurement") && !names_builds(c->t);
-    if (!c->team.team || tool_roster_field(&c->team, "custodians").n)
+    if (!c->team.team || c->appoints_custodians || tool_roster_field(&c->team, "custodians").n)
         return unverified ? "Is this the measurement of the build that you trust?" : NULL;
     tool_note(c->t, "the team has no custodians, so updating two hosts at once can destroy every "
                     "key, and there can be no backup; appoint them with `pleiad team custodians`");
