@@ -143,21 +143,28 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
 
 static bool lacks_certificate(pl_err e) { return pl_err_code(e) == PL_E_CUSTODIAN_UNKNOWN; }
 
+pl_err pl_custodian_verify_with(const uint8_t team[static 32],
+                                const struct pl_api_team_custodian *entry, struct pl_bytes keyring,
+                                pl_keyring_verify_fn *verify)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
+    PL_REQUIRE(keyring.n, CUSTODIAN_UNKNOWN);
+    PL_TRY(signed_text(&text, team, *entry));
+    return verify(keyring, entry->fingerprint, bytes_of(pl_wr_span(&text)),
+                  bytes_of(entry->signature));
+}
+
 static pl_err verify_in_request(const struct pl_roster_request *r,
                                 const struct pl_api_team_custodian *entry, struct pl_bytes keyring,
                                 pl_keyring_verify_fn *verify)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
     PL_REQUIRE(verify, CUSTODIAN_UNKNOWN);
-    PL_TRY(signed_text(&w, r->next->team, *entry));
-    const struct pl_bytes text = bytes_of(pl_wr_span(&w)), signature = bytes_of(entry->signature);
-    pl_err e = keyring.n ? verify(keyring, entry->fingerprint, text, signature)
-                         : PL_FAIL(CUSTODIAN_UNKNOWN);
+    pl_err e = pl_custodian_verify_with(r->next->team, entry, keyring, verify);
     for (size_t i = 0; lacks_certificate(e) && i < r->m.policies.n; i++) {
         struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
         struct pl_api_custodian_certificate m;
         if (pl_parse(&parsed, PL_API_custodian_certificate, &m, r->m.policies.v[i]) == PL_OK)
-            e = verify(bytes_of(m.certificate), entry->fingerprint, text, signature);
+            e = pl_custodian_verify_with(r->next->team, entry, bytes_of(m.certificate), verify);
     }
     return e;
 }

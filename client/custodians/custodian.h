@@ -24,6 +24,10 @@ PL_CHECKED pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team 
 PL_CHECKED pl_err pl_custodian_verify(const struct pl_team *team,
                                       const struct pl_api_team_custodian *entry,
                                       const struct pl_openpgp *openpgp);
+/* The same for an entry that has one, with a certificate of `keyring`. CUSTODIAN_UNKNOWN too. */
+PL_CHECKED pl_err pl_custodian_verify_with(const uint8_t team[static 32],
+                                           const struct pl_api_team_custodian *entry,
+                                           struct pl_bytes keyring, pl_keyring_verify_fn *verify);
 
 /* The private keys of one of the custodian's entries, in locked memory, valid until the next call.
  * The seed is decrypted again only for another entry. Errors: CUSTODIAN_KEY, and OpenPGP's. */

@@ -9,6 +9,7 @@
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
 #include "client/split.h"
+#include "client/team/team.h"
 #include "client/vault_list/team.h"
 #include "pleiad/custody.h"
 #include "pleiad/repair.h"
@@ -541,8 +542,10 @@ static bool repair_records(struct repair *r)
         .entry = r->order.records_only || awaits_restore(r) ? NULL : collect_entry,
         .arg = &j};
     struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
-    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     r->run.synced = failure.error == PL_OK;
+    if (r->run.synced && !r->order.dry_run && !awaits_restore(r))
+        failure.error = pl_repair_agent_policies(r->run.hsm);
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     if (order.pinned)
         report(&j, PL_REPAIR_ACTION, "record", NULL, "pin names to their keys", NULL);
     if (order.filled.copied)

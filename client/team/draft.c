@@ -32,7 +32,7 @@ struct pl_roster_draft {
     struct pl_span config[2];
     size_t documents, configs;
     struct pl_span annex; /* empty: it stays as it is */
-    bool new_basis;
+    bool new_basis, needs_annex;
     struct pl_wr kept; /* pointers to free */
 };
 
@@ -365,6 +365,22 @@ static pl_err renew_custodian(struct pl_team *team, const struct pl_team_change 
     return add_certificate(d, c->certificate);
 }
 
+pl_err pl_team_draft_custodian(struct pl_team *team, struct pl_span entry,
+                               struct pl_bytes certificate)
+{
+    struct pl_api_team_custodian next;
+    PL_TRY(begin(team));
+    struct pl_roster_draft *d = team->draft;
+    PL_TRY(parse_kept(d, PL_API_team_custodian, &next, entry));
+    const struct pl_api_team_custodian *old = pl_roster_custodian(&d->m, next.fingerprint);
+    if (!old && d->m.custodians.n == PL_CUSTODIANS_MAX)
+        return refuse("a team has at most 16 custodians", "");
+    d->custodian[old ? (size_t)(old - d->custodian) : d->m.custodians.n++] = next;
+    qsort(d->custodian, d->m.custodians.n, sizeof(next), by_fingerprint);
+    d->m.has_custodians = true;
+    return add_certificate(d, certificate);
+}
+
 static pl_err change_custodians(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_api_roster *m = &team->draft->m;
@@ -618,13 +634,20 @@ static pl_err change_numbers(struct pl_api_roster *m, const struct pl_team_chang
     return PL_OK;
 }
 
-static pl_err check_maintainer(const struct pl_team *team, const struct pl_team_change *c)
+static pl_err check_annex(const struct pl_team *team)
 {
-    if (!names_maintainer(c) || team->info.upgraded || team->draft->annex.n)
+    if (team->info.upgraded || team->draft->annex.n)
         return PL_OK;
     return refuse("a maintainer needs the roster's annex; add the vaults first, or run `pleiad "
                   "team upgrade`",
                   "");
+}
+
+/* A new team gets its annex only when the draft with its first vaults is complete. */
+static pl_err check_maintainer(struct pl_team *team)
+{
+    team->draft->needs_annex = *team->folder && !pl_anchor_roster(team->anchor)->m.vaults.n;
+    return team->draft->needs_annex ? PL_OK : check_annex(team);
 }
 
 pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
@@ -635,7 +658,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(change_numbers(&d->m, &c));
-    PL_TRY(check_maintainer(team, &c));
+    PL_TRY(names_maintainer(&c) ? check_maintainer(team) : PL_OK);
     PL_TRY(change_people(d, &c));
     PL_TRY(change_custodians(team, &c));
     PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);
@@ -721,6 +744,7 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     const bool is_new = now->m.vaults.n == 0 && !now->m.has_adopted;
     PL_TRY(is_new ? upgrade(team, PL_ANNEX_FIRST, false) : PL_OK);
     PL_TRY(is_new || rivals->has_annex ? upgrade(team, PL_ANNEX_EMPTY, false) : PL_OK);
+    PL_TRY(d->needs_annex ? check_annex(team) : PL_OK);
     PL_TRY(load_draft(next, team, &d->m));
     const bool changes =
         rivals->n || d->new_basis || !pl_span_eq((*next)->statement, now->statement);

@@ -1,6 +1,7 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
 #include "client/team/documents.h"
 #include "platform/input/input.h"
+#include "private/founding.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -131,6 +132,24 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     return write_line(folder, PL_TEAM_FILE, pl_wr_span(&text));
 }
 
+pl_err pl_team_set_hosts(const char *folder, const char *const *endpoint, size_t n)
+{
+    struct pl_wr before PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr after PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_span source[PL_HOSTS_MAX];
+    struct pl_api_team_anchor anchor;
+    pl_hsm_enter();
+    PL_REQUIRE(n <= PL_HOSTS_MAX, CALL_ARGUMENT);
+    PL_TRY(pl_team_anchor_text(&before, folder));
+    PL_TRY(pl_parse(&memory, PL_API_team_anchor, &anchor, pl_wr_span(&before)));
+    for (size_t i = 0; i < n; i++)
+        source[i] = pl_span_str(endpoint[i]);
+    anchor.sources = (struct pl_spans){source, n};
+    PL_TRY(pl_api_write_team_anchor(&after, &anchor));
+    return write_line(folder, PL_TEAM_FILE, pl_wr_span(&after));
+}
+
 /* ---- Opening --------------------------------------------------------------------------------- */
 
 pl_err pl_team_inform(struct pl_team *team)
@@ -212,6 +231,16 @@ static pl_err put_file(void *arg, const char *relative, struct pl_span content)
         files, &(struct pl_api_invitation_file){.content = content, .path = relative});
 }
 
+/* Before there are vaults, only the folder's own anchor says where they will be. */
+static pl_err put_anchor(struct pl_wr *out, const struct pl_team *team)
+{
+    struct pl_wr own PL_CLEANUP(pl_wr_free) = {0};
+    if (pl_anchor_roster(team->anchor)->m.vaults.n)
+        return pl_team_anchor_write(out, team->anchor, team->anchor->k);
+    PL_TRY(pl_team_anchor_text(&own, team->folder));
+    return pl_jcs(out, pl_wr_span(&own));
+}
+
 pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
@@ -220,7 +249,7 @@ pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out)
     pl_hsm_enter();
     PL_TRY(pl_folder_each_trusted(team->folder, put_file, &files));
     pl_wr_str(&w, "{\"anchor\":");
-    PL_TRY(pl_team_anchor_write(&w, team->anchor, team->anchor->k));
+    PL_TRY(put_anchor(&w, team));
     pl_wr_str(&w, ",\"chain\":");
     pl_wr_bytes(&w, pl_wr_span(&team->anchor->list->text));
     pl_wr_str(&w, ",\"files\":[");

@@ -1,1 +1,2 @@
-client_sources += files('documents.c', 'draft.c', 'folder.c', 'manifest.c', 'peers.c', 'publish.c', 'survivors.c')
+client_sources += files('agent_policies.c', 'documents.c', 'draft.c', 'folder.c', 'manifest.c', 'peers.c', 'publish.c',
+  'reply.c', 'survivors.c')

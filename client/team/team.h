@@ -23,6 +23,10 @@ struct pl_team {
 void pl_roster_draft_free(struct pl_roster_draft **d);
 /* Replaces *r, which may be NULL, by the draft under the present serial. */
 PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, const struct pl_team *team);
+/* Adds a team_custodian, in place of one with that fingerprint, and the certificate with which the
+ * signers verify it. */
+PL_CHECKED pl_err pl_team_draft_custodian(struct pl_team *team, struct pl_span entry,
+                                          struct pl_bytes certificate);
 
 enum { PL_RIVALS_MAX = 7 };
 /* Other rosters that vaults have under this one's serial. */
@@ -42,5 +46,10 @@ PL_CHECKED pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *docume
 PL_CHECKED pl_err pl_team_give_holds(const struct pl_team *team, const char *backup);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
+
+/* ---- agent_policies.c ------------------------------------------------------------------------ */
+
+/* For an administrator: gives the records the agents' policies that only the folder has. */
+PL_CHECKED pl_err pl_repair_agent_policies(struct pl_hsm *hsm);
 
 #endif

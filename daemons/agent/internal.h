@@ -186,11 +186,23 @@ void agent_path(char out[static PATH_MAX], const struct agent *agent, const char
 
 /* ---- session.c ------------------------------------------------------------------------------- */
 
+/* The team's approved policies; NULL for one that the agent does not fetch. */
+struct agent_policies {
+    struct pl_hsm_result *transit, *kv;
+};
+/* Free a zeroed *out in any case. */
+PL_CHECKED pl_err agent_policies_fetch(struct agent_policies *out, struct pl_hsm *hsm,
+                                       const struct agent_config *config);
+void agent_policies_free(struct agent_policies *p);
+/* Blocks until the agent is a member and can fetch its policies. False if a signal ends it. */
+bool agent_await_team(const struct agent_config *config, int signals);
+
 struct agent_session {
     struct pl_hsm *hsm;
     struct pl_kv *kv;               /* NULL without a KV mount */
     struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
     struct pl_wr grant;
+    struct agent_policies fetched;
     _Atomic unsigned references;
 };
 

@@ -167,7 +167,8 @@ pl_err kv_secret_change(const struct kv_exchange *x, struct pl_span value, kv_ed
 {
     struct editor editor = {edit, arg, PL_OK, false};
     char settings[PL_KV_PATH_MAX + 1];
-    if (value.n && x->client && !x->client->agent->config->kv_policy.n)
+    const struct agent_config *config = x->client ? x->client->agent->config : NULL;
+    if (value.n && config && !config->kv_policy.n && !config->fetches_policies)
         return TRANSIT_INVALID("this agent writes no values, since it has no --kv-policy");
     const pl_err e = pl_kv_change_beside(
         x->store, x->path, agent_bytes(value), edit_entry, &editor,

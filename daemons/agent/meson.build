@@ -9,7 +9,7 @@ lib_agent = static_library('pl_agent',
   'transit.c', 'transit_backup.c', 'transit_cipher.c', 'transit_keys.c', 'transit_request.c', 'transit_restore.c',
   'transit_settings.c', 'transit_tools.c', 'transit_use.c', 'turns.c',
   'kv_restore.c', 'transit_hmac.c',
-  'mount_paths.c', 'rules.c',
+  'membership.c', 'mount_paths.c', 'rules.c',
   'labels_file.c', 'new_keys.c', 'restrictions.c', 'session_keys.c',
   include_directories: root_inc, dependencies: agent_deps)
 agent_dep = declare_dependency(link_with: [lib_agent, lib_daemon, lib_key_types, lib_secp256k1], dependencies: agent_deps + [client_sim_dep])

@@ -196,9 +196,10 @@ static pl_err run(const struct agent_config *config, int ready)
     agent_wipe_json();
     raise_descriptor_limit();
     pl_err e = agent_sockets_open(&agent);
-    if (e == PL_OK)
+    const bool starts = e == PL_OK && agent_await_team(config, signals);
+    if (starts)
         e = start(&agent, ready);
-    if (e == PL_OK)
+    if (starts && e == PL_OK)
         serve(&agent, signals);
     stop(&agent);
     close(signals);

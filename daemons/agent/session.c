@@ -36,6 +36,7 @@ void agent_session_put(struct agent_session **session)
         pl_kv_close((*session)->kv);
         pl_hsm_close((*session)->hsm);
         pl_wr_free(&(*session)->grant);
+        agent_policies_free(&(*session)->fetched);
         free(*session);
     }
     *session = NULL;
@@ -93,6 +94,13 @@ static pl_err read_new_key(struct agent_session *session, const struct agent_con
     return e;
 }
 
+static struct pl_bytes policy_of(const struct pl_hsm_result *fetched, struct pl_bytes given)
+{
+    if (fetched)
+        given.p = pl_hsm_result_bytes(fetched, &given.n);
+    return given;
+}
+
 static pl_err open_session(const struct agent_config *config)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = calloc(1, sizeof(*session));
@@ -102,9 +110,12 @@ static pl_err open_session(const struct agent_config *config)
     PL_TRY(open_hsm(&session->hsm, config->hsm));
     pl_hsm_on_faulty(session->hsm, agent_faulty_count, NULL);
     pl_hsm_watch_vaults(session->hsm);
+    PL_TRY(agent_policies_fetch(&session->fetched, session->hsm, config));
+    session->new_key.policy = policy_of(session->fetched.transit, config->new_key.policy);
+    const struct pl_kv_config kv =
+        PL_KV_CONFIG(.policy = policy_of(session->fetched.kv, config->kv_policy));
     if (config->hsm.parallel_values)
-        PL_TRY(agent_sdk(
-            pl_kv_open(&session->kv, session->hsm, &PL_KV_CONFIG(.policy = config->kv_policy))));
+        PL_TRY(agent_sdk(pl_kv_open(&session->kv, session->hsm, &kv)));
     if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))
         pl_event(PL_LOG_WARN, "anchor", "path", config->hsm.anchor, "text",
                  "it is not measured input of this process, and is trusted as a file", NULL);

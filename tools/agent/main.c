@@ -193,10 +193,13 @@ int tool_agent_run(struct tool *t)
         .approval_wait_s = (unsigned)tool_number(t, "approval-wait", APPROVAL_WAIT_S),
         .client_timeout_s = (unsigned)tool_number(t, "client-timeout", CLIENT_TIMEOUT_S),
         .console = tool_console_config(t, token_path),
+        .fetches_policies = tool_flag(t, "fetch-policies"),
         .detach = tool_flag(t, "detach"),
         .json = t->json,
         .keys_read = tool_keys_end,
     };
+    if (config.fetches_policies && (config.hsm.anchor || !pl_team_is_folder(config.hsm.folder)))
+        return tool_usage(t, "--fetch-policies needs a folder from `pleiad join`, and no --anchor");
     int code = read_access(t, &config);
     if (code < 0)
         code = read_network(t, &config);

@@ -133,15 +133,18 @@ int tool_custodians_ask(struct tool_pgp **out, struct tool *t)
 {
     const char *paths[TOOL_VALUES_MAX];
     size_t n = 0;
-    const bool asks = !tool_text(t, "custodians") && !t->json && isatty(STDIN_FILENO) &&
-                      isatty(STDERR_FILENO) && !pl_team_is_folder(tool_home_name(t));
+    /* With an invitation, the custodians reply to it. */
+    const bool asks = !tool_text(t, "custodians") && !tool_text(t, "invite") && !t->json &&
+                      isatty(STDIN_FILENO) && isatty(STDERR_FILENO) &&
+                      !pl_team_is_folder(tool_home_name(t));
     int code = asks ? ask_at_terminal(t) : -1;
     for (; n < TOOL_VALUES_MAX && tool_nth(t, "custodians", (unsigned)n); n++)
         paths[n] = tool_nth(t, "custodians", (unsigned)n);
     if (code >= 0 || (!n && !tool_text(t, "custodian-quorum")))
         return code;
     if (!n)
-        return tool_usage(t, "--custodian-quorum goes with --custodians");
+        return tool_usage(t, "--custodian-quorum goes with --custodians, or else with `pleiad team "
+                             "found`");
     code = tool_pgp_open(out, t);
     if (code < 0)
         code = (*out)->read_keyrings(*out, paths, n);

@@ -14,6 +14,10 @@ struct tool_pgp {
     int (*read_keyrings)(struct tool_pgp *pgp, const char *const *paths, size_t n);
     /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
     int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
+    /* The same for somebody who is no custodian yet: GnuPG's one usable secret key, among those
+     * that match `wanted` unless that is NULL. */
+    int (*choose_own)(struct tool_pgp *pgp, const char *wanted);
+    pl_keyring_verify_fn *verify_with;
     /* pl_custodian_verify_request(), with the keyrings of --custodians. */
     int (*verify_request)(struct tool_pgp *pgp, const struct pl_approval *request);
     /* Reports an error of libpleiad, which may come from `openpgp`. */
@@ -21,7 +25,7 @@ struct tool_pgp {
     void (*close)(struct tool_pgp *pgp);
     struct pl_custodian_name who[PL_CUSTODIANS_MAX];
     size_t n;
-    struct pl_bytes certificate; /* of the custodian whom `identify` found */
+    struct pl_bytes certificate; /* of the custodian whom `identify` or `choose_own` found */
 };
 /* In `pleiad` this starts the command again in pleiad-secret, so call it before any other effect.
  */

@@ -47,6 +47,7 @@ struct draft {
     struct pl_wr text;
     struct tool_team team;    /* open if the folder is a team's */
     const char *client_group; /* if set, it is the only principal, and no option is read */
+    bool drafts_auditors;     /* the next roster adds the group `auditors` */
     char approvals[128];      /* the member that asks for approvals; empty without approvers */
 };
 
@@ -174,7 +175,8 @@ static bool option_names_auditors(const struct draft *d, const struct group *g)
 static bool adds_auditors(const struct draft *d)
 {
     const char *kind = d->team.team ? tool_team_kind(&d->team, "auditors") : NULL;
-    return kind && strcmp(kind, "group") == 0 && !option_names_auditors(d, &auditors) &&
+    const bool exists = d->drafts_auditors || (kind && strcmp(kind, "group") == 0);
+    return exists && !option_names_auditors(d, &auditors) &&
            !option_names_auditors(d, &approvers) && !option_names_auditors(d, &clients);
 }
 
@@ -450,13 +452,14 @@ static const struct purpose *find_purpose(const char *word)
 }
 
 int tool_policy_for_group(struct tool *t, struct pl_wr *out, const struct tool_team *team,
-                          const char *kind, const char *group)
+                          const char *kind, const char *group, bool has_auditors)
 {
     struct draft d = {.t = t,
                       .purpose = find_purpose(kind),
                       .text = pl_wr_heap((size_t)2 * PL_POLICY_BYTES),
                       .team = *team,
-                      .client_group = group};
+                      .client_group = group,
+                      .drafts_auditors = has_auditors};
     PL_ASSERT(d.purpose);
     const int code = write_policy(&d);
     put(&d, "\n");

@@ -136,6 +136,13 @@ static pl_err find_own(struct session *s, const struct pl_team *team, bool forme
     return secret_gnupg_open(&s->gnupg, &s->holders, "custodian", tool_text(s->t, "custodian"));
 }
 
+static void take_own(struct session *s)
+{
+    const struct pl_ls_holder *own = s->holders.at[s->gnupg.holder];
+    add_name(s, &own->cert);
+    s->pgp.certificate = (struct pl_bytes){own->bytes.p, own->bytes.n};
+}
+
 static int identify(struct tool_pgp *pgp, const struct pl_team *team)
 {
     struct session *s = (struct session *)pgp;
@@ -147,9 +154,24 @@ static int identify(struct tool_pgp *pgp, const struct pl_team *team)
                               pl_failure_detail(e));
     if (e != PL_OK)
         return fail(pgp, "GnuPG", e);
-    const struct pl_ls_holder *own = s->holders.at[s->gnupg.holder];
-    add_name(s, &own->cert);
-    pgp->certificate = (struct pl_bytes){own->bytes.p, own->bytes.n};
+    take_own(s);
+    return -1;
+}
+
+static int choose_own(struct tool_pgp *pgp, const char *wanted)
+{
+    struct session *s = (struct session *)pgp;
+    int64_t now_s;
+    pl_err e = secret_gnupg_export_own(&s->holders, &s->gnupg, wanted);
+    if (e == PL_OK)
+        e = secret_gnupg_open(&s->gnupg, &s->holders, "custodian", NULL);
+    if (e == PL_OK)
+        e = pl_clock_wall(&now_s);
+    if (e == PL_OK)
+        e = pl_ls_holders_qualify(&s->holders, 1, now_s);
+    if (e != PL_OK)
+        return fail(pgp, "GnuPG", e);
+    take_own(s);
     return -1;
 }
 
@@ -188,6 +210,8 @@ int tool_pgp_open(struct tool_pgp **out, struct tool *t)
     s->pgp = (struct tool_pgp){.openpgp = {s, encrypt_seed, decrypt_seed, sign_entry, verify_entry},
                                .read_keyrings = read_keyrings,
                                .identify = identify,
+                               .choose_own = choose_own,
+                               .verify_with = pl_ls_custodian_verify,
                                .verify_request = verify_request,
                                .fail = fail,
                                .close = close_session};

@@ -98,16 +98,60 @@ static pl_err new_context(struct secret_gnupg *g)
     return PL_OK;
 }
 
-pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
-                           const char *fingerprint)
+static pl_err export_as(struct pl_ls_holders *holders, struct secret_gnupg *g,
+                        const char *fingerprint, gpgme_export_mode_t mode)
 {
     struct pl_wr cert PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LS_KEYRING_MAX);
     gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
     PL_TRY(new_context(g));
     PL_TRY(open_sink(&sink, &cert));
-    GPG_TRY(gpgme_op_export(g->context, fingerprint, 0, sink));
+    GPG_TRY(gpgme_op_export(g->context, fingerprint, mode, sink));
     PL_TRY(pl_wr_end(&cert));
     return cert.n ? pl_ls_holders_add(holders, pl_wr_span(&cert)) : PL_OK;
+}
+
+pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
+                           const char *fingerprint)
+{
+    return export_as(holders, g, fingerprint, 0);
+}
+
+static bool is_candidate(gpgme_key_t key, const char *wanted)
+{
+    bool matches = !wanted || (key->fpr && strcasestr(key->fpr, wanted));
+    for (gpgme_user_id_t id = key->uids; id && !matches; id = id->next)
+        matches = id->uid && strcasestr(id->uid, wanted);
+    return matches && key->fpr && !key->revoked && !key->expired && !key->disabled;
+}
+
+pl_err secret_gnupg_export_own(struct pl_ls_holders *holders, struct secret_gnupg *g,
+                               const char *wanted)
+{
+    struct pl_wr names PL_CLEANUP(pl_wr_free) = pl_wr_heap(NAMES_MAX);
+    char fingerprint[PL_PGP_FINGERPRINT_TEXT] = "", name[256];
+    gpgme_key_t key = NULL;
+    gpgme_error_t error;
+    size_t n = 0;
+    PL_TRY(new_context(g));
+    GPG_TRY(gpgme_op_keylist_start(g->context, NULL, 1));
+    while (!(error = gpgme_op_keylist_next(g->context, &key))) {
+        if (is_candidate(key, wanted)) {
+            snprintf(fingerprint, sizeof(fingerprint), "%s", key->fpr);
+            snprintf(name, sizeof(name), "%.128s (%.64s)", key->uids ? key->uids->uid : "",
+                     key->fpr);
+            add_name(&names, name);
+            n++;
+        }
+        gpgme_key_unref(key);
+    }
+    GPG_TRY(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
+    PL_LS_REQUIRE(n < 2, GNUPG, "it has several secret keys: %.*s; choose one with --openpgp",
+                  (int)names.n, (const char *)names.p);
+    PL_LS_REQUIRE(n, GNUPG,
+                  "it has no valid secret key%s%s; see `gpg --list-secret-keys`, or create one "
+                  "with `gpg --quick-generate-key NAME`",
+                  wanted ? " that matches " : "", wanted ? wanted : "");
+    return export_as(holders, g, fingerprint, GPGME_EXPORT_MODE_MINIMAL);
 }
 
 pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *holders,

@@ -81,6 +81,10 @@ struct secret_gnupg {
 /* Appends GnuPG's copy of this certificate, if it has one. It may precede secret_gnupg_open(). */
 PL_CHECKED pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
                                       const char *fingerprint);
+/* Appends the certificate of the one valid secret key that GnuPG has, among those whose fingerprint
+ * or user id contains `wanted` (NULL: all). It leaves out other people's certifications. */
+PL_CHECKED pl_err secret_gnupg_export_own(struct pl_ls_holders *holders, struct secret_gnupg *g,
+                                          const char *wanted);
 /* Finds the one holder whose secret key GnuPG has, among those that match `wanted` (NULL: all).
  * `role` is what messages call a holder, and the option that gives `wanted`. *g must be zeroed;
  * close it after an error too. */

@@ -1,9 +1,11 @@
 /* pleiad team agents: the members, groups and policies that agents need, in one roster. */
 #include "platform/platform.h"
 #include "policy/roster.h"
+#include "private/agent_policies.h"
 #include "tools/cli/input.h"
 #include "tools/policy_new.h"
 #include "tools/team/commands.h"
+#include "tools/team/founding.h"
 
 #include <errno.h>
 #include <string.h>
@@ -65,11 +67,11 @@ static int add_agent(struct tool *t, struct tool_team *team, const char *argumen
 }
 
 static int write_policy(struct tool *t, const struct tool_team *team, const char *kind,
-                        const char *path)
+                        const char *path, bool auditors)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char folder[PATH_MAX];
-    const int code = tool_policy_for_group(t, &text, team, kind, CLIENTS);
+    const int code = tool_policy_for_group(t, &text, team, kind, CLIENTS, auditors);
     if (code >= 0)
         return code;
     tool_path(folder, &team->h, "policies");
@@ -80,7 +82,7 @@ static int write_policy(struct tool *t, const struct tool_team *team, const char
 }
 
 /* Running agents depend on a policy that is approved already, so it is never replaced. */
-static int add_policy(struct tool *t, struct tool_team *team, const char *kind, const char *option)
+static int add_policy(struct tool *t, struct tool_team *team, const char *kind, bool auditors)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char path[PATH_MAX];
@@ -89,7 +91,7 @@ static int add_policy(struct tool *t, struct tool_team *team, const char *kind, 
         return -1;
     }
     tool_path(path, &team->h, "policies/%s.json", kind);
-    const int code = tool_exists(path) ? -1 : write_policy(t, team, kind, path);
+    const int code = tool_exists(path) ? -1 : write_policy(t, team, kind, path, auditors);
     if (code >= 0)
         return code;
     pl_err e = tool_document_read(&text, path, POLICY_MAX);
@@ -97,10 +99,33 @@ static int add_policy(struct tool *t, struct tool_team *team, const char *kind, 
         return tool_fail(t, path, e);
     e = pl_team_change(team->team,
                        &PL_TEAM_CHANGE(.policy_name = kind, .policy = {text.p, text.n}));
+    return e == PL_OK ? -1 : tool_use_fail(t, path, e);
+}
+
+void tool_team_share_policies(const struct tool *t, const struct tool_team *team,
+                              const struct pl_approval *request)
+{
+    const pl_err e = pl_team_share_policies(team->team, request);
     if (e != PL_OK)
-        return tool_use_fail(t, path, e);
-    tool_note(t, "give each agent a copy of %s as its %s", path, option);
-    return -1;
+        tool_note(t, "warning: agents cannot fetch their policies yet%s: %s",
+                  pl_err_code(e) == PL_E_NAME_UNKNOWN ? "" : ", until you run `pleiad repair --all`",
+                  pl_error_message(e, pl_hsm_detail()));
+}
+
+int tool_team_draft_agent_policies(struct tool *t, struct tool_team *team, bool auditors)
+{
+    tool_team_share_policies(t, team, NULL);
+    const int code = add_policy(t, team, PL_POLICY_TRANSIT, auditors);
+    return code < 0 ? add_policy(t, team, PL_POLICY_KV, auditors) : code;
+}
+
+int tool_team_check_agents(struct tool *t, const struct tool_team *team)
+{
+    if (pl_team_about(team->team)->upgraded)
+        return -1;
+    return tool_fail_with(t, team->h.dir, PL_FAIL(TEAM_FOLDER),
+                          "agents can share keys only in a team with vaults of this release; add "
+                          "the vaults first, or run `pleiad team upgrade`");
 }
 
 int tool_team_agents(struct tool *t)
@@ -109,16 +134,12 @@ int tool_team_agents(struct tool *t)
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
-    if (code < 0 && !tool_team_find(&team, "policies", "pleiad.annex").n)
-        return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
-                              "agents can share keys only in a team with vaults of this release; "
-                              "add the vaults first, or run `pleiad team upgrade`");
+    if (code < 0)
+        code = tool_team_check_agents(t, &team);
     for (unsigned i = 0; code < 0 && i < t->n_args; i++)
         code = add_agent(t, &team, t->args[i]);
     if (code < 0)
-        code = add_policy(t, &team, "transit", "--policy");
-    if (code < 0)
-        code = add_policy(t, &team, "kv", "--kv-policy");
+        code = tool_team_draft_agent_policies(t, &team, false);
     if (code < 0)
         code = tool_team_commit(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, false);

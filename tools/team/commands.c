@@ -1,4 +1,4 @@
-/* pleiad team and pleiad join. */
+/* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
 #include "platform/platform.h"
 #include "private/cleanup.h"
 #include "tools/team/logins.h"
@@ -8,91 +8,13 @@
 #include "tools/cli/input.h"
 #include "tools/seats.h"
 #include "tools/team/commands.h"
+#include "tools/team/founding.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-enum { DOCUMENT_MAX = 256 * 1024, INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
-
-/* ---- join, invite ---------------------------------------------------------------------------- */
-
-static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_span spki)
-{
-    const struct pl_team_info *info = pl_team_about(team->team);
-    char id[65], key[65], name[PL_HSM_PATH_SIZE];
-    const char *member = NULL;
-    uint8_t digest[32];
-    pl_err e = tool_team_member(&member, team, spki, digest);
-    if (e == PL_OK)
-        e = pl_folder_key_name(name, team->h.dir);
-    if (e != PL_OK)
-        return tool_use_fail(t, team->h.dir, e);
-    pl_hex(id, PL_ARR(info->id));
-    pl_hex(key, PL_ARR(digest));
-    if (t->json)
-        printf("{\"member\":%s%s%s,\"spki_sha256\":\"%s\",\"team\":\"%s\"}\n", member ? "\"" : "",
-               member ? member : "null", member ? "\"" : "", key, id);
-    else
-        printf("team    %s\nkey     %s\nmember  %s\n", id, key, member ? member : "not yet");
-    if (!member)
-        tool_note(
-            t,
-            "give an administrator your public key%s%s%s, for `pleiad team add NAME=FILE`, or "
-            "`pleiad team agents NAME=FILE` if this is an agent; a custodian need not be added",
-            tool_text(t, "identity") ? "" : ", ", tool_text(t, "identity") ? "" : name,
-            tool_text(t, "identity") ? "" : ".pub");
-    return TOOL_DONE;
-}
-
-static int join(struct tool *t)
-{
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
-    struct tool_home h;
-    size_t n = 0;
-    pl_err e = tool_read(&text, t->args[0], INVITATION_MAX);
-    if (e != PL_OK)
-        return tool_fail(t, t->args[0], e);
-    e = tool_home(&h, t, true);
-    if (e != PL_OK)
-        return tool_fail(t, tool_home_name(t), e);
-    e = pl_team_join(h.dir, (struct pl_bytes){text.p, text.n});
-    if (e != PL_OK)
-        return tool_use_fail(t, t->args[0], e);
-    int code = tool_member_key(t, &h, spki, &n);
-    if (code < 0)
-        code = tool_team_begin(t, &team);
-    return code >= 0 ? code : tell_joined(t, &team, pl_span(spki, n));
-}
-
-static int write_document(struct tool *t, bool invitation)
-{
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
-    const int code = tool_team_begin(t, &team);
-    if (code >= 0)
-        return code;
-    /* The other founders need folders in which to sign the roster with the first vaults. */
-    const bool for_founders = invitation && pl_team_about(team.team)->quorum > 1;
-    const bool has_vaults = !pl_span_is(tool_roster_field(&team, "vaults"), "[]");
-    if (!has_vaults && for_founders)
-        tool_note(t, "the team has no vaults yet, so this invitation serves only for signing; "
-                     "everybody joins with a new one once the vaults are added");
-    else if (!has_vaults)
-        return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
-                              "the team has no vaults yet; first run `pleiad constellation add` or "
-                              "`pleiad dev up`");
-    const pl_err e = invitation
-                         ? pl_team_invite(team.team, &text)
-                         : pl_team_anchor(team.team, (unsigned)tool_number(t, "k", 0), &text);
-    return e == PL_OK ? tool_deliver(t, pl_hsm_result_bytes(text, NULL))
-                      : tool_use_fail(t, team.h.dir, e);
-}
-
-static int invite(struct tool *t) { return write_document(t, true); }
-static int anchor(struct tool *t) { return write_document(t, false); }
+enum { DOCUMENT_MAX = 256 * 1024, NAME_SIZE = 128 };
 
 static int show(struct tool *t)
 {
@@ -209,8 +131,30 @@ static int add_logins(struct tool *t)
     return change_each(t, tool_logins_add);
 }
 
+/* A bare name is a member's, and a reply's file has an extension or a path. */
+static bool names_reply(const char *argument)
+{
+    struct stat file;
+    return !strchr(argument, '=') && strpbrk(argument, "./") && stat(argument, &file) == 0 &&
+           S_ISREG(file.st_mode);
+}
+
+static bool changes_members(const struct tool *t)
+{
+    return tool_text(t, "policy") || tool_text(t, "passkey") || tool_text(t, "role") ||
+           tool_text(t, "group") || tool_flag(t, "drop-passkeys") || tool_text(t, "logins") ||
+           tool_text(t, "quorum");
+}
+
 static int add(struct tool *t)
 {
+    unsigned replies = 0;
+    for (unsigned i = 0; !changes_members(t) && i < t->n_args; i++)
+        replies += names_reply(t->args[i]);
+    if (replies && tool_text(t, "to") && tool_text(t, "out"))
+        return tool_usage(t, "give --to or --out, not both");
+    if (replies)
+        return tool_team_add_replies(t);
     if (tool_text(t, "logins"))
         return add_logins(t);
     if (t->n_args > 1 && (tool_text(t, "policy") || tool_text(t, "passkey")))
@@ -328,6 +272,11 @@ static int apply(struct tool *t)
         .name = "out", .arg = TOOL_FILE, .meta = "FILE",                                           \
         .help = "write it to this new file (default: standard output)"                             \
     }
+#define HOSTS_OPT                                                                                  \
+    {                                                                                              \
+        .name = "hosts", .arg = TOOL_TEXT, .meta = "HOST,...",                                     \
+        .help = "where the first vaults will run; the invitation names these addresses"            \
+    }
 #define CHANGE_OPTS                                                                                \
     QUORUM_OPT, TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT,                   \
         TOOL_CONSOLE_OPTS, TOOL_HOME_OPT
@@ -348,6 +297,11 @@ static const struct tool_opt init_opts[] = {
      .min = 1,
      .max = 16,
      .help = "this many administrators must agree (default: 2 with --admin)"},
+    HOSTS_OPT,
+    {.name = "invite",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "with --hosts: write the invitation to which people and services reply"},
     {.name = "custodians",
      .arg = TOOL_FILE,
      .meta = "KEYRING",
@@ -464,7 +418,7 @@ static const struct tool_opt secret_id_opts[] = {
      .help = "it expires after so many days (default: never)"},
     {0},
 };
-static const struct tool_opt invite_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
+static const struct tool_opt invite_opts[] = {HOSTS_OPT, OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt anchor_opts[] = {
     {.name = "k",
      .letter = 'k',
@@ -478,14 +432,41 @@ static const struct tool_opt anchor_opts[] = {
     {0},
 };
 static const struct tool_opt join_opts[] = {
-    TOOL_MEMBER_KEY_OPT, TOOL_NO_PASSPHRASE_OPT, TOOL_HOME_OPT, {0}};
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "REPLY",
+     .help = "write a reply, with which an administrator adds you"},
+    {.name = "name",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "the name that the reply asks for (default: that of its file)"},
+    {.name = "role",
+     .arg = TOOL_CHOICE,
+     .meta = "ROLE",
+     .choices = "user,creator,maintainer,agent",
+     .help = "the role that it asks for (default: user, or with --custodian none)"},
+    {.name = "custodian",
+     .arg = TOOL_FLAG,
+     .help = "become a custodian: generate a recovery key, and sign it with your OpenPGP key"},
+    {.name = "openpgp",
+     .arg = TOOL_TEXT,
+     .meta = "WHO",
+     .help = "fingerprint or part of the user id, if GnuPG has several secret keys"},
+    TOOL_MEMBER_KEY_OPT,
+    TOOL_NO_PASSPHRASE_OPT,
+    TOOL_HOME_OPT,
+    {0},
+};
 
 const struct tool_cmd tool_team[] = {
-    {"init", "found a team with you and any others as its administrators", "YOUR-NAME", 1, 1,
-     init_opts, "pleiad team init ann --admin ben=ben.pub --admin cy=cy.pub --quorum 2",
+    {"init", "begin a team with you and any others as its administrators", "YOUR-NAME", 1, 1,
+     init_opts, "pleiad team init ann --admin ben=ben.pub --hosts h1,h2,h3,h4 --invite team.json",
      tool_team_init},
-    {"add", "add members, or change their key, role or groups", "NAME[=KEY]...", 1, 64, add_opts,
-     "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
+    {"found", "request the first vaults, with all who have replied to the invitation", "[REPLY...]",
+     0, TOOL_REPLIES_MAX, tool_found_opts, "pleiad team found ben.reply shop.reply --ssh",
+     tool_team_found},
+    {"add", "add members, or change their key, role or groups", "NAME[=KEY]... | REPLY...", 1, 64,
+     add_opts, "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
     {"agents", "add agents, each with its own key, and approve their policies", "NAME=KEY...", 1,
      64, request_opts, "pleiad team agents web1=web1.pub web2=web2.pub", tool_team_agents},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
@@ -508,14 +489,14 @@ const struct tool_cmd tool_team[] = {
      1, 1, secret_id_opts, "pleiad team secret-id host-1 --days 90 --out secret-id",
      tool_logins_secret_id},
     {"invite", "write the file with which others join", "", 0, 0, invite_opts,
-     "pleiad team invite --out invitation.json", invite},
+     "pleiad team invite --out invitation.json", tool_team_invite},
     {"anchor", "write the anchor for applications", "", 0, 0, anchor_opts,
-     "pleiad team anchor --out anchor.json", anchor},
+     "pleiad team anchor --out anchor.json", tool_team_anchor},
     {0},
 };
 
 const struct tool_cmd tool_join[] = {
     {"", "set up this folder for a member of a team", "INVITATION", 1, 1, join_opts,
-     "pleiad join invitation.json", join},
+     "pleiad join invitation.json --out dan.reply", tool_team_join},
     {0},
 };

@@ -4,8 +4,13 @@
 
 #include "tools/team/team.h"
 
+int tool_team_add_replies(struct tool *t);
 int tool_team_agents(struct tool *t);
+int tool_team_anchor(struct tool *t);
+int tool_team_found(struct tool *t);
 int tool_team_init(struct tool *t);
+int tool_team_invite(struct tool *t);
+int tool_team_join(struct tool *t);
 int tool_team_resume(struct tool *t);
 int tool_team_suspend(struct tool *t);
 int tool_team_upgrade(struct tool *t);

@@ -1,8 +1,10 @@
 /* pleiad team init. */
+#include "private/cleanup.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/adopt.h"
 #include "tools/team/commands.h"
+#include "tools/team/founding.h"
 
 #include <string.h>
 
@@ -15,7 +17,8 @@ struct founders {
     uint8_t key[OTHERS_MAX][PL_PUBLIC_KEY_SPKI_MAX];
     struct pl_team_change change[OTHERS_MAX + 1];
     const struct pl_team_change *list[OTHERS_MAX + 1];
-    unsigned n;
+    unsigned n, admins;
+    struct tool_hosts hosts;
 };
 
 static void add_change(struct founders *f, struct pl_team_change change)
@@ -52,6 +55,7 @@ static int read_founders(struct founders *f, struct tool *t, const struct tool_p
         if (code >= 0)
             return code;
     }
+    f->admins = f->n + 1;
     struct pl_team_change rest =
         custodians ? tool_custodians_first(t, custodians) : PL_TEAM_CHANGE();
     rest.quorum = (unsigned)tool_number(t, "quorum", f->n ? DEFAULT_QUORUM : 1);
@@ -64,13 +68,60 @@ static int read_founders(struct founders *f, struct tool *t, const struct tool_p
     return -1;
 }
 
-static int present_new(struct tool *t, struct tool_pgp *custodians)
+static int present_new(struct tool *t, const struct founders *others, struct tool_pgp *custodians)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    const char *invitation = tool_text(t, "invite");
     int code = tool_team_begin(t, &team);
     if (code < 0 && custodians && !pl_custodian_quorum(team.team))
         code = tool_custodians_found(t, &team, custodians);
+    if (code < 0)
+        code = tool_hosts_keep(t, &team.h, &others->hosts);
+    if (code < 0 && invitation)
+        code = tool_invitation_write(t, &team, invitation);
+    if (code < 0 && invitation)
+        tool_note(t,
+                  "send %s to the others, over a channel that nobody can alter. Each replies with "
+                  "`pleiad join %s --out NAME.reply`, and you give the replies to `pleiad team "
+                  "found`",
+                  invitation, invitation);
     return code >= 0 ? code : tool_team_print(t, &team, true);
+}
+
+static const char *team_name(const struct tool *t)
+{
+    return tool_text(t, "name") ? tool_text(t, "name") : "team";
+}
+
+static size_t count_members(const struct tool_team *team)
+{
+    struct pl_json j;
+    size_t n = 0;
+    pl_json_init(&j, tool_roster_field(team, "members"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_skip(&j);)
+        n++;
+    return n;
+}
+
+/* Whether the folder has a team without vaults that this very command would have begun. */
+static bool is_repetition(const struct tool *t, const struct tool_home *h,
+                          const struct founders *others)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    const struct pl_team_change own =
+        PL_TEAM_CHANGE(.member = t->args[0], .role = "admin",
+                       .replicas = (unsigned)tool_number(t, "replicas", 0),
+                       .threshold = (unsigned)tool_number(t, "threshold", 0));
+    pl_err e = tool_team_open(&team, h);
+    if (e == PL_OK)
+        e = pl_team_change(team.team, &own);
+    for (unsigned i = 0; e == PL_OK && i < others->n; i++)
+        e = pl_team_change(team.team, others->list[i]);
+    return e == PL_OK && pl_span_is(tool_roster_field(&team, "vaults"), "[]") &&
+           strcmp(pl_team_about(team.team)->name, team_name(t)) == 0 &&
+           count_members(&team) == others->admins &&
+           pl_team_request(team.team, NULL, &request) == PL_OK && !request;
 }
 
 static int create(struct tool *t, const struct tool_home *h, const struct founders *others,
@@ -78,7 +129,7 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
 {
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
     struct pl_team_spec spec =
-        PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
+        PL_TEAM_SPEC(.name = team_name(t),
                      .member = t->args[0], .key = {spki, 0},
                      .replicas = (unsigned)tool_number(t, "replicas", 0),
                      .threshold =
@@ -93,7 +144,7 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
     const pl_err e = pl_team_create(h->dir, &spec);
     if (e != PL_OK)
         return custodians ? custodians->fail(custodians, h->dir, e) : tool_use_fail(t, h->dir, e);
-    return adopts ? adopt(t, h) : present_new(t, custodians);
+    return adopts ? adopt(t, h) : present_new(t, others, custodians);
 }
 
 static int found(struct tool *t, const struct founders *others, struct tool_pgp *custodians)
@@ -105,6 +156,8 @@ static int found(struct tool *t, const struct founders *others, struct tool_pgp 
     const bool adopts = tool_flag(t, "adopt"), exists = pl_team_is_folder(h.dir);
     if (adopts && exists)
         return adopt(t, &h);
+    if (exists && others->hosts.n && is_repetition(t, &h, others))
+        return present_new(t, others, custodians);
     if (exists || (!adopts && tool_has_owner_key(&h)))
         return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s",
                               exists ? "a team already"
@@ -121,7 +174,13 @@ int tool_team_init(struct tool *t)
         return tool_usage(t, "after --adopt, add the custodians with `pleiad team custodians`");
     if (adopts && tool_text(t, "admin"))
         return tool_usage(t, "after --adopt, add the administrators with `pleiad team add`");
-    int code = adopts ? -1 : tool_custodians_ask(&custodians, t);
+    if (adopts && tool_text(t, "hosts"))
+        return tool_usage(t, "--adopt takes over vaults that run, so leave out --hosts");
+    if (tool_text(t, "invite") && !tool_text(t, "hosts"))
+        return tool_usage(t, "--invite needs --hosts, so that those who join find the vaults");
+    int code = tool_hosts_given(&others.hosts, t);
+    if (code < 0 && !adopts)
+        code = tool_custodians_ask(&custodians, t);
     if (code < 0)
         code = read_founders(&others, t, custodians);
     return code >= 0 ? code : found(t, &others, custodians);

@@ -1,0 +1,218 @@
+/* The texts of the agents' approved policies, in a folder and in the memos of templates. Anybody
+ * may have written either, so a text counts only if it has the digest that a roster names. */
+#include "private/agent_policies.h"
+#include "client/approvals/approval.h"
+#include "client/records/template.h"
+#include "client/team/team.h"
+#include "platform/input/input.h"
+#include "policy/change.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const char *const names[] = {PL_POLICY_TRANSIT, PL_POLICY_KV};
+enum { NAMES = sizeof(names) / sizeof(*names), TEXT_BYTES = 2 * PL_POLICY_BYTES };
+
+/* NULL if the roster approves no such policy. */
+static const uint8_t *digest_in(const struct pl_roster *r, const char *name)
+{
+    for (size_t i = 0; r && i < r->m.policies.n; i++)
+        if (strcmp(r->m.policies.v[i].name, name) == 0)
+            return r->m.policies.v[i].sha256;
+    return NULL;
+}
+
+static bool is_policy(struct pl_crypto *c, struct pl_span text, const uint8_t wanted[static 32])
+{
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
+    uint8_t digest[32];
+    return text.n && pl_policy_common(c, digest, text) == PL_OK &&
+           memcmp(digest, wanted, sizeof(digest)) == 0 &&
+           pl_policy_load(&p, c, text, NULL) == PL_OK;
+}
+
+/* ---- The folder ------------------------------------------------------------------------------ */
+
+static pl_err copy_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
+                        const uint8_t digest[static 32])
+{
+    char hex[17], name[sizeof("/policy..json") + sizeof(hex)];
+    pl_hex(hex, pl_span(digest, 8));
+    (void)snprintf(name, sizeof(name), "/policy.%s.json", hex);
+    return pl_hsm_join(out, folder, name);
+}
+
+static pl_err keep_copy(const char *folder, const uint8_t digest[static 32], struct pl_span text)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(copy_path(path, folder, digest));
+    return pl_hsm_explain(pl_file_write(path, text, 0644, PL_FILE_REPLACE), "%s", path);
+}
+
+/* Free *out in any case. */
+static bool read_copy(struct pl_wr *out, struct pl_crypto *c, const char *folder,
+                      const uint8_t digest[static 32])
+{
+    char path[PL_HSM_PATH_SIZE];
+    *out = pl_wr_heap(TEXT_BYTES);
+    return folder && copy_path(path, folder, digest) == PL_OK &&
+           pl_file_read(out, path, TEXT_BYTES) == PL_OK && is_policy(c, pl_wr_span(out), digest);
+}
+
+/* The file policies/NAME.json, from which the folder's user has requested the approval. */
+static bool read_original(struct pl_wr *out, const struct pl_team *team, const char *name,
+                          const uint8_t digest[static 32])
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    char path[PL_HSM_PATH_SIZE + 32];
+    (void)snprintf(path, sizeof(path), "%s/policies/%s.json", team->folder, name);
+    pl_wr_free(out);
+    *out = pl_wr_heap(TEXT_BYTES);
+    return pl_file_there(path) && pl_input_read_document(&file, path, TEXT_BYTES) == PL_OK &&
+           pl_team_fill(out, pl_wr_span(&file), team->info.id) == PL_OK &&
+           is_policy(team->app->crypto, pl_wr_span(out), digest);
+}
+
+/* ---- The records ----------------------------------------------------------------------------- */
+
+/* *out borrows from the cell, and is empty unless the memo has that policy. */
+static pl_err read_memo(struct pl_span *out, struct pl_register *reg, struct pl_cell *cell,
+                        const uint8_t digest[static 32])
+{
+    struct pl_template_memo memo;
+    pl_template_memo_name(cell->name, digest);
+    PL_TRY(pl_register_read(reg, cell));
+    const bool is_memo = pl_template_memo_parse(&memo, cell->value.payload);
+    PL_REQUIRE(is_memo || cell->value.removed || !cell->value.payload.n, NAME_TAKEN);
+    *out = is_memo && is_policy(reg->crypto, memo.policy, digest) ? memo.policy : pl_span(NULL, 0);
+    return PL_OK;
+}
+
+static pl_err missing(const char *name)
+{
+    return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
+                          "the team's records lack the approved policy %s; an administrator who "
+                          "has it as policies/%s.json in their folder adds it by repeating `pleiad "
+                          "team add` for an agent",
+                          name, name);
+}
+
+/* With an empty text it only checks that the records have the policy. */
+static pl_err store(struct pl_hsm *hsm, const char *name, const uint8_t digest[static 32],
+                    struct pl_span text)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_span stored = {0};
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(read_memo(&stored, &reg, &cell, digest));
+    if (stored.n)
+        return PL_OK;
+    return text.n ? pl_template_memo_write(&reg, &cell, (struct pl_template_memo){.policy = text})
+                  : missing(name);
+}
+
+pl_err pl_repair_agent_policies(struct pl_hsm *hsm)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    const struct pl_anchor *anchor = hsm->anchor;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    const struct pl_roster_member *self = roster ? pl_anchor_member(anchor, hsm->app) : NULL;
+    if (!self || !self->admin_bit)
+        return PL_OK;
+    PL_TRY(pl_crypto_new(&c));
+    for (size_t i = 0; i < NAMES; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+        const uint8_t *digest = digest_in(roster, names[i]);
+        if (digest && read_copy(&text, c, hsm->folder, digest))
+            PL_TRY(store(hsm, names[i], digest, pl_wr_span(&text)));
+    }
+    return PL_OK;
+}
+
+/* ---- Sharing and fetching -------------------------------------------------------------------- */
+
+/* Opens *hsm when it is first needed. */
+static pl_err share(struct pl_hsm **hsm, const struct pl_team *team, const char *name,
+                    const uint8_t digest[static 32], struct pl_span text)
+{
+    PL_TRY(text.n ? keep_copy(team->folder, digest, text) : PL_OK);
+    if (!pl_anchor_roster(team->anchor)->m.vaults.n)
+        return PL_OK;
+    if (!*hsm)
+        PL_TRY(pl_hsm_open(hsm, &PL_HSM_CONFIG(.folder = team->folder, .as_owner = true)));
+    return store(*hsm, name, digest, text);
+}
+
+static pl_err share_requested(struct pl_hsm **hsm, const struct pl_team *team, const char *name,
+                              const struct pl_roster_request *r)
+{
+    const uint8_t *digest = digest_in(r->next, name);
+    for (size_t i = 0; digest && i < r->m.policies.n; i++)
+        if (is_policy(team->app->crypto, r->m.policies.v[i], digest))
+            return share(hsm, team, name, digest, r->m.policies.v[i]);
+    return PL_OK;
+}
+
+static pl_err share_approved(struct pl_hsm **hsm, const struct pl_team *team, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const uint8_t *digest = digest_in(pl_anchor_roster(team->anchor), name);
+    if (!digest)
+        return PL_OK;
+    const bool found = read_copy(&text, team->app->crypto, team->folder, digest) ||
+                       read_original(&text, team, name, digest);
+    return share(hsm, team, name, digest, found ? pl_wr_span(&text) : pl_span(NULL, 0));
+}
+
+/* It goes on after a failure, so that the folder gets a copy of each. */
+pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approval *request)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    char detail[PL_DETAIL_SIZE] = "";
+    pl_err failure = PL_OK;
+    for (size_t i = 0; i < NAMES; i++) {
+        pl_hsm_enter();
+        const pl_err e = request ? share_requested(&hsm, team, names[i], &request->content->roster)
+                                 : share_approved(&hsm, team, names[i]);
+        if (e != PL_OK) {
+            failure = e;
+            (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+        }
+    }
+    return pl_hsm_explain(failure, "%s", detail);
+}
+
+pl_err pl_hsm_check_member(const struct pl_hsm *hsm)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    pl_hsm_enter();
+    PL_REQUIRE(pl_anchor_roster(anchor) && pl_anchor_member(anchor, hsm->app), TEAM_MEMBER);
+    return PL_OK;
+}
+
+/* The copy lets an agent start while the vaults are down. A folder that cannot be written is no
+ * error. */
+pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hsm_result **out)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_wr copy PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span text = {0};
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    const uint8_t *digest = digest_in(pl_anchor_roster(reg.anchor), name);
+    if (!digest)
+        return pl_hsm_explain(PL_FAIL(NAME_UNKNOWN),
+                              "the team has not approved a policy named %s; it approves one when "
+                              "it adds an agent",
+                              name);
+    if (read_copy(&copy, reg.crypto, hsm->folder, digest))
+        return pl_result_of(out, &copy, 0);
+    PL_TRY(read_memo(&text, &reg, &cell, digest));
+    PL_TRY(text.n ? PL_OK : missing(name));
+    if (hsm->folder)
+        (void)!keep_copy(hsm->folder, digest, text);
+    return pl_result_deliver(out, pl_result_new(text, 0));
+}

@@ -1,0 +1,23 @@
+/* The approved policies that agents fetch. A roster has only their digests, so their texts travel
+ * in the team's records, and each folder that has seen one keeps a copy. */
+#ifndef PL_PRIVATE_AGENT_POLICIES_H
+#define PL_PRIVATE_AGENT_POLICIES_H
+
+#include "pleiad/team.h"
+
+/* Their names in the roster. */
+#define PL_POLICY_TRANSIT "transit"
+#define PL_POLICY_KV      "kv"
+
+/* Puts those that a request for a roster carries into the folder, and into the records if the team
+ * has vaults. Otherwise the next repair from this folder does the latter. With NULL it takes those
+ * of the present roster from the folder, and fails if the records then still lack one. */
+pl_err pl_team_share_policies(const struct pl_team *team, const struct pl_approval *request);
+
+/* TEAM_MEMBER unless the newest roster lists the caller. */
+pl_err pl_hsm_check_member(const struct pl_hsm *hsm);
+/* The policy that the roster approves under this name, from the folder or else from the records.
+ * It has the roster's digest. NAME_UNKNOWN, RECORD_*. */
+pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hsm_result **out);
+
+#endif

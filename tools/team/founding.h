@@ -1,0 +1,56 @@
+/* Invitations, the replies to them, and founding a team from those. Functions that return int give
+ * -1 to go on, or else the exit code of an error that they have reported. */
+#ifndef PL_TOOLS_TEAM_FOUNDING_H
+#define PL_TOOLS_TEAM_FOUNDING_H
+
+#include "private/founding.h"
+#include "tools/custodian/custodian.h"
+
+/* ---- invite.c -------------------------------------------------------------------------------- */
+
+struct tool_hosts {
+    char endpoint[PL_HOSTS_MAX][128];
+    const char *list[PL_HOSTS_MAX]; /* points into `endpoint` */
+    size_t n;
+};
+int tool_hosts_given(struct tool_hosts *out, struct tool *t); /* those of --hosts, if any */
+int tool_hosts_of_folder(struct tool_hosts *out, struct tool *t, const struct tool_home *h);
+/* Has the folder look for the first vaults at these hosts, unless there are none. */
+int tool_hosts_keep(struct tool *t, const struct tool_home *h, const struct tool_hosts *hosts);
+/* Writes the invitation of `team init`, in place of an earlier one to the same team. */
+int tool_invitation_write(struct tool *t, const struct tool_team *team, const char *path);
+/* Writes a line to a file. With `replaces` the file may exist. */
+int tool_team_write(struct tool *t, const char *path, const char *text, bool replaces);
+
+/* ---- replies.c ------------------------------------------------------------------------------- */
+
+enum { TOOL_REPLIES_MAX = 64, TOOL_REPLY_FILE_MAX = 4 * PL_REPLY_BYTES };
+
+struct tool_replies {
+    struct pl_reply *reply[TOOL_REPLIES_MAX];
+    const char *path[TOOL_REPLIES_MAX];
+    size_t n, custodians, agents;
+    struct tool_pgp *pgp; /* NULL without a custodian */
+};
+void tool_replies_free(struct tool_replies *all);
+/* Reads the files that the arguments name. It may use tool_pgp_open(), so call it before any other
+ * effect. Free a zeroed *out in any case. */
+int tool_replies_read(struct tool_replies *out, struct tool *t);
+/* Refuses replies that do not fit the team, and shows the others. */
+int tool_replies_check(struct tool *t, const struct tool_replies *all,
+                       const struct tool_team *team);
+/* Adds the members, the custodians and the agents' policies to the draft. With `auditors`, the
+ * draft has the group of that name. */
+int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct tool_team *team,
+                       bool auditors);
+/* Prints what the sender and the signer compare, as one line. */
+void tool_reply_print(FILE *f, const struct pl_reply *reply);
+
+/* ---- agents.c -------------------------------------------------------------------------------- */
+
+/* Refuses a team that cannot have agents. */
+int tool_team_check_agents(struct tool *t, const struct tool_team *team);
+/* Adds the policies that agents need to the draft, unless the team has approved them. */
+int tool_team_draft_agent_policies(struct tool *t, struct tool_team *team, bool auditors);
+
+#endif

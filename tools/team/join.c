@@ -1,0 +1,182 @@
+/* pleiad join: a folder from an invitation, and the reply to it. */
+#include "private/cleanup.h"
+#include "tools/team/commands.h"
+#include "tools/team/founding.h"
+
+#include <string.h>
+
+enum { INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
+
+static void reply_cleanup(struct pl_reply **reply) { pl_reply_close(*reply); }
+
+/* ---- The reply ------------------------------------------------------------------------------- */
+
+static bool is_earlier_reply(const char *path, const struct pl_reply *next)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_reply *earlier PL_CLEANUP(reply_cleanup) = NULL;
+    return tool_exists(path) && tool_read(&text, path, TOOL_REPLY_FILE_MAX) == PL_OK &&
+           pl_reply_open(&earlier, (struct pl_bytes){text.p, text.n}) == PL_OK &&
+           memcmp(pl_reply_about(earlier)->key_sha256, pl_reply_about(next)->key_sha256, 32) == 0;
+}
+
+/* --name, or else the name of the reply's file without its extension. */
+static void choose_name(char out[static NAME_SIZE], const struct tool *t)
+{
+    const char *path = tool_text(t, "out"), *slash = strrchr(path, '/');
+    const char *base = slash ? slash + 1 : path, *dot = strrchr(base, '.');
+    if (tool_text(t, "name"))
+        (void)snprintf(out, NAME_SIZE, "%s", tool_text(t, "name"));
+    else
+        (void)snprintf(out, NAME_SIZE, "%.*s", dot ? (int)(dot - base) : NAME_SIZE - 1, base);
+}
+
+static int write_reply(struct pl_reply **out, struct tool *t, const struct tool_team *team,
+                       const struct tool_pgp *pgp)
+{
+    struct pl_signing_key *key PL_CLEANUP(pl_signing_key_cleanup) = NULL;
+    struct pl_hsm_result *result PL_CLEANUP(pl_result_cleanup) = NULL;
+    char key_name[PL_HSM_PATH_SIZE] = "", name[NAME_SIZE];
+    const char *path = tool_text(t, "out");
+    struct pl_bytes text;
+    pl_err e = pl_folder_key_name(key_name, team->h.dir);
+    if (e == PL_OK)
+        e = pl_signing_key_open(&key, key_name);
+    if (e != PL_OK)
+        return tool_use_fail(t, key_name, e);
+    choose_name(name, t);
+    struct pl_reply_spec spec = {.name = name, .role = tool_text(t, "role"), .key = key};
+    if (pgp) {
+        spec.openpgp = &pgp->openpgp;
+        spec.custodian = pgp->who[0];
+        spec.certificate = pgp->certificate;
+    }
+    e = pl_reply_make(team->team, &spec, &result);
+    if (e != PL_OK)
+        return pgp ? pgp->fail(pgp, path, e) : tool_use_fail(t, path, e);
+    text.p = pl_hsm_result_bytes(result, &text.n);
+    e = pl_reply_open(out, text);
+    return e == PL_OK ? tool_team_write(t, path, text.p, is_earlier_reply(path, *out))
+                      : tool_use_fail(t, path, e);
+}
+
+/* ---- Output ---------------------------------------------------------------------------------- */
+
+static void put_reply(struct pl_jw *j, const struct pl_reply_info *reply)
+{
+    pl_jw_put_open(j, "reply", '{');
+    if (reply->custodian.fingerprint)
+        pl_jw_put_text(j, "custodian", reply->custodian.fingerprint);
+    pl_jw_put_text(j, "name", reply->name);
+    pl_jw_put_text(j, "role", reply->role);
+    pl_jw_close(j, '}');
+}
+
+static pl_err print_json(const struct tool *t, const struct pl_team_info *info, const char *member,
+                         const uint8_t key[static 32], const struct pl_reply *reply)
+{
+    char memory[1024];
+    struct pl_wr w = pl_wr_fixed(memory, sizeof(memory));
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '{');
+    if (member)
+        pl_jw_put_text(&j, "member", member);
+    else
+        pl_jw_put_raw(&j, "member", PL_LIT("null"));
+    if (reply)
+        put_reply(&j, pl_reply_about(reply));
+    pl_jw_put_hex(&j, "spki_sha256", pl_span(key, 32));
+    pl_jw_put_hex(&j, "team", PL_ARR(info->id));
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&w));
+    return tool_json(t, pl_wr_span(&w));
+}
+
+static void print_text(const struct pl_team_info *info, const char *member,
+                       const uint8_t digest[static 32], const struct pl_reply *reply)
+{
+    char id[65], key[65];
+    pl_hex(id, PL_ARR(info->id));
+    pl_hex(key, pl_span(digest, 32));
+    printf("team    %s\nkey     %s\nmember  %s\n", id, key, member ? member : "not yet");
+    if (reply) {
+        (void)fputs("reply   ", stdout);
+        tool_reply_print(stdout, reply);
+    }
+}
+
+static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_span spki,
+                       const struct pl_reply *reply)
+{
+    const char *member = NULL, *given = tool_text(t, "identity");
+    char name[PL_HSM_PATH_SIZE];
+    uint8_t digest[32];
+    pl_err e = tool_team_member(&member, team, spki, digest);
+    if (e == PL_OK)
+        e = pl_folder_key_name(name, team->h.dir);
+    if (e == PL_OK && t->json)
+        e = print_json(t, pl_team_about(team->team), member, digest, reply);
+    else if (e == PL_OK)
+        print_text(pl_team_about(team->team), member, digest, reply);
+    if (e != PL_OK)
+        return tool_use_fail(t, team->h.dir, e);
+    if (reply)
+        tool_note(t, "send the reply to the administrator who invited you; the one who approves it "
+                     "then compares the team, the role and the fingerprints with you");
+    else if (!member)
+        tool_note(
+            t,
+            "give an administrator your public key%s%s%s, for `pleiad team add NAME=FILE`, or "
+            "`pleiad team agents NAME=FILE` if this is an agent; a custodian need not be added",
+            given ? "" : ", ", given ? "" : name, given ? "" : ".pub");
+    return TOOL_DONE;
+}
+
+/* ---- The command ----------------------------------------------------------------------------- */
+
+static int check_options(struct tool *t)
+{
+    const bool custodian = tool_flag(t, "custodian");
+    if (!tool_text(t, "out") && (custodian || tool_text(t, "role") || tool_text(t, "name")))
+        return tool_usage(t, "--custodian, --role and --name go into a reply, which needs --out");
+    if (tool_text(t, "openpgp") && !custodian)
+        return tool_usage(t, "--openpgp goes with --custodian");
+    return -1;
+}
+
+static int fill_folder(struct tool_home *h, struct tool *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    pl_err e = tool_read(&text, t->args[0], INVITATION_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, t->args[0], e);
+    e = tool_home(h, t, true);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    e = pl_team_join(h->dir, (struct pl_bytes){text.p, text.n});
+    return e == PL_OK ? -1 : tool_use_fail(t, t->args[0], e);
+}
+
+int tool_team_join(struct tool *t)
+{
+    struct tool_pgp *pgp PL_CLEANUP(tool_pgp_close) = NULL;
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_reply *reply PL_CLEANUP(reply_cleanup) = NULL;
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    struct tool_home h;
+    size_t n = 0;
+    int code = check_options(t);
+    if (code < 0 && tool_flag(t, "custodian"))
+        code = tool_pgp_open(&pgp, t);
+    if (code < 0 && pgp)
+        code = pgp->choose_own(pgp, tool_text(t, "openpgp"));
+    if (code < 0)
+        code = fill_folder(&h, t);
+    if (code < 0)
+        code = tool_member_key(t, &h, spki, &n);
+    if (code < 0)
+        code = tool_team_begin(t, &team);
+    if (code < 0 && tool_text(t, "out"))
+        code = write_reply(&reply, t, &team, pgp);
+    return code >= 0 ? code : tell_joined(t, &team, pl_span(spki, n), reply);
+}

@@ -1,0 +1,156 @@
+/* The replies that an administrator has collected, and what they add to the next roster. */
+#include "platform/name.h"
+#include "tools/team/commands.h"
+#include "tools/team/founding.h"
+
+#include <string.h>
+
+enum { DEFAULT_CUSTODIAN_QUORUM = 2 };
+
+static bool has_role(const struct pl_reply_info *r, const char *role)
+{
+    return strcmp(r->role, role) == 0;
+}
+
+void tool_reply_print(FILE *f, const struct pl_reply *reply)
+{
+    const struct pl_reply_info *r = pl_reply_about(reply);
+    char key[65];
+    pl_hex(key, PL_ARR(r->key_sha256));
+    if (!has_role(r, PL_REPLY_CUSTODIAN))
+        (void)fprintf(f, "%s, %s, key %s%s", r->name, r->role, key, r->custodian.name ? "; " : "");
+    if (r->custodian.name) {
+        tool_put(f, PL_NAME_SHOWN(r->custodian.name));
+        (void)fputs(", custodian, OpenPGP key ", f);
+        tool_put(f, r->custodian.fingerprint);
+    }
+    (void)fputc('\n', f);
+}
+
+/* ---- Reading --------------------------------------------------------------------------------- */
+
+void tool_replies_free(struct tool_replies *all)
+{
+    for (size_t i = 0; i < all->n; i++)
+        pl_reply_close(all->reply[i]);
+    tool_pgp_close(&all->pgp);
+}
+
+/* What two replies must not have in common; NULL if they differ in all of it. */
+static const char *shared_by(const struct pl_reply_info *a, const struct pl_reply_info *b)
+{
+    const bool both_join = !has_role(a, PL_REPLY_CUSTODIAN) && !has_role(b, PL_REPLY_CUSTODIAN);
+    if (memcmp(a->key_sha256, b->key_sha256, sizeof(a->key_sha256)) == 0)
+        return "key";
+    if (a->custodian.name && b->custodian.name &&
+        strcmp(a->custodian.fingerprint, b->custodian.fingerprint) == 0)
+        return "custodian";
+    return both_join && strcmp(a->name, b->name) == 0 ? "name" : NULL;
+}
+
+static int read_one(struct tool_replies *all, struct tool *t, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    PL_ASSERT(all->n < TOOL_REPLIES_MAX); /* the parser takes no more arguments */
+    pl_err e = tool_read(&text, path, TOOL_REPLY_FILE_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, path, e);
+    e = pl_reply_open(&all->reply[all->n], (struct pl_bytes){text.p, text.n});
+    if (e != PL_OK)
+        return tool_use_fail(t, path, e);
+    const struct pl_reply_info *r = pl_reply_about(all->reply[all->n]);
+    all->path[all->n++] = path;
+    all->agents += has_role(r, PL_REPLY_AGENT);
+    all->custodians += r->custodian.name != NULL;
+    for (size_t i = 0; i + 1 < all->n; i++) {
+        const char *what = shared_by(r, pl_reply_about(all->reply[i]));
+        if (what)
+            return tool_fail_with(t, path, PL_FAIL(TEAM_CHANGE),
+                                  "this reply has the same %s as %s; ask the senders which one "
+                                  "counts, and leave out the other",
+                                  what, all->path[i]);
+    }
+    return -1;
+}
+
+int tool_replies_read(struct tool_replies *out, struct tool *t)
+{
+    int code = -1;
+    for (unsigned i = 0; code < 0 && i < t->n_args; i++)
+        code = read_one(out, t, t->args[i]);
+    return code < 0 && out->custodians ? tool_pgp_open(&out->pgp, t) : code;
+}
+
+int tool_replies_check(struct tool *t, const struct tool_replies *all, const struct tool_team *team)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        const pl_err e =
+            pl_reply_check(all->reply[i], team->team, all->pgp ? all->pgp->verify_with : NULL);
+        if (e != PL_OK)
+            return tool_use_fail(t, all->path[i], e);
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        tool_put(stderr, all->path[i]);
+        (void)fputs(": ", stderr);
+        tool_reply_print(stderr, all->reply[i]);
+    }
+    return -1;
+}
+
+/* ---- Drafting -------------------------------------------------------------------------------- */
+
+static pl_err draft_one(struct pl_team *team, const struct pl_reply *reply)
+{
+    const struct pl_reply_info *r = pl_reply_about(reply);
+    PL_TRY(r->custodian.name ? pl_reply_draft_custodian(reply, team) : PL_OK);
+    if (has_role(r, PL_REPLY_CUSTODIAN) || pl_team_member(team, r->key_sha256))
+        return PL_OK;
+    if (has_role(r, PL_REPLY_AGENT))
+        return tool_team_draft_agent(team, r->name, r->key);
+    return pl_team_change(team, &PL_TEAM_CHANGE(.member = r->name, .role = r->role, .key = r->key));
+}
+
+static int draft_custodian_quorum(struct tool *t, const struct tool_replies *all,
+                                  struct pl_team *team)
+{
+    unsigned quorum = pl_custodian_quorum(team);
+    if (!quorum && all->custodians)
+        quorum = DEFAULT_CUSTODIAN_QUORUM;
+    if (tool_takes(t, "custodian-quorum"))
+        quorum = (unsigned)tool_number(t, "custodian-quorum", quorum);
+    const pl_err e = pl_team_change(team, &PL_TEAM_CHANGE(.custodian_quorum = quorum));
+    return e == PL_OK ? -1
+                      : tool_fail_with(t, "custodians", e,
+                                       "%s; collect more replies from `pleiad join --custodian`",
+                                       pl_hsm_detail());
+}
+
+int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct tool_team *team,
+                       bool auditors)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        const pl_err e = draft_one(team->team, all->reply[i]);
+        if (e != PL_OK)
+            return tool_use_fail(t, all->path[i], e);
+    }
+    const int code = draft_custodian_quorum(t, all, team->team);
+    return code < 0 && all->agents ? tool_team_draft_agent_policies(t, team, auditors) : code;
+}
+
+int tool_team_add_replies(struct tool *t)
+{
+    struct tool_replies replies PL_CLEANUP(tool_replies_free) = {0};
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    int code = tool_replies_read(&replies, t);
+    if (code < 0)
+        code = tool_team_begin(t, &team);
+    if (code < 0 && replies.agents)
+        code = tool_team_check_agents(t, &team);
+    if (code < 0)
+        code = tool_replies_check(t, &replies, &team);
+    if (code < 0)
+        code = tool_replies_draft(t, &replies, &team, false);
+    if (code < 0)
+        code = tool_team_commit(t, &team);
+    return code >= 0 ? code : tool_team_print(t, &team, false);
+}
