@@ -237,6 +237,8 @@ static bool gives_up_backup(const struct pl_approval *request)
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request)
 {
     static struct pl_report report;
+    if (request)
+        tool_team_share_policies(t, team, request);
     const pl_err e = pl_team_apply(team->team, request, &report);
     tool_report_failures(t, &report);
     if (e != PL_OK)
@@ -314,7 +316,9 @@ pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
         return PL_OK;
     fprintf(stderr, "%s\n%s%s", pl_approval_about(*out)->display, caveat ? caveat : "",
             caveat ? "\n" : "");
-    return sign_all(*out, t, team);
+    PL_TRY(sign_all(*out, t, team));
+    tool_team_share_policies(t, team, *out);
+    return PL_OK;
 }
 
 int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
