@@ -49,3 +49,7 @@ foreach name, suites : {'founding': [], 'replies': [], 'later': ['long'], 'inter
   test('one_round_' + name, simulated, args: [files('one_round.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 600)
 endforeach
+foreach name : ['many_keys', 'one_key', 'rosters']
+  test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+endforeach
