@@ -488,6 +488,7 @@ static const struct tool_opt add_opts[] = {
     {0},
 };
 const struct tool_opt tool_found_opts[] = {
+    SSH_OPT,
     {.name = "measurement",
      .arg = TOOL_TEXT,
      .meta = "HEX",

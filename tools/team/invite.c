@@ -2,7 +2,7 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "private/cleanup.h"
-#include "tools/constellation/constellation.h"
+#include "tools/constellation/ssh.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
 
@@ -59,9 +59,16 @@ int tool_hosts_of_folder(struct tool_hosts *out, struct tool *t, const struct to
     return -1;
 }
 
+/* A folder follows the roster's TPM enrolment authorities only if it trusts one already, so the
+ * invitation must bring the founder's. No profile names it unless it certifies a vault. */
 int tool_hosts_keep(struct tool *t, const struct tool_home *h, const struct tool_hosts *hosts)
 {
-    const pl_err e = hosts->n ? pl_team_set_hosts(h->dir, hosts->list, hosts->n) : PL_OK;
+    if (!hosts->n)
+        return -1;
+    const int code = ssh_prepare(t, h);
+    if (code >= 0)
+        return code;
+    const pl_err e = pl_team_set_hosts(h->dir, hosts->list, hosts->n);
     return e == PL_OK ? -1 : tool_use_fail(t, h->dir, e);
 }
 
