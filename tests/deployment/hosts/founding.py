@@ -1,0 +1,104 @@
+#!/usr/bin/python3
+"""The deployment guide's commands reach a signature, a running maintainer and an agent that serves."""
+import json
+import re
+
+from harness import hosts
+
+hosts.isolate()
+from harness.custodians import end, ok, play, read  # noqa: E402
+from harness.founded import FOUR, SERVICES, attempt, blocks, follow, found, run, steps  # noqa: E402
+from harness.maintainer import eventually  # noqa: E402
+
+SECRET = '''api secret/data/shop/db -d '{"data": {"password": "correct horse"}}'; api secret/data/shop/db'''
+ENCRYPT = '''api transit/encrypt/orders -d '{"plaintext": "aGVsbG8K"}' '''
+
+
+def ask_agent(script):
+    return attempt('shop', blocks('connect', 'In production')[1] + script)
+
+
+def roster(who='Cy'):
+    return json.loads(run(who, 'pleiad team show --json 2> /dev/null'))['roster']
+
+
+def check_agent(what):
+    ok(what + ' starts by itself', eventually(lambda: '"listening"' in read('shop/journal')), read('shop/journal'))
+    answers = ask_agent(SECRET), ask_agent(ENCRYPT)
+    ok(what + " stores the shop's secret and encrypts", 'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1],
+       answers, read('shop/journal'))
+
+
+def check_maintainer(what):
+    def is_backed_up():
+        status = json.loads(attempt('Cy', 'pleiad status --json 2> /dev/null')[1])
+        return status['status'] == 'ok' and status['not_backed_up'] == 0
+
+    ok(what + ' backs up every key',
+       eventually(lambda: 'is complete and rehearsed' in read('keeper/journal')) and eventually(is_backed_up),
+       read('keeper/journal'), attempt('Cy', 'pleiad status'))
+
+
+def the_guide():
+    commands, screens = found()
+    ok(f'the guide has {len(commands)} commands, and joins none with another',
+       len(commands) <= 14 and not any(re.search(r'[;|&`]|\$\(', command) for _, command in commands), commands)
+    approval, = (screen for (_, command), screen in zip(commands, screens) if ' approve ' in command)
+    ok('one approval brings the vaults into service', '4 of 4 vaults are serving, and 1 more may fail' in approval,
+       approval)
+    shown = re.findall(r'key (\w{40,64})', ''.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
+    ok("the signer has seen every sender's fingerprints", len(shown) == 8 and all(one in approval for one in shown),
+       shown, approval)
+    ok('it took one round', (roster()['serial'], roster()['quorum']) == (2, 2), roster())
+    ok('the key is a threshold key', 'a 2-of-4 threshold key' in screens[-2], screens[-2])
+    run('Ann', 'pleiad verify --key release --signature signature team.json;'
+               'pleiad key public --key release > release.pem; pleiad sign --key release --format raw team.json > raw')
+    done = attempt('Ann', 'openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in team.json -sigfile raw')
+    ok('OpenSSL verifies its signature', done[0] == 0, done)
+    check_agent('the agent')
+    ok("it refuses a path that is not the shop's", ask_agent('api secret/data/bank')[1].count('403'))
+    check_maintainer('the maintainer')
+    done = attempt('Cy', 'pleiad constellation drill')
+    ok('a custodian who has only replied can open their parts', done[0] == 0, done)
+    run('Ann', blocks('deployment', 'Back up and monitor')[0])
+
+
+def service_options():
+    enable, before = 'pleiad-service enable agent ', read('shop/etc/pleiad/agent.env')
+    for options, cause in [('--join team.json', 'both'), ('--join none.json --out a.reply', 'none.json'),
+                           ('--join journal --out a.reply', 'not an invitation'), ('--kv "a b"', 'space'),
+                           ('--join team.json --out team.json', 'no reply'), ('--kw secret', '--kw'),
+                           ('--dir other', 'leave out --dir'), ('--out', 'needs a value')]:
+        status, screen = attempt('shop', enable + options)
+        ok(f'{options} is refused', status and cause in screen and read('shop/etc/pleiad/agent.env') == before, screen)
+    status, screen = attempt('shop', 'pleiad-service enable maintainer')
+    ok('a new service needs an invitation', status == 2 and '--join' in screen, screen)
+    key = run('shop', 'cat /var/lib/pleiad-agent/identity.pem.pub')
+    run('shop', enable + '--join team.json --out shop.reply --no-start')
+    ok('joining again keeps the key and the options', read('shop/etc/pleiad/agent.env') == before and
+       run('shop', 'cat /var/lib/pleiad-agent/identity.pem.pub') == key)
+    hosts.put('shop/etc/pleiad/agent.env', 'PLEIAD_AGENT_OPTIONS=--fetch-policies \\\r\n    --kv old\r\nOTHER=stays')
+    run('shop', enable + '--kv new --no-start')
+    ok('new options replace the earlier ones, and nothing else', read('shop/etc/pleiad/agent.env') ==
+       'OTHER=stays\nPLEIAD_AGENT_OPTIONS="--kv new --fetch-policies"\n', read('shop/etc/pleiad/agent.env'))
+
+
+def reinstalled_services():
+    """The other guides add the services to a running team, which here gives both a new key."""
+    run('Ann', 'rm team.json; pleiad team invite --out team.json')
+    for host, block, check in [('shop', blocks('connect', 'In production')[0], check_agent),
+                               ('keeper', blocks('maintenance', 'Install the service')[0], check_maintainer)]:
+        run(host, 'pid=$(cat /run/*.service.pid); kill $pid; tail --pid $pid -f /dev/null;'
+                  'rm -r /run/*.service.pid /var/lib/pleiad-* /etc/pleiad/*.env journal')
+        follow(steps(block))
+        check(f'the new service on {host}')
+
+
+def test():
+    hosts.make_site([*FOUR, *SERVICES])
+    the_guide()
+    service_options()
+    reinstalled_services()
+
+
+play(test, end)

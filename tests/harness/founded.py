@@ -1,0 +1,143 @@
+"""The deployment of docs/guides/deployment.md, founded with that guide's commands on the hosts of harness/hosts.py.
+
+    hosts.isolate()
+    ...
+    make_site([*FOUR, *SERVICES])
+    found()
+
+Ann works in the test's folder, and each colleague in a directory of their own, whose `.pleiad` is also linked as `ben`
+or `cy`. The services' machines have the programs and the units as the packages install them, and real Unix users. A
+script takes the place of systemd there: it runs a unit's command as the unit's user, without its sandbox or sockets.
+"""
+import glob
+import os
+import pty
+import re
+import shutil
+import subprocess
+
+from harness import ROOT
+from harness.gnupg import Holder
+from harness.hosts import put
+
+FOUR, SERVICES = ['host1', 'host2', 'host3', 'host4'], ['keeper', 'shop']
+USERS = 'pleiad-backup', 'pleiad-agent', 'www-data'
+SYSTEMCTL = r'''#!/bin/bash
+[ "$1" = restart ] || exit 0
+setting() { sed -n "s|^$1=-\?||p" "/usr/local/lib/$unit"; }
+unit=$2
+user=$(setting User)
+[ ! -e "/run/$unit.pid" ] || { kill "$(cat "/run/$unit.pid")"; tail --pid "$(cat "/run/$unit.pid")" -f /dev/null; }
+[ -z "$(setting RuntimeDirectory)" ] || install -d -m 711 -o "$user" "/run/$(setting RuntimeDirectory)"
+set -af
+eval "$(setting Environment)"
+. "$(setting EnvironmentFile)"
+eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|')"
+setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@" < /dev/null >> journal 2>&1 &
+echo $! > "/run/$unit.pid"
+'''
+custodians = {}  # each administrator's GnuPG
+
+
+def directory(who):
+    return {'Ann': '.', 'Ben': 'bens-computer', 'Cy': 'cys-computer'}.get(who, who)
+
+
+def install_packages(host):
+    os.makedirs(f'{host}/local/lib')
+    for folder, programs in [('bin', [os.environ['PLEIAD'], os.environ['PLEIAD'] + '-agent']),
+                             ('sbin', [ROOT + '/packaging/pleiad-service']),
+                             ('lib', glob.glob(ROOT + '/packaging/systemd/*.service'))]:
+        os.makedirs(f'{host}/local/{folder}', exist_ok=True)
+        for program in programs:
+            shutil.copy(program, f'{host}/local/{folder}')
+    put(f'{host}/local/sbin/systemctl', SYSTEMCTL)
+    with open(f'{host}/etc/passwd', 'a') as users, open(f'{host}/etc/group', 'a') as groups:
+        for number, user in enumerate(USERS, 900):
+            users.write(f'{user}:*:{number}:{number}::/:/bin/false\n')
+            groups.write(f'{user}:*:{number}:\n')
+    os.mkdir(f'{host}/etc/pam.d')
+    put(f'{host}/etc/pam.d/runuser', 'auth sufficient pam_rootok.so\nsession required pam_permit.so\n')
+    subprocess.run(['chmod', '-R', 'a+rX', f'{host}/etc', f'{host}/local'], check=True)
+    subprocess.run(['chmod', '755', f'{host}/local/sbin/systemctl'], check=True)
+    run(host, 'mount --bind local /usr/local; mount -t tmpfs -o mode=755 state /var/lib')
+
+
+def command_of(who, script):
+    """The arguments and the environment with which a person, or root on a service's machine, runs a script."""
+    shell = ['bash', '-euo', 'pipefail', '-c', script]
+    if who in custodians:
+        env = {**os.environ, 'GNUPGHOME': custodians[who].home}
+        env.pop('PLEIAD_HOME', None)
+        return ['env', '-C', directory(who), *shell], env
+    with open(who + '/pid') as f:
+        return (['nsenter', '-t', f.read().strip(), '-n', '-m', 'env', '-C', os.path.abspath(who), *shell],
+                {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'})
+
+
+def attempt(who, script):
+    """Runs it at a terminal, where the user types yes when asked to. Returns its status and all that it printed."""
+    arguments, env = command_of(who, script)
+    keyboard, terminal = pty.openpty()
+    process = subprocess.Popen(['setsid', '--ctty', '--wait', *arguments], env=env, stdin=terminal, stdout=terminal,
+                               stderr=terminal)
+    os.close(terminal)
+    screen, answers = b'', 0
+    try:
+        while chunk := os.read(keyboard, 4096):
+            screen += chunk
+            if screen.count(b'Type yes') > answers:
+                answers += 1
+                os.write(keyboard, b'yes\n')
+    except OSError:  # the last process has closed the terminal
+        pass
+    os.close(keyboard)
+    return process.wait(), screen.decode(errors='replace').replace('\r\n', '\n')
+
+
+def run(who, script):
+    status, screen = attempt(who, script)
+    if status:
+        raise RuntimeError(f'{who}: {script}\n{screen}')
+    return screen
+
+
+def blocks(guide, section):
+    with open(f'{ROOT}/docs/guides/{guide}.md') as f:
+        text = re.search(rf'^## {section}\n(.*?)(^## |\Z)', f.read(), re.M | re.S)[1]
+    return re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)
+
+
+def steps(*texts):
+    """Who runs each command, according to its comment, and the command."""
+    lines = re.findall(r'^((?:.*\\\n)*.*)\n', ''.join(texts), re.M)
+    return [(line.rpartition('# ')[2].removeprefix('root on '), line) for line in lines]
+
+
+def follow(commands):
+    """Sends each public key, invitation, reply and request to whoever needs it. Returns what each command printed."""
+    screens = []
+    for who, command in commands:
+        for name in re.findall(r'[\w*]+\.(?:pem\.pub|json|reply)\b', re.sub(r'--(out|invite) \S+', '', command)):
+            for sender in {*custodians, *filter(os.path.isdir, SERVICES)} - {who}:
+                if (sender == 'Ann') == name.endswith('.json'):
+                    for file in glob.glob(f'{directory(sender)}/{name}'):
+                        shutil.copy(file, directory(who))
+        screens.append(run(who, command))
+    return screens
+
+
+def found():
+    """Returns the guide's commands as steps(), and what each printed."""
+    put('passphrase', 'a long passphrase\n', 0o600)
+    os.environ['PLEIAD_PASSPHRASE_FILE'] = os.path.abspath('passphrase')
+    for who in 'Ann', 'Ben', 'Cy':
+        custodians[who] = Holder(who)
+        os.makedirs(directory(who), exist_ok=True)
+    for host in SERVICES:
+        install_packages(host)
+    commands = steps(*blocks('deployment', 'Set up'))
+    screens = follow(commands)
+    for who in 'Ben', 'Cy':
+        os.symlink(directory(who) + '/.pleiad', who.lower())
+    return commands, screens
