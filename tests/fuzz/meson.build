@@ -85,6 +85,7 @@ fuzz_more = {
            'wraps': ['pl_input_read_bytes']},
   'lukstab': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(lukstab_sources)},
   'manage': {'deps': [client_sim_dep]},
+  'ssh_reply': {'deps': [platform_dep], 'sources': '../../tools/constellation/ssh_reply.c'},
   'sshsig': {'deps': [client_sim_dep]},
   'client_text': {'deps': [client_sim_dep, pkcs11_header]},
   'anchor': {'deps': [client_sim_dep]},
@@ -129,7 +130,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'backup_index', 'client_text', 'lukstab', 'public_key', 'sshsig',
-  'logins', 'move', 'rsa_parts', 'subkeys', 'threshold',
+  'logins', 'move', 'rsa_parts', 'ssh_reply', 'subkeys', 'threshold',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'devices', 'pkcs11', 'servers', 'tool_files', 'web',
   'documents', 'host', 'manage', 'options',

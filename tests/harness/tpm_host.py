@@ -1,4 +1,5 @@
 """Machines with a software TPM, and the production vault, $VAULTD, on one of them."""
+import json
 import os
 import re
 import subprocess
@@ -7,6 +8,24 @@ import threading
 from harness.agents import free_port, pleiad, read, run, start, until, write
 
 RESTART = 75  # the exit status with which a vault asks for that
+
+
+def altered(request, change):
+    """Returns a copy of a request that nobody has signed, with `change` applied to each vault profile."""
+    document = json.loads(read(request))
+    document['next']['proofs'] = []
+    for profile in document['next']['roster']['vault_profiles']:
+        change(profile)
+    return write('altered.json', json.dumps(document))
+
+
+def apply_without_lists(request):
+    """Ann and Ben give their first vaults the profile that release 0.3.0 drafts, which accepts any TPM."""
+    pleiad('approval', 'sign', altered(request, lambda profile: profile.update(platforms='any')), '--yes',
+           '--out', 'signed-by-ann.json')
+    pleiad('approval', 'sign', 'signed-by-ann.json', '--dir', 'ben', '--yes', '--out', 'signed-by-both.json')
+    pleiad('team', 'apply', 'signed-by-both.json')
+    pleiad('constellation', 'resume')
 
 
 class Machine:

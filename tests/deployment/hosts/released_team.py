@@ -5,10 +5,11 @@ import os
 from harness import hosts
 
 hosts.isolate()
-from site_team import FOUR, altered, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
+from site_team import FOUR, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
 
 from harness.desks import at, does, end, ok, play, pleiad, refused, said  # noqa: E402
 from harness.hosts import lose, make_site, must, on  # noqa: E402
+from harness.tpm_host import apply_without_lists  # noqa: E402
 
 REPLACE = 'constellation', 'add', 'host2', '--replace', 'host2'
 SEALED = ['sealed1', 'sealed2']
@@ -27,10 +28,7 @@ def found():
         enrol(host)
     at('ann', 'constellation', 'add', *FOUR, '--yes', '--out', 'vaults.json')
     invite()
-    pleiad('approval', 'sign', altered('vaults.json', lambda p: p.update(platforms='any')), '--yes', '--out', 'ann.json')
-    does('ben', 'approval', 'sign', 'ann.json', '--yes', '--out', 'signed.json')
-    pleiad('team', 'apply', 'signed.json')
-    pleiad('constellation', 'resume')
+    apply_without_lists('vaults.json')
     invite()
     create_keys()
 

@@ -8,12 +8,13 @@ import shutil
 from harness import hosts
 
 hosts.isolate()
-from site_team import FOUR, altered, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
+from site_team import FOUR, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
 
 from harness.application import Application  # noqa: E402
 from harness.desks import (PLEIAD, Agent, at, does, end, http, ok, play, pleiad, policy_file, policy_of,  # noqa: E402
                            read, refused, said, write)
 from harness.hosts import lose, make_site, must, on  # noqa: E402
+from harness.tpm_host import altered  # noqa: E402
 
 REPLACE = 'constellation', 'add', '--ssh'
 

@@ -1,7 +1,7 @@
 """A team on the hosts of harness/hosts.py. Ann has founded it, and two of Ann, Ben and Cy are its quorum."""
 import json
 
-from harness.desks import at, does, key_of, ok, pleiad, read, said, until, write
+from harness.desks import at, does, key_of, ok, pleiad, said, until, write
 from harness.updates import all_serve, states
 
 FOUR = ['host1', 'host2', 'host3', 'host4']
@@ -49,15 +49,6 @@ def ask(admin, *args):
 
 def approve(admin, *args):
     return at(admin, 'approve', '--yes', *args)
-
-
-def altered(request, change):
-    """Returns a copy of a request that nobody has signed, with `change` applied to each vault profile."""
-    document = json.loads(read(request))
-    document['next']['proofs'] = []
-    for profile in document['next']['roster']['vault_profiles']:
-        change(profile)
-    return write('altered.json', json.dumps(document))
 
 
 def check_health(after):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A team replaces its TPM enrolment authority, with the production vault on software TPMs.
+"""A team whose roster lists no TPMs replaces its TPM enrolment authority, with the production vault on software TPMs.
 
 An application keeps an agent busy meanwhile, and the hosts are updated afterwards.
 """
@@ -15,7 +15,7 @@ from harness.updates import all_serve, states  # noqa: E402
 from harness.application import Application  # noqa: E402
 from harness.desks import (PLEIAD, Agent, at, change, does, end, join, key_of, ok, play, pleiad, refused,  # noqa: E402
                            said, write)
-from harness.tpm_host import Host  # noqa: E402
+from harness.tpm_host import Host, apply_without_lists  # noqa: E402
 from harness.agents import must, start  # noqa: E402
 
 QUORUM = '--sign-with', key_of('ben')
@@ -49,9 +49,15 @@ def go_through(hosts, *options, **restart):
 def set_up():
     pleiad('team', 'init', 'ann', '--no-passphrase')
     hosts = [Host(f'host{number}') for number in range(1, 5)]
-    pleiad('constellation', 'add', '--yes', *(host.address for host in hosts))
-    pleiad('team', 'invite', '--out', 'invitation.json')
+    write('invitation.json', pleiad('team', 'invite'))
     change('add', '--role', 'admin', '--quorum', '2', join('ben'), join('cy'))
+    pleiad('constellation', 'add', '--yes', '--out', 'vaults.json', *(host.address for host in hosts))
+    write('invitation.json', pleiad('team', 'invite'))
+    join('ben')
+    apply_without_lists('vaults.json')
+    write('invitation.json', pleiad('team', 'invite'))
+    for admin in 'ben', 'cy':
+        join(admin)
     change('add', join('app'))
     shutil.copytree('app', 'absent')
     for purpose in 'signing', 'encryption':

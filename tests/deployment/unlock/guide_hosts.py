@@ -26,9 +26,10 @@ QUORUM = '''quorum() {
 }
 '''
 HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
+BEN, CY = (SimpleNamespace(env={'PLEIAD_HOME': who}) for who in ('ben', 'cy'))
 
 
-def follow(section, number=0, person=None, lines=slice(None), awaits_quorum=False):
+def follow(section, number=0, person=None, awaits_quorum=False):
     """Runs a block of the guide at a terminal, where the user answers yes.
 
     With `awaits_quorum`, one of its commands must stop and ask for a second signature, and the user types the rest."""
@@ -38,9 +39,9 @@ def follow(section, number=0, person=None, lines=slice(None), awaits_quorum=Fals
     functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
-    script = ''.join(line for line in block.splitlines(True)[lines] if '# only without a maintainer' not in line)
+    script = ''.join(line for line in block.splitlines(True) if '# only without a maintainer' not in line)
     script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', script, flags=re.M)
-    script = script.replace('approval sign', 'approval sign --yes')  # It asks at the controlling terminal.
+    script = re.sub('approval sign|pleiad approve', r'\g<0> --yes', script)  # They ask at the controlling terminal.
     done = shell('set +e\n' * awaits_quorum + functions + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
@@ -82,7 +83,7 @@ class Hosts:
         must('for who in ben cy; do pleiad identity new --out $who.pem; done')
         _, done = follow('Set up')
         ok('the set-up asks about the measurement', 'Type yes' in done.stderr, done.stderr)
-        follow('Set up', 1, SimpleNamespace(env={'PLEIAD_HOME': 'ben'}))
+        follow('Set up', 1, BEN)
         follow('Set up', 2)
         for admin in 'ben', 'cy':
             self.team.does(admin, 'join', 'invitation.json', '--identity', admin + '.pem')
@@ -93,7 +94,7 @@ class Hosts:
         follow('Back up and monitor')
         self.install_maintainer()
         follow('Back up and monitor', 1)
-        must('cp .pleiad/anchor.json first-anchor.json; cp .pleiad/tpm-ca.key kept-ca.key')
+        must('cp .pleiad/anchor.json first-anchor.json')
 
     def install_maintainer(self):
         shutil.copy(self.team.join('maintainer'), 'identity.pem.pub')
@@ -140,17 +141,20 @@ class Hosts:
         follow('Open several locked vaults', 1, second)
 
     def new_laptop(self):
-        shutil.copy('kept-ca.key', '.pleiad/tpm-ca.key')
+        ok('Ann has no enrolment key left', not any(name.endswith('ca.key') for name in os.listdir('.pleiad')))
 
     def replace_one(self):
         lose('host2')
-        follow('Replace lost hosts')
+        follow('Replace lost hosts', 0, BEN, awaits_quorum=True)
+        follow('Replace lost hosts', 1, CY)
         self.await_maintainer('the maintainer fills the new vault')
         self.check_lost_host()
 
     def replace_two(self):
         lose('host1', 'host3')
-        follow('Replace lost hosts', 1)
+        must('rm -f request.json')
+        follow('Replace lost hosts', 2)
+        self.team.does('ben', 'approve', 'request.json', '--yes')
         self.await_maintainer('the maintainer fills both new vaults')
 
     def back_up(self):
@@ -159,15 +163,14 @@ class Hosts:
 
     def restore(self, first, second):
         lose(*HOSTS[:4])
-        _, done = follow('Restore a backup', awaits_quorum=True)
-        self.team.does('ben', 'join', 'invitation.json')
-        self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'new-vaults.json'))
-        follow('Restore a backup', lines=slice(-2, None))
-        follow('Restore a backup', 1, first)
-        follow('Restore a backup', 1, second)
-        _, done = follow('Restore a backup', 2, awaits_quorum=True)
+        follow('Restore a backup')
+        follow('Restore a backup', 1, BEN)
+        self.team.does('ann', 'join', 'invitation.json')
+        follow('Restore a backup', 2, first)
+        follow('Restore a backup', 2, second)
+        _, done = follow('Restore a backup', 3, awaits_quorum=True)
         self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'confirmed.json'))
-        follow('Restore a backup', 2)
+        follow('Restore a backup', 3)
         self.await_maintainer('the maintainer backs up the restored vaults')
 
     def check_lost_host(self):
