@@ -33,8 +33,10 @@ set -af
 eval "$(setting Environment)"
 . "$(setting EnvironmentFile)"
 eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|')"
-setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@" < /dev/null >> journal 2>&1 &
-echo $! > "/run/$unit.pid"
+set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
+rm -f "/run/$unit.pid"
+setsid --fork "$@" < /dev/null >> journal 2>&1
+until [ -s "/run/$unit.pid" ]; do sleep 0.05; done
 '''
 custodians = {}  # each administrator's GnuPG
 

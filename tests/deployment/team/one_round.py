@@ -180,7 +180,7 @@ def bad_replies(team):
     for name, text, cause in [
         ("another team's", read('olaf.reply'), 'another team'),
         ('an altered', read('eve.reply').replace('"user"', '"agent"'), 'damaged or altered'),
-        ('a truncated', read('eve.reply')[:-40], 'incomplete'),
+        ('a truncated', read('eve.reply')[:-40], 'truncated'),
         ('an empty', '', 'no reply'),
         ('an invitation as a', read('team.json'), 'is an invitation'),
         ("a later release's", read('eve.reply').replace('pleiad-reply-1', 'pleiad-reply-2'), 'later release'),
