@@ -1,5 +1,6 @@
 /* How a roster changes the accepted builds. A heading says what a profile's change means, and the
  * lines below it are the whole structural difference. */
+#include "attest/tpm/personal.h"
 #include "client/approvals/enrolment.h"
 #include "client/approvals/roster_display.h"
 #include "policy/roster.h"
@@ -53,12 +54,19 @@ static bool has_measurements(struct pl_span other, struct pl_span profile, bool 
     return pl_json_end(&j) == PL_OK;
 }
 
+/* Where the TPMs are listed, their authority makes no difference to which programs run. */
+static bool same_tee(struct pl_span a, struct pl_span b)
+{
+    return same_member(a, b, "tee") || (pl_profile_is_enrolled(a) && pl_profile_lists_platforms(a) &&
+                                        pl_profile_is_enrolled(b) && pl_profile_lists_platforms(b));
+}
+
 /* Whether one of the profiles admits every program that this one does. */
 static bool has_programs(struct pl_spans profiles, struct pl_span profile)
 {
     for (const struct pl_span *other = profiles.v; other && other < profiles.v + profiles.n;
          other++)
-        if (same_member(*other, profile, "tee") && has_measurements(*other, profile, true) &&
+        if (same_tee(*other, profile) && has_measurements(*other, profile, true) &&
             has_measurements(profile, *other, false))
             return true;
     return false;

@@ -20,7 +20,7 @@ pl_err pl_session_match(const struct pl_claims *claims, struct pl_session_profil
             *out_which = i;
         if (e == PL_OK)
             return PL_OK;
-        if (i == 0)
+        if (i == 0 || pl_err_code(first) == PL_E_PROFILE_TEE) /* one for its TEE knows the cause */
             first = e;
     }
     return first;

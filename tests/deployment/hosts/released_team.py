@@ -45,8 +45,8 @@ def without_lists():
     pleiad('repair', '--all')
     check_health('the released replacement')
     lose('host2')
-    ask('ann', *REPLACE, '--ssh')
-    done = approve('ben')
+    code = ask('ann', *REPLACE, '--ssh')
+    done = approve('ben', code)
     ok('--ssh uses the shared authority, and nothing gets a list unasked',
        done.returncode == 0 and profiles() == {'custom-tpm': 'any'}, said(done), profiles())
     ok('the status says how to get it', '--list-tpms' in said(at('cy', 'status')), said(at('cy', 'status')))
@@ -54,8 +54,8 @@ def without_lists():
 
 def on_request():
     config = roster()['config']
-    ask('ben', 'constellation', 'set', '--list-tpms')
-    done = approve('cy')
+    code = ask('ben', 'constellation', 'set', '--list-tpms')
+    done = approve('cy', code)
     ok('the quorum lists the TPMs, and the signer has checked each', done.returncode == 0 and
        sorted(profiles()['custom-tpm']) == sorted(on(FOUR, 'pleiad tpm key --digest').split()) and
        said(done).count('its host has the new TPM') == 4, said(done), profiles())
@@ -65,8 +65,8 @@ def on_request():
     does('ben', 'constellation', 'set', '--list-tpms')
     ok('repeating it changes nothing', roster() == before)
     lose('host2')
-    ask('cy', *REPLACE, '--ssh')
-    done = approve('ben')
+    code = ask('cy', *REPLACE, '--ssh')
+    done = approve('ben', code)
     ok('any administrator then replaces a host', done.returncode == 0 and len(profiles()) == 2, said(done))
     check_health('the replacement with lists')
 

@@ -10,9 +10,10 @@ from harness import hosts
 hosts.isolate()
 from site_team import FOUR, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
 
+from harness.agents import events  # noqa: E402
 from harness.application import Application  # noqa: E402
-from harness.desks import (PLEIAD, Agent, at, does, end, http, ok, play, pleiad, policy_file, policy_of,  # noqa: E402
-                           read, refused, said, write)
+from harness.desks import (PLEIAD, Agent, at, does, end, ok, play, pleiad, policy_file, policy_of,  # noqa: E402
+                           read, refused, said, until, write)
 from harness.hosts import lose, make_site, must, on  # noqa: E402
 from harness.tpm_host import altered  # noqa: E402
 
@@ -46,13 +47,13 @@ def set_up():
 def dead_host():
     old, = tpms('host2')
     lose('host2')
-    ask('ben', *REPLACE, 'host2', '--replace', 'host2')
+    code = ask('ben', *REPLACE, 'host2', '--replace', 'host2')
     os.remove('host2/logins')
-    done = approve('cy')
+    done = approve('cy', code)
     ok('one command from Ben and one from Cy replace a dead host', done.returncode == 0, said(done))
     ok('Cy sees the new TPM and authority, and the old TPM', all(text in said(done) for text in (
         'Accept the TPM ' + tpms('host2')[0], 'Drop the TPM ' + old,
-        'Accept the enrolment authority ' + authority('ben')[-12:])), said(done))
+        'Accept the enrolment authority ' + authority('ben')[-12:])) and 'BUILD' not in said(done), said(done))
     ok('and has read its key there', read('host2/logins') == 'pleiad tpm key\n', read('host2/logins'))
     ok("the roster has Ann's and Ben's authorities, for the four present TPMs", lists('.', 'ben'), profiles())
 
@@ -61,7 +62,7 @@ def bad_requests():
     lose('host2')
     write('archive', 'a newer installation')
     on(['host2'], 'power-off TERM; apt-get && power-on')
-    at('cy', *REPLACE, 'host2', '--replace', 'host2', '--out', 'request.json')
+    at('cy', *REPLACE, 'host2', '--replace', 'host2', '--yes', '--out', 'request.json')
     before, new = roster(), tpms('host2')[0]
     for command in ['approve'], ['approval', 'sign']:
         refused(f'{command[0]} refuses a personal authority without a list',
@@ -87,6 +88,7 @@ def bad_requests():
     shown = approve_at_terminal(new.upper())
     ok("the operator's digest is accepted", lists('.', 'cy'), shown, profiles())
     ok("and Ben's authority is dropped with its last host", 'Drop the enrolment authority' in shown, shown)
+    ok("the new host's build is shown as new", 'Accept a BUILD' in shown, shown)
     write('.ssh/config', config)
 
 
@@ -115,10 +117,10 @@ def separate_operator():
     certificate = does('ben', 'tpm', 'certify', '--personal', input=on(['spare'], 'pleiad tpm key'))
     write('spare/etc/pleiad/tpm.pem', certificate)
     on(['spare'], 'pleiad-service enable vault --operator ' + does('ben', 'vault', 'operator').strip())
-    ask('ben', 'constellation', 'add', 'spare', '--replace', 'host4', '--yes')
+    code = ask('ben', 'constellation', 'add', 'spare', '--replace', 'host4')
     config = read('.ssh/config')
     write('.ssh/config', 'Port 1\n')
-    done = approve('cy', '--tpm', tpms('spare')[0])
+    done = approve('cy', code, '--tpm', tpms('spare')[0])
     write('.ssh/config', config)
     ok("a host is enrolled by hand, and Ben's authority returns", done.returncode == 0 and
        authority('ben') in profiles() and 'serves no more' in said(done), said(done), profiles())
@@ -127,25 +129,27 @@ def separate_operator():
     ok("closing the change drops the retired host's TPM", lists('.', 'ben', 'cy'), old, profiles())
 
 
-def verdict(of, on_host):
-    """What one vault says about the evidence of another."""
-    return http(of + ':8443', '/v1/team/verify', http(on_host + ':8443', '/v1/attestation'), 'POST')
+def refusals(host):
+    return [event['code'] for event in events(read(host + '/vault.log'), 'peer-refused')]
 
 
 def unlisted_tpm():
     """The vault stays the same, but shows another attestation key, which Ben has certified."""
-    ok('a vault accepts a peer on a listed TPM', 'error' not in verdict('host1', 'host3'), verdict('host1', 'host3'))
     on(['host3'], 'stop-vault TERM; tpm2_changeeps -T $PLEIAD_TPM')
+    pleiad('identity', 'new', '--no-passphrase', '--out', 'dee.pem')
+    # After a change of administrators, the vaults verify each other again.
+    does('ben', 'team', 'add', '--role', 'admin', 'dee=dee.pem.pub', '--sign-with', 'cy.pem')
+    ok('no vault has refused a listed TPM', not any('TRANSFER_PROFILE' in refusals(host) for host in FOUR))
     write('host3/etc/pleiad/tpm.pem', does('ben', 'tpm', 'certify', '--personal', input=on(['host3'], 'pleiad tpm key')))
     on(['host3'], 'pleiad-service enable vault')
     for host in 'host1', 'host2':
-        ok(f'{host} refuses it on a TPM that is only certified', 'transfer-profile' in str(verdict(host, 'host3')),
-           verdict(host, 'host3'))
+        ok(f'{host} refuses it on a TPM that is only certified', until(lambda: 'TRANSFER_PROFILE' in refusals(host)),
+           refusals(host))
     refused('clients refuse it', at('cy', 'status'), 'PROFILE_PLATFORM')
     refused('another change does not list it unasked',
             at('ben', 'constellation', 'set', '--replicas', '4', '--sign-with', 'cy.pem'), 'host3', 'does not list')
-    ask('ben', 'constellation', 'add', 'host3')
-    done = approve('cy')
+    code = ask('ben', 'constellation', 'add', 'host3')
+    done = approve('cy', code)
     ok('the quorum can list it', done.returncode == 0 and lists('.', 'ben', 'cy'), said(done), profiles())
 
 
@@ -154,14 +158,14 @@ def policies():
     profile = {'tee': authority('ben'), 'roots': ['cd' * 32], 'measurements': {'pcr_digest': ['ab' * 32]},
                'memory': 'host_readable', 'platforms': 'any'}
     policy['profiles'] = {'forged': profile}
-    policy['principals']['apps'] = {'forged': {'kind': 'tee', 'profile': 'forged'}}
-    change = 'policy', 'set', '--key', 'whole', '--yes', '--sign-with', 'cy.pem'
+    policy['principals']['apps'] = {'forged': {'kind': 'tee', 'profiles': ['forged']}}
+    change = 'policy', 'set', '--key', 'whole'
     refused("a key's policy cannot get a personal authority without a list",
-            at('ben', *change, policy_file(policy)), 'any TPM')
+            at('ben', *change, policy_file(policy), '--yes'), 'any TPM')
     refused("nor can an application's template",
             at('ben', 'team', 'add', '--policy', 'policy.json', 'shop', '--sign-with', 'cy.pem'), 'any TPM')
     profile['platforms'] = tpms('host1')
-    done = at('ben', *change, policy_file(policy))
+    done = approve('cy', ask('ben', *change, policy_file(policy)))
     ok('with a list it can', done.returncode == 0, said(done))
 
 

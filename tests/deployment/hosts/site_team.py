@@ -1,5 +1,6 @@
 """A team on the hosts of harness/hosts.py. Ann has founded it, and two of Ann, Ben and Cy are its quorum."""
 import json
+import re
 
 from harness.desks import at, does, key_of, ok, pleiad, said, until, write
 from harness.updates import all_serve, states
@@ -40,11 +41,12 @@ def profiles():
 
 
 def ask(admin, *args):
-    """Runs a command that needs the quorum. Its request then waits in the team's records."""
-    done = at(admin, *args)
-    if 'pleiad approve' not in said(done):
+    """Runs a command that needs the quorum. Returns the code of the request, which waits in the team's records."""
+    done = at(admin, *args, '--yes')
+    code = re.search(r'\b\w{4}-\w{4}-\w{4}\b', said(done))
+    if not code or 'pleiad approve' not in said(done):
         raise RuntimeError(f'{args}: {said(done)}')
-    return done
+    return code[0]
 
 
 def approve(admin, *args):
@@ -57,6 +59,6 @@ def check_health(after):
     ok(f'{after}: every key has all its copies', done.returncode == 0, said(done))
     ok(f'{after}: the keys sign, and the secret opens',
        all(at('app', 'sign', '--json', '--key', key, 'signing').returncode == 0 for key in ('joint', 'whole')) and
-       does('ben', 'key', 'recover', '--key', 'db') == 'a secret')
+       pleiad('key', 'recover', '--key', 'db') == 'a secret')
     ok(f'{after}: the status has no problems', until(lambda: 'no problems' in said(at('cy', 'status'))),
        said(at('cy', 'status')))
