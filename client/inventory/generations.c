@@ -45,8 +45,9 @@ void pl_peer_refusal_text(char out[static PL_DETAIL_SIZE], const struct pl_peer_
         (void)snprintf(more, sizeof(more), " and %u more", refusal->peers - 1);
     (void)snprintf(out, PL_DETAIL_SIZE, "refused by the vault at %.100s%s: %s", refusal->by, more,
                    refusal->code == PL_E_TRANSFER_PROFILE
-                       ? "the roster does not accept its build; start an accepted build, or accept "
-                         "this one with `pleiad constellation update`"
+                       ? "the roster does not accept its build or its TPM; start an accepted "
+                         "build, accept this one with `pleiad constellation update`, or list a "
+                         "TPM's new key with `pleiad constellation add`"
                        : pl_code_text(refusal->code));
 }
 

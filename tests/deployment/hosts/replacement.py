@@ -136,16 +136,20 @@ def refusals(host):
 def unlisted_tpm():
     """The vault stays the same, but shows another attestation key, which Ben has certified."""
     on(['host3'], 'stop-vault TERM; tpm2_changeeps -T $PLEIAD_TPM')
-    pleiad('identity', 'new', '--no-passphrase', '--out', 'dee.pem')
-    # After a change of administrators, the vaults verify each other again.
-    does('ben', 'team', 'add', '--role', 'admin', 'dee=dee.pem.pub', '--sign-with', 'cy.pem')
+    key = on(['host3'], 'pleiad tpm key')
+    write('host3/etc/pleiad/tpm.pem', does('ben', 'tpm', 'certify', '--personal', input=key))
+    on(['host3'], 'pleiad-service enable vault')
+    ok('clients refuse a vault on a TPM that is only certified',
+       until(lambda: 'PROFILE_PLATFORM' in said(at('cy', 'status'))), said(at('cy', 'status')))
     ok('no vault has refused a listed TPM', not any('TRANSFER_PROFILE' in refusals(host) for host in FOUR))
-    write('host3/etc/pleiad/tpm.pem', does('ben', 'tpm', 'certify', '--personal', input=on(['host3'], 'pleiad tpm key')))
+    # After a change of administrators, the vaults verify each other again.
+    on(['host3'], 'stop-vault TERM')
+    pleiad('identity', 'new', '--no-passphrase', '--out', 'dee.pem')
+    does('ben', 'team', 'add', '--role', 'admin', 'dee=dee.pem.pub', '--sign-with', 'cy.pem')
     on(['host3'], 'pleiad-service enable vault')
     for host in 'host1', 'host2':
-        ok(f'{host} refuses it on a TPM that is only certified', until(lambda: 'TRANSFER_PROFILE' in refusals(host)),
+        ok(f'{host} refuses it too', until(lambda: 'TRANSFER_PROFILE' in refusals(host)),
            refusals(host))
-    refused('clients refuse it', at('cy', 'status'), 'PROFILE_PLATFORM')
     refused('another change does not list it unasked',
             at('ben', 'constellation', 'set', '--replicas', '4', '--sign-with', 'cy.pem'), 'host3', 'does not list')
     code = ask('ben', 'constellation', 'add', 'host3')
@@ -171,7 +175,7 @@ def policies():
 
 def update():
     write('archive', 'an update')
-    on(['host4'], 'power-off TERM; apt-get && power-on')
+    on(['host4'], 'power-off TERM; rm enabled; apt-get && power-on')
     write('next.profile', on(['host4'], 'pleiad tee profile'))
     before = profiles()
     done = at('cy', 'constellation', 'update', '--build', 'next.profile', '--sign-with', 'ben.pem',
