@@ -374,6 +374,7 @@ pl_err pl_approval_sign_as_requester(struct pl_approval *a, const struct pl_sign
     struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
+    PL_TRY(pl_check_enrolment(a->content));
     PL_TRY(pl_approval_request_text(&statement, a->crypto, &a->content->file));
     const pl_err e = pl_any_signed_make(a->crypto, &envelope, pl_signing_priv(key),
                                         pl_typ_word(PL_TYP_REQUEST), pl_wr_span(&statement));

@@ -47,8 +47,8 @@ static pl_err check_roster(const struct pl_roster_request *r)
     const bool has_lists = pl_tpm_rule_of_roster(r->current->statement) == PL_TPMS_LISTED;
     for (size_t i = 0; i < r->next->m.vault_profiles.n; i++) {
         const struct pl_span profile = r->next->m.vault_profiles.v[i];
-        if (is_open(profile) ||
-            (has_lists && pl_profile_may_be_enrolled(profile) && !pl_profile_lists_platforms(profile)))
+        if (is_open(profile) || (has_lists && pl_profile_may_be_enrolled(profile) &&
+                                 !pl_profile_lists_platforms(profile)))
             return refuse(PL_FAIL(ROSTER_FORM), profile, "the roster");
     }
     for (size_t i = 0; i < r->m.policies.n; i++)

@@ -57,8 +57,9 @@ static bool has_measurements(struct pl_span other, struct pl_span profile, bool 
 /* Where the TPMs are listed, their authority makes no difference to which programs run. */
 static bool same_tee(struct pl_span a, struct pl_span b)
 {
-    return same_member(a, b, "tee") || (pl_profile_is_enrolled(a) && pl_profile_lists_platforms(a) &&
-                                        pl_profile_is_enrolled(b) && pl_profile_lists_platforms(b));
+    return same_member(a, b, "tee") ||
+           (pl_profile_is_enrolled(a) && pl_profile_lists_platforms(a) &&
+            pl_profile_is_enrolled(b) && pl_profile_lists_platforms(b));
 }
 
 /* Whether one of the profiles admits every program that this one does. */

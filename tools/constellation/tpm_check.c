@@ -137,10 +137,11 @@ int tool_check_new_tpms(const struct tool *t, const struct pl_approval *request)
     }
     if (ck.n == 0)
         return -1;
-    tool_fail_as(t, "roster", PL_FAIL(TPM_KEY),
-                 "%zu of its new TPMs %s not confirmed by a vault's host, so nothing was signed; if "
-                 "you have no ssh there, give --tpm with what `pleiad tpm key --digest` prints for "
-                 "each host's operator",
-                 ck.n, ck.n == 1 ? "is" : "are");
+    tool_fail_as(
+        t, "roster", PL_FAIL(TPM_KEY),
+        "%zu of its new TPMs %s not confirmed by a vault's host, so nothing was signed; if "
+        "you have no ssh there, give --tpm with what `pleiad tpm key --digest` prints for "
+        "each host's operator",
+        ck.n, ck.n == 1 ? "is" : "are");
     return TOOL_REFUSED;
 }

@@ -164,9 +164,12 @@ def policies():
     policy['profiles'] = {'forged': profile}
     policy['principals']['apps'] = {'forged': {'kind': 'tee', 'profiles': ['forged']}}
     change = 'policy', 'set', '--key', 'whole'
-    refused("a key's policy cannot get a personal authority without a list",
+    refused("nobody can ask for a policy with a personal authority and no list",
             at('ben', *change, policy_file(policy), '--yes'), 'any TPM')
-    refused("nor can an application's template",
+    does('ben', 'approval', 'request', '--op', 'update-policy', '--key', 'whole', '--policy', 'policy.json',
+         '--requester', 'ben.pem.pub', '--out', 'policy-request.json')
+    refused('nor sign such a request', at('cy', 'approval', 'sign', 'policy-request.json', '--yes'), 'any TPM')
+    refused("nor approve it as an application's template",
             at('ben', 'team', 'add', '--policy', 'policy.json', 'shop', '--sign-with', 'cy.pem'), 'any TPM')
     profile['platforms'] = tpms('host1')
     done = approve('cy', ask('ben', *change, policy_file(policy)))

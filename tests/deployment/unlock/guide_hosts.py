@@ -2,7 +2,6 @@
 import os
 import pty
 import re
-import shutil
 from types import SimpleNamespace
 
 from harness import ROOT
@@ -15,7 +14,7 @@ from harness.hosts import lose, make_site, must, on, shell
 from harness.reference import Reference
 from harness.maintainer import Service, eventually, is_safe
 
-GUIDES = 'deployment', 'operate', 'recover', 'maintenance'
+GUIDES = 'deployment', 'operate', 'recover'
 # The four steps that the guides abbreviate with the comment `# quorum`.
 QUORUM = '''quorum() {
     rm -f request.json signed.json
@@ -29,20 +28,22 @@ HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
 BEN, CY = (SimpleNamespace(env={'PLEIAD_HOME': who}) for who in ('ben', 'cy'))
 
 
+def guides():
+    return ''.join(read(os.path.join(ROOT, 'docs', 'guides', name + '.md')) for name in GUIDES)
+
+
 def follow(section, number=0, person=None, awaits_quorum=False):
     """Runs a block of the guide at a terminal, where the user answers yes.
 
     With `awaits_quorum`, one of its commands must stop and ask for a second signature, and the user types the rest."""
-    guide = ''.join(read(os.path.join(ROOT, 'docs', 'guides', name + '.md')) for name in GUIDES)
-    text = re.search(rf'^## {section}\n(.*?)(^##? |\Z)', guide, re.M | re.S)[1]
+    text = re.search(rf'^## {section}\n(.*?)(^##? |\Z)', guides(), re.M | re.S)[1]
     block = re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)[number]
-    functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
-    script = ''.join(line for line in block.splitlines(True) if '# only without a maintainer' not in line)
-    script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', script, flags=re.M)
+    script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', block, flags=re.M)
+    script = script.replace('pleiad approve\n', 'pleiad approve "$(pleiad approve --json | jq -r .[0].code)"\n')
     script = re.sub('approval sign|pleiad approve', r'\g<0> --yes', script)  # They ask at the controlling terminal.
-    done = shell('set +e\n' * awaits_quorum + functions + script, person and person.env, stdin=terminal)
+    done = shell('set +e\n' * awaits_quorum + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
     if ('nothing has changed yet' not in done.stderr) if awaits_quorum else done.returncode:
@@ -57,7 +58,7 @@ def request_of(done):
 
 
 class Team(Reference):
-    """The folders of the people and the maintainer. The guide founds the team."""
+    """The folders of the people and the maintainer."""
 
     def set_up(self):
         self.folders.update({who: who for who in ('ben', 'cy', 'maintainer')})
@@ -80,26 +81,27 @@ class Hosts:
         os.environ['PLEIAD_PASSPHRASE_FILE'] = write(path('passphrase'), 'a long passphrase\n', 0o600)
 
     def set_up(self, custodians):
-        must('for who in ben cy; do pleiad identity new --out $who.pem; done')
-        _, done = follow('Set up')
-        ok('the set-up asks about the measurement', 'Type yes' in done.stderr, done.stderr)
-        follow('Set up', 1, BEN)
-        follow('Set up', 2)
-        for admin in 'ben', 'cy':
-            self.team.does(admin, 'join', 'invitation.json', '--identity', admin + '.pem')
+        """tests/deployment/hosts/founding.py follows the guide's set-up. Here the custodians are other people."""
+        must('for who in ben cy; do pleiad identity new --out $who.pem; done;'
+             'pleiad team init ann --admin ben=ben.pem.pub --admin cy=cy.pem.pub --custodians custodians.asc;'
+             'pleiad constellation add host1 host2 host3 host4 --ssh --out vaults.json;'
+             'pleiad team invite > invitation.json')
+        self.team.does('ben', 'join', 'invitation.json', '--identity', 'ben.pem')
+        self.team.does('ben', 'approve', 'vaults.json', '--yes')
+        write('invitation.json', self.team.does('ben', 'team', 'invite'))
+        self.team.does('ann', 'join', 'invitation.json')
+        self.team.does('cy', 'join', 'invitation.json', '--identity', 'cy.pem')
         for custodian in custodians:
             custodian.join()
             custodian.renew()
-        follow('Set up', 3)
-        follow('Back up and monitor')
+        must(re.search('`(ssh test-host pleiad tpm key.*)`', guides())[1])
+        must("echo 'a secret' > secret; pleiad key split --name db -k 2 -n 4 < secret;"
+             'pleiad key create --type ed25519 --name release; pleiad team anchor > first-anchor.json')
         self.install_maintainer()
-        follow('Back up and monitor', 1)
-        must('cp .pleiad/anchor.json first-anchor.json')
+        follow('Back up and monitor')
 
     def install_maintainer(self):
-        shutil.copy(self.team.join('maintainer'), 'identity.pem.pub')
-        follow('Install the service', 1)
-        self.team.does('ann', 'team', 'apply', self.team.sign('request.json', 'keeper.json'))
+        self.change_team('ann', 'add', '--role=maintainer', 'keeper=' + self.team.join('maintainer'))
         self.maintainer = Service(self.team, '--backup=maintained')
         self.await_maintainer('the maintainer starts, and all is backed up')
 
@@ -159,7 +161,7 @@ class Hosts:
 
     def back_up(self):
         self.await_maintainer('the maintainer has backed up everything')
-        must('rm -r backups; cp -r maintained backups; pleiad constellation backup --verify backups')
+        must('rm -rf backups; cp -r maintained backups; pleiad constellation backup --verify backups')
 
     def restore(self, first, second):
         lose(*HOSTS[:4])
