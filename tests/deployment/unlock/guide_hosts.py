@@ -41,8 +41,8 @@ def follow(section, number=0, person=None, awaits_quorum=False):
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
     script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', block, flags=re.M)
-    script = script.replace('pleiad approve\n', 'pleiad approve "$(pleiad approve --json | jq -r .[0].code)"\n')
     script = re.sub('approval sign|pleiad approve', r'\g<0> --yes', script)  # They ask at the controlling terminal.
+    script = script.replace('approve --yes\n', 'approve --yes "$(pleiad approve --json | jq -r .[0].code)"\n')
     done = shell('set +e\n' * awaits_quorum + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
