@@ -47,10 +47,12 @@ def go_through(hosts, *options, **restart):
 
 
 def set_up():
-    pleiad('team', 'init', 'ann', '--no-passphrase')
+    for admin in 'ben', 'cy':
+        os.mkdir(admin, 0o700)
+        pleiad('identity', 'new', '--no-passphrase', '--out', key_of(admin))
+    pleiad('team', 'init', 'ann', '--no-passphrase', '--threshold', '1',
+           *(f'--admin={admin}={key_of(admin)}.pub' for admin in ('ben', 'cy')))
     hosts = [Host(f'host{number}') for number in range(1, 5)]
-    write('invitation.json', pleiad('team', 'invite'))
-    change('add', '--role', 'admin', '--quorum', '2', join('ben'), join('cy'))
     pleiad('constellation', 'add', '--yes', '--out', 'vaults.json', *(host.address for host in hosts))
     write('invitation.json', pleiad('team', 'invite'))
     join('ben')
