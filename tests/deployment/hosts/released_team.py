@@ -5,10 +5,11 @@ import os
 from harness import hosts
 
 hosts.isolate()
-from site_team import FOUR, altered, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
+from site_team import FOUR, approve, ask, check_health, create_keys, init, invite, profiles, roster  # noqa: E402
 
 from harness.desks import at, does, end, ok, play, pleiad, refused, said  # noqa: E402
 from harness.hosts import lose, make_site, must, on  # noqa: E402
+from harness.tpm_host import apply_without_lists  # noqa: E402
 
 REPLACE = 'constellation', 'add', 'host2', '--replace', 'host2'
 SEALED = ['sealed1', 'sealed2']
@@ -27,10 +28,7 @@ def found():
         enrol(host)
     at('ann', 'constellation', 'add', *FOUR, '--yes', '--out', 'vaults.json')
     invite()
-    pleiad('approval', 'sign', altered('vaults.json', lambda p: p.update(platforms='any')), '--yes', '--out', 'ann.json')
-    does('ben', 'approval', 'sign', 'ann.json', '--yes', '--out', 'signed.json')
-    pleiad('team', 'apply', 'signed.json')
-    pleiad('constellation', 'resume')
+    apply_without_lists('vaults.json')
     invite()
     create_keys()
 
@@ -47,8 +45,8 @@ def without_lists():
     pleiad('repair', '--all')
     check_health('the released replacement')
     lose('host2')
-    ask('ann', *REPLACE, '--ssh')
-    done = approve('ben')
+    code = ask('ann', *REPLACE, '--ssh')
+    done = approve('ben', code)
     ok('--ssh uses the shared authority, and nothing gets a list unasked',
        done.returncode == 0 and profiles() == {'custom-tpm': 'any'}, said(done), profiles())
     ok('the status says how to get it', '--list-tpms' in said(at('cy', 'status')), said(at('cy', 'status')))
@@ -56,8 +54,8 @@ def without_lists():
 
 def on_request():
     config = roster()['config']
-    ask('ben', 'constellation', 'set', '--list-tpms')
-    done = approve('cy')
+    code = ask('ben', 'constellation', 'set', '--list-tpms')
+    done = approve('cy', code)
     ok('the quorum lists the TPMs, and the signer has checked each', done.returncode == 0 and
        sorted(profiles()['custom-tpm']) == sorted(on(FOUR, 'pleiad tpm key --digest').split()) and
        said(done).count('its host has the new TPM') == 4, said(done), profiles())
@@ -67,8 +65,8 @@ def on_request():
     does('ben', 'constellation', 'set', '--list-tpms')
     ok('repeating it changes nothing', roster() == before)
     lose('host2')
-    ask('cy', *REPLACE, '--ssh')
-    done = approve('ben')
+    code = ask('cy', *REPLACE, '--ssh')
+    done = approve('ben', code)
     ok('any administrator then replaces a host', done.returncode == 0 and len(profiles()) == 2, said(done))
     check_health('the replacement with lists')
 
