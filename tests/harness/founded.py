@@ -125,7 +125,10 @@ def follow(commands):
                 if (sender == 'Ann') == name.endswith('.json'):
                     for file in glob.glob(f'{directory(sender)}/{name}'):
                         shutil.copy(file, directory(who))
-        screens.append(run(who, command))
+        status, screen = attempt(who, command)
+        if status and 'waits until' not in screen:
+            raise RuntimeError(f'{who}: {command}\n{screen}')
+        screens.append(screen)
     return screens
 
 

@@ -44,9 +44,8 @@ def the_guide():
     ok(f'the guide has {len(commands)} commands, and joins none with another',
        len(commands) <= 14 and not any(re.search(r'[;|&`]|\$\(', command) for _, command in commands), commands)
     approval, = (screen for (_, command), screen in zip(commands, screens) if ' approve ' in command)
-    ok('one approval brings the vaults into service', '4 of 4 vaults are serving, and 1 more may fail' in approval,
-       approval)
-    shown = re.findall(r'key (\w{40,64})', ''.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
+    ok('one approval brings the vaults into service', 'all 4 vaults serve' in approval, approval)
+    shown = re.findall(r'key (\w{40,64})', ' '.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
     ok("the signer has seen every sender's fingerprints", len(shown) == 8 and all(one in approval for one in shown),
        shown, approval)
     ok('it took one round', (roster()['serial'], roster()['quorum']) == (2, 2), roster())
@@ -66,7 +65,7 @@ def the_guide():
 def service_options():
     enable, before = 'pleiad-service enable agent ', read('shop/etc/pleiad/agent.env')
     for options, cause in [('--join team.json', 'both'), ('--join none.json --out a.reply', 'none.json'),
-                           ('--join journal --out a.reply', 'not an invitation'), ('--kv "a b"', 'space'),
+                           ('--join shop.reply --out a.reply', 'shop.reply: not an invitation'), ('--kv "a b"', 'space'),
                            ('--join team.json --out team.json', 'no reply'), ('--kw secret', '--kw'),
                            ('--dir other', 'leave out --dir'), ('--out', 'needs a value')]:
         status, screen = attempt('shop', enable + options)
