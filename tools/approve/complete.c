@@ -61,6 +61,7 @@ static int publish(struct tool *t, struct pl_approval *request)
     if (memcmp(pl_team_about(team.team)->roster_sha256, pl_approval_about(request)->challenge,
                PL_SHA256_BYTES) != 0)
         return tool_team_enact(t, &team, request);
+    tool_team_share_policies(t, &team, request);
     const pl_err e = tool_keep_configs(&team.h, request);
     return e == PL_OK ? tool_team_apply(t, &team, NULL) : tool_fail(t, team.h.dir, e);
 }
