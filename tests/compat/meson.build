@@ -91,6 +91,8 @@ test('compat_vault_list', simulated, args: files('vault_list.py'), env: compat_e
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_loss_report', find_program('loss_report.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 60)
+test('compat_replies', find_program('replies.py'), env: compat_env, depends: [pleiad, pleiad_secret],
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 60)
 test('compat_luks_token', find_program('luks_token.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 60)
 test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'long'],

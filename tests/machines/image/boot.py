@@ -6,7 +6,7 @@ import os
 import re
 import time
 
-from machines import BLOCKS, SOURCE, console, event, make_site, monitor, must, run, syslog, wait
+from machines import BLOCKS, SOURCE, collect_replies, console, event, make_site, monitor, must, run, syslog, wait
 from harness.e2e_scene import ok, path, play
 
 IMAGES = os.environ["IMAGES"]
@@ -51,8 +51,11 @@ def the_file():
 
 
 def the_guide():
-    for block in BLOCKS[1:4]:
-        must(block)
+    must(BLOCKS[1])
+    collect_replies()
+    must(BLOCKS[2])
+    must(BLOCKS[3])
+    must("pleiad key create --type ed25519 --name release; pleiad sign --key release image/packages.txt > signature")
     seen = vaults()
     ok("four vaults serve, each with the predicted PCRs",
        [(v["state"], v["measurement"]) for v in seen] == [("serving", predicted("image"))] * 4, seen)

@@ -23,7 +23,7 @@ exec nice -n 15 /usr/bin/qemu-system-x86_64 "${@/#host/max,erms=off,la57=off}" $
 # Emulated vaults on a busy machine can miss the deadline for a response. The remedy is to repeat the command.
 # It also adds the second administrator's signature.
 PATIENT = """#!/bin/bash
-[[ "$1 $2" =~ ^constellation.(add|update)$ ]] && set -- "$@" --sign-with ben.pem
+[[ "$1 $2" =~ ^(constellation.(add|update)|team.found)$ ]] && set -- "$@" --sign-with ben.pem
 [[ "$1 $2" == "image settings" && $WORK_RATE ]] && echo "work-rate = $WORK_RATE"
 [[ $1 == key || $1 == sign ]] || exec "$PLEIAD" "$@"
 for _ in 1 2 3 4 5; do
@@ -98,8 +98,12 @@ def make_people():
     write("passphrase", "a long passphrase\n")
     must("for who in ben cy; do pleiad identity new --out $who.pem; done")
     must("mkdir -m 700 gnupg; export GNUPGHOME=$PWD/gnupg; for name in dee eli fay; do"
-         " gpg --batch --passphrase '' --quick-generate-key $name future-default; done;"
-         "gpg --export --armor > custodians.asc")
+         " gpg --batch --passphrase '' --quick-generate-key $name@example.org future-default; done")
+
+
+def collect_replies():
+    must("export GNUPGHOME=$PWD/gnupg; for name in dee eli fay; do"
+         " pleiad join team.json --dir $name --custodian --openpgp $name@ --out $name.reply; done")
 
 
 def make_site():

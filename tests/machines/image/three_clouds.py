@@ -12,10 +12,11 @@ from rented import Rented, boot_events, machines, open_clouds, stop_machines
 from harness.e2e_scene import event, ok, path, play
 
 GUIDE = Path(__file__).resolve().parents[3] / "docs/guides/cloud.md"
-_, FOUND, RENT, FORM, USE, UPDATE, REPLACE, *_ = re.findall(r"^```sh\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
+BLOCKS = re.findall(r"^```sh\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
+_, BEGIN, RENT, ENROL, FOUND, USE, UPDATE, REPLACE, *_ = BLOCKS
 # `pleiad` adds the second signature, and confirms the removal.
 PROGRAMS = {"tofu": '[ "$2" != output ] || cat "output.$4"',
-            "pleiad": 'case $2 in add | update) set -- "$@" --sign-with ben.pem; esac;'
+            "pleiad": 'case $2 in add | found | update) set -- "$@" --sign-with ben.pem; esac;'
                       '[ "$4" != --replace ] || set -- "$@" --yes; exec "$PLEIAD" "$@"',
             "../cloud/update": 'touch "update-$PLEIAD_ENDPOINT"'}
 
@@ -52,7 +53,6 @@ def prepare():
                pleiad identity new --no-passphrase --out $name.pem
                gpg --batch --passphrase '' --quick-generate-key $name@example.org future-default
            done
-           gpg --armor --export > custodians.asc
            for image in image image2; do pleiad image predict --out $image/tpm.profile $image/vault.efi; done""")
 
 
@@ -70,7 +70,8 @@ def update(azure):
     old, new = machines[-1], Rented(azure, "azure1", read("vault.conf"))
     new.boot(boot_events("image2"))
     ok("a machine with the next image enrols", *new.enrol("--image", "image2/vault.efi", *new.tpm.options))
-    run(REPLACE.replace("NEW", new.vault.endpoint).replace("OLD", old.vault.endpoint) + UPDATE)
+    run(REPLACE.replace("NEW", new.vault.endpoint).replace("OLD", old.vault.endpoint) +
+        "pleiad repair --all\n" + UPDATE)
     vaults = json.loads(desk.must("constellation", "status", "--json"))["vaults"]
     ok("after Azure's replacement and the others' update, all run that image",
        [v["measurement"] for v in vaults] == json.loads(read("image2/tpm.profile"))["measurements"]["pcr_digest"] * 5,
@@ -122,13 +123,17 @@ def third_vault(aws):
 def test():
     clouds = open_clouds()
     prepare()
-    run(FOUND + RENT)
+    run(BEGIN + RENT)
     rent(clouds)
-    said = run(FORM)
+    said = run(ENROL)
     ok("five machines of three providers enrol", said.count(" is enrolled") == 5, said)
     ok("each is said to be unchecked for revocation, with the fingerprint of its console",
        re.findall(r"revocation.* (\w{64})", said) ==
        [event(read(machine.log), "enrolment")["fingerprint"] for machine in machines], said)
+    run("""trap 'gpgconf --kill all' EXIT
+           for name in ben cy; do
+               pleiad join team.json --dir $name --identity $name.pem --custodian --openpgp $name@ --out $name.reply
+           done\n""" + FOUND)
     said = run(USE)
     ok("the key's members are counted by provider",
        all(part in said for part in ("aws has 2", "google has 2", "azure has 1")), said)
