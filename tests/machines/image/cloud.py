@@ -21,7 +21,7 @@ guests = []
 
 
 def machine(provider, bus, more=""):
-    must(BLOCKS[1].partition("prepare()")[0])  # the guide founds the team
+    must(BLOCKS[1].partition("\\\n")[0])  # the guide begins the team; these machines have other addresses
     write("vault.conf", must("pleiad image settings") + more)
     guests.append(Guest(provider, bus, must("cat vault.conf")))
     return guests[-1]
@@ -60,7 +60,7 @@ def join(guest, image, *proof):
     start_peers()
     must(f"pleiad image enrol {GUEST} {PATIENCE} {' '.join(proof)}")
     must(f"pleiad constellation add {' '.join(PEERS)} {GUEST} --build peer.profile --build {image}/tpm.profile "
-         f"{PATIENCE}; pleiad key create --type ed25519 --name release --replicas 4;"
+         f"{PATIENCE} --yes; pleiad key create --type ed25519 --name release --replicas 4;"
          "pleiad sign --key release vault.conf > signature")
     vault_id = guest.event("ready")["vault_id"]
     serves("it enrols and joins the team, with the predicted PCRs", f"{image}/tpm.profile", vault_id)
