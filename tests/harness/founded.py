@@ -93,8 +93,9 @@ def attempt(who, script):
                 os.write(keyboard, b'yes\n')
     except OSError:  # the last process has closed the terminal
         pass
+    status = process.wait()  # closing the terminal before that would hang up on the process
     os.close(keyboard)
-    return process.wait(), screen.decode(errors='replace').replace('\r\n', '\n')
+    return status, screen.decode(errors='replace').replace('\r\n', '\n')
 
 
 def run(who, script):

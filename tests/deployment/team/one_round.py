@@ -286,10 +286,10 @@ def interrupted(team):
     team.collect()
     team.start_vaults()
     kill_each('team found', HOME, ['found.json'], lambda env: team.at('ann', *FOUND, *REPLIES, env=env))
-    nth = 1
-    while (done := team.approve('found.json', env=kill(MESSAGES, nth))).returncode < 0:
-        nth += 3
-    works(f'approve finishes after {nth // 3} kills in a row', done)
+    kills = 0
+    while (done := team.approve('found.json', env=kill(MESSAGES, 1 + int(1.6 ** kills)))).returncode < 0:
+        kills += 1
+    ok(f'approve finishes after {kills} kills in a row', kills > 5 and done.returncode == 0, said(done))
     agent = WaitingAgent('run', '--dir=shop', *AGENT)
     ok('the agent serves', agent.starts() and serves(agent), read(agent.log))
 
