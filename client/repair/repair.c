@@ -621,10 +621,9 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
     const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
     if (result == PL_OK)
         report(&j, PL_REPAIR_ACTION, "freeze", NULL,
-               !e->replaced
-                   ? "finish a freeze that has missed a vault"
-                   : "freeze the shares from before a reshare; after the next backup, "
-                     "`pleiad key delete --key '*@*'` requests their deletion",
+               !e->replaced ? "finish a freeze that has missed a vault"
+                            : "freeze the shares from before a reshare; after the next backup, "
+                              "`pleiad key delete --key '*@*'` requests their deletion",
                NULL);
     else
         report_failure(&j, "", result);

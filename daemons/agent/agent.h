@@ -54,7 +54,7 @@ struct agent_config {
     const char *tls_cert, *tls_key, *tls_client_ca;
     struct pl_inbox_config console; /* also receives waiting requests, if it has a url */
     unsigned approval_wait_s, client_timeout_s;
-    /* Wait until the folder is a member's, and take the policies that are not given from the team. */
+    /* Wait to become a member, and take the policies that are not given from the team. */
     bool fetches_policies;
     bool detach, json, ignore_namespaces;
     void (*keys_read)(void); /* called once the agent has read its own key files */

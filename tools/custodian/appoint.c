@@ -129,15 +129,18 @@ static int ask_at_terminal(struct tool *t)
                : ask(t, "custodian-quorum", quorum, "How many of them must take part? [2] ");
 }
 
+/* With an invitation, the custodians reply to it instead. */
+static bool should_ask(const struct tool *t)
+{
+    return !tool_text(t, "custodians") && !tool_text(t, "invite") && !t->json &&
+           isatty(STDIN_FILENO) && isatty(STDERR_FILENO) && !pl_team_is_folder(tool_home_name(t));
+}
+
 int tool_custodians_ask(struct tool_pgp **out, struct tool *t)
 {
     const char *paths[TOOL_VALUES_MAX];
     size_t n = 0;
-    /* With an invitation, the custodians reply to it. */
-    const bool asks = !tool_text(t, "custodians") && !tool_text(t, "invite") && !t->json &&
-                      isatty(STDIN_FILENO) && isatty(STDERR_FILENO) &&
-                      !pl_team_is_folder(tool_home_name(t));
-    int code = asks ? ask_at_terminal(t) : -1;
+    int code = should_ask(t) ? ask_at_terminal(t) : -1;
     for (; n < TOOL_VALUES_MAX && tool_nth(t, "custodians", (unsigned)n); n++)
         paths[n] = tool_nth(t, "custodians", (unsigned)n);
     if (code >= 0 || (!n && !tool_text(t, "custodian-quorum")))

@@ -108,7 +108,8 @@ void tool_team_share_policies(const struct tool *t, const struct tool_team *team
     const pl_err e = pl_team_share_policies(team->team, request);
     if (e != PL_OK)
         tool_note(t, "warning: agents cannot fetch their policies yet%s: %s",
-                  pl_err_code(e) == PL_E_NAME_UNKNOWN ? "" : ", until you run `pleiad repair --all`",
+                  pl_err_code(e) == PL_E_NAME_UNKNOWN ? ""
+                                                      : ", until you run `pleiad repair --all`",
                   pl_error_message(e, pl_hsm_detail()));
 }
 

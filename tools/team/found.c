@@ -50,8 +50,8 @@ static int propose(struct constellation *c, const struct tool_replies *replies)
     if (code >= 0)
         return code;
     const pl_err e = pl_team_change(c->team.team, &PL_TEAM_CHANGE(.group = AUDITORS));
-    code = e == PL_OK ? tool_replies_draft(t, replies, &c->team, true)
-                      : tool_use_fail(t, AUDITORS, e);
+    code =
+        e == PL_OK ? tool_replies_draft(t, replies, &c->team, true) : tool_use_fail(t, AUDITORS, e);
     if (code < 0)
         code = clear_request(t, &c->team);
     c->appoints_custodians = replies->custodians > 0;

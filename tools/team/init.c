@@ -129,8 +129,7 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
 {
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
     struct pl_team_spec spec =
-        PL_TEAM_SPEC(.name = team_name(t),
-                     .member = t->args[0], .key = {spki, 0},
+        PL_TEAM_SPEC(.name = team_name(t), .member = t->args[0], .key = {spki, 0},
                      .replicas = (unsigned)tool_number(t, "replicas", 0),
                      .threshold =
                          (unsigned)tool_number(t, "threshold", others->n ? DEFAULT_THRESHOLD : 0),
