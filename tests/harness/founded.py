@@ -33,7 +33,8 @@ set -af
 eval "$(setting Environment)"
 . "$(setting EnvironmentFile)"
 eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|')"
-set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
+set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" \
+    setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
 rm -f "/run/$unit.pid"
 setsid --fork "$@" < /dev/null >> journal 2>&1
 until [ -s "/run/$unit.pid" ]; do sleep 0.05; done

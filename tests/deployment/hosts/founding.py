@@ -25,8 +25,8 @@ def roster(who='Cy'):
 def check_agent(what):
     ok(what + ' starts by itself', eventually(lambda: '"listening"' in read('shop/journal')), read('shop/journal'))
     answers = ask_agent(SECRET), ask_agent(ENCRYPT)
-    ok(what + " stores the shop's secret and encrypts", 'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1],
-       answers, read('shop/journal'))
+    ok(what + " stores the shop's secret and encrypts",
+       'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1], answers, read('shop/journal'))
 
 
 def check_maintainer(what):
@@ -65,7 +65,8 @@ def the_guide():
 def service_options():
     enable, before = 'pleiad-service enable agent ', read('shop/etc/pleiad/agent.env')
     for options, cause in [('--join team.json', 'both'), ('--join none.json --out a.reply', 'none.json'),
-                           ('--join shop.reply --out a.reply', 'shop.reply: not an invitation'), ('--kv "a b"', 'space'),
+                           ('--join shop.reply --out a.reply', 'shop.reply: not an invitation'),
+                           ('--kv "a b"', 'space'),
                            ('--join team.json --out team.json', 'no reply'), ('--kw secret', '--kw'),
                            ('--dir other', 'leave out --dir'), ('--out', 'needs a value')]:
         status, screen = attempt('shop', enable + options)

@@ -192,7 +192,8 @@ def bad_replies(team):
         ('an unknown role in a', resigned(*eve, role='root'), 'no reply'),
         ('an unknown member in a', resigned(*eve, groups=['admins']), 'no reply'),
         ("a forged custodian's", resigned(*eve, certificate=dee['certificate'],
-                                          custodian={**dee['custodian'], 'key': ben['custodian']['key']}), 'not signed'),
+                                          custodian={**dee['custodian'], 'key': ben['custodian']['key']}),
+         'not signed'),
         ("an unsigned custodian's", resigned(*eve, certificate=dee['certificate'], custodian={
             k: v for k, v in dee['custodian'].items() if k != 'signature'}), 'no reply'),
         ('a huge', ' ' * 400_000 + read('eve.reply'), 'bad.reply'),
