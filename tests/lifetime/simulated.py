@@ -59,7 +59,8 @@ def main(text, kept=None):
         clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
         is_mixed = history.clients == 'mixed'
         team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS))
-        checks = list(CHECKS) if history.checks == 'all' else ['lost', 'ended']
+        team.uses_files = history.quorum == 'files' or history.clients != 'present'
+        checks = {'all': list(CHECKS), 'quorum': ['ended', 'quorum']}.get(history.checks, ['lost', 'ended'])
         life = Life(team, checks, history.seed, history.failures == 'judged')
     is_tolerable = live(life, history)
     print(json.dumps({
