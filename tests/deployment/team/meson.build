@@ -47,7 +47,7 @@ foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_appro
 endforeach
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
   depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
-foreach name, suites : {'founding': [], 'replies': ['long'], 'later': ['long'], 'interrupted': ['long']}
+foreach name, suites : {'founding': ['long'], 'replies': [], 'later': ['long'], 'interrupted': ['long']}
   test('one_round_' + name, simulated, args: [files('one_round.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 600)
 endforeach
