@@ -5,6 +5,7 @@
 #include "tools/constellation/ssh.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
+#include "tools/tee/tpm_ca.h"
 
 #include <string.h>
 #include <strings.h>
@@ -59,16 +60,21 @@ int tool_hosts_of_folder(struct tool_hosts *out, struct tool *t, const struct to
     return -1;
 }
 
-/* A folder follows the roster's TPM enrolment authorities only if it trusts one already, so the
- * invitation must bring the founder's. No profile names it unless it certifies a vault. */
+/* The signer of the first roster must verify its vaults before any roster names their TPM enrolment
+ * authority. So the invitation brings both of the founder's: the personal one, which --ssh uses,
+ * and the shared one, which `tpm certify` and `image enrol` use. */
 int tool_hosts_keep(struct tool *t, const struct tool_home *h, const struct tool_hosts *hosts)
 {
+    bool created;
     if (!hosts->n)
         return -1;
     const int code = ssh_prepare(t, h);
     if (code >= 0)
         return code;
-    const pl_err e = pl_team_set_hosts(h->dir, hosts->list, hosts->n);
+    pl_err e = tool_tpm_ca_open(h, &created);
+    if (e != PL_OK && pl_err_code(e) != PL_E_FILE_MISSING) /* another folder may have its key */
+        return tool_fail(t, TOOL_TPM_CA_KEY, e);
+    e = pl_team_set_hosts(h->dir, hosts->list, hosts->n);
     return e == PL_OK ? -1 : tool_use_fail(t, h->dir, e);
 }
 

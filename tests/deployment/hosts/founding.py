@@ -1,7 +1,11 @@
 #!/usr/bin/python3
-"""The deployment guide's commands reach a signature, a running maintainer and an agent that serves."""
+"""The deployment guide's commands reach a signature, a running maintainer and an agent that serves.
+
+With the argument `operators`, the hosts are enrolled without ssh.
+"""
 import json
 import re
+import sys
 
 from harness import hosts
 
@@ -94,7 +98,29 @@ def reinstalled_services():
         check(f'the new service on {host}')
 
 
+def separate_operators():
+    for who in 'ben', 'cy':
+        hosts.must(f'pleiad identity new --no-passphrase --out {who}.pem')
+    hosts.must('pleiad team init ann --admin ben=ben.pem.pub --admin cy=cy.pem.pub --no-passphrase'
+               f' --hosts {",".join(FOUR)} --invite team.json;'
+               'pleiad join team.json --dir ben --identity ben.pem; pleiad join team.json --dir cy --identity cy.pem')
+    for host in FOUR:
+        hosts.must(f'console {host} pleiad tpm key | pleiad tpm certify --name {host} > {host}/etc/pleiad/tpm.pem;'
+                   f'console {host} pleiad-service enable vault --operator $(pleiad vault operator); > {host}/logins')
+    measurement = re.search(r'pcr_digest\W+(\w{64})', hosts.on(FOUR[:1], 'pleiad tee show'))[1]
+    hosts.must(f'pleiad team found --measurement {measurement} --yes')
+    tpms = ''.join(' --tpm ' + digest for digest in hosts.on(FOUR, 'pleiad tpm key --digest').split())
+    done = hosts.shell('pleiad approve found.json --dir ben --yes' + tpms)
+    ok('a colleague who joined before the enrolment completes the founding', 'all 4 vaults serve' in done.stderr, done)
+    ok('nobody has logged in to a host', not any(read(host + '/logins') for host in FOUR))
+    done = hosts.shell('pleiad key create --dir cy --type ed25519 --name release')
+    ok('the third administrator finds the vaults', done.returncode == 0, done)
+
+
 def test():
+    if sys.argv[1:] == ['operators']:
+        hosts.make_site(FOUR)
+        return separate_operators()
     hosts.make_site([*FOUR, *SERVICES])
     the_guide()
     service_options()
