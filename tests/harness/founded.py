@@ -33,7 +33,8 @@ set -af
 eval "$(setting Environment)"
 . "$(setting EnvironmentFile)"
 eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|')"
-set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
+set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" \
+    setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
 rm -f "/run/$unit.pid"
 setsid --fork "$@" < /dev/null >> journal 2>&1
 until [ -s "/run/$unit.pid" ]; do sleep 0.05; done
@@ -93,8 +94,9 @@ def attempt(who, script):
                 os.write(keyboard, b'yes\n')
     except OSError:  # the last process has closed the terminal
         pass
+    status = process.wait()  # closing the terminal before that would hang up on the process
     os.close(keyboard)
-    return process.wait(), screen.decode(errors='replace').replace('\r\n', '\n')
+    return status, screen.decode(errors='replace').replace('\r\n', '\n')
 
 
 def run(who, script):
@@ -125,7 +127,10 @@ def follow(commands):
                 if (sender == 'Ann') == name.endswith('.json'):
                     for file in glob.glob(f'{directory(sender)}/{name}'):
                         shutil.copy(file, directory(who))
-        screens.append(run(who, command))
+        status, screen = attempt(who, command)
+        if status and 'waits until' not in screen:
+            raise RuntimeError(f'{who}: {command}\n{screen}')
+        screens.append(screen)
     return screens
 
 

@@ -1,7 +1,11 @@
 #!/usr/bin/python3
-"""The deployment guide's commands reach a signature, a running maintainer and an agent that serves."""
+"""The deployment guide's commands reach a signature, a running maintainer and an agent that serves.
+
+With the argument `operators`, the hosts are enrolled without ssh.
+"""
 import json
 import re
+import sys
 
 from harness import hosts
 
@@ -25,8 +29,8 @@ def roster(who='Cy'):
 def check_agent(what):
     ok(what + ' starts by itself', eventually(lambda: '"listening"' in read('shop/journal')), read('shop/journal'))
     answers = ask_agent(SECRET), ask_agent(ENCRYPT)
-    ok(what + " stores the shop's secret and encrypts", 'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1],
-       answers, read('shop/journal'))
+    ok(what + " stores the shop's secret and encrypts",
+       'correct horse' in answers[0][1] and 'vault:v1:' in answers[1][1], answers, read('shop/journal'))
 
 
 def check_maintainer(what):
@@ -44,9 +48,8 @@ def the_guide():
     ok(f'the guide has {len(commands)} commands, and joins none with another',
        len(commands) <= 14 and not any(re.search(r'[;|&`]|\$\(', command) for _, command in commands), commands)
     approval, = (screen for (_, command), screen in zip(commands, screens) if ' approve ' in command)
-    ok('one approval brings the vaults into service', '4 of 4 vaults are serving, and 1 more may fail' in approval,
-       approval)
-    shown = re.findall(r'key (\w{40,64})', ''.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
+    ok('one approval brings the vaults into service', 'all 4 vaults serve' in approval, approval)
+    shown = re.findall(r'key (\w{40,64})', ' '.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
     ok("the signer has seen every sender's fingerprints", len(shown) == 8 and all(one in approval for one in shown),
        shown, approval)
     ok('it took one round', (roster()['serial'], roster()['quorum']) == (2, 2), roster())
@@ -66,7 +69,8 @@ def the_guide():
 def service_options():
     enable, before = 'pleiad-service enable agent ', read('shop/etc/pleiad/agent.env')
     for options, cause in [('--join team.json', 'both'), ('--join none.json --out a.reply', 'none.json'),
-                           ('--join journal --out a.reply', 'not an invitation'), ('--kv "a b"', 'space'),
+                           ('--join shop.reply --out a.reply', 'shop.reply: not an invitation'),
+                           ('--kv "a b"', 'space'),
                            ('--join team.json --out team.json', 'no reply'), ('--kw secret', '--kw'),
                            ('--dir other', 'leave out --dir'), ('--out', 'needs a value')]:
         status, screen = attempt('shop', enable + options)
@@ -94,7 +98,29 @@ def reinstalled_services():
         check(f'the new service on {host}')
 
 
+def separate_operators():
+    for who in 'ben', 'cy':
+        hosts.must(f'pleiad identity new --no-passphrase --out {who}.pem')
+    hosts.must('pleiad team init ann --admin ben=ben.pem.pub --admin cy=cy.pem.pub --no-passphrase'
+               f' --hosts {",".join(FOUR)} --invite team.json;'
+               'pleiad join team.json --dir ben --identity ben.pem; pleiad join team.json --dir cy --identity cy.pem')
+    for host in FOUR:
+        hosts.must(f'console {host} pleiad tpm key | pleiad tpm certify --name {host} > {host}/etc/pleiad/tpm.pem;'
+                   f'console {host} pleiad-service enable vault --operator $(pleiad vault operator); > {host}/logins')
+    measurement = re.search(r'pcr_digest\W+(\w{64})', hosts.on(FOUR[:1], 'pleiad tee show'))[1]
+    hosts.must(f'pleiad team found --measurement {measurement} --yes')
+    tpms = ''.join(' --tpm ' + digest for digest in hosts.on(FOUR, 'pleiad tpm key --digest').split())
+    done = hosts.shell('pleiad approve found.json --dir ben --yes' + tpms)
+    ok('a colleague who joined before the enrolment completes the founding', 'all 4 vaults serve' in done.stderr, done)
+    ok('nobody has logged in to a host', not any(read(host + '/logins') for host in FOUR))
+    done = hosts.shell('pleiad key create --dir cy --type ed25519 --name release')
+    ok('the third administrator finds the vaults', done.returncode == 0, done)
+
+
 def test():
+    if sys.argv[1:] == ['operators']:
+        hosts.make_site(FOUR)
+        return separate_operators()
     hosts.make_site([*FOUR, *SERVICES])
     the_guide()
     service_options()
