@@ -108,6 +108,13 @@ static json_t *compare(const struct pl_admin *admin, const struct pl_approval *r
         current_profiles(policy, text_of(json_object_get(summary, "document"), "app")));
 }
 
+bool request_is_genuine(struct pl_admin *admin, const struct pl_approval *request)
+{
+    json_auto_t *check =
+        pl_admin_read_policy(admin) == PL_OK ? compare(admin, request, NULL) : NULL;
+    return strcmp(text_of(check, "state"), "confirmed") == 0;
+}
+
 static json_t *check_record(struct console *c, const json_t *record)
 {
     struct key key PL_CLEANUP(key_close) = {0};
@@ -147,23 +154,34 @@ static void find_key_again(struct console *c, json_t *record)
                         !*name       ? json_null()
                         : e == PL_OK ? json_true()
                                      : json_string(name));
+    json_object_set_new(record, "text", roster_text(c, request));
 }
 
-pl_err request_check_pins(struct console *c, const char *id)
+pl_err approval_check_pins(struct console *c, struct pl_approval *request)
 {
-    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
-    json_auto_t *record = inbox_get(c, id);
-    const char *file = text_of(record, "file");
-    if (!c->roster || strcmp(text_of(record, "state"), "waiting") != 0 ||
-        pl_approval_open(&request, file, strlen(file)) != PL_OK || !pl_approval_ends_pins(request))
+    if (!pl_approval_ends_pins(request))
         return PL_OK;
     struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
     pl_err e = pl_inventory_take(&inventory, handle->hsm, NULL);
-    if (e == PL_OK && is_roster_record(record) && pl_inventory_summary(inventory)->records_unread)
+    if (e == PL_OK && is_roster_request(request) && pl_inventory_summary(inventory)->records_unread)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "the console cannot check the pins of the "
                                                    "team's names; sign this at a terminal");
     return e == PL_OK ? pl_approval_check_pins(request, inventory) : e;
+}
+
+pl_err request_check_signable(struct console *c, const char *id)
+{
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    json_auto_t *record = inbox_get(c, id);
+    const char *file = text_of(record, "file");
+    if (!c->roster || strcmp(text_of(record, "state"), "waiting") != 0)
+        return PL_OK;
+    PL_TRY(pl_approval_open(&request, file, strlen(file)));
+    if (is_roster_request(request) && roster_lists_new_tpm(request))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
+                              ROSTER_NEW_TPM "; download it, and run `pleiad approve FILE`");
+    return approval_check_pins(c, request);
 }
 
 struct reply request_check(const struct call *call)
@@ -173,7 +191,7 @@ struct reply request_check(const struct call *call)
         find_key_again(call->console, record);
         json_t *check = check_record(call->console, record);
         json_object_set_new(check, "at", json_integer(console_now()));
-        inbox_set_check(call->console, call->subject, check, json_object_get(record, "key_known"));
+        inbox_set_check(call->console, call->subject, check, record);
     }
     return request_show(call);
 }

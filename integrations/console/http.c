@@ -1,6 +1,6 @@
 /* The HTTP server: guards, routes and headers. A request is checked before its body is read. */
 #include "integrations/console/owners.h"
-#include "integrations/console/roster.h"
+#include "integrations/console/waiting.h"
 #include "platform/input/input.h"
 #include "platform/net/slots.h"
 
@@ -46,6 +46,9 @@ static const struct route {
     {"GET", "/api/requests", ROLE_APPROVER, request_list},
     {"POST", "/api/requests/*/decline", ROLE_APPROVER, request_decline},
     {"POST", "/api/requests/*/retry", ROLE_APPROVER, request_retry},
+    {"GET", "/api/waiting/*", ROLE_APPROVER, waiting_show},
+    {"GET", "/api/waiting/*/details", ROLE_APPROVER, waiting_details},
+    {"POST", "/api/waiting/*/approve", ROLE_APPROVER, waiting_approve},
     {"GET", "/api/overview", ROLE_APPROVER, overview_show},
     {"GET", "/api/team", ROLE_APPROVER, roster_show},
     {"GET", "/api/keys", ROLE_APPROVER, key_list},

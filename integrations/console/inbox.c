@@ -5,6 +5,7 @@
  *                                 or superseded, and why
  *   receipt                       the SHA-256 of the secret with which its sender may close it
  *   summary, key_known, own       what the page shows; `own` if the console made the request
+ *   text                          the signer's summary; records of release 0.3.0 lack it
  *   check                         how it compares with the vaults' policies; see check.c
  *   file, change                  while it waits: the approval file, and the console's own change
  *
@@ -159,6 +160,7 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
     json_auto_t *key_known = is_roster_request(request) || (change && c->roster)
                                  ? json_true()
                                  : request_key_known(c, request);
+    json_auto_t *text = roster_text(c, request);
     LOCK_INBOX(c);
     json_t *known = json_object_get(c->inbox, id);
     if (known)
@@ -169,6 +171,7 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
         json_pack("{ss,ss,ss,sI,sI,sO*,sO,sb}", "id", id, "state", "waiting", "from", from,
                   "received", (json_int_t)console_now(), "expires", (json_int_t)info->expires_s,
                   "change", change, "key_known", key_known, "own", change != NULL);
+    json_object_set(record, "text", text);
     pl_hex(receipt, PL_ARR(random));
     console_digest(receipt_id, pl_span_str(receipt));
     json_object_set_new(record, "receipt", json_string(receipt_id));
@@ -243,14 +246,17 @@ struct reply inbox_settle(struct console *c, const char *id, const char *state, 
     return r.status == 200 ? settle(c, record, state, note) : r;
 }
 
-void inbox_set_check(struct console *c, const char *id, json_t *check, json_t *key_known)
+void inbox_set_check(struct console *c, const char *id, json_t *check, const json_t *checked)
 {
     LOCK_INBOX(c);
     json_auto_t *owned = check;
     json_t *record = json_object_get(c->inbox, id);
     if (record)
-        json_decref(
-            update(c, record, json_pack("{sO,sO?}", "check", owned, "key_known", key_known)).body);
+        json_decref(update(c, record,
+                           json_pack("{sO,sO?,sO*}", "check", owned, "key_known",
+                                     json_object_get(checked, "key_known"), "text",
+                                     json_object_get(checked, "text")))
+                        .body);
 }
 
 json_t *inbox_get(struct console *c, const char *id)
@@ -277,13 +283,14 @@ json_t *inbox_list(struct console *c)
             json_object_set_new(short_summary, brief[i],
                                 json_deep_copy(json_object_get(summary, brief[i])));
         json_array_append_new(
-            list, json_pack("{ss,ss,ss,sI,sI,so,sb,so*,so?}", "id", id, "state", state_of(record),
-                            "from", text_of(record, "from"), "received",
+            list, json_pack("{ss,ss,ss,sI,sI,so,sb,so*,so?,ss}", "id", id, "state",
+                            state_of(record), "from", text_of(record, "from"), "received",
                             json_integer_value(json_object_get(record, "received")), "expires",
                             (json_int_t)expiry(record), "summary", short_summary, "own",
                             json_is_true(json_object_get(record, "own")), "check",
                             json_deep_copy(json_object_get(record, "check")), "key_known",
-                            json_deep_copy(json_object_get(record, "key_known"))));
+                            json_deep_copy(json_object_get(record, "key_known")), "text",
+                            text_of(record, "text")));
     }
     return list;
 }

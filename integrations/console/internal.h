@@ -30,7 +30,8 @@ struct console {
     struct pl_app *reader; /* parses descriptors for the inbox */
     struct handles *handles;
     struct overview *overview;
-    struct roster *roster; /* NULL unless the folder is a team's */
+    struct roster *roster;   /* NULL unless the folder is a team's */
+    struct waiting *waiting; /* likewise */
     struct server *server;
     /* Changes are made one at a time, but a freeze waits for no change of a policy. */
     pthread_mutex_t policy_lock, state_lock;
@@ -131,8 +132,8 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
 void inbox_follow_roster(struct console *c);
 /* A copy of a record, in which `state` may be "expired"; NULL if there is none. */
 json_t *inbox_get(struct console *c, const char *id);
-/* Takes over `check`, and borrows `key_known`. */
-void inbox_set_check(struct console *c, const char *id, json_t *check, json_t *key_known);
+/* Takes over `check`, and borrows `key_known` and `text` from `checked`, a copy of the record. */
+void inbox_set_check(struct console *c, const char *id, json_t *check, const json_t *checked);
 json_t *inbox_list(struct console *c); /* a few members of each */
 struct reply inbox_add_passkey(struct console *c, const char *id,
                                const struct pl_passkey_assertion *assertion);
@@ -144,16 +145,21 @@ struct reply inbox_check_waiting(const json_t *record);
 /* summary.c: pl_approval_describe() with `needed`, `missing`, `requester_name`, and in a team
  * `requester_member`. The request has passed roster_check(). */
 json_t *request_summary(const struct console *c, const struct pl_approval *request);
+/* pl_approvals_summary() as a JSON string; NULL on error. */
+json_t *request_text(struct pl_approval *const *request, size_t n);
 json_t *request_key_known(const struct console *c, struct pl_approval *request);
-/* check.c: pl_approval_check_pins() for a request in the inbox. It asks the vaults. */
-PL_CHECKED pl_err request_check_pins(struct console *c, const char *id);
 /* GROUP/NAME of the principal whose key has this hash, or null. */
 json_t *principal_with(const json_t *policy, const char *hash);
 /* The position of the target among the key's vaults; key->vaults if it is not one of them. */
 size_t target_position(const struct pl_descriptor_info *key,
                        const struct pl_approval_target *target);
 
-/* check.c */
+/* check.c. These ask the vaults. */
+PL_CHECKED pl_err approval_check_pins(struct console *c, struct pl_approval *request);
+/* Whether a passkey may sign this request of the inbox. */
+PL_CHECKED pl_err request_check_signable(struct console *c, const char *id);
+/* Whether the key's vaults serve the policies that the request has. */
+bool request_is_genuine(struct pl_admin *admin, const struct pl_approval *request);
 handler request_check;
 
 /* requests.c */

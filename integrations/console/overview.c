@@ -1,8 +1,8 @@
 /* The health of vaults and keys. A thread takes snapshots, and pages are cut from the newest one,
  * so that neither a silent vault nor the number of keys delays them. Between snapshots, that thread
- * finishes changes and follows a team's roster. */
+ * finishes changes and follows a team's roster and waiting requests. */
 #include "integrations/console/changes.h"
-#include "integrations/console/roster.h"
+#include "integrations/console/waiting.h"
 #include "pleiad/inventory.h"
 
 #include <stdlib.h>
@@ -140,6 +140,7 @@ static void *watch(void *arg)
         pthread_mutex_unlock(&o->lock);
         const bool has_roster = roster_follow(o->console);
         const bool unfinished = unfinished_continue(o->console);
+        waiting_follow(o->console);
         const struct timespec next = {.tv_sec = time(NULL) + 1};
         pthread_mutex_lock(&o->lock);
         if (o->ending || o->wanted)

@@ -2,6 +2,7 @@
 #include "integrations/console/changes.h"
 #include "platform/failure.h"
 #include "pleiad/repair.h"
+#include "pleiad/access.h"
 #include "private/cleanup.h"
 
 #include <stdlib.h>
@@ -284,6 +285,8 @@ struct reply change_ask(struct key *key, json_t *change)
     if (e == PL_OK)
         e = pl_admin_request(key->admin, &PL_REQUEST_SPEC(.op = op, .life_s = REQUEST_LIFE_S),
                              &request);
+    if (e == PL_OK && key->console->roster) /* for the key's name in the summary */
+        (void)!pl_approval_resolve_key(request, key->handle->hsm);
     vaults_not_awaited(NULL);
     vaults_only(NULL);
     return e == PL_OK ? inbox_add(key->console, request, "", change) : change_error(key, change, e);

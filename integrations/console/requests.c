@@ -1,5 +1,5 @@
 /* The routes of the inbox, for requesters and for people. */
-#include "integrations/console/roster.h"
+#include "integrations/console/waiting.h"
 #include "private/cleanup.h"
 
 #include <stdio.h>
@@ -47,8 +47,8 @@ struct reply requester_close(const struct call *call)
 
 struct reply request_list(const struct call *call)
 {
-    return reply_ok(json_pack("{so,sI}", "requests", inbox_list(call->console), "now",
-                              (json_int_t)console_now()));
+    return reply_ok(json_pack("{so,so*,sI}", "requests", inbox_list(call->console), "team",
+                              waiting_list(call->console), "now", (json_int_t)console_now()));
 }
 
 struct reply request_show(const struct call *call)
@@ -100,9 +100,11 @@ struct reply request_approve(const struct call *call)
     struct assertion a;
     if (!assertion_read(&a, call->json))
         return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");
-    const pl_err e = request_check_pins(call->console, call->subject);
+    const pl_err e = request_check_signable(call->console, call->subject);
     if (e != PL_OK)
-        return reply_error(e, pl_hsm_detail());
+        return pl_err_code(e) == PL_E_APPROVAL_OP
+                   ? reply_refuse(422, pl_error_name(e), "%s", pl_hsm_detail())
+                   : reply_error(e, pl_hsm_detail());
     const struct reply r = inbox_add_passkey(call->console, call->subject, &a.parts);
     if (r.status != 200)
         return r;

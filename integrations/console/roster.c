@@ -10,11 +10,6 @@
 /* How old the roster may become while somebody looks at it or waits for it, and otherwise. */
 enum { WATCHED_S = 2, IDLE_S = 60 };
 
-struct reading {
-    struct pl_app *app;
-    struct pl_team *team;
-};
-
 struct roster {
     pthread_mutex_t lock;   /* of `now`; it may be taken under the inbox's */
     pthread_mutex_t asking; /* held while the vaults are asked */
@@ -36,13 +31,13 @@ bool is_roster_record(const json_t *record)
 
 /* ---- Following ------------------------------------------------------------------------------- */
 
-static void reading_close(struct reading *r)
+void reading_close(struct reading *r)
 {
     pl_team_close(r->team);
     pl_app_close(r->app);
 }
 
-static pl_err read_roster(struct reading *out, const struct console *c)
+pl_err reading_open(struct reading *out, const struct console *c)
 {
     const char *folder = c->config->hsm.folder;
     PL_TRY(pl_hsm_folder_app(&out->app, &(struct pl_app_config){.no_tee = true}, folder));
@@ -68,12 +63,12 @@ static void adopt(struct console *c, struct reading *fresh)
     overview_refresh(c);
 }
 
-static void renew(struct console *c)
+void roster_renew(struct console *c)
 {
     struct reading fresh PL_CLEANUP(reading_close) = {0};
     pthread_mutex_lock(&c->roster->asking);
     c->roster->watched = false;
-    const pl_err e = read_roster(&fresh, c);
+    const pl_err e = reading_open(&fresh, c);
     if (e == PL_OK)
         adopt(c, &fresh);
     else
@@ -86,7 +81,7 @@ bool roster_follow(struct console *c)
 {
     const struct roster *r = c->roster;
     if (r && (pl_clock_mono_ms() - r->read_ms) / 1000 >= (r->watched ? WATCHED_S : IDLE_S))
-        renew(c);
+        roster_renew(c);
     return r != NULL;
 }
 
@@ -109,6 +104,25 @@ static void add_key_digest(json_t *member)
     json_object_set_new(member, "spki_sha256", json_string(digest));
 }
 
+static json_t *find_own(const struct roster *r, const json_t *roster)
+{
+    json_t *member;
+    size_t i;
+    json_array_foreach(json_object_get(roster, "members"), i, member)
+    {
+        if (strcmp(text_of(member, "key"), r->own_key) == 0)
+            return json_incref(member);
+    }
+    return NULL;
+}
+
+json_t *roster_own(const struct console *c, const struct reading *r)
+{
+    const struct pl_bytes text = pl_team_about(r->team)->roster;
+    json_auto_t *roster = json_loadb(text.p, text.n, 0, NULL);
+    return find_own(c->roster, roster);
+}
+
 /* `own` is the member whose folder this is, unless the roster does not list its key. */
 static json_t *describe(struct roster *r)
 {
@@ -126,9 +140,8 @@ static json_t *describe(struct roster *r)
     json_array_foreach(json_object_get(json_object_get(team, "roster"), "members"), i, member)
     {
         add_key_digest(member);
-        if (strcmp(text_of(member, "key"), r->own_key) == 0)
-            json_object_set(team, "own", member);
     }
+    json_object_set_new(team, "own", find_own(r, json_object_get(team, "roster")));
     return team;
 }
 
@@ -157,7 +170,7 @@ bool roster_approves(struct console *c, const char *policy)
     roster_watch(c);
     if (lists_policy(c->roster, policy))
         return true;
-    renew(c);
+    roster_renew(c);
     return lists_policy(c->roster, policy);
 }
 
@@ -200,7 +213,7 @@ pl_err roster_start(struct console *c)
     pthread_mutex_init(&r->asking, NULL);
     pl_err e = read_own_key(r, folder);
     if (e == PL_OK)
-        e = read_roster(&r->now, c);
+        e = reading_open(&r->now, c);
     PL_TRY(pl_hsm_explain(e, "%s", *pl_hsm_detail() ? pl_hsm_detail() : folder));
     r->read_ms = pl_clock_mono_ms();
     inbox_follow_roster(c);
@@ -219,6 +232,11 @@ void roster_stop(struct console *c)
 /* A console that is built without OpenPGP refuses a request with a new custodian's signature. */
 extern pl_keyring_verify_fn pl_ls_custodian_verify __attribute__((weak));
 
+pl_err roster_check_custodians(const struct pl_approval *request)
+{
+    return pl_custodian_verify_request(request, (struct pl_bytes){0}, pl_ls_custodian_verify);
+}
+
 pl_err roster_check(const struct console *c, struct pl_approval *request)
 {
     struct roster *r = c->roster;
@@ -227,9 +245,20 @@ pl_err roster_check(const struct console *c, struct pl_approval *request)
     pthread_mutex_lock(&r->lock);
     pl_err e = pl_team_check(r->now.team, request);
     if (e == PL_OK)
-        e = pl_custodian_verify_request(request, (struct pl_bytes){0}, pl_ls_custodian_verify);
+        e = roster_check_custodians(request);
     pthread_mutex_unlock(&r->lock);
     return e;
+}
+
+json_t *roster_text(const struct console *c, struct pl_approval *request)
+{
+    struct roster *r = c->roster;
+    if (!r)
+        return request_text(&request, 1);
+    pthread_mutex_lock(&r->lock);
+    json_t *text = pl_team_check(r->now.team, request) == PL_OK ? request_text(&request, 1) : NULL;
+    pthread_mutex_unlock(&r->lock);
+    return text;
 }
 
 pl_err roster_admit(struct console *c, struct pl_approval *request)
@@ -238,7 +267,7 @@ pl_err roster_admit(struct console *c, struct pl_approval *request)
     roster_watch(c);
     if (pl_err_code(e) != PL_E_ROSTER_FORK)
         return e;
-    renew(c);
+    roster_renew(c);
     return roster_check(c, request);
 }
 
@@ -263,28 +292,14 @@ json_t *roster_member(const struct console *c, const uint8_t spki_sha256[static 
     return name;
 }
 
-static bool removes_vault(const struct pl_team *team, const struct pl_approval *request)
-{
-    const struct pl_bytes now = pl_team_about(team)->roster, text = pl_approval_bytes(request);
-    const struct pl_span next =
-        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
-    json_auto_t *roster = json_loadb(now.p, now.n, 0, NULL);
-    const json_t *vaults = json_object_get(roster, "vaults");
-    for (size_t i = 0; i < json_array_size(vaults); i++)
-        if (!pl_span_contains(pl_json_member(next, "vaults"),
-                              text_of(json_array_get(vaults, i), "vault_id")))
-            return true;
-    return !roster;
-}
-
 /* A vault's removal is left to the command that waits for it, which first checks what it would lose
  * now. */
 static pl_err publish(struct reading *fresh, const struct console *c, const char *file)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
-    PL_TRY(read_roster(fresh, c));
+    PL_TRY(reading_open(fresh, c));
     PL_TRY(pl_approval_open(&request, file, strlen(file)));
-    return removes_vault(fresh->team, request) ? PL_OK : pl_team_apply(fresh->team, request, NULL);
+    return roster_removes_vault(request) ? PL_OK : pl_team_apply(fresh->team, request, NULL);
 }
 
 /* Adopting the new roster closes the request. */

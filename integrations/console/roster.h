@@ -5,11 +5,23 @@
 #include "integrations/console/internal.h"
 #include "pleiad/team.h"
 
+/* A roster of one's own, which no other thread replaces. */
+struct reading {
+    struct pl_app *app;
+    struct pl_team *team;
+};
+/* Asks the vaults for the newest. Close a zeroed *out in any case. */
+PL_CHECKED pl_err reading_open(struct reading *out, const struct console *c);
+void reading_close(struct reading *r);
+/* Its entry for the member whose folder this is; NULL if it has none. */
+json_t *roster_own(const struct console *c, const struct reading *r);
+
 /* Needs the loaded inbox. Stop it also after an error. */
 PL_CHECKED pl_err roster_start(struct console *c);
 void roster_stop(struct console *c);
 /* Asks the vaults for a newer roster if that is due. Returns whether there is a roster. */
 bool roster_follow(struct console *c);
+void roster_renew(struct console *c);       /* at once */
 void roster_watch(const struct console *c); /* somebody depends on it, so it is due sooner */
 handler roster_show;
 
@@ -22,11 +34,24 @@ json_t *roster_member(const struct console *c, const uint8_t spki_sha256[static 
 
 bool is_roster_request(const struct pl_approval *request);
 bool is_roster_record(const json_t *record); /* of the inbox */
-/* pl_team_check() with the roster that the console has. */
+PL_CHECKED pl_err roster_check_custodians(const struct pl_approval *request);
+/* That, and pl_team_check() with the roster that the console has. */
 PL_CHECKED pl_err roster_check(const struct console *c, struct pl_approval *request);
-/* The same for a new request, which may know a newer roster. The inbox must not be locked. */
+/* request_text() with the members' names from that roster. */
+json_t *roster_text(const struct console *c, struct pl_approval *request);
+/* roster_check() for a new request, which may know a newer roster. The inbox must not be locked. */
 PL_CHECKED pl_err roster_admit(struct console *c, struct pl_approval *request);
 /* Sends the roster of a waiting request to the vaults, or notes in the request why that failed. */
 void roster_continue(struct console *c, const char *id);
+
+/* ---- obstacles.c: about a request for a roster that has passed pl_team_check() --------------- */
+
+#define ROSTER_NEW_TPM "it lists a new TPM, which each signer must confirm with the vault's host"
+
+bool roster_changes(const struct pl_approval *request, const char *name); /* such as "vaults" */
+bool roster_removes_vault(const struct pl_approval *request);
+bool roster_lists_new_tpm(const struct pl_approval *request);
+/* Why the console cannot make a signer's checks, as a clause; NULL if it can. */
+const char *roster_obstacle(const struct pl_approval *request);
 
 #endif

@@ -1,7 +1,7 @@
 /* The console's start and end. */
 #include "integrations/console/changes.h"
 #include "integrations/console/owners.h"
-#include "integrations/console/roster.h"
+#include "integrations/console/waiting.h"
 #include "platform/memory_limit.h"
 
 #include <fcntl.h>
@@ -61,6 +61,7 @@ static pl_err start(struct console *c)
     PL_TRY(access_start(c));
     inbox_load(c);
     PL_TRY(roster_start(c));
+    PL_TRY(waiting_start(c));
     PL_TRY(owners_start(c));
     PL_TRY(handles_start(c));
     PL_TRY(
@@ -87,6 +88,7 @@ static pl_err serve(struct console *c)
         continue;
     server_stop(c);
     overview_stop(c);
+    waiting_stop(c);
     roster_stop(c);
     pl_app_close(c->reader);
     pl_app_close(c->app);

@@ -2,6 +2,7 @@
 #include "integrations/console/roster.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "private/summary.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -59,6 +60,15 @@ json_t *request_key_known(const struct console *c, struct pl_approval *request)
     json_t *known = check_name(c->reader, c->config->hsm.folder, request);
     pthread_mutex_unlock(&reading);
     return known;
+}
+
+json_t *request_text(struct pl_approval *const *request, size_t n)
+{
+    struct pl_hsm_result *lines PL_CLEANUP(pl_result_cleanup) = NULL;
+    const struct pl_summary_spec spec = {.request = request, .requests = n};
+    return pl_approvals_summary(&lines, &spec) == PL_OK
+               ? json_string(pl_hsm_result_bytes(lines, NULL))
+               : NULL;
 }
 
 /* How many approvals the request lacks without any of its signatures. */

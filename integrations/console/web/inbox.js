@@ -1,20 +1,21 @@
 // The list of requests.
 import { api } from './api.js';
-import { badge, el, empty, fill, follow, heading, relative } from './dom.js';
-import { beneficiary, count, progress, requestTitle, STATES } from './words.js';
+import { badge, el, empty, fill, follow, heading, notice, relative } from './dom.js';
+import { waitingRow } from './waiting.js';
+import { beneficiary, count, progress, requestTitle, sentence, STATES } from './words.js';
 
 const EARLIER_MAX = 30;
 
-/** @param {InboxRecord} record */
+/** @param {InboxRecord | WaitingCard} record */
 const isWaiting = (record) => record.state === 'waiting';
 
 /**
  * Shows the number of waiting requests on the inbox's tab.
- * @param {InboxRecord[]} records
+ * @param {Inbox} inbox
  */
-export function showWaiting(records) {
+export function showWaiting({ requests, team }) {
   const counter = document.querySelector('#tab-inbox .count');
-  if (counter) fill(counter, records.filter(isWaiting).length || '');
+  if (counter) fill(counter, [...requests, ...(team ? team.cards : [])].filter(isWaiting).length || '');
 }
 
 /** @param {InboxRecord} record */
@@ -23,6 +24,7 @@ function row(record) {
   const differs = isWaiting(record) && record.check && record.check.state === 'differs';
   return el('a', { class: 'row', href: `#/request/${record.id}` },
     el('div', 'grow', el('strong', '', requestTitle(record)),
+      isWaiting(record) && record.text && el('p', 'summary', record.text),
       el('p', 'faint', `For ${beneficiary(record).replace(/^[A-Z]/, (first) => first.toLowerCase())}`,
         isWaiting(record) && record.from && ` \u00b7 from ${record.from} (claimed)`, ' \u00b7 ',
         isWaiting(record) ? ['expires ', relative(record.expires)] : relative(record.received)),
@@ -42,16 +44,21 @@ export async function inboxPage(view) {
     asked.add(id);
     checks = checks.then(() => (view.active() ? api(`requests/${id}/check`, {}).then(() => refresh()) : undefined)).catch(() => {});
   };
-  const refresh = await follow(view, () => api('requests'), (/** @type {{requests: InboxRecord[]}} */ { requests }) => {
+  const refresh = await follow(view, () => api('requests'), (/** @type {Inbox} */ inbox) => {
+    const { requests, team = { cards: [] } } = inbox;
+    const cards = [...team.cards].sort((a, b) => b.date - a.date);
     const newest = [...requests].sort((a, b) => b.received - a.received);
     const waiting = newest.filter(isWaiting), earlier = newest.filter((record) => !isWaiting(record));
-    showWaiting(requests);
+    showWaiting(inbox);
     waiting.forEach(check);
+    const open = [...cards.filter(isWaiting).map(waitingRow), ...waiting.map(row)];
+    const closed = [...cards.filter((card) => !isWaiting(card)).map(waitingRow), ...earlier.slice(0, EARLIER_MAX).map(row)];
     fill(view.root,
-      heading('Inbox', waiting.length ? `${count(waiting.length, 'request')} waiting for approval` : 'Requests for approval arrive here'),
-      waiting.length ? el('section', 'card rows', waiting.map(row))
-        : empty('check', 'Nothing is waiting', 'Send a request with ',
-          el('code', '', `pleiad approval request --to ${location.origin}`)),
-      earlier.length > 0 && [el('h2', 'section', 'Earlier'), el('section', 'card rows', earlier.slice(0, EARLIER_MAX).map(row))]);
+      heading('Inbox', open.length ? `${count(open.length, 'request')} waiting for approval` : 'Requests for approval arrive here'),
+      team.error && notice('warn', 'The team\u2019s waiting requests cannot be read. ', sentence(team.error)),
+      open.length ? el('section', 'card rows', open)
+        : empty('check', 'Nothing is waiting', inbox.team ? 'A command that needs the quorum leaves its request here.'
+          : ['Send a request with ', el('code', '', `pleiad approval request --to ${location.origin}`)]),
+      closed.length > 0 && [el('h2', 'section', 'Earlier'), el('section', 'card rows', closed)]);
   }, () => 2000);
 }

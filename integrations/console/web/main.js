@@ -11,6 +11,7 @@ import { requestPage } from './request.js';
 import { teamPage } from './team.js';
 import { watchTrouble } from './trouble.js';
 import { upgradesPage } from './upgrades.js';
+import { waitingPage } from './waiting.js';
 
 /** @type {[Parameters<typeof icon>[0], string][]} */
 const TABS = [['inbox', 'Inbox'], ['overview', 'Overview'], ['upgrades', 'Upgrades'], ['audit', 'Audit'], ['team', 'Team'],
@@ -20,6 +21,7 @@ const TABS = [['inbox', 'Inbox'], ['overview', 'Overview'], ['upgrades', 'Upgrad
 const PAGES = new Map(Object.entries({
   inbox: { tab: 'inbox', show: inboxPage },
   request: { tab: 'inbox', show: requestPage },
+  waiting: { tab: 'inbox', show: waitingPage },
   overview: { tab: 'overview', show: overviewPage },
   key: { tab: 'overview', show: keyPage },
   upgrades: { tab: 'upgrades', show: upgradesPage },
@@ -121,7 +123,7 @@ async function route() {
 
 function refreshCount() {
   // The page itself reports a console that does not answer.
-  if (part('nav').firstChild && !document.hidden) api('requests').then((list) => showWaiting(list.requests), () => {});
+  if (part('nav').firstChild && !document.hidden) api('requests').then(showWaiting, () => {});
 }
 
 window.addEventListener('hashchange', () => {

@@ -39,6 +39,12 @@ function input(summary) {
 const batch = ({ document }) => document && document.items &&
   card('Items', el('ol', 'items', document.items.map((line) => el('li', '', el('code', '', line)))));
 
+/**
+ * What a signer reads first. The console has computed it from the signed content.
+ * @param {string | undefined} text
+ */
+export const summaryCard = (text) => text && card('Summary', el('p', 'summary', text));
+
 /** @param {Summary} summary */
 const isRoster = (summary) => summary.op === 'roster';
 
@@ -56,12 +62,13 @@ const claims = ({ reason, file_name: file }) => (reason || file) &&
  */
 function rosterDetails(record) {
   const [title, ...lines] = record.summary.display.split('\n');
+  const changes = [el('p', 'faint', title), el('div', 'changes', lines.map((line) => el('p', '', line)))];
   return [
-    card('What changes', el('p', 'faint', title), el('div', 'changes', lines.map((line) => el('p', '', line)))),
+    !record.text && card('What changes', changes),
     card('Request', facts([
       ['Sent from', record.from && [record.from, ' ', el('span', 'faint', '(claimed)')]],
       record.state === 'waiting' ? ['Expires', relative(record.expires)] : ['Received', relative(record.received)],
-    ]), claims(record.summary))];
+    ]), claims(record.summary), record.text && el('details', '', el('summary', '', 'The exact change that is signed'), changes))];
 }
 
 /** @param {InboxRecord} record */
@@ -70,8 +77,8 @@ function signAtTerminal({ id, summary }) {
   const name = `roster-${summary.code}.json`, errors = el('div', '');
   const save = async () => download(name, JSON.stringify(await api(`requests/${id}/file`)));
   fill(body, el('p', '', 'Download the request, and sign it with your own key. Your terminal shows the change independently of this page.'),
-    el('pre', 'inset', `pleiad approval sign ${name} --out signed.json\npleiad team apply signed.json`,
-      summary.missing > 1 && ` --to ${location.origin} --to-token TOKEN`), errors,
+    el('pre', 'inset', `pleiad approve ${name}`,
+      summary.missing > 1 && `\npleiad team apply ${name} --to ${location.origin} --to-token TOKEN`), errors,
     el('div', 'actions', button('Download', '', save, errors), button('Close', 'primary', close)));
 }
 
@@ -115,8 +122,8 @@ function change({ own, check, summary }) {
   return planView(own ? summary : { ...summary, current: (check && check.current) || claimed });
 }
 
-/** @param {Summary} summary */
-const signers = (summary) => summary.approvals.length > 0 && el('ul', 'signers', summary.approvals.map((approval) =>
+/** @param {Pick<Summary, 'approvals'>} summary */
+export const signers = (summary) => summary.approvals.length > 0 && el('ul', 'signers', summary.approvals.map((approval) =>
   el('li', '', approval.error ? badge('bad', 'Invalid signature') : approval.principal && icon('check'),
     approval.principal || (approval.sub ? `${approval.sub} (unverified token)` : `Unknown key ${short(approval.authenticator)}`))));
 
@@ -175,7 +182,7 @@ export async function requestPage(view, id) {
     const waiting = record.state === 'waiting';
     fill(view.root, view.session && back('#/inbox', 'Inbox'), heading([requestTitle(record), ' ', badge(tone, word)]),
       !waiting && notice(tone, ENDINGS[record.state], ' ', record.note), verdict(record),
-      el('div', 'columns', el('div', 'stack', details(record), batch(summary), change(record)),
+      el('div', 'columns', el('div', 'stack', summaryCard(record.text), details(record), batch(summary), change(record)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && !record.own && el('p', 'faint', 'Approve only if the requester sees the same code.')),

@@ -33,9 +33,16 @@ interface Summary extends Plan {
 }
 interface InboxRecord {
   id: string; state: string; from: string; received: number; expires: number; summary: Summary;
-  note?: string; own?: boolean; key_known?: boolean | string | null;
+  text?: string; note?: string; own?: boolean; key_known?: boolean | string | null;
   check?: { state: string; reason?: string; requester_name?: string | null; current?: Record<string, Profile> };
 }
+interface WaitingItem extends Challenge, Pick<Summary, 'op' | 'name' | 'missing' | 'approvals'> {}
+/** A request in the team's records; see waiting.c. A forgery has no code. */
+interface WaitingCard {
+  id: string; code: string; requester: string; date: number; op: string; keys: number;
+  state: 'waiting' | 'done' | 'refused'; note: string; signable: boolean; text?: string; missing?: number; items?: WaitingItem[];
+}
+interface Inbox { requests: InboxRecord[]; team?: { cards: WaitingCard[]; error?: string } }
 
 interface Member { name: string; role: string; spki_sha256?: string }
 interface Roster {

@@ -16,6 +16,7 @@ export const STATES = {
   waiting: ['info', 'Waiting'], done: ['good', 'Done'], collected: ['good', 'Approved'],
   declined: ['bad', 'Declined'], failed: ['bad', 'Failed'], expired: ['plain', 'Expired'],
   withdrawn: ['plain', 'Withdrawn'], partial: ['warn', 'Unfinished'], superseded: ['plain', 'Superseded'],
+  refused: ['bad', 'Refused'],
 };
 
 /**
@@ -30,8 +31,14 @@ export const keyName = ({ summary, key_known: known }) => (typeof known === 'str
  */
 export const isReshare = ({ op, document }) => op === 'hand_over' && Boolean(document && document.summary);
 
+/** @param {string} op */
+export const operation = (op) => OPERATIONS.get(op) || op;
+
 /** @param {Summary} summary */
-const verb = (summary) => (isReshare(summary) ? 'Reshare' : OPERATIONS.get(summary.op) || summary.op);
+const verb = (summary) => (isReshare(summary) ? 'Reshare' : operation(summary.op));
+
+/** @param {string} clause */
+export const sentence = (clause) => clause && `${clause.charAt(0).toUpperCase()}${clause.slice(1).replace(/\.$/, '')}.`;
 
 /** @param {InboxRecord} record */
 export const requestTitle = (record) =>

@@ -52,9 +52,8 @@ await step('one command asks for a new passkey, and another administrator agrees
   await ann.goto(await job.find(/Approve at +(\S+)/));
   await see(ann, "Accept bob's passkey");
   await click(ann, 'Sign at a terminal');
-  const [sign, apply] = await takeDialog(ann);
-  pleiad(...sign, '--yes');
-  pleiad(...apply);
+  const [approve] = await takeDialog(ann);
+  pleiad(...approve, '--yes');
   assert.equal(await job.done, 0, job.output);
   await bob.reload();
   await see(bob, 'In the roster for bob');

@@ -27,14 +27,16 @@ class Passkey:
         registered = a.api('passkeys', {'name': name, 'credential_id': self.id, 'public_key': encode(cose)})
         Path(f'{name}.json').write_text(json.dumps(registered['principal'], indent=2))
 
-    def tap(self, request, origin=None):
-        client = json.dumps({'type': 'webauthn.get', 'challenge': encode(bytes.fromhex(request)),
+    def sign(self, challenge, origin=None):
+        client = json.dumps({'type': 'webauthn.get', 'challenge': challenge,
                              'origin': origin or self.a.console.url}).encode()
         data = hashlib.sha256(b'localhost').digest() + b'\x05' + bytes(4)
         signature = self.private.sign(data + hashlib.sha256(client).digest(), ec.ECDSA(hashes.SHA256()))
-        return self.a.api(f'requests/{request}/approve', {
-            'credential_id': self.id, 'authenticator_data': encode(data), 'client_data': encode(client),
-            'signature': encode(signature)})
+        return {'credential_id': self.id, 'authenticator_data': encode(data), 'client_data': encode(client),
+                'signature': encode(signature)}
+
+    def tap(self, request, origin=None):
+        return self.a.api(f'requests/{request}/approve', self.sign(encode(bytes.fromhex(request)), origin))
 
 
 def ask(a, *words):

@@ -1,0 +1,387 @@
+/* The cards of the requests that wait in the team's records. The overview's thread reads them while
+ * somebody looks, so that no page waits for a vault. A tap is judged by the records, not by a card:
+ *
+ *   id, code, requester, date, op, keys   what the requester has signed; see pleiad-approve(1)
+ *   state, note     waiting, done or refused, and what keeps it from being approved here
+ *   signable        whether the page offers a passkey
+ *   text, missing   the signer's summary, and the most signatures that an item lacks
+ *   items, details  for each item, what a passkey signs, and its whole statement and policy
+ *   written, due    when its record was last written, and when it is checked again
+ *   completed       when this console made its change */
+#include "integrations/console/waiting.h"
+#include "private/cleanup.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    LIST_S = 5,
+    CHECK_S = 20,
+    REST_FACTOR = 10, /* so that checking many keys takes at most a tenth of the time */
+    COMPLETED_S = 24 * 3600,
+};
+
+struct waiting {
+    pthread_mutex_t lock;    /* of `cards` and `error` */
+    pthread_mutex_t working; /* held during a review, and by whoever replaces a card */
+    json_t *cards;           /* by id */
+    json_t *error;           /* why the records were not read, or NULL */
+    int64_t read_ms;
+    _Atomic bool watched;
+};
+
+pl_err waiting_start(struct console *c)
+{
+    if (!c->roster)
+        return PL_OK;
+    c->waiting = malloc(sizeof(*c->waiting));
+    PL_REQUIRE(c->waiting, NO_MEMORY);
+    *c->waiting = (struct waiting){.lock = PTHREAD_MUTEX_INITIALIZER,
+                                   .working = PTHREAD_MUTEX_INITIALIZER,
+                                   .cards = json_object()};
+    return PL_OK;
+}
+
+void waiting_stop(struct console *c)
+{
+    if (!c->waiting)
+        return;
+    json_decref(c->waiting->cards);
+    json_decref(c->waiting->error);
+    free(c->waiting);
+}
+
+static json_t *copy_card(struct waiting *all, const char *id)
+{
+    pthread_mutex_lock(&all->lock);
+    json_t *card = json_deep_copy(json_object_get(all->cards, id));
+    pthread_mutex_unlock(&all->lock);
+    return card;
+}
+
+static int64_t number_of(const json_t *card, const char *name)
+{
+    return json_integer_value(json_object_get(card, name));
+}
+
+static bool has_state(const json_t *card, const char *state)
+{
+    return strcmp(text_of(card, "state"), state) == 0;
+}
+
+/* ---- Making a card --------------------------------------------------------------------------- */
+
+static bool is_void(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_APPROVAL_FILE || code == PL_E_ROSTER_STALE ||
+           code == PL_E_CHANGE_OVERTAKEN || code == PL_E_STATEMENT_EXPIRED ||
+           code == PL_E_STATEMENT_SPENT;
+}
+
+static const char *cause_of(pl_err e)
+{
+    const bool is_whole = is_void(e) || pl_err_code(e) == PL_E_APPROVAL_OP;
+    return is_whole && *pl_hsm_detail() ? pl_hsm_detail() : pl_error_message(e, pl_hsm_detail());
+}
+
+static void set_state(json_t *card, const char *state, const char *note)
+{
+    json_object_set_new(card, "state", json_string(state));
+    json_object_set_new(card, "note", json_string(note));
+    json_object_set_new(card, "signable", json_boolean(has_state(card, "waiting") && !*note));
+}
+
+static void set_failure(json_t *card, pl_err e)
+{
+    set_state(card, is_void(e) ? "refused" : "waiting", cause_of(e));
+}
+
+static void add_item(json_t *card, const struct pl_approval *item)
+{
+    struct pl_hsm_result *result = NULL;
+    const struct pl_approval_target *first = pl_approval_target_at(item, 0);
+    json_auto_t *all = pl_approval_describe(item, &result) == PL_OK ? json_of(result) : NULL;
+    json_array_append_new(json_object_get(card, "items"),
+                          json_pack("{ss,ss,ss,sO,sO,sI}", "op", text_of(all, "op"), "name",
+                                    text_of(all, "name"), "challenge", text_of(all, "challenge"),
+                                    "passkeys", json_object_get(all, "passkeys"), "approvals",
+                                    json_object_get(all, "approvals"), "missing",
+                                    (json_int_t)pl_approval_missing(item)));
+    json_array_append_new(
+        json_object_get(card, "details"),
+        json_pack("{ss,so*}", "display", text_of(all, "display"), "policy",
+                  first ? json_loadb(first->policy.p, first->policy.n, 0, NULL) : NULL));
+}
+
+static void set_items(json_t *card, const struct pl_waiting *w)
+{
+    size_t n;
+    struct pl_approval *const *item = pl_waiting_items(w, &n);
+    json_object_set_new(card, "missing", json_integer((json_int_t)pl_waiting_missing(w)));
+    json_object_set_new(card, "items", json_array());
+    json_object_set_new(card, "details", json_array());
+    for (size_t i = 0; pl_waiting_about(w)->keys <= REVIEW_KEYS_MAX && i < n; i++)
+        add_item(card, item[i]);
+}
+
+static void set_unfinished(json_t *card)
+{
+    json_auto_t *note = json_sprintf("the maintainer does whatever the vaults and keys still need, "
+                                     "and so does `pleiad approve %s`",
+                                     text_of(card, "code"));
+    set_state(card, "done", note ? json_string_value(note) : "");
+}
+
+static void complete_if_ready(json_t *card, const struct review *v)
+{
+    bool finished = false;
+    if (!review_is_ready(v))
+        return;
+    const pl_err e = review_complete(&finished, v);
+    if (e != PL_OK) {
+        set_failure(card, e);
+        return;
+    }
+    json_object_set_new(card, "completed", json_integer(console_now()));
+    if (finished)
+        set_state(card, "done", "");
+    else
+        set_unfinished(card);
+}
+
+static void judge(json_t *card, struct review *v, struct pl_waiting *w)
+{
+    size_t n;
+    bool done = false;
+    const pl_err loaded = review_load(v, w);
+    const pl_err e = loaded == PL_OK ? review_check(&done, v) : loaded;
+    if (e != PL_OK)
+        set_failure(card, e);
+    else if (pl_waiting_about(w)->in_force)
+        set_unfinished(card);
+    else
+        set_state(card, done ? "done" : "waiting", "");
+    if (loaded != PL_OK || pl_waiting_about(w)->in_force)
+        return;
+    struct pl_approval *const *item = pl_waiting_items(w, &n);
+    json_t *text = request_text(item, n);
+    if (!text && e == PL_OK)
+        set_failure(card, PL_FAIL(NO_SPACE));
+    json_object_set_new(card, "text", text);
+    set_items(card, w);
+    if (json_is_true(json_object_get(card, "signable")))
+        complete_if_ready(card, v);
+}
+
+static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(w);
+    const int64_t began_ms = pl_clock_mono_ms();
+    json_t *card =
+        json_pack("{ss,ss,ss,ss,sI,sI,sI}", "id", id, "code", info->code, "requester",
+                  info->requester, "op", info->op, "keys", (json_int_t)info->keys, "date",
+                  (json_int_t)info->date_s, "written", (json_int_t)info->last_written_s);
+    judge(card, v, w);
+    const int64_t rest_s = CHECK_S + REST_FACTOR * (pl_clock_mono_ms() - began_ms) / 1000;
+    json_object_set_new(card, "due", json_integer(console_now() + rest_s));
+    return card;
+}
+
+/* ---- Following the records ------------------------------------------------------------------- */
+
+static bool is_current(const json_t *card, const struct pl_waiting_info *info)
+{
+    return !has_state(card, "refused") && info->error == PL_OK && !info->in_force &&
+           number_of(card, "written") == info->last_written_s &&
+           number_of(card, "due") > console_now();
+}
+
+/* A forgery has no id. A member can also give a worthless request the id of a genuine one. */
+static void add_card(json_t *cards, struct review *v, size_t i)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(v->all.at[i]);
+    char id[ID_SIZE];
+    pl_hex(id, PL_ARR(info->id));
+    if (!*info->code)
+        snprintf(id, sizeof(id), "forged-%zu", i);
+    const json_t *first = json_object_get(cards, id);
+    if (first && !has_state(first, "refused"))
+        return;
+    json_auto_t *old = copy_card(v->console->waiting, id);
+    json_object_set_new(cards, id,
+                        is_current(old, info) ? json_incref(old) : make_card(v, v->all.at[i], id));
+}
+
+static json_t *completed_cards(struct waiting *all)
+{
+    json_t *cards = json_object(), *card;
+    const char *id;
+    pthread_mutex_lock(&all->lock);
+    json_object_foreach(all->cards, id, card)
+    {
+        if (number_of(card, "completed") > console_now() - COMPLETED_S)
+            json_object_set_new(cards, id, json_deep_copy(card));
+    }
+    pthread_mutex_unlock(&all->lock);
+    return cards;
+}
+
+static void forget_ended(const struct console *c, const json_t *cards, json_t *kept)
+{
+    const char *id;
+    json_t *unused;
+    json_object_foreach(kept, id, unused)
+    {
+        if (!has_state(json_object_get(cards, id), "waiting"))
+            review_forget(c, id);
+    }
+}
+
+static void read_cards(struct console *c, json_t *kept)
+{
+    struct review v PL_CLEANUP(review_end) = {0};
+    struct waiting *all = c->waiting;
+    const pl_err e = review_begin(&v, c);
+    json_t *error = e == PL_OK ? NULL : json_string(cause_of(e));
+    json_t *cards = completed_cards(all);
+    for (size_t i = 0; e == PL_OK && i < v.all.n; i++)
+        add_card(cards, &v, i);
+    if (e == PL_OK)
+        forget_ended(c, cards, kept);
+    pthread_mutex_lock(&all->lock);
+    json_decref(all->cards);
+    json_decref(all->error);
+    all->cards = cards;
+    all->error = error;
+    pthread_mutex_unlock(&all->lock);
+}
+
+/* With a kept signature, the console must notice the last one, which may come from a terminal. */
+void waiting_follow(struct console *c)
+{
+    struct waiting *all = c->waiting;
+    if (!all || (all->read_ms && pl_clock_mono_ms() - all->read_ms < (int64_t)LIST_S * 1000))
+        return;
+    json_auto_t *kept = record_list(c, "signatures");
+    if (!all->watched && !json_object_size(kept))
+        return;
+    pthread_mutex_lock(&all->working);
+    all->watched = false;
+    read_cards(c, kept);
+    pthread_mutex_unlock(&all->working);
+    all->read_ms = pl_clock_mono_ms();
+}
+
+/* ---- Routes ---------------------------------------------------------------------------------- */
+
+static json_t *without_details(json_t *card)
+{
+    json_object_del(card, "details");
+    json_object_del(card, "due");
+    return card;
+}
+
+json_t *waiting_list(const struct console *c)
+{
+    struct waiting *all = c->waiting;
+    json_t *card;
+    const char *id;
+    if (!all)
+        return NULL;
+    json_t *list = json_array();
+    all->watched = true;
+    pthread_mutex_lock(&all->lock);
+    json_object_foreach(all->cards, id, card)
+    {
+        json_auto_t *brief = without_details(json_copy(card));
+        json_object_del(brief, "items");
+        json_array_append_new(list, json_deep_copy(brief));
+    }
+    json_t *both = json_pack("{so,so*}", "cards", list, "error", json_deep_copy(all->error));
+    pthread_mutex_unlock(&all->lock);
+    return both;
+}
+
+static struct reply refuse_unknown(void)
+{
+    return reply_refuse(404, "NOT_FOUND",
+                        "No such request waits. It may have been completed, renewed or withdrawn.");
+}
+
+static json_t *called_card(const struct call *call)
+{
+    struct waiting *all = call->console->waiting;
+    if (!all)
+        return NULL;
+    all->watched = true;
+    return copy_card(all, call->subject);
+}
+
+struct reply waiting_show(const struct call *call)
+{
+    json_t *card = called_card(call);
+    return card ? reply_ok(without_details(card)) : refuse_unknown();
+}
+
+struct reply waiting_details(const struct call *call)
+{
+    json_auto_t *card = called_card(call);
+    return card ? reply_ok(json_pack("{sO?}", "details", json_object_get(card, "details")))
+                : refuse_unknown();
+}
+
+static pl_err load_called(struct review *v, const struct call *call)
+{
+    char id[ID_SIZE];
+    PL_TRY(review_begin(v, call->console));
+    pl_err e = pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
+                              "it was completed, renewed or withdrawn meanwhile");
+    for (size_t i = 0; e != PL_OK && i < v->all.n; i++) {
+        pl_hex(id, PL_ARR(pl_waiting_about(v->all.at[i])->id));
+        if (strcmp(id, call->subject) == 0)
+            e = review_load(v, v->all.at[i]);
+    }
+    return e;
+}
+
+static struct reply approve(const struct call *call, const struct assertion *a)
+{
+    struct review v PL_CLEANUP(review_end) = {0};
+    struct waiting *all = call->console->waiting;
+    json_auto_t *card = called_card(call);
+    if (!card || !has_state(card, "waiting"))
+        return has_state(card, "refused")
+                   ? reply_refuse(422, "REFUSED", "%s", text_of(card, "note"))
+                   : refuse_unknown();
+    pl_err e = load_called(&v, call);
+    if (e == PL_OK)
+        e = review_sign(&v, (size_t)number_of(call->json, "item"), &a->parts);
+    const struct reply r = e == PL_OK ? (struct reply){200, NULL}
+                                      : reply_refuse(422, pl_error_name(e), "%s", cause_of(e));
+    if (is_void(e))
+        set_failure(card, e);
+    if (e == PL_OK) {
+        set_items(card, v.w);
+        complete_if_ready(card, &v);
+    }
+    pthread_mutex_lock(&all->lock);
+    json_object_set_new(all->cards, call->subject, json_deep_copy(card));
+    pthread_mutex_unlock(&all->lock);
+    return e == PL_OK ? reply_ok(without_details(json_incref(card))) : r;
+}
+
+struct reply waiting_approve(const struct call *call)
+{
+    struct waiting *all = call->console->waiting;
+    struct assertion a;
+    if (!all)
+        return refuse_unknown();
+    if (!assertion_read(&a, call->json))
+        return reply_refuse(400, "ASSERTION", "The passkey's answer is not in base64url.");
+    pthread_mutex_lock(&all->working);
+    const struct reply r = approve(call, &a);
+    pthread_mutex_unlock(&all->working);
+    return r;
+}
