@@ -4,6 +4,7 @@
  * number of their item, because a member with the role `user` cannot write records. */
 #include "integrations/console/waiting.h"
 #include "pleiad/access.h"
+#include "policy/roster.h"
 #include "private/cleanup.h"
 
 #include <string.h>
@@ -233,10 +234,8 @@ bool review_is_ready(const struct review *v)
     return record && pl_waiting_is_portable(v->w) && !pl_waiting_missing(v->w);
 }
 
-static bool has_quorum(const struct review *v)
+static bool has_quorum(const struct review *v, const json_t *roster)
 {
-    const struct pl_bytes text = pl_team_about(v->reading.team)->roster;
-    json_auto_t *roster = json_loadb(text.p, text.n, 0, NULL);
     const json_t *member;
     json_int_t agreeing = 0;
     size_t i;
@@ -248,12 +247,29 @@ static bool has_quorum(const struct review *v)
     return agreeing > 0 && agreeing >= json_integer_value(json_object_get(roster, "quorum"));
 }
 
+/* A maintainer is a user in a reserved group, and stands for an administrator in some changes. */
+static bool has_vote(const json_t *member, const json_t *roster)
+{
+    const json_t *group;
+    size_t i;
+    json_array_foreach(json_object_get(roster, "groups"), i, group)
+    {
+        const json_t *names = json_object_get(group, "members");
+        for (size_t k = 0; k < json_array_size(names); k++)
+            if (strcmp(text_of(group, "name"), PL_GROUP_MAINTAINERS) == 0 &&
+                json_equal(json_array_get(names, k), json_object_get(member, "name")))
+                return true;
+    }
+    return strcmp(text_of(member, "role"), "user") != 0;
+}
+
 /* The vaults count the connection of an administrator as a vote, and pl_waiting_missing() is only
  * an estimate. So that vote must be one that the signatures give anyway, or be superfluous. */
 static pl_err check_own_vote(const struct review *v)
 {
-    json_auto_t *own = own_member(v);
-    if (strcmp(text_of(own, "role"), "user") == 0 || has_quorum(v) ||
+    const struct pl_bytes text = pl_team_about(v->reading.team)->roster;
+    json_auto_t *roster = json_loadb(text.p, text.n, 0, NULL), *own = own_member(v);
+    if (!has_vote(own, roster) || has_quorum(v, roster) ||
         (own && pl_waiting_has_signed(v->w, text_of(own, "name"))))
         return PL_OK;
     return leave_to_terminal(v, "the vaults would count this console's own key as an approval, "

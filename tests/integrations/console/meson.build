@@ -13,3 +13,9 @@ test('connections', find_program('connections.py'), env: reference_env, depends:
   suite: ['e2e', 'long'], protocol: 'tap', timeout: 300)
 test('console_guide', simulated, args: files('guide.py'), env: reference_env,
   depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
+foreach name : ['shared', 'votes', 'refusals', 'tpms']
+  test('console_records_' + name, simulated, args: [files('records.py'), name],
+    env: reference_env + {'REQUEST_RECORDS': request_records.full_path()},
+    depends: reference_programs + [pleiad_console, request_records], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+    timeout: 600)
+endforeach

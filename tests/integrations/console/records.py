@@ -1,0 +1,213 @@
+#!/usr/bin/python3
+"""Requests that wait in the team's records, approved with passkeys in software. The argument names a scenario."""
+import json
+import sys
+import time
+
+from harness import consoles
+from harness.console_user import Administrator
+from harness.reference import Reference, end, ok, play, read, until, works, write
+from harness.simulator_control import IS_SIMULATED
+from harness.waiting import Records, approve, ask, waiting
+from roster import Passkey
+
+
+class Browser(Administrator):
+    """A person at the console of a member, who has the passkeys of several people."""
+
+    def __init__(self, team, member, *people):
+        super().__init__('--dir', team.folder(member))
+        self.passkeys = {name: Passkey(self, name) for name in people}
+        for name in people:
+            team.does('ann', 'team', 'add', name, '--passkey', name + '.json', *team.quorum())
+
+    def find(self, wanted):
+        def found():
+            return next(filter(wanted, self.api('requests')['team']['cards']), None)
+        until(found)
+        assert found(), self.api('requests')
+        return self.api('waiting/' + found()['id'])
+
+    def card(self, code, state='waiting'):
+        return self.find(lambda card: (card['code'], card['state']) == (code, state))
+
+    def tap(self, who, card, item=0):
+        signed = self.passkeys[who].sign(card['items'][item]['challenge'])
+        return self.api(f'waiting/{card["id"]}/approve', {'item': item, **signed})
+
+
+def deployment(*keys):
+    """With frozen keys, and the user `server` as an auditor."""
+    team = Reference()
+    team.does('ann', 'team', 'add', 'server=' + team.join('server'), '--group', 'auditors', *team.quorum())
+    for key in keys:
+        team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', key)
+        team.does('cy', 'key', 'freeze', '--key', key)
+    return team
+
+
+def signs(team, who, key):
+    return team.at(who, 'sign', '--key', key, input='message').returncode == 0
+
+
+def unfreeze(team, keys):
+    return ask(team, 'ann', 'key', 'unfreeze', '--key', keys, '--yes')
+
+
+def is_refused(name, answer, cause):
+    ok(name, cause in answer.get('message', ''), answer)
+
+
+def shared():
+    """A console that cannot write records completes each kind of change."""
+    team = deployment('one', 'two')
+    b = Browser(team, 'server', 'ann', 'ben', 'server')
+    card = b.card(ask(team, 'ann', 'team', 'add', 'dora=' + team.join('dora')))
+    ok('a card has the requester, the date and the summary',
+       card['requester'] == 'ann' and abs(card['date'] - time.time()) < 600 and 'dora' in card['text'], card)
+    ok('it needs a session', b.console.send('/api/waiting/' + card['id'])[0] == 401)
+    ok("a user's passkey is refused", 'message' in b.tap('server', card))
+    answer = b.tap('ben', card)
+    ok('a tap adds a member', answer.get('state') == 'done' and 'dora' in team.does('cy', 'team', 'show'), answer)
+
+    card = b.card(unfreeze(team, 'one,two'))
+    ok('the summary has verified names and no policy',
+       'unfreeze 2 keys' in card['text'] and 'verified' not in card['text'] and 'mutability' not in json.dumps(card), card)
+    ok('which comes on request', 'mutability' in b.api(f'waiting/{card["id"]}/details')['details'][1]['policy'])
+    for who in 'ann', 'server':
+        is_refused(f'the passkey of {who} does not count', b.tap(who, card), 'does not count')
+    signed = b.passkeys['ben'].sign(card['items'][0]['challenge'])
+    for item in 1, 2, -1:
+        ok(f'a signature for item 0 is refused as item {item}',
+           'message' in b.api(f'waiting/{card["id"]}/approve', {'item': item, **signed}))
+    answer = b.tap('ben', card)
+    ok('the first of two taps changes nothing', answer.get('state') == 'waiting' and not signs(team, 'ann', 'one'), answer)
+    b.restart()
+    answer = b.tap('ben', b.card(card['code']), 1)
+    ok('the second unfreezes both keys, after a restart',
+       answer.get('state') == 'done' and signs(team, 'ann', 'one') and signs(team, 'ann', 'two'), answer)
+
+    answer = b.tap('ben', b.card(ask(team, 'ann', 'key', 'allow', '--key', 'one', '--to', 'dora', '--op', 'sign')))
+    ok('a tap changes a policy', answer.get('state') == 'done' and signs(team, 'dora', 'one'), answer)
+    answer = b.tap('ben', b.card(ask(team, 'ann', 'key', 'delete', '--key', 'two')))
+    ok('and deletes a key', answer.get('state') == 'done' and not signs(team, 'ann', 'two'), answer)
+    works('the next approver only removes those requests', team.at('cy', 'approve'))
+    team.does('maintainer', 'maintain', '--once')
+    for who in 'ann', 'cy':
+        works(f'{who} repairs', team.at(who, 'repair', '--all'))
+    ok('which undoes nothing', signs(team, 'dora', 'one') and not signs(team, 'ann', 'two') and waiting(team) == [])
+    works('all is well', team.at('ben', 'status'))
+    ok('the console ends cleanly', b.console.stop() == 0)
+
+
+def votes():
+    """The vaults count the connection of Cy's console as Cy's approval."""
+    team = deployment('one', 'two')
+    team.does('ann', 'team', 'add', 'dora=' + team.join('dora'), *team.quorum())
+    b, server = Browser(team, 'cy', 'ann', 'ben', 'dora'), Browser(team, 'server', 'ben')
+    code = unfreeze(team, 'one')
+    card = b.card(code)
+    is_refused("the requester's own passkey is refused", b.tap('ann', card), 'does not count')
+    ok("an administrator's console does not complete a request on its own vote", not signs(team, 'ann', 'one'))
+    ok("it completes one that has its quorum, and removes it",
+       b.tap('ben', card).get('state') == 'done' and signs(team, 'ann', 'one') and waiting(team) == [])
+
+    document = json.loads(team.does('ann', 'policy', 'show', '--key', 'one', '--json'))[0]['policy']
+    clients = document['principals']['clients']
+    ann = next(name for name, who in clients.items() if who.get('member') == 'ann')
+    clients['dora'] = {**clients[ann], 'member': 'dora'}
+    document['mutability']['profiles'] = {'by': ['clients/' + ann], 'approvals': {'of': ['clients/dora'], 'at_least': 1}}
+    works('approve', approve(team, 'ben', ask(team, 'ann', 'policy', 'set', '--key', 'one', '--yes',
+                                              write('policy.json', json.dumps(document)))))
+    team.does('cy', 'key', 'freeze', '--key', 'one')
+    code = unfreeze(team, 'one')
+    answer = b.tap('dora', b.card(code))
+    ok('with fewer signatures than the quorum, it does not lend its key',
+       "console's own key" in answer.get('note', '') and not signs(team, 'ann', 'one'), answer)
+    team.does('ann', 'approve', code, '--decline')
+
+    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum())
+    code = unfreeze(team, 'two')
+    answer = b.tap('ben', b.card(code))
+    ok('two signatures of three change nothing', answer.get('missing') == 1 and not signs(team, 'ann', 'two'), answer)
+    b.console.stop()
+    works('the records have that signature for the third', approve(team, 'cy', code))
+    ok('who completes the change', signs(team, 'ann', 'two'))
+
+    team.does('cy', 'key', 'freeze', '--key', 'two')
+    code = unfreeze(team, 'two')
+    ok("a user's console keeps a signature", server.tap('ben', server.card(code)).get('missing') == 1)
+    works('the third signs at a terminal', approve(team, 'cy', code))
+    ok('and the console completes the change, although nobody looks', until(lambda: signs(team, 'ann', 'two')))
+
+
+def refusals():
+    team = deployment('one', 'two')
+    b, records = Browser(team, 'server', 'ben'), Records(team, 'cy')
+    card = b.card(unfreeze(team, 'one'))
+    genuine = records.read()
+    head, part = genuine
+    records.write({part: genuine[part].replace(b'"name":"one"', b'"name":"two"')})
+    is_refused('altered contents are refused', b.tap('ben', card), 'not what its requester has signed')
+    records.write({head: genuine[head].replace(b'"op":"unfreeze"', b'"op":"describe"')})
+    forged = b.find(lambda card: not card['code'])
+    ok('a forgery shows only its cause', forged['state'] == 'refused' and 'does not verify' in forged['note'] and
+       not forged['op'] and 'text' not in forged, forged)
+    records.write({head: b'', part: b''})
+
+    card = b.card(unfreeze(team, 'one,two'))
+    b.tap('ben', card)
+    team.does('cy', 'key', 'freeze', '--key', 'one')
+    answer = b.tap('ben', card, 1)
+    ok('a freeze between two taps overtakes the whole request', 'was frozen after' in json.dumps(answer) and
+       not signs(team, 'ann', 'one') and not signs(team, 'ann', 'two'), answer)
+
+    card = b.card(ask(team, 'ann', 'team', 'add', '--group', 'late', 'ben'))
+    team.does('ann', 'team', 'set', '--replicas', '2', *team.quorum())
+    is_refused('an overtaken roster is refused', b.tap('ben', card), 'overtaken')
+
+    vault = json.loads(team.does('ann', 'dev', 'status', '--json'))['vaults'][-1]
+    card = b.card(ask(team, 'ann', 'constellation', 'remove', '--yes', vault['endpoint']))
+    ok("a vault's removal is left to the terminal", not card['signable'] and
+       'pleiad approve ' + card['code'] in card['note'], card)
+    is_refused('even if a passkey signs it', b.tap('ben', card), 'what that would lose')
+
+    if not IS_SIMULATED:
+        return ok('requests expire # SKIP waiting for an hour needs the simulator', True)
+    card = b.card(unfreeze(team, 'two'))
+    time.sleep(3700)
+    is_refused('an expired request is refused', b.tap('ben', card), 'has expired')
+
+
+def tpms():
+    """Neither the inbox nor the records get a passkey's signature on a TPM that nobody has confirmed."""
+    team = deployment()
+    b = Browser(team, 'server', 'ben')
+    team.does('ann', 'team', 'add', '--group', 'jobs', 'ben', '--out', 'plain.json')
+
+    def with_profile(tee, platforms):
+        request = json.loads(read('plain.json'))
+        request['next']['proofs'] = []
+        request['next']['roster']['vault_profiles'].append(
+            {'tee': tee, 'measurements': {'pcr_digest': ['ab' * 32]}, 'platforms': platforms, 'roots': ['cd' * 32],
+             'tcb': ['UpToDate']})
+        return json.dumps(request)
+
+    posted = b.console.send('/inbox', with_profile('custom:personal-' + 'cd' * 6, 'any'), b.console.token)[1]
+    ok('the inbox refuses a personal authority without a list', posted.get('code') == 'ROSTER_FORM', posted)
+    posted = b.console.send('/inbox', with_profile('custom:personal-' + 'cd' * 6, ['ef' * 32]), b.console.token)[1]
+    assert 'id' in posted, posted
+    ok("the inbox's record has the summary", 'efef' in b.api('requests/' + posted['id'])['text'])
+    is_refused('a passkey cannot sign a new TPM there', b.passkeys['ben'].tap(posted['id']), 'new TPM')
+    card = b.card(ask(team, 'ann', 'team', 'apply', write('tpm.json', with_profile('custom:acme', ['ef' * 32]))))
+    is_refused('nor in the records', b.tap('ben', card), 'new TPM')
+
+
+def stop():
+    for child in consoles.children:
+        child.kill()
+        child.wait()
+    end()
+
+
+play(globals()[sys.argv[1]], stop)
