@@ -5,16 +5,33 @@ import json
 from pathlib import Path
 
 from harness.consoles import ok, play, pleiad
-from harness.console_user import Administrator, must
+from harness.console_user import Administrator, must, until
+from harness.waiting import CODE
 from roster import Passkey, ask, ends
+
+
+def approve(browser, passkey, *command):
+    code = CODE.search(pleiad(*command).stderr)[1]
+    listed = until(lambda: [card for card in browser.api('requests')['team']['cards'] if card['code'] == code])
+    path = 'waiting/' + listed[0]['id']
+    answer = browser.api(path + '/approve', passkey.sign(browser.api(path)['items'][0]['challenge']))
+    ok(answer.get('state') == 'done', f"Ben's passkey completes {command[0]} {command[1]}", answer)
 
 
 def check_guide():
     must('dev', 'up', '--team')
     browser = Administrator()
+    ben = Passkey(browser, 'ben')
+    asked = pleiad('team', 'add', 'ben', '--passkey', 'ben.json', '--dir', 'home/ben')
+    must('approve', CODE.search(asked.stderr)[1], '--yes', '--dir', 'home/cy')
+    must('key', 'create', '--type', 'ed25519', '--name', 'orders')
+    must('key', 'freeze', '--key', 'orders')
+    approve(browser, ben, 'key', 'unfreeze', '--key', 'orders')
+    ok(pleiad('sign', '--key', 'orders', '--json', 'ben.json').returncode == 0, 'the key works again')
+
     alice = Passkey(browser, 'alice')
     must('policy', 'new', 'signing', '--client', 'ann', '--approver', 'alice.json', '--out', 'policy.json')
-    must('team', 'add', 'release', '--policy', 'policy.json', '--sign-with', 'home/ben/identity.pem')
+    approve(browser, ben, 'team', 'add', 'release', '--policy', 'policy.json')
     must('key', 'create', '--type', 'p256', '--name', 'release', '--policy', 'policy.json')
     Path('app.bin').write_text('version 1.0\n')
     sign = 'sign', '--key', 'release', '--json', 'app.bin'
