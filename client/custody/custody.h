@@ -374,6 +374,10 @@ struct pl_state_order {
     struct pl_report *report;
 };
 PL_CHECKED pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *order);
+/* Records an unfreeze that every holder shows, since whoever made it may have been unable to. It
+ * sends no change, and does nothing for a caller who cannot record either. */
+PL_CHECKED pl_err pl_custody_note_unfreeze(struct pl_hsm *hsm, const struct pl_recover_order *key,
+                                           const char *path);
 
 /* rotate.c. Whether pl_hsm_rotate() needs the loop for this key, and that call. */
 bool pl_custody_rotates(const struct pl_hsm_key *key, uint32_t min_version);

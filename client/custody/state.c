@@ -448,3 +448,33 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     e = pl_missed_conclude(&missed, hsm, sum_up(&c, o, &sent, e));
     return e == PL_OK && must_record(&run, o) ? require_recorded(&c, &busy, &rest) : e;
 }
+
+/* A freeze that no holder has confirmed is still due, and has not been undone. */
+static bool records_freeze(const struct pl_custody *c)
+{
+    return c->plan.owner && c->plan.state == PL_HSM_FREEZE && pl_plan_state_begun(&c->plan);
+}
+
+pl_err pl_custody_note_unfreeze(struct pl_hsm *hsm, const struct pl_recover_order *key,
+                                const char *path)
+{
+    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const struct pl_state_order o = {
+        .key = key, .path = path, .change = PL_HSM_UNFREEZE, .as = PL_AS_OWNER};
+    pl_run_begin(&run, hsm);
+    PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_READING));
+    if (!records_freeze(&c))
+        return PL_OK;
+    PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_PATIENT));
+    if (!records_freeze(&c))
+        return PL_OK;
+    PL_TRY(pl_custody_survey(&c));
+    PL_EACH_COPY(copy, &c.plan)
+        if (copy->role == PL_ROLE_HOLDER && !copy->gone && !pl_copy_has_state(copy, o.change))
+            return PL_OK;
+    pl_plan_want_state(&c.plan, o.change);
+    PL_EACH_COPY(copy, &c.plan)
+        copy->state_due = false;
+    return pl_custody_record(&c);
+}

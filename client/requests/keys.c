@@ -1,6 +1,7 @@
 /* The keys of a waiting request: what has become of them, and making their change. */
 #include "client/requests/request.h"
 #include "client/admin/profiles.h"
+#include "client/custody/custody.h"
 #include "platform/input/input.h"
 #include "private/cleanup.h"
 
@@ -193,6 +194,8 @@ static pl_err name_key(pl_err e, const struct pl_admin *key)
     if (pl_err_code(e) == PL_E_APPROVAL_OP)
         return pl_hsm_explain(e, "the vaults do not show you the key %s, so you cannot approve it",
                               name);
+    if (e == PL_OK && *out_done && op_of(w->item[i]) == PL_OP_UNFREEZE && key->hsm && key->path)
+        return pl_custody_note_unfreeze(key->hsm, &key->key, key->path);
     if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
         return e;
     return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command", name,
