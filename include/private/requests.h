@@ -125,7 +125,9 @@ PL_CHECKED pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
 bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor);
 /* Asks the vaults about the key of item i. *out_done: all that the item names have its change.
  * CHANGE_OVERTAKEN if the key's policy has changed, or the key was frozen or deleted, since the
- * request was made. APPROVAL_OP if the vaults do not show the caller that key. RECOVER_FEW. */
+ * request was made. APPROVAL_OP if the vaults do not show the caller that key. RECOVER_FEW.
+ * It records an unfreeze that is done, because a console may have made it without being able to
+ * write the key's record. */
 PL_CHECKED pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
                                      struct pl_admin *key);
 /* The same for a caller that will neither sign nor apply it. It does not look for a freeze. */
