@@ -97,6 +97,19 @@ static bool writes_records(const struct review *v)
     return own && strcmp(text_of(own, "role"), "user") != 0;
 }
 
+/* A repair records a policy that the vaults agree on, and pl_waiting_examine() an unfreeze. Nobody
+ * would record another change of state, and so a restore could undo it. */
+static bool needs_record(const struct review *v)
+{
+    static const char *const ops[] = {"freeze", "delete", "restore", "destroy"};
+    const struct pl_approval *item;
+    for (size_t i = 0; (item = item_at(v, i)); i++)
+        for (size_t k = 0; k < sizeof(ops) / sizeof(*ops); k++)
+            if (strcmp(pl_approval_about(item)->op, ops[k]) == 0)
+                return true;
+    return false;
+}
+
 /* The checks that need no vault. */
 static pl_err check_request(const struct review *v)
 {
@@ -113,6 +126,9 @@ static pl_err check_request(const struct review *v)
     if (!pl_waiting_is_portable(v->w) && !writes_records(v))
         return leave_to_terminal(v, "only its requester can carry it out, and this console cannot "
                                     "write your approval into the team's records");
+    if (needs_record(v) && !writes_records(v))
+        return leave_to_terminal(v, "the key's record must have this change, and this console "
+                                    "cannot write the team's records");
     return roster ? roster_check_custodians(roster) : PL_OK;
 }
 

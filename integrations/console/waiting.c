@@ -17,7 +17,8 @@
 
 enum {
     LIST_S = 5,
-    CHECK_S = 20,
+    CHECK_S = 60, /* the vaults log each read of a key */
+    ENDED_S = 15 * 60,
     REST_FACTOR = 10, /* so that checking many keys takes at most a tenth of the time */
     COMPLETED_S = 24 * 3600,
 };
@@ -184,7 +185,8 @@ static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
                   info->requester, "op", info->op, "keys", (json_int_t)info->keys, "date",
                   (json_int_t)info->date_s, "written", (json_int_t)info->last_written_s);
     judge(card, v, w);
-    const int64_t rest_s = CHECK_S + REST_FACTOR * (pl_clock_mono_ms() - began_ms) / 1000;
+    const int64_t rest_s = (has_state(card, "waiting") ? CHECK_S : ENDED_S) +
+                           REST_FACTOR * (pl_clock_mono_ms() - began_ms) / 1000;
     json_object_set_new(card, "due", json_integer(console_now() + rest_s));
     return card;
 }
@@ -193,7 +195,7 @@ static json_t *make_card(struct review *v, struct pl_waiting *w, const char *id)
 
 static bool is_current(const json_t *card, const struct pl_waiting_info *info)
 {
-    return !has_state(card, "refused") && info->error == PL_OK && !info->in_force &&
+    return card && info->error == PL_OK && !info->in_force &&
            number_of(card, "written") == info->last_written_s &&
            number_of(card, "due") > console_now();
 }
@@ -209,7 +211,7 @@ static void add_card(json_t *cards, struct review *v, size_t i)
     const json_t *first = json_object_get(cards, id);
     if (first && !has_state(first, "refused"))
         return;
-    json_auto_t *old = copy_card(v->console->waiting, id);
+    json_auto_t *old = first ? NULL : copy_card(v->console->waiting, id);
     json_object_set_new(cards, id,
                         is_current(old, info) ? json_incref(old) : make_card(v, v->all.at[i], id));
 }

@@ -27,12 +27,12 @@ function addToRoster(name, passkey, roster) {
   const { element, body, close } = dialog(`Add ${name} to the roster`);
   const names = roster.members.map((member) => member.name).filter((each) => `${name}-`.startsWith(`${each}-`));
   const member = names.sort((a, b) => b.length - a.length)[0];
-  const command = `pleiad team add ${member || name} --passkey ${name}.json${roster.quorum > 1 ? ` --to ${location.origin}` : ''}`;
+  const command = `pleiad team add ${member || name} --passkey ${name}.json`;
   fill(body,
     el('p', '', 'The passkey counts once the roster lists it. Download it, and run this in your own folder. The file holds no secret.'),
     !member && notice('warn', `The team has no member ${name}, so this adds one. For a present member, put in their name.`),
     el('pre', 'inset', command),
-    roster.quorum > 1 && el('p', 'faint', 'Unless the console runs in your folder, add ', el('code', '', '--to-token'), ' with a copy of its token.'),
+    roster.quorum > 1 && el('p', 'faint', 'An administrator then approves it, here or with ', el('code', '', 'pleiad approve'), '.'),
     el('div', 'actions', copyButton(command), button('Download', '', () => download(`${name}.json`, JSON.stringify(passkey.principal, null, 2))),
       button('Close', 'primary', close)));
   return element;

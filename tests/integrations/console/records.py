@@ -5,8 +5,8 @@ import sys
 import time
 
 from harness import consoles
-from harness.console_user import Administrator
-from harness.reference import Reference, end, ok, play, read, until, works, write
+from harness.console_user import Administrator, until
+from harness.reference import Reference, end, ok, play, read, works, write
 from harness.simulator_control import IS_SIMULATED
 from harness.waiting import Records, approve, ask, waiting
 from roster import Passkey
@@ -72,7 +72,8 @@ def shared():
 
     card = b.card(unfreeze(team, 'one,two'))
     ok('the summary has verified names and no policy',
-       'unfreeze 2 keys' in card['text'] and 'verified' not in card['text'] and 'mutability' not in json.dumps(card), card)
+       'unfreeze 2 keys' in card['text'] and 'as verified' in card['text'] and
+       'mutability' not in json.dumps(card), card)
     ok('which comes on request', 'mutability' in b.api(f'waiting/{card["id"]}/details')['details'][1]['policy'])
     for who in 'ann', 'server':
         is_refused(f'the passkey of {who} does not count', b.tap(who, card), 'does not count')
@@ -89,13 +90,15 @@ def shared():
 
     answer = b.tap('ben', b.card(ask(team, 'ann', 'key', 'allow', '--key', 'one', '--to', 'dora', '--op', 'sign')))
     ok('a tap changes a policy', answer.get('state') == 'done' and signs(team, 'dora', 'one'), answer)
-    answer = b.tap('ben', b.card(ask(team, 'ann', 'key', 'delete', '--key', 'two')))
-    ok('and deletes a key', answer.get('state') == 'done' and not signs(team, 'ann', 'two'), answer)
-    works('the next approver only removes those requests', team.at('cy', 'approve'))
-    team.does('maintainer', 'maintain', '--once')
-    for who in 'ann', 'cy':
-        works(f'{who} repairs', team.at(who, 'repair', '--all'))
-    ok('which undoes nothing', signs(team, 'dora', 'one') and not signs(team, 'ann', 'two') and waiting(team) == [])
+    code = ask(team, 'ann', 'key', 'delete', '--key', 'two')
+    is_refused('a deletion, which needs a record, is left to the terminal', b.tap('ben', b.card(code)),
+               'pleiad approve ' + code)
+    team.does('ann', 'approve', code, '--decline')
+    time.sleep(100)  # for so long, the maintainer leaves a request to its last signer
+    team.start_maintainer()
+    ok('the maintainer removes the completed requests', until(lambda: time.sleep(5) or waiting(team) == []))
+    works("and has recorded the unfreeze, so that it keeps no key from a repair", team.at('ann', 'repair', '--all'))
+    ok('which undoes nothing', signs(team, 'dora', 'one') and signs(team, 'ann', 'two'))
     works('all is well', team.at('ben', 'status'))
     ok('the console ends cleanly', b.console.stop() == 0)
 
@@ -116,7 +119,8 @@ def votes():
     clients = document['principals']['clients']
     ann = next(name for name, who in clients.items() if who.get('member') == 'ann')
     clients['dora'] = {**clients[ann], 'member': 'dora'}
-    document['mutability']['profiles'] = {'by': ['clients/' + ann], 'approvals': {'of': ['clients/dora'], 'at_least': 1}}
+    document['mutability']['profiles'] = {'by': ['clients/' + ann],
+                                          'approvals': {'of': ['clients/dora'], 'at_least': 1, 'fresh_for': '1h'}}
     works('approve', approve(team, 'ben', ask(team, 'ann', 'policy', 'set', '--key', 'one', '--yes',
                                               write('policy.json', json.dumps(document)))))
     team.does('cy', 'key', 'freeze', '--key', 'one')
@@ -138,7 +142,8 @@ def votes():
     code = unfreeze(team, 'two')
     ok("a user's console keeps a signature", server.tap('ben', server.card(code)).get('missing') == 1)
     works('the third signs at a terminal', approve(team, 'cy', code))
-    ok('and the console completes the change, although nobody looks', until(lambda: signs(team, 'ann', 'two')))
+    ok('and the console completes the change, although nobody looks',
+       until(lambda: time.sleep(2) or signs(team, 'ann', 'two')))
 
 
 def refusals():
@@ -167,7 +172,7 @@ def refusals():
     is_refused('an overtaken roster is refused', b.tap('ben', card), 'overtaken')
 
     vault = json.loads(team.does('ann', 'dev', 'status', '--json'))['vaults'][-1]
-    card = b.card(ask(team, 'ann', 'constellation', 'remove', '--yes', vault['endpoint']))
+    card = b.card(ask(team, 'ann', 'constellation', 'remove', '--yes', '--force', vault['endpoint']))
     ok("a vault's removal is left to the terminal", not card['signable'] and
        'pleiad approve ' + card['code'] in card['note'], card)
     is_refused('even if a passkey signs it', b.tap('ben', card), 'what that would lose')
@@ -190,16 +195,16 @@ def tpms():
         request['next']['proofs'] = []
         request['next']['roster']['vault_profiles'].append(
             {'tee': tee, 'measurements': {'pcr_digest': ['ab' * 32]}, 'platforms': platforms, 'roots': ['cd' * 32],
-             'tcb': ['UpToDate']})
+             'memory': 'host_readable'})
         return json.dumps(request)
 
-    posted = b.console.send('/inbox', with_profile('custom:personal-' + 'cd' * 6, 'any'), b.console.token)[1]
+    posted = b.console.send('/inbox', with_profile('custom-personal-' + 'cd' * 6, 'any'), b.console.token)[1]
     ok('the inbox refuses a personal authority without a list', posted.get('code') == 'ROSTER_FORM', posted)
-    posted = b.console.send('/inbox', with_profile('custom:personal-' + 'cd' * 6, ['ef' * 32]), b.console.token)[1]
+    posted = b.console.send('/inbox', with_profile('custom-personal-' + 'cd' * 6, ['ef' * 32]), b.console.token)[1]
     assert 'id' in posted, posted
     ok("the inbox's record has the summary", 'efef' in b.api('requests/' + posted['id'])['text'])
     is_refused('a passkey cannot sign a new TPM there', b.passkeys['ben'].tap(posted['id']), 'new TPM')
-    card = b.card(ask(team, 'ann', 'team', 'apply', write('tpm.json', with_profile('custom:acme', ['ef' * 32]))))
+    card = b.card(ask(team, 'ann', 'team', 'apply', write('tpm.json', with_profile('custom-acme', ['ef' * 32]))))
     is_refused('nor in the records', b.tap('ben', card), 'new TPM')
 
 

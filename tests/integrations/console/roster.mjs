@@ -48,7 +48,8 @@ await step('one command asks for a new passkey, and another administrator agrees
   await see(bob, 'Add bob to the roster');
   await look(bob, 'roster-enrol');
   const [command] = await takeDialog(bob);
-  const job = start(process.env.PLEIAD, ...command, '--dir', 'desk-bob', '--to-token', `${process.env.PLEIAD_HOME}/console/token`);
+  const job = start(process.env.PLEIAD, ...command, '--dir', 'desk-bob', '--to', url,
+    '--to-token', `${process.env.PLEIAD_HOME}/console/token`);
   await ann.goto(await job.find(/Approve at +(\S+)/));
   await see(ann, "Accept bob's passkey");
   await click(ann, 'Sign at a terminal');
