@@ -471,7 +471,7 @@ pl_err pl_custody_note_unfreeze(struct pl_hsm *hsm, const struct pl_recover_orde
         return PL_OK;
     PL_TRY(pl_custody_survey(&c));
     PL_EACH_COPY(copy, &c.plan)
-        if (copy->role == PL_ROLE_HOLDER && !copy->gone && !pl_copy_has_state(copy, o.change))
+        if (copy->role == PL_ROLE_HOLDER && !copy->gone && copy->state != PL_COPY_ACTIVE)
             return PL_OK;
     pl_plan_want_state(&c.plan, o.change);
     PL_EACH_COPY(copy, &c.plan)
