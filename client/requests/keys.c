@@ -190,6 +190,8 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
     if (!*out_done && is_shown(f->changed, f->answered))
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has got another policy since the request was made");
+    if (*out_done && op_of(item) == PL_OP_UNFREEZE && key->hsm && key->path)
+        return pl_custody_note_unfreeze(key->hsm, &key->key, key->path);
     return PL_OK;
 }
 
@@ -200,8 +202,6 @@ static pl_err name_key(pl_err e, const struct pl_admin *key)
     if (pl_err_code(e) == PL_E_APPROVAL_OP)
         return pl_hsm_explain(e, "the vaults do not show you the key %s, so you cannot approve it",
                               name);
-    if (e == PL_OK && *out_done && op_of(w->item[i]) == PL_OP_UNFREEZE && key->hsm && key->path)
-        return pl_custody_note_unfreeze(key->hsm, &key->key, key->path);
     if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
         return e;
     return pl_hsm_explain(e, "the key %s %s, so its requester must repeat the command", name,
