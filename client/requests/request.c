@@ -162,14 +162,19 @@ static size_t missing_for_quorum(const struct pl_approval *item)
     return agreeing < quorum ? quorum - agreeing : 0;
 }
 
+size_t pl_waiting_missing_at(const struct pl_waiting *w, size_t i)
+{
+    const size_t missing = pl_approval_missing(w->item[i]);
+    const size_t admins = w->plan[i] & PL_PLAN_RESERVED ? missing_for_quorum(w->item[i]) : 0;
+    return admins > missing ? admins : missing;
+}
+
 size_t pl_waiting_missing(const struct pl_waiting *w)
 {
     size_t most = 0;
     for (size_t i = 0; !w->info.in_force && i < w->items; i++) {
-        const size_t missing = pl_approval_missing(w->item[i]);
-        const size_t admins = w->plan[i] & PL_PLAN_RESERVED ? missing_for_quorum(w->item[i]) : 0;
+        const size_t missing = pl_waiting_missing_at(w, i);
         most = missing > most ? missing : most;
-        most = admins > most ? admins : most;
     }
     return most;
 }

@@ -81,6 +81,7 @@ struct pl_approval *pl_waiting_roster(const struct pl_waiting *w); /* that item,
 PL_CHECKED pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
 /* After that check: the most signatures that any item still needs. */
 size_t pl_waiting_missing(const struct pl_waiting *w);
+size_t pl_waiting_missing_at(const struct pl_waiting *w, size_t i); /* those that item i needs */
 /* Whether a member has signed or requested every item. */
 bool pl_waiting_has_signed(const struct pl_waiting *w, const char *member);
 /* Whether the last signer can complete it. Otherwise only its requester can use the approvals. */
