@@ -175,7 +175,7 @@ static pl_err check_key(bool *out_done, const struct review *v, size_t i)
 {
     struct key key PL_CLEANUP(key_close) = {0};
     PL_TRY(examine(out_done, &key, v, i, NULL));
-    if (*out_done || !pl_approval_missing(item_at(v, i)))
+    if (*out_done || !pl_waiting_missing_at(v->w, i))
         return PL_OK;
     if (!request_is_genuine(key.admin, item_at(v, i)))
         return leave_to_terminal(v, "the key's vaults do not confirm the policy in this request");
@@ -205,9 +205,8 @@ pl_err review_check(bool *out_done, const struct review *v)
  * freeze, unless only the requester can use it. */
 static bool is_for_colleagues(const struct review *v)
 {
-    const struct pl_approval *item;
-    for (size_t i = 0; pl_waiting_is_portable(v->w) && (item = item_at(v, i)); i++)
-        if (!pl_approval_missing(item))
+    for (size_t i = 0; pl_waiting_is_portable(v->w) && item_at(v, i); i++)
+        if (!pl_waiting_missing_at(v->w, i))
             return false;
     return true;
 }
@@ -231,9 +230,9 @@ pl_err review_sign(const struct review *v, size_t i, const struct pl_passkey_ass
     PL_TRY(item == pl_waiting_roster(v->w) ? PL_OK : check_key(&done, v, i));
     PL_TRY(check_current(v));
     PL_TRY(approval_check_pins(v->console, item));
-    const size_t before = pl_approval_missing(item);
+    const size_t before = pl_waiting_missing_at(v->w, i);
     PL_TRY(pl_approval_add_passkey(item, assertion));
-    if (pl_approval_missing(item) >= before)
+    if (pl_waiting_missing_at(v->w, i) >= before)
         return pl_hsm_explain(PL_FAIL(APPROVAL_OP),
                               "this passkey's signature does not count towards the request, so "
                               "nothing was stored; a requester counts already, and each person "

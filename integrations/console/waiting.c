@@ -99,7 +99,7 @@ static void set_failure(json_t *card, pl_err e)
     set_state(card, is_void(e) ? "refused" : "waiting", cause_of(e));
 }
 
-static void add_item(json_t *card, const struct pl_approval *item)
+static void add_item(json_t *card, const struct pl_approval *item, size_t missing)
 {
     struct pl_hsm_result *result = NULL;
     const struct pl_approval_target *first = pl_approval_target_at(item, 0);
@@ -109,7 +109,7 @@ static void add_item(json_t *card, const struct pl_approval *item)
                                     text_of(all, "name"), "challenge", text_of(all, "challenge"),
                                     "passkeys", json_object_get(all, "passkeys"), "approvals",
                                     json_object_get(all, "approvals"), "missing",
-                                    (json_int_t)pl_approval_missing(item)));
+                                    (json_int_t)missing));
     json_array_append_new(
         json_object_get(card, "details"),
         json_pack("{ss,so*}", "display", text_of(all, "display"), "policy",
@@ -124,7 +124,7 @@ static void set_items(json_t *card, const struct pl_waiting *w)
     json_object_set_new(card, "items", json_array());
     json_object_set_new(card, "details", json_array());
     for (size_t i = 0; pl_waiting_about(w)->keys <= REVIEW_KEYS_MAX && i < n; i++)
-        add_item(card, item[i]);
+        add_item(card, item[i], pl_waiting_missing_at(w, i));
 }
 
 static void set_unfinished(json_t *card)

@@ -119,8 +119,9 @@ def votes():
     clients = document['principals']['clients']
     ann = next(name for name, who in clients.items() if who.get('member') == 'ann')
     clients['dora'] = {**clients[ann], 'member': 'dora'}
-    document['mutability']['profiles'] = {'by': ['clients/' + ann],
-                                          'approvals': {'of': ['clients/dora'], 'at_least': 1, 'fresh_for': '1h'}}
+    for guard in document['mutability'].keys() - {'narrow', 'transfer'}:
+        document['mutability'][guard] = {'by': ['clients/' + ann],
+                                         'approvals': {'of': ['clients/dora'], 'at_least': 1, 'fresh_for': '1h'}}
     works('approve', approve(team, 'ben', ask(team, 'ann', 'policy', 'set', '--key', 'one', '--yes',
                                               write('policy.json', json.dumps(document)))))
     team.does('cy', 'key', 'freeze', '--key', 'one')
