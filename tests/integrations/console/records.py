@@ -131,7 +131,7 @@ def votes():
        "console's own key" in answer.get('note', '') and not signs(team, 'ann', 'one'), answer)
     team.does('ann', 'approve', code, '--decline')
 
-    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum())
+    team.does('ann', 'team', 'set', '--quorum', '3', *team.quorum(), '--sign-with', team.folder('cy') + '/identity.pem')
     code = unfreeze(team, 'two')
     answer = b.tap('ben', b.card(code))
     ok('two signatures of three change nothing', answer.get('missing') == 1 and not signs(team, 'ann', 'two'), answer)
@@ -194,13 +194,14 @@ def tpms():
     def with_profile(tee, platforms):
         request = json.loads(read('plain.json'))
         request['next']['proofs'] = []
-        request['next']['roster']['vault_profiles'].append(
+        profiles = request['next']['roster']['vault_profiles']
+        profiles.append(
             {'tee': tee, 'measurements': {'pcr_digest': ['ab' * 32]}, 'platforms': platforms, 'roots': ['cd' * 32],
-             'memory': 'host_readable'})
+             'memory': 'host_readable', 'config_root': profiles[0]['config_root']})
         return json.dumps(request)
 
     posted = b.console.send('/inbox', with_profile('custom-personal-' + 'cd' * 6, 'any'), b.console.token)[1]
-    ok('the inbox refuses a personal authority without a list', posted.get('code') == 'ROSTER_FORM', posted)
+    is_refused('the inbox refuses a personal authority without a list', posted, 'any TPM')
     posted = b.console.send('/inbox', with_profile('custom-personal-' + 'cd' * 6, ['ef' * 32]), b.console.token)[1]
     assert 'id' in posted, posted
     ok("the inbox's record has the summary", 'efef' in b.api('requests/' + posted['id'])['text'])
