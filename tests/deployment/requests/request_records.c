@@ -1,7 +1,8 @@
 /* A member who reads and writes the records of waiting requests directly.
  *
  *     request_records FOLDER list             prints the name and contents in hex of each, one a
- * line request_records FOLDER put NAME FILE    an empty file removes the record */
+ * line request_records FOLDER put NAME FILE    an empty file removes the record
+ * line request_records FOLDER post FILE        signs and posts any approval file as a request */
 #include "client/records/request_head.h"
 #include "private/cleanup.h"
 
@@ -44,12 +45,33 @@ static pl_err put(struct pl_register *reg, const char *name, const char *path)
     return pl_request_record_write(reg, &cell, pl_wr_span(&contents));
 }
 
+static pl_err post(struct pl_hsm *hsm, const char *folder, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX);
+    struct pl_approval *item PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct pl_waiting *w PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct pl_signing_key *key = NULL;
+    char name[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_file_read(&text, path, PL_APPROVAL_BYTES_MAX));
+    PL_TRY(pl_approval_open(&item, text.p, text.n));
+    PL_TRY(pl_waiting_add(&w, item, NULL, false));
+    PL_TRY(pl_folder_key_name(name, folder));
+    PL_TRY(pl_signing_key_open(&key, name));
+    const pl_err e = pl_waiting_seal(w, hsm, key);
+    pl_signing_key_close(key);
+    PL_TRY(e);
+    puts(pl_waiting_about(w)->code);
+    return pl_waiting_post(w, hsm);
+}
+
 static pl_err run(int argc, char **argv)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    PL_REQUIRE(argc == 3 || argc == 5, CALL_ARGUMENT);
+    PL_REQUIRE(argc >= 3 && argc <= 5, CALL_ARGUMENT);
     PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true)));
+    if (argc == 4)
+        return post(hsm, argv[1], argv[3]);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     return argc == 3 ? list(&reg) : put(&reg, argv[3], argv[4]);
 }
