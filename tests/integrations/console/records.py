@@ -206,8 +206,10 @@ def tpms():
     assert 'id' in posted, posted
     ok("the inbox's record has the summary", 'efef' in b.api('requests/' + posted['id'])['text'])
     is_refused('a passkey cannot sign a new TPM there', b.passkeys['ben'].tap(posted['id']), 'new TPM')
-    card = b.card(ask(team, 'ann', 'team', 'apply', write('tpm.json', with_profile('custom-acme', ['ef' * 32]))))
-    is_refused('nor in the records', b.tap('ben', card), 'new TPM')
+    for platforms, cause in (['ef' * 32], 'new TPM'), ('any', 'any TPM'):
+        file = write('tpm.json', with_profile('custom-personal-' + 'cd' * 6, platforms))
+        card = b.card(Records(team, 'ann').run('post', file).strip())
+        is_refused(f'a request in the records is refused for {cause}', b.tap('ben', card), cause)
 
 
 def stop():
