@@ -2,7 +2,6 @@
 #include "attest/tpm/personal.h"
 #include "integrations/console/roster.h"
 #include "pleiad/restore.h"
-#include "policy/roster.h"
 
 /* A member of the request's `current` or `next` roster. */
 static struct pl_span member_of(const struct pl_approval *request, const char *which,
@@ -72,7 +71,7 @@ const char *roster_obstacle(const struct pl_approval *request)
     if (roster_removes_vault(request))
         return "it removes a vault, and the console cannot check what that would lose";
     if (pl_approval_losses(request).n ||
-        pl_span_contains(member_of(request, "next", "groups"), "\"" PL_GROUP_AWAITING "\""))
+        pl_span_contains(member_of(request, "next", "groups"), "\"pleiad.awaiting-restore\""))
         return "it is part of a restore, which each signer must compare with their own folder";
     return NULL;
 }

@@ -4,7 +4,6 @@
  * number of their item, because a member with the role `user` cannot write records. */
 #include "integrations/console/waiting.h"
 #include "pleiad/access.h"
-#include "policy/roster.h"
 #include "private/cleanup.h"
 
 #include <string.h>
@@ -271,7 +270,7 @@ static bool has_vote(const json_t *member, const json_t *roster)
     {
         const json_t *names = json_object_get(group, "members");
         for (size_t k = 0; k < json_array_size(names); k++)
-            if (strcmp(text_of(group, "name"), PL_GROUP_MAINTAINERS) == 0 &&
+            if (strcmp(text_of(group, "name"), "pleiad.maintainers") == 0 &&
                 json_equal(json_array_get(names, k), json_object_get(member, "name")))
                 return true;
     }

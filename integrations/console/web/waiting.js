@@ -32,7 +32,8 @@ function details(id, items) {
   element.addEventListener('toggle', () => api(`waiting/${id}/details`).then(
     (/** @type {{details: {display: string, policy?: object}[]}} */ answer) => fill(body, answer.details.map(({ display, policy }, i) => [
       el('p', 'statement summary', display),
-      policy && el('details', '', el('summary', '', `The policy of \u201c${items[i].name}\u201d`), el('pre', 'inset', JSON.stringify(policy, null, 2)))])),
+      policy && el('details', '', el('summary', '', `The policy of \u201c${items[i].name}\u201d`),
+        el('pre', 'inset', JSON.stringify(policy, null, 2)))])),
     (error) => fill(body, problem(error))), { once: true });
   return element;
 }

@@ -82,7 +82,8 @@ def shared():
         ok(f'a signature for item 0 is refused as item {item}',
            'message' in b.api(f'waiting/{card["id"]}/approve', {'item': item, **signed}))
     answer = b.tap('ben', card)
-    ok('the first of two taps changes nothing', answer.get('state') == 'waiting' and not signs(team, 'ann', 'one'), answer)
+    ok('the first of two taps changes nothing',
+       answer.get('state') == 'waiting' and not signs(team, 'ann', 'one'), answer)
     b.restart()
     answer = b.tap('ben', b.card(card['code']), 1)
     ok('the second unfreezes both keys, after a restart',
@@ -171,6 +172,14 @@ def refusals():
     card = b.card(ask(team, 'ann', 'team', 'add', '--group', 'late', 'ben'))
     team.does('ann', 'team', 'set', '--replicas', '2', *team.quorum())
     is_refused('an overtaken roster is refused', b.tap('ben', card), 'overtaken')
+
+    team.does('ann', 'team', 'add', 'dora=' + team.join('dora'), *team.quorum())
+    outsider = Browser(team, 'dora', 'cy')
+    card = outsider.card(unfreeze(team, 'two'))
+    is_refused('a console that may not read the key takes no signature', outsider.tap('cy', card),
+               'pleiad approve ' + card['code'])
+    outsider.console.stop()
+    team.does('ann', 'approve', card['code'], '--decline')
 
     vault = json.loads(team.does('ann', 'dev', 'status', '--json'))['vaults'][-1]
     card = b.card(ask(team, 'ann', 'constellation', 'remove', '--yes', '--force', vault['endpoint']))
