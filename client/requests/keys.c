@@ -1,6 +1,7 @@
 /* The keys of a waiting request: what has become of them, and making their change. */
 #include "client/requests/request.h"
 #include "client/admin/profiles.h"
+#include "client/custody/custody.h"
 #include "platform/input/input.h"
 #include "private/cleanup.h"
 
@@ -189,6 +190,8 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
     if (!*out_done && is_shown(f->changed, f->answered))
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has got another policy since the request was made");
+    if (*out_done && op_of(item) == PL_OP_UNFREEZE && key->hsm && key->path)
+        return pl_custody_note_unfreeze(key->hsm, &key->key, key->path);
     return PL_OK;
 }
 

@@ -81,6 +81,7 @@ struct pl_approval *pl_waiting_roster(const struct pl_waiting *w); /* that item,
 PL_CHECKED pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
 /* After that check: the most signatures that any item still needs. */
 size_t pl_waiting_missing(const struct pl_waiting *w);
+size_t pl_waiting_missing_at(const struct pl_waiting *w, size_t i); /* those that item i needs */
 /* Whether a member has signed or requested every item. */
 bool pl_waiting_has_signed(const struct pl_waiting *w, const char *member);
 /* Whether the last signer can complete it. Otherwise only its requester can use the approvals. */
@@ -126,7 +127,9 @@ PL_CHECKED pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
 bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor);
 /* Asks the vaults about the key of item i. *out_done: all that the item names have its change.
  * CHANGE_OVERTAKEN if the key's policy has changed, or the key was frozen or deleted, since the
- * request was made. APPROVAL_OP if the vaults do not show the caller that key. RECOVER_FEW. */
+ * request was made. APPROVAL_OP if the vaults do not show the caller that key. RECOVER_FEW.
+ * It records an unfreeze that is done, because a console may have made it without being able to
+ * write the key's record. */
 PL_CHECKED pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
                                      struct pl_admin *key);
 /* The same for a caller that will neither sign nor apply it. It does not look for a freeze. */
