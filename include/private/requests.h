@@ -14,7 +14,6 @@
 #ifndef PL_PRIVATE_REQUESTS_H
 #define PL_PRIVATE_REQUESTS_H
 
-#include "base/base.h"
 #include "pleiad/inventory.h"
 #include "pleiad/team.h"
 
@@ -24,7 +23,10 @@ enum {
     PL_WAITING_FILE_BYTES = 256 << 20,
 };
 
+struct pl_jw;
+struct pl_span;
 struct pl_waiting;
+struct pl_wr;
 
 /* What the requester has signed about the list. */
 struct pl_waiting_info {
@@ -57,17 +59,16 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
 /* Appends a copy of an item to *w, which is created if it is NULL. `planned` is the handle that has
  * planned the change, or NULL. `reserved`: it needs the quorum, whatever the key's policy says.
  * LIST_LONG. */
-PL_CHECKED pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
-                                 const struct pl_admin *planned, bool reserved);
+pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
+                      const struct pl_admin *planned, bool reserved);
 /* Signs the list with a member's key, and also each item that a colleague can complete. */
-PL_CHECKED pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm,
-                                  const struct pl_signing_key *key);
+pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_signing_key *key);
 /* A request for the same changes of keys and the same prior policies, with new dates and with the
  * member of `key` as its requester. So that no freeze is older than those dates and yet unnoticed,
  * examine the old request after this call and before sealing the new one. Close *out in any case.
  */
-PL_CHECKED pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old,
-                                   struct pl_hsm *hsm, const struct pl_signing_key *key);
+pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old, struct pl_hsm *hsm,
+                        const struct pl_signing_key *key);
 void pl_waiting_close(struct pl_waiting *w); /* NULL is allowed */
 static inline void pl_waiting_cleanup(struct pl_waiting **w) { pl_waiting_close(*w); }
 
@@ -78,7 +79,7 @@ const struct pl_waiting_info *pl_waiting_about(const struct pl_waiting *w);
 struct pl_approval *const *pl_waiting_items(const struct pl_waiting *w, size_t *out_n);
 struct pl_approval *pl_waiting_roster(const struct pl_waiting *w); /* that item, or NULL */
 /* Tells each item who the team's members are; see pl_team_check(). */
-PL_CHECKED pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
+pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
 /* After that check: the most signatures that any item still needs. */
 size_t pl_waiting_missing(const struct pl_waiting *w);
 size_t pl_waiting_missing_at(const struct pl_waiting *w, size_t i); /* those that item i needs */
@@ -94,11 +95,10 @@ bool pl_waiting_is_same(const struct pl_waiting *a, const struct pl_waiting *b);
 /* ---- As a file ------------------------------------------------------------------------------- */
 
 /* The text of a file with the request and all signatures. */
-PL_CHECKED pl_err pl_waiting_write(struct pl_wr *out, const struct pl_waiting *w);
+pl_err pl_waiting_write(struct pl_wr *out, const struct pl_waiting *w);
 /* Reads such a file, or a request for a roster, and checks it. The errors are those of `error` in
  * struct pl_waiting_info, and APPROVAL_OP for any other approval file. */
-PL_CHECKED pl_err pl_waiting_open(struct pl_waiting **out, const struct pl_team *team,
-                                  struct pl_span text);
+pl_err pl_waiting_open(struct pl_waiting **out, const struct pl_team *team, struct pl_span text);
 
 /* ---- In the records -------------------------------------------------------------------------- */
 
@@ -108,18 +108,17 @@ struct pl_waiting_list {
 };
 void pl_waiting_list_free(struct pl_waiting_list *list);
 /* Reads what each request says about itself, including those that are refused. RECORD_*. */
-PL_CHECKED pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm);
+pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm);
 /* Reads and checks the items of a listed request. A refusal is also kept in its `error`. */
-PL_CHECKED pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm,
-                                  const struct pl_team *team);
+pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team);
 /* Writes a sealed request. RECORDS_FULL if no slot is free, RECORD_SIZE, RECORD_DENIED. */
-PL_CHECKED pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm);
+pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm);
 /* Adds the signatures that others have stored. *out_gone: it is no longer in the records. */
-PL_CHECKED pl_err pl_waiting_refresh(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
+pl_err pl_waiting_refresh(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
 /* The same, and then stores all signatures, unless it is gone. */
-PL_CHECKED pl_err pl_waiting_store(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
+pl_err pl_waiting_store(bool *out_gone, struct pl_waiting *w, struct pl_hsm *hsm);
 /* Succeeds also if the request is gone already, or has never been in the records. */
-PL_CHECKED pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
+pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
 
 /* ---- Its keys -------------------------------------------------------------------------------- */
 
@@ -130,14 +129,14 @@ bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descri
  * request was made. APPROVAL_OP if the vaults do not show the caller that key. RECOVER_FEW.
  * It records an unfreeze that is done, because a console may have made it without being able to
  * write the key's record. */
-PL_CHECKED pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
-                                     struct pl_admin *key);
+pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
+                          struct pl_admin *key);
 /* The same for a caller that will neither sign nor apply it. It does not look for a freeze. */
-PL_CHECKED pl_err pl_waiting_progress(bool *out_done, const struct pl_waiting *w, size_t i,
-                                      struct pl_admin *key);
+pl_err pl_waiting_progress(bool *out_done, const struct pl_waiting *w, size_t i,
+                           struct pl_admin *key);
 /* Presents item i of a portable request to the vaults. The caller's own connection counts as an
  * approval, so call this only for a person who has agreed. The errors are those of
  * pl_admin_change() and pl_admin_apply(). */
-PL_CHECKED pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key);
+pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key);
 
 #endif
