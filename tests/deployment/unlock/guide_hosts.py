@@ -15,13 +15,10 @@ from harness.reference import Reference
 from harness.maintainer import Service, eventually, is_safe
 
 GUIDES = 'deployment', 'operate', 'recover'
-# The four steps that the guides abbreviate with the comment `# quorum`.
+# An update waits for a colleague only if a person has typed it, so this script repeats it.
 QUORUM = '''quorum() {
-    rm -f request.json signed.json
-    "$@" --out request.json
-    PLEIAD_HOME=ben pleiad approval sign request.json --out signed.json
-    pleiad team apply signed.json
-    if [ "$2" = constellation ]; then "$@"; fi
+    "$@" || PLEIAD_HOME=ben pleiad approve
+    "$@"
 }
 '''
 HOSTS = ['host1', 'host2', 'host3', 'host4', 'spare', 'test-host']
@@ -40,7 +37,7 @@ def follow(section, number=0, person=None, awaits_quorum=False):
     block = re.findall(r'^```sh\n(.*?)^```', text, re.M | re.S)[number]
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
-    script = QUORUM + re.sub(r'^(?=.*# quorum$)', 'quorum ', block, flags=re.M)
+    script = QUORUM + re.sub(r'^(?=pleiad constellation update .* --run )', 'quorum ', block, flags=re.M)
     script = re.sub('approval sign|pleiad approve', r'\g<0> --yes', script)  # They ask at the controlling terminal.
     script = script.replace('approve --yes\n', 'approve --yes "$(pleiad approve --json | jq -r .[0].code)"\n')
     done = shell('set +e\n' * awaits_quorum + script, person and person.env, stdin=terminal)
@@ -171,8 +168,7 @@ class Hosts:
         follow('Restore a backup', 2, first)
         follow('Restore a backup', 2, second)
         _, done = follow('Restore a backup', 3, awaits_quorum=True)
-        self.team.does('ann', 'team', 'apply', self.team.sign(request_of(done), 'confirmed.json'))
-        follow('Restore a backup', 3)
+        self.team.does('ben', 'approve', request_of(done), '--yes')
         self.await_maintainer('the maintainer backs up the restored vaults')
 
     def check_lost_host(self):
