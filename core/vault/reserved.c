@@ -88,7 +88,7 @@ static bool contains(const struct birth *arriving, const struct birth *old)
 const struct record *pl_replaced_copy(const struct pl_vault *v, const struct pl_turn *t)
 {
     const struct record *r = t->received && !t->ceremony ? pl_vault_find(v, t->handle) : NULL;
-    if (!is_protected(t, r) || r->state != PL_STATE_DELETED || r->birth.typed.threshold)
+    if (!r || !is_protected(t, r) || r->state != PL_STATE_DELETED || r->birth.typed.threshold)
         return NULL;
     const bool vouched =
         t->team_consents && ((t->arrival.needed && pl_turn_is_repairers(t)) || quorum_asks(t));

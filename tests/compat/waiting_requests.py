@@ -25,7 +25,8 @@ QUORUM = "--sign-with", "ben.pem", "--sign-with", "cy.pem"
 
 
 def ask(c, *command):
-    return re.search(r"request (\S+) waits", c.run(*command).stderr.decode())[1]
+    code = re.search(r"request (\S+) waits", c.run(*command).stderr.decode())[1]
+    return next(request["id"] for request in c.json("approve") if request["code"] == code)
 
 
 def write_file(c, stored):
@@ -79,7 +80,7 @@ def test():
     ok("both requests are listed", [(r["requester"], r["keys"], r["roster"], r["error"]) for r in listed] ==
        [("ann", 1, False, ""), ("ann", 0, True, "ROSTER_STALE")], listed)
     ok("the key is frozen", f.run("sign", "--key", "release", stdin=b"text").returncode == 1)
-    ok("a third signature completes the unfreeze", *cy_approves(listed[0]["code"]))
+    ok("a third signature completes the unfreeze", *cy_approves(listed[0]["id"]))
     ok("the key then signs", f.run("sign", "--key", "release", stdin=b"text").returncode == 0)
     ok("a third signature completes the file's deletion", *cy_approves("deletion.json"))
     ok("that key is then deleted", b"deleted" in f.run("key", "status", "--key", "unused").stdout)

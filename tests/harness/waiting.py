@@ -1,8 +1,10 @@
 """Requests that wait in a team's records, for tests of the reference deployment."""
 import fcntl
+import json
 import os
 import re
 import select
+import signal
 import subprocess
 import termios
 import time
@@ -21,8 +23,17 @@ def ask(team, who, *command, **more):
     return found[1]
 
 
+def id_in(listed, request):
+    """The id for `--yes`, from the output of `pleiad approve --json`. A file, or a code that is not listed, stays."""
+    return next((each['id'] for each in json.loads(listed or '[]') if each['code'] == request), request)
+
+
+def id_of(team, who, request):
+    return id_in(team.at(who, 'approve', '--json').stdout, request) if len(request) == 14 else request
+
+
 def approve(team, who, code, *options, **more):
-    return team.at(who, 'approve', code, '--yes', *options, **more)
+    return team.at(who, 'approve', id_of(team, who, code), '--yes', *options, **more)
 
 
 def waiting(team, who='ann'):
@@ -31,14 +42,15 @@ def waiting(team, who='ann'):
 
 
 class Typed:
-    """A command that a person types at a terminal, where it leads the foreground process group."""
+    """A command that a person types at a terminal, where a shell makes it the foreground process group."""
+    SHELL = 'sh', '-mc', '"$@"; exit $?', 'sh'
 
-    def __init__(self, team, who, *args, typing=''):
+    def __init__(self, team, who, *args, typing='', shell=SHELL):
         self.keyboard, terminal = os.openpty()
         self.screen = ''
         os.write(self.keyboard, typing.encode())
         self.process = subprocess.Popen(
-            [team.program, *args], env={**os.environ, 'PLEIAD_HOME': team.folder(who)}, stdin=terminal,
+            [*shell, team.program, *args], env={**os.environ, 'PLEIAD_HOME': team.folder(who)}, stdin=terminal,
             stdout=terminal, stderr=terminal, start_new_session=True,
             preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
         self.terminal = terminal
@@ -66,7 +78,7 @@ class Typed:
         time.sleep(0.5)
         self.read()
         if self.process.poll() is None:
-            self.process.kill()
+            os.killpg(os.tcgetpgrp(self.keyboard), signal.SIGKILL)
         os.close(self.keyboard)
         os.close(self.terminal)
         return self.process.wait()

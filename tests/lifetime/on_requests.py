@@ -64,7 +64,9 @@ def erase(life, records):
 def alter(life, records):
     name = life.dice.choice(list(records))
     at = life.dice.randrange(len(records[name]))
-    return {name: records[name][:at] + bytes([records[name][at] ^ 1 << life.dice.randrange(7)]) + records[name][at + 1:]}
+    altered = bytearray(records[name])
+    altered[at] ^= 1 << life.dice.randrange(7)
+    return {name: bytes(altered)}
 
 
 def exchange_bodies(life, records):

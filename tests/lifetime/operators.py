@@ -12,7 +12,7 @@ from collections import Counter
 from harness import simulator_control as control
 from harness import vault_host
 from harness.reference import AGENTS, HOME, PLEIAD, Agent, Build, Failed, Reference, said
-from harness.waiting import CODE
+from harness.waiting import CODE, id_in
 from restarting import Service
 
 NO_ANSWER = 0  # the status of a request whose connection failed
@@ -47,7 +47,7 @@ class Operators(Reference):
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
         self.exchange = None  # the old and new hosts of a replacement that has failed
         self.calls = Counter()
-        self.finished = []  # the codes of the requests that a colleague has completed
+        self.finished = []  # the ids of the requests that a colleague has completed
         super().__init__()
         self.agent_services = {who: Service(who, self.start_agent) for who in AGENTS}
         self.maintainer = None
@@ -110,6 +110,10 @@ class Operators(Reference):
         return found[1] if done.returncode else None
 
     def approve(self, admin, request):
+        listed = self.at(admin, 'approve', '--json') if len(request) == 14 else None  # Otherwise it is a file.
+        if listed and listed.returncode:
+            raise Failed(listed.returncode, f'{admin}: approve --json\n{said(listed)}', admin)
+        request = id_in(listed and listed.stdout, request)
         time.sleep(COLLEAGUE_S)
         done = self.at(admin, 'approve', request, '--yes')
         if done.returncode or 'is complete' not in done.stdout:

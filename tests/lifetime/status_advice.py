@@ -4,7 +4,7 @@ import shlex
 
 from user_model import ACTIVE
 from harness.reference import Failed, policy, said
-from harness.waiting import CODE
+from harness.waiting import CODE, approve
 
 PIECES_MAX = 20
 
@@ -37,7 +37,7 @@ def carry_out(life, piece):
         who = piece['as'] or admin
         output = said(team.at(who, *[folder if word == 'FOLDER' else word for word in words]))
         for code in CODE.findall(output):
-            output += said(team.at(team.colleague(who), 'approve', code, '--yes'))
+            output += said(approve(team, team.colleague(who), code))
         return output
 
 

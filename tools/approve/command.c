@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { JSON_BYTES = 64 * 1024 };
+enum { JSON_BYTES = 64 * 1024, ID_SIZE = 2 * PL_SHA256_BYTES + 1 };
 
 /* One request, and where it came from. */
 struct review {
@@ -78,13 +78,22 @@ static int present(const struct review *v, const struct pl_waiting *w)
     return code;
 }
 
+static const char *id_of(char out[static ID_SIZE], const struct pl_waiting_info *info)
+{
+    pl_hex(out, PL_ARR(info->id));
+    return out;
+}
+
+/* A requester can make two requests with one code, so only the id names one for --yes. */
 static int ask(const struct review *v, const char *question)
 {
     struct tool *t = v->r->t;
-    if (!tool_flag(t, "yes") && !isatty(STDIN_FILENO)) {
+    char id[ID_SIZE];
+    const char *exact = v->path ? v->path : id_of(id, pl_waiting_about(v->w));
+    if (tool_flag(t, "yes") ? strcasecmp(t->args[0], exact) != 0 : !isatty(STDIN_FILENO)) {
         tool_note(t,
                   "nothing was signed; approve it at a terminal, or with `pleiad approve %s --yes`",
-                  v->path ? v->path : pl_waiting_about(v->w)->code);
+                  exact);
         return TOOL_REFUSED;
     }
     if (tool_agreed(t, question))
@@ -183,13 +192,12 @@ static int complete_keys(const struct review *v)
     return code;
 }
 
-static int complete(const struct review *v)
+/* What is left once the keys have their change. It needs nobody's further consent. */
+static int finish(const struct review *v)
 {
     const struct pl_waiting_info *info = pl_waiting_about(v->w);
     const bool has_roster = pl_waiting_roster(v->w) != NULL;
-    int code = info->keys ? complete_keys(v) : -1;
-    if (code < 0 && has_roster && !info->in_force)
-        code = store(v);
+    int code = has_roster && !info->in_force ? store(v) : -1;
     if (code >= 0)
         return code;
     code = has_roster ? approve_complete_roster(v->r, v->w) : -1;
@@ -212,10 +220,12 @@ static bool can_complete(const struct pl_waiting *w)
 
 static int complete_or_pass_on(const struct review *v)
 {
-    if (can_complete(v->w))
-        return complete(v);
-    say_what_is_left(v, v->w);
-    return TOOL_DONE;
+    if (!can_complete(v->w)) {
+        say_what_is_left(v, v->w);
+        return TOOL_DONE;
+    }
+    const int code = pl_waiting_about(v->w)->keys ? complete_keys(v) : -1;
+    return code < 0 ? finish(v) : code;
 }
 
 /* ---- One request ----------------------------------------------------------------------------- */
@@ -283,7 +293,7 @@ static int review(const struct review *v)
     const bool keys_done = tool_requests_are_done(r), portable = pl_waiting_is_portable(v->w);
     const bool has_signed = pl_waiting_has_signed(v->w, tool_requests_member(r));
     if (keys_done && (!info->serial || info->in_force))
-        return complete(v);
+        return finish(v);
     if (has_expired(v->w) && !keys_done) {
         if (portable && strcmp(info->requester, tool_requests_member(r)) != 0)
             return take_over(v);
@@ -316,10 +326,9 @@ static int decline(const struct review *v)
 /* People may type a code in lower case, without hyphens, and with O, I or L for a digit. */
 static bool is_called(const struct pl_waiting_info *info, const char *given)
 {
-    char id[2 * sizeof(info->id) + 1];
+    char id[ID_SIZE];
     const char *code = info->code;
-    pl_hex(id, PL_ARR(info->id));
-    if (*code && strcasecmp(id, given) == 0)
+    if (*code && strcasecmp(id_of(id, info), given) == 0)
         return true;
     for (; *given; given++) {
         const int typed = toupper((unsigned char)*given);
@@ -412,11 +421,10 @@ static int check_usage(const struct tool *t)
     if (t->json && (t->n_args || tool_flag(t, "yes") || tool_flag(t, "decline")))
         return tool_usage(t, "--json only lists the waiting requests");
     /* Any administrator can put another request in the place of the one that is expected. */
-    if (!t->n_args && (tool_flag(t, "yes") || tool_flag(t, "decline")))
-        return tool_usage(t,
-                          "--%s needs the request's code, which its requester's command has "
-                          "printed, and `pleiad status` lists",
-                          tool_flag(t, "yes") ? "yes" : "decline");
+    if (!t->n_args && tool_flag(t, "yes"))
+        return tool_usage(t, "--yes needs the request's id, which `pleiad approve --json` lists");
+    if (!t->n_args && tool_flag(t, "decline"))
+        return tool_usage(t, "--decline needs the request's code, which `pleiad status` lists");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
                               "requests wait only in a team; sign a sole owner's with `pleiad "
@@ -457,7 +465,7 @@ static int approve(struct tool *t)
 static const struct tool_opt approve_opts[] = {
     TOOL_DETAILS_OPT,
     {.name = "decline", .arg = TOOL_FLAG, .help = "remove the request instead, or withdraw yours"},
-    {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation; needs CODE or FILE"},
+    {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation; needs ID or FILE"},
     TOOL_TPM_OPT,
     TOOL_CERTIFICATES_OPT,
     {.name = "force",
@@ -478,7 +486,7 @@ static const struct tool_opt approve_opts[] = {
 const struct tool_cmd tool_approve[] = {
     {.verb = "",
      .summary = "read and sign the requests of your colleagues; the last signer completes each",
-     .args = "[CODE|FILE]",
+     .args = "[CODE|ID|FILE]",
      .max_args = 1,
      .opts = approve_opts,
      .example = "pleiad approve",

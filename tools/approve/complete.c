@@ -3,6 +3,7 @@
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
 #include "private/deletions.h"
+#include "private/explain.h"
 #include "tools/approve/approve.h"
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
@@ -22,10 +23,14 @@ static pl_err change_key(struct tool_each *e, struct tool_each_key *key, struct 
     return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
 }
 
-/* The keys are examined again, because somebody may have frozen one while the question was open. */
+/* The vaults count the caller's connection as an approval, so only a signer may present a request.
+ * The keys are examined again, because somebody may have frozen one while the question was open. */
 int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w)
 {
-    const pl_err why = tool_requests_examine(r, w);
+    const pl_err why = pl_waiting_has_signed(w, tool_requests_member(r))
+                           ? tool_requests_examine(r, w)
+                           : pl_hsm_explain(PL_FAIL(APPROVAL_OP),
+                                            "you have not signed it, so nothing was changed");
     if (why != PL_OK)
         return tool_request_fail(r->t, "the request", why);
     tool_each_run(&r->keys, "changing keys", TOOL_KEY_PLANNED, change_key, (void *)&w);

@@ -23,11 +23,12 @@ void tool_asking_end(struct tool_asking *a)
     tool_requests_end(&a->session);
 }
 
-/* A shell with job control makes each command that is typed the leader of a process group. */
+/* A shell with job control makes each command that is typed the leader of a process group. A
+ * program that provides a terminal for one command makes it the leader of a session too. */
 bool tool_is_typed(const struct tool *t)
 {
-    return !t->json && isatty(STDERR_FILENO) && getpgrp() == getpid() &&
-           tcgetpgrp(STDERR_FILENO) == getpid();
+    return !t->json && !tool_nth_if_taken(t, "yes", 0) && isatty(STDERR_FILENO) &&
+           getpgrp() == getpid() && getsid(0) != getpid() && tcgetpgrp(STDERR_FILENO) == getpid();
 }
 
 bool tool_may_ask(const struct tool *t)

@@ -115,6 +115,17 @@ static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
     return find_tracked(e, key, item);
 }
 
+/* After an examination: whether no vault that answers still has copies for the item to remove. */
+static bool is_gone_where_seen(const struct pl_approval *item, const struct pl_admin *admin)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    const bool deletes = strcmp(pl_approval_about(item)->op, "delete") == 0;
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
+        if (!v->why && (!deletes || strcmp(v->state, "deleted") != 0))
+            return false;
+    return deletes || strcmp(pl_approval_about(item)->op, "destroy") == 0;
+}
+
 /* Destroying a key frees its name, and retired copies may have gone with their vault. */
 static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
                       const struct pl_waiting *w, const struct pl_approval *item)
@@ -134,7 +145,8 @@ static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
         const pl_err why = (r->only_observes ? pl_waiting_progress
                                              : pl_waiting_examine)(&done, w, key->item - 1, admin);
         tool_each_note_silent(e, admin);
-        PL_TRY(key->retired && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
+        key->has_it = key->retired && is_gone_where_seen(item, admin);
+        PL_TRY(key->has_it && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
     }
     return tool_each_set(e, key, done ? TOOL_KEY_ALREADY : TOOL_KEY_PLANNED, "");
 }
@@ -166,12 +178,17 @@ pl_err tool_requests_examine(struct tool_requests *r, const struct pl_waiting *w
     return why;
 }
 
+/* Silent vaults are taken for gone only while those of a present key all answer. */
 bool tool_requests_are_done(const struct tool_requests *r)
 {
-    for (const struct tool_each_key *key = r->keys.key; key < r->keys.key + r->keys.keys; key++)
-        if (key->outcome != TOOL_KEY_ALREADY && (!key->retired || r->keys.keys == 1))
+    bool has_present_key = false, has_silent_vault = false;
+    for (const struct tool_each_key *key = r->keys.key; key < r->keys.key + r->keys.keys; key++) {
+        if (key->outcome != TOOL_KEY_ALREADY && !key->has_it)
             return false;
-    return true;
+        has_present_key |= !key->retired;
+        has_silent_vault |= key->outcome != TOOL_KEY_ALREADY;
+    }
+    return has_present_key || !has_silent_vault;
 }
 
 /* ---- Renewing -------------------------------------------------------------------------------- */

@@ -100,7 +100,8 @@ def existing_vaults():
 
 def disagreements():
     before = roster()
-    write('spare/on-login', f'case $2 in *"tee show"*) sh "$@" | sed \'s/"pcr_digest":"[^"]*/"pcr_digest":"{"0" * 64}/\';'
+    write('spare/on-login',
+          f'case $2 in *"tee show"*) sh "$@" | sed \'s/"pcr_digest":"[^"]*/"pcr_digest":"{"0" * 64}/\';'
           ' exit; esac')
     refused('a measurement that differs from the evidence is refused', add('spare'), 'shows the measurement')
     os.remove('spare/on-login')

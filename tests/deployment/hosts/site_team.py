@@ -4,6 +4,7 @@ import re
 
 from harness.desks import at, does, key_of, ok, pleiad, said, until, write
 from harness.updates import all_serve, states
+from harness.waiting import id_in
 
 FOUR = ['host1', 'host2', 'host3', 'host4']
 
@@ -49,8 +50,8 @@ def ask(admin, *args):
     return code[0]
 
 
-def approve(admin, *args):
-    return at(admin, 'approve', '--yes', *args)
+def approve(admin, request, *options):
+    return at(admin, 'approve', id_in(at(admin, 'approve', '--json').stdout, request), '--yes', *options)
 
 
 def check_health(after):

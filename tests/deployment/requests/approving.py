@@ -10,7 +10,7 @@ import time
 from harness.killing import can_kill, kill
 from harness.reference import HOME, Reference, end, ok, play, read, refused, said, works, write
 from harness.simulator_control import IS_SIMULATED
-from harness.waiting import CODE, Records, Typed, approve, ask, waiting
+from harness.waiting import CODE, Records, Typed, approve, ask, id_of, waiting
 
 
 def create(team, *names, kind='ed25519'):
@@ -66,7 +66,8 @@ def two_commands():
     ok('twenty keys take more than one record', len(Records(team, 'cy').read()) > 2)
     ok('nothing is unfrozen before the approval', not signs(team, 'ann', 'key-07'))
     ben = Typed(team, 'ben', 'approve', typing='yes\n')
-    ok('a colleague unfreezes twenty keys', ben.ends() == 0 and all(signs(team, 'ann', key) for key in keys), ben.screen)
+    ok('a colleague unfreezes twenty keys', ben.ends() == 0 and all(signs(team, 'ann', key) for key in keys),
+       ben.screen)
     ok('after a summary of a few lines', ben.screen.count('\n') < 16 and 'unfreeze 20 keys' in ben.screen, ben.screen)
     ok("the requester's command then ends", ann.ends() == 0 and '20 unfrozen' in ann.screen, ann.screen)
 
@@ -101,12 +102,14 @@ def scripts():
     code = ask(team, 'ann', 'key', 'allow', '--key', 'release', '--to', 'dora', '--op', 'sign')
     ok('key allow writes its file too', len(glob.glob('allow-*.json')) == 1)
     done = team.at('ben', 'approve', '--yes')
-    ok('--yes needs a code', done.returncode == 2 and not signs(team, 'dora', 'release'), said(done))
+    ok('--yes needs a request', done.returncode == 2 and not signs(team, 'dora', 'release'), said(done))
+    refused('and its whole id, which a loosely typed code shows',
+            team.at('ben', 'approve', code.lower().replace('-', ''), '--yes'), id_of(team, 'ben', code) + ' --yes')
     refused('without a terminal, nothing is signed', team.at('ben', 'approve', input='yes\n'), code, 'terminal')
     ok('the requester cannot approve it', 'waits for 1 more' in said(approve(team, 'ann', code)) and
        not signs(team, 'dora', 'release'))
     refused('nor can a user', approve(team, 'dora', code), 'you cannot approve it')
-    works('a code may be typed loosely', approve(team, 'ben', code.lower().replace('-', '')))
+    works('a colleague approves it', approve(team, 'ben', code))
     ok('and gives the right', signs(team, 'dora', 'release'))
     refused('a completed request is gone', approve(team, 'cy', code), 'completed')
 
@@ -124,6 +127,48 @@ def scripts():
     code = ask(team, 'ann', 'team', 'remove', 'dora')
     works('a colleague declines', team.at('ben', 'approve', code, '--decline'))
     ok('and nothing changes', waiting(team) == [] and 'dora' in members(team))
+
+
+def unattended():
+    """Programs that run a command on a terminal get its file and status, and do not wait."""
+    team = Reference()
+    create(team, 'release')
+    for who, shell, options in ('ben', (), ()), ('cy', Typed.SHELL, ('--yes',)):
+        ann = Typed(team, 'ann', 'key', 'allow', '--key', 'release', '--to', who, '--op', 'sign', *options,
+                    shell=shell, typing='yes\n')
+        ok(f'a command {"with --yes" if options else "that leads a session"} does not wait',
+           ann.ends() == 1 and os.path.exists(f'allow-{CODE.search(ann.screen)[1][:4]}.json'), ann.screen)
+
+
+def retired():
+    """Retired shares are deleted only after a colleague's yes, and count as deleted only then."""
+    team = Reference()
+    for name in 'one', 'other':
+        team.does('ann', 'key', 'split', '--name', name, input=name)
+        team.does('ann', 'key', 'reshare', '--key', name, '--yes')
+    files = sorted(glob.glob(HOME + '/keys/*.key.retired-' + '?' * 8))
+
+    def states(file):
+        return {row['state'] for row in json.loads(team.does('ann', 'key', 'status', '--key', file, '--json'))}
+
+    def is_asked(what, code):
+        refused(f'{what}: without a yes, nothing is signed', team.at('ben', 'approve'), code, 'nothing was signed')
+        ok('and nothing is deleted', all(states(file) == {'frozen'} for file in files) and waiting(team) == [code])
+
+    ann = Typed(team, 'ann', 'key', 'delete', '--key', files[0], '--key', files[1], typing='yes\n')
+    code = ann.shows(CODE)[1]
+    time.sleep(60 * IS_SIMULATED)
+    ok('the requester goes on waiting', ann.process.poll() is None, ann.read())
+    is_asked('two sets of retired shares', code)
+    works('decline', team.at('ben', 'approve', code, '--decline'))
+    ok('the requester is not told of a deletion', ann.ends() == 1, ann.screen)
+
+    team.at('ann', 'key', 'delete', '--key', 'one', *team.approval('ann', 'approval', 'request', '--op', 'delete',
+                                                                   '--key', 'one'))
+    code = ask(team, 'ann', 'key', 'delete', '--key', 'on*', '--yes')
+    is_asked('the retired shares of a deleted key', code)
+    works('a colleague deletes them', approve(team, 'ben', code))
+    ok('and only them', [states(file) for file in files] == [{'deleted'}, {'frozen'}])
 
 
 def three():
@@ -156,7 +201,7 @@ def requesters_turn():
     code = ask(team, 'ann', *lower)
     ok('the approver is told who goes on', "ann's command" in works('approve', approve(team, 'ben', code)))
     works('the repeated command uses the approval', team.at('ann', *lower))
-    ann = Typed(team, 'ann', 'key', 'rotate', '--key', 'oth*', '--min-version', '1', '--yes')
+    ann = Typed(team, 'ann', 'key', 'rotate', '--key', 'oth*', '--min-version', '1', typing='yes\n')
     works('approve', approve(team, 'cy', ann.shows(CODE)[1]))
     ok('so does a command that waits', ann.ends() == 0 and '1 changed' in ann.screen, ann.screen)
     ok('nothing waits afterwards', waiting(team) == [])
@@ -206,7 +251,8 @@ def overtaken():
     refused('which is refused', approve(team, 'cy', first), 'overtaken', 'ROSTER_STALE')
 
     first = ask(team, 'ann', 'key', 'allow', '--key', 'release', '--to', 'cy', '--op', 'sign')
-    works('approve', approve(team, 'cy', ask(team, 'ben', 'key', 'allow', '--key', 'release', '--to', 'eli', '--op', 'sign')))
+    second = ask(team, 'ben', 'key', 'allow', '--key', 'release', '--to', 'eli', '--op', 'sign')
+    works('approve', approve(team, 'cy', second))
     refused('a request for an earlier policy is refused', approve(team, 'ben', first), 'another policy')
 
     team.does('cy', 'key', 'freeze', '--key', 'release')
@@ -334,9 +380,9 @@ def interrupted():
     def regrouped():
         return ask(team, 'ann', 'team', 'add', '--group', team.new_name('group').replace('-', ''), 'ben')
 
-    sweep('an approval of keys', requested, lambda code: ('approve', code, '--yes'),
+    sweep('an approval of keys', requested, lambda code: ('approve', id_of(team, 'ben', code), '--yes'),
           lambda _: signs(team, 'ann', 'release') and waiting(team) == [], team, 'ben')
-    sweep('an approval of a roster', regrouped, lambda code: ('approve', code, '--yes'),
+    sweep('an approval of a roster', regrouped, lambda code: ('approve', id_of(team, 'ben', code), '--yes'),
           lambda _: f'group{next(team.numbers) - 1}' in members(team) and waiting(team) == [], team, 'ben')
 
 

@@ -47,7 +47,7 @@ def in_three_commands(names, *command, again='already'):
 def in_two_commands(names, *command, again='already'):
     """The same through a waiting request, if the change needs the quorum at all."""
     title = ' '.join(command[:2])
-    ann = Typed(team, 'ann', *command, '--yes')
+    ann = Typed(team, 'ann', *command, typing='yes\n')
     if code := ann.shows(CODE.pattern + r'|\d+ failed')[1]:
         works(f'{title} is approved', approve(team, 'ben', code))
     ok(f'{title} ends well', ann.ends() == 0 and ' 0 failed' in ann.screen and waiting(team) == [], ann.screen)
@@ -237,8 +237,8 @@ def reshared():
     ok('or says that it does not', any(a.get('problem') == 'RESHARED' for a in acts)
        and 'last reshare' in team.at('ann', 'audit', 'read', '--key', 's1').stderr, acts)
 
-    refused('one request does not delete retired shares', 'also requests retired shares', 'ann', 'key', 'delete', '--key', 's2',
-            *team.approval('ann', 'approval', 'request', '--op', 'delete', '--key', 's2'))
+    refused('one request does not delete retired shares', 'also requests retired shares', 'ann', 'key', 'delete',
+            '--key', 's2', *team.approval('ann', 'approval', 'request', '--op', 'delete', '--key', 's2'))
     refused('and the status says so', 's2: deleted, but its former copies are not', 'ann', 'status')
     destroy = 'key', 'destroy', '--key', 's2', '--yes'
     refused('nor is it destroyed before them', 'not deleted yet', 'ann', *destroy, *team.approval('ann', *destroy))

@@ -39,7 +39,7 @@ def follow(section, number=0, person=None, awaits_quorum=False):
     os.write(keyboard, b'yes\n' * 8)
     script = QUORUM + re.sub(r'^(?=pleiad constellation update .* --run )', 'quorum ', block, flags=re.M)
     script = re.sub('approval sign|pleiad approve', r'\g<0> --yes', script)  # They ask at the controlling terminal.
-    script = script.replace('approve --yes\n', 'approve --yes "$(pleiad approve --json | jq -r .[0].code)"\n')
+    script = script.replace('approve --yes\n', 'approve --yes "$(pleiad approve --json | jq -r .[0].id)"\n')
     done = shell('set +e\n' * awaits_quorum + script, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from harness.consoles import ok, play, pleiad
 from harness.console_user import Administrator, must, until
-from harness.waiting import CODE
+from harness.waiting import CODE, id_in
 from roster import Passkey, ask, ends
 
 
@@ -23,7 +23,7 @@ def check_guide():
     browser = Administrator()
     ben = Passkey(browser, 'ben')
     asked = pleiad('team', 'add', 'ben', '--passkey', 'ben.json', '--dir', 'home/ben')
-    must('approve', CODE.search(asked.stderr)[1], '--yes', '--dir', 'home/cy')
+    must('approve', id_in(pleiad('approve', '--json').stdout, CODE.search(asked.stderr)[1]), '--yes', '--dir', 'home/cy')
     must('key', 'create', '--type', 'ed25519', '--name', 'orders')
     must('key', 'freeze', '--key', 'orders')
     approve(browser, ben, 'key', 'unfreeze', '--key', 'orders')
