@@ -245,7 +245,9 @@ int tool_run_ask_for_one(struct tool_run *r, struct tool_changing *k)
     int code = e->hsm ? -1 : tool_each_open(e, true, NULL);
     if (code < 0)
         tool_change_plan(e, r->change);
-    if (e->key->outcome == TOOL_KEY_PLANNED) {
+    /* A key that is deleted already may still have retired shares. */
+    if (e->key->outcome == TOOL_KEY_PLANNED ||
+        (e->key->outcome == TOOL_KEY_ALREADY && r->change->removes)) {
         e->key->plan = e->key->text;
         e->key->denial = "";
     }

@@ -165,7 +165,8 @@ def retired():
 
     team.at('ann', 'key', 'delete', '--key', 'one', *team.approval('ann', 'approval', 'request', '--op', 'delete',
                                                                    '--key', 'one'))
-    code = ask(team, 'ann', 'key', 'delete', '--key', 'on*', '--yes')
+    refused('the status advises a deletion', team.at('ann', 'status'), 'Run: pleiad key delete --key NAME')
+    code = ask(team, 'ann', 'key', 'delete', '--key', 'one')
     is_asked('the retired shares of a deleted key', code)
     works('a colleague deletes them', approve(team, 'ben', code))
     ok('and only them', [states(file) for file in files] == [{'deleted'}, {'frozen'}])
