@@ -133,8 +133,8 @@ static void put_parameters(struct pl_wr *w, const struct pl_approval_content *c)
                            "USABLE again");
     /* See pl_hsm_key_check_provenance(). */
     if (act->op == PL_OP_UPDATE_POLICY && pl_policy_names_team(c->file.at[0].policy))
-        pl_display_line(w, "note       agents trust a key whose policy the quorum has changed, "
-                           "even if one member planted it");
+        pl_display_line(w, "note       agents take this approval as the quorum's acceptance of the "
+                           "key, whoever created it");
 }
 
 /* ---- People and their claims ----------------------------------------------------------------- */
@@ -289,13 +289,13 @@ static void put_body(struct pl_wr *w, const struct pl_approval *a)
     put_claims_and_signatures(w, a->content);
 }
 
-static void put_paragraph(struct pl_wr *w, struct group g, const uint8_t *reader)
+static void put_paragraph(struct pl_wr *w, struct group g, const struct pl_summary_spec *spec)
 {
     char until[PL_TIME_LEN + 1];
     int64_t expires_s = 0;
     put_heading(w, g);
     if (g.row->request->content->roster.next) {
-        put_roster(w, g.row->request, reader);
+        put_roster(w, g.row->request, spec->reader);
         return;
     }
     put_names(w, g);
@@ -304,7 +304,7 @@ static void put_paragraph(struct pl_wr *w, struct group g, const uint8_t *reader
         expires_s = info_of(row)->expires_s > expires_s ? info_of(row)->expires_s : expires_s;
     pl_time_format(until, expires_s);
     pl_display_line(w, "expires    %s", until);
-    if (g.n == 1)
+    if (spec->requests == 1)
         pl_display_line(w, "code       %s", info_of(g.row)->code);
 }
 
@@ -372,7 +372,7 @@ pl_err pl_approvals_summary(struct pl_hsm_result **out, const struct pl_summary_
     const size_t groups = divide(group, row, spec->requests);
     for (size_t i = 0; i < groups; i++) {
         pl_wr_str(&w, i ? "\n" : "");
-        put_paragraph(&w, group[i], spec->reader);
+        put_paragraph(&w, group[i], spec);
         pl_wr_u8(&w, '\n');
     }
     const bool recaps = groups > 1 || spec->requests > LONG_LIST;

@@ -93,6 +93,21 @@ static void put_right(const struct rights *r, size_t rule, uint64_t who, uint64_
     pl_wr_str(r->w, ").");
 }
 
+static const struct {
+    enum pl_guard guard;
+    const char *words;
+} acts[] = {{PL_GUARD_NARROW, "freeze those keys and take rights away."},
+            {PL_GUARD_TRANSFER, "copy those keys to the team's other vaults."},
+            {PL_GUARD_LIFECYCLE_ACTS, "DELETE and destroy those keys."}};
+
+static void put_act(const struct rights *r, uint64_t who, const char *words)
+{
+    if (!who)
+        return;
+    put_subject(r, who);
+    pl_wr_str(r->w, words);
+}
+
 static void put_rules(const struct rights *r, uint64_t ops, const char *suffix)
 {
     for (size_t i = 0; i < pl_policy_rules(r->p); i++) {
@@ -268,6 +283,27 @@ static void tell_gains(struct change *c)
     }
 }
 
+/* Who gets a say in this guard: one who had none, or whose definition is now another. */
+static uint64_t new_say(const struct change *c, enum pl_guard g)
+{
+    uint64_t who = pl_policy_guard_by(c->is.p, g);
+    for (size_t i = 0; i < pl_policy_principals(c->is.p); i++)
+        if (!(c->is.altered & BIT(i)) && pl_policy_guard_by(c->was, g) & former_principal(c, i))
+            who &= ~BIT(i);
+    return who;
+}
+
+static void tell_says(const struct change *c)
+{
+    uint64_t widening = 0;
+    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++)
+        put_act(&c->is, new_say(c, acts[i].guard), acts[i].words);
+    for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_MUTABILITY; g++)
+        widening |= new_say(c, g);
+    put_act(&c->is, new_say(c, PL_GUARD_THAW), "take part in unfreezing those keys.");
+    put_act(&c->is, widening, "take part in WIDENING their policy.");
+}
+
 static bool starts_with(struct pl_span text, size_t at, const char *word)
 {
     return text.n - at >= strlen(word) && memcmp(text.p + at, word, strlen(word)) == 0;
@@ -367,6 +403,7 @@ void pl_summarise_change(struct pl_wr *w, const struct pl_policy *was, const str
     w->bad |= pl_policy_say_change(&words, was, is) != PL_OK;
     pl_policy_change(was, is, note_difference, &c);
     tell_gains(&c);
+    tell_says(&c);
     tell_rest(&c, pl_wr_span(&words));
     pl_policy_change(was, is, put_losses, w);
 }
@@ -404,20 +441,9 @@ static bool stays_in_team(const struct pl_policy *p, const struct pl_roster *ros
 /* The quorum can give itself any of these rights, so only others are named. */
 static void put_acts(const struct rights *r)
 {
-    static const struct {
-        enum pl_guard guard;
-        const char *words;
-    } acts[] = {{PL_GUARD_NARROW, "freeze those keys and take rights away."},
-                {PL_GUARD_TRANSFER, "copy those keys to the team's other vaults."},
-                {PL_GUARD_LIFECYCLE_ACTS, "DELETE and destroy those keys."}};
-    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++) {
-        const uint64_t who =
-            pl_policy_guard_by(r->p, acts[i].guard) & ~pl_policy_group(r->p, PL_GROUP_OWNER);
-        if (!who)
-            continue;
-        put_subject(r, who);
-        pl_wr_str(r->w, acts[i].words);
-    }
+    const uint64_t others = ~pl_policy_group(r->p, PL_GROUP_OWNER);
+    for (size_t i = 0; i < sizeof(acts) / sizeof(*acts); i++)
+        put_act(r, pl_policy_guard_by(r->p, acts[i].guard) & others, acts[i].words);
 }
 
 /* The sentence of a line "12. Sentence." */

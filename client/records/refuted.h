@@ -12,6 +12,8 @@ struct pl_entry_verdicts {
     uint64_t confirmed; /* it was reached, and has not refuted the entry */
     uint64_t described; /* it has shown the name, as it does only to callers who may describe */
 };
+/* Whether this error in a vault's row of a status, which may be NULL, refutes its entry. */
+bool pl_refutes_entry(pl_err why);
 /* Asks the descriptor's vaults. A silent vault refutes nothing. Blocks. NO_MEMORY. */
 PL_CHECKED pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app *app,
                                               const struct pl_recover_order *order);

@@ -2,6 +2,7 @@
 #include "client/requests/request.h"
 #include "client/admin/profiles.h"
 #include "client/custody/custody.h"
+#include "client/records/refuted.h"
 #include "platform/input/input.h"
 #include "private/cleanup.h"
 
@@ -177,6 +178,23 @@ static pl_err check_unrestricted(const struct findings *f, const struct pl_waiti
     return PL_OK;
 }
 
+/* A restriction looks for further copies by each handle of the descriptor. The requester may have
+ * written that, with the handle of another key. */
+static bool has_foreign_entry(const struct pl_approval *item, const struct pl_admin *key)
+{
+    for (size_t v = 0; v < key->report.vaults; v++) {
+        const struct pl_approval_target *target;
+        bool is_elsewhere = false;
+        for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++)
+            is_elsewhere |=
+                memcmp(target->vault_id, key->info.vault[v].place.vault_id, PL_ID_BYTES) == 0;
+        if (pl_refutes_entry(key->report.vault[v].why) ||
+            (is_elsewhere && !target_at(item, key, v)))
+            return true;
+    }
+    return false;
+}
+
 static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_approval *item,
                             struct pl_admin *key)
 {
@@ -186,6 +204,10 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
     if (!f->named)
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has moved or got new shares since the request was made");
+    if (has_foreign_entry(item, key))
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                              "has a descriptor with a false entry, or one that differs from the "
+                              "requester's");
     *out_done = f->done == f->named;
     if (!*out_done && is_shown(f->changed, f->answered))
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
@@ -200,7 +222,9 @@ static pl_err name_key(pl_err e, const struct pl_admin *key)
     char shown[PL_HSM_NAME_MAX + 1];
     const char *name = pl_team_key_name(shown, key->info.name);
     if (pl_err_code(e) == PL_E_APPROVAL_OP)
-        return pl_hsm_explain(e, "the vaults do not show you the key %s, so you cannot approve it",
+        return pl_hsm_explain(e,
+                              "the vaults do not show you the key %s, so you cannot approve it "
+                              "here; its requester can give you a file with --out",
                               name);
     if (pl_err_code(e) != PL_E_CHANGE_OVERTAKEN)
         return e;

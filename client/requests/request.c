@@ -216,14 +216,19 @@ static bool has_same_targets(const struct pl_approval *a, const struct pl_approv
     return pl_approval_about(a)->targets == pl_approval_about(b)->targets;
 }
 
-/* A roster's display is its whole difference from the roster that it replaces. */
+/* A roster's display is a line with its date, and then its whole difference from the last one. */
+static const char *difference(const struct pl_approval_info *roster)
+{
+    return roster->display + strcspn(roster->display, "\n");
+}
+
 static bool is_same_item(const struct pl_approval *a, const struct pl_approval *b)
 {
     const struct pl_approval_info *x = pl_approval_about(a), *y = pl_approval_about(b);
     const struct pl_roster *was = a->content->roster.current, *other = b->content->roster.current;
     if (was || other)
         return was && other && memcmp(was->sha256, other->sha256, sizeof(was->sha256)) == 0 &&
-               strcmp(x->display, y->display) == 0;
+               strcmp(difference(x), difference(y)) == 0;
     return memcmp(x->change_sha256, y->change_sha256, sizeof(x->change_sha256)) == 0 &&
            pl_span_eq(pl_span_of(x->document), pl_span_of(y->document)) && has_same_targets(a, b);
 }

@@ -425,7 +425,7 @@ static int check_usage(const struct tool *t)
         return tool_usage(t, "--yes needs the request's id, which `pleiad approve --json` lists");
     if (!t->n_args && tool_flag(t, "decline"))
         return tool_usage(t, "--decline needs the request's code, which `pleiad status` lists");
-    if (!pl_team_is_folder(tool_home_name(t)))
+    if (tool_exists(tool_home_name(t)) && !pl_team_is_folder(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
                               "requests wait only in a team; sign a sole owner's with `pleiad "
                               "approval sign`");

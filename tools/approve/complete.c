@@ -23,6 +23,18 @@ static pl_err change_key(struct tool_each *e, struct tool_each_key *key, struct 
     return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
 }
 
+/* A list only skips retired shares that refuse their change, so this looks at them again. */
+static int check_retired(struct tool_requests *r, const struct pl_waiting *w)
+{
+    const struct tool_each *e = &r->keys;
+    pl_err why = tool_requests_examine(r, w);
+    for (const struct tool_each_key *key = e->key; why == PL_OK && key < e->key + e->keys; key++)
+        if (key->retired && key->outcome != TOOL_KEY_ALREADY && !key->has_it)
+            why = pl_hsm_explain(PL_FAIL(KEYS_SOME), "retired shares of %s lack the change",
+                                 TOOL_KEY_SHOWN(key->health->name));
+    return why == PL_OK ? -1 : tool_request_fail(r->t, "the request", why);
+}
+
 /* The vaults count the caller's connection as an approval, so only a signer may present a request.
  * The keys are examined again, because somebody may have frozen one while the question was open. */
 int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w)
@@ -35,7 +47,9 @@ int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w)
         return tool_request_fail(r->t, "the request", why);
     tool_each_run(&r->keys, "changing keys", TOOL_KEY_PLANNED, change_key, (void *)&w);
     const int code = tool_each_finish(&r->keys, "changed");
-    return code == TOOL_DONE ? -1 : code;
+    if (code != TOOL_DONE)
+        return code;
+    return tool_each_count(&r->keys, TOOL_KEY_SKIPPED) ? check_retired(r, w) : -1;
 }
 
 /* ---- The roster ------------------------------------------------------------------------------ */

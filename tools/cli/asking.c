@@ -166,13 +166,13 @@ static pl_err examine(struct tool_asking *a)
 {
     struct tool_requests *r = &a->session;
     const struct pl_waiting_info *info = pl_waiting_about(a->request);
-    if (info->keys) {
-        PL_TRY(tool_requests_examine(r, a->request));
-        a->state = tool_requests_are_done(r) ? TOOL_COMPLETED : a->state;
+    const struct pl_approval *roster = pl_waiting_roster(a->request);
+    PL_TRY(info->keys ? tool_requests_examine(r, a->request) : PL_OK);
+    if (info->keys && !tool_requests_are_done(r))
         return PL_OK;
-    }
-    PL_TRY(tool_requests_reopen(r));
-    if (memcmp(pl_team_about(r->team)->roster_sha256, info->id, sizeof(info->id)) == 0)
+    PL_TRY(roster ? tool_requests_reopen(r) : PL_OK);
+    if (!roster || memcmp(pl_team_about(r->team)->roster_sha256,
+                          pl_approval_about(roster)->challenge, PL_SHA256_BYTES) == 0)
         a->state = TOOL_COMPLETED;
     else if (pl_team_about(r->team)->serial > info->serial)
         return pl_hsm_explain(PL_FAIL(ROSTER_STALE), "another change of the team has overtaken "

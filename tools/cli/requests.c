@@ -9,6 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A destruction removes the key's record, and only its vaults can then confirm that it is gone. */
+struct tool_doomed {
+    struct pl_wr descriptor;
+    bool retired;
+};
+
 pl_err tool_requests_reopen(struct tool_requests *r)
 {
     struct pl_team *team = NULL;
@@ -35,6 +41,9 @@ pl_err tool_requests_begin(struct tool_requests *r, struct tool *t)
 
 void tool_requests_end(struct tool_requests *r)
 {
+    for (size_t i = 0; r->doomed && i < PL_WAITING_ITEMS; i++)
+        pl_wr_free(&r->doomed[i].descriptor);
+    free(r->doomed);
     pl_signing_key_close(r->key);
     tool_each_end(&r->keys);
     pl_team_close(r->team);
@@ -93,7 +102,6 @@ static pl_err find_tracked(struct tool_each *e, struct tool_each_key *key,
         PL_TRY(tool_copy_store(path, e->t, name, pl_span(d.p, d.n)));
         return take_path(key, path, false);
     }
-    PL_REQUIRE(!pl_inventory_summary(e->finder.tracked)->records_unread, RECORD_FEW);
     return PL_FAIL(NAME_UNKNOWN);
 }
 
@@ -126,28 +134,56 @@ static bool is_gone_where_seen(const struct pl_approval *item, const struct pl_a
     return deletes || strcmp(pl_approval_about(item)->op, "destroy") == 0;
 }
 
-/* Destroying a key frees its name, and retired copies may have gone with their vault. */
+static pl_err remember(struct tool_doomed *out, const struct tool *t,
+                       const struct tool_each_key *key)
+{
+    char path[PL_HSM_PATH_SIZE];
+    bool named;
+    pl_wr_free(&out->descriptor);
+    out->retired = key->retired;
+    PL_TRY(pl_hsm_folder_find(path, &named, tool_home_name(t), tool_each_path(key)));
+    return tool_read(&out->descriptor, path, TOOL_FILE_MAX);
+}
+
+static pl_err find_doomed_key(struct tool_requests *r, struct tool_each_key *key,
+                              const struct pl_approval *item)
+{
+    char path[PATH_MAX], name[PL_DELETED_NAME_SIZE];
+    r->doomed = r->doomed ? r->doomed : calloc(PL_WAITING_ITEMS, sizeof(*r->doomed));
+    PL_REQUIRE(r->doomed, NO_MEMORY);
+    struct tool_doomed *earlier = &r->doomed[key->item - 1];
+    const pl_err found = find_key(&r->keys, key, item);
+    if (found == PL_OK)
+        return remember(earlier, r->t, key);
+    if (pl_err_code(found) != PL_E_NAME_UNKNOWN ||
+        !pl_waiting_names_copy(item, pl_wr_span(&earlier->descriptor)))
+        return found;
+    (void)snprintf(name, sizeof(name), "destroyed-%s.key", pl_approval_about(item)->code);
+    PL_TRY(tool_copy_store(path, r->t, name, pl_wr_span(&earlier->descriptor)));
+    return take_path(key, path, earlier->retired);
+}
+
+/* Retired copies may have gone with their vault. */
 static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
                       const struct pl_waiting *w, const struct pl_approval *item)
 {
     struct tool_each *e = &r->keys;
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
-    bool done = strcmp(pl_approval_about(item)->op, "destroy") == 0;
-    const pl_err found = find_key(e, key, item);
-    if (pl_err_code(found) == PL_E_NAME_UNKNOWN && !done)
+    const bool destroys = strcmp(pl_approval_about(item)->op, "destroy") == 0;
+    const pl_err found = destroys ? find_doomed_key(r, key, item) : find_key(e, key, item);
+    bool done = false;
+    if (pl_err_code(found) == PL_E_NAME_UNKNOWN)
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "the team has no record of the copies of %s that it is about, so the "
                               "key has got new shares, is gone, or is not tracked",
                               TOOL_KEY_SHOWN(key->health->name));
-    if (pl_err_code(found) != PL_E_NAME_UNKNOWN) {
-        PL_TRY(found);
-        PL_TRY(tool_each_admin(&admin, e, key));
-        const pl_err why = (r->only_observes ? pl_waiting_progress
-                                             : pl_waiting_examine)(&done, w, key->item - 1, admin);
-        tool_each_note_silent(e, admin);
-        key->has_it = key->retired && is_gone_where_seen(item, admin);
-        PL_TRY(key->has_it && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
-    }
+    PL_TRY(found);
+    PL_TRY(tool_each_admin(&admin, e, key));
+    const pl_err why = (r->only_observes ? pl_waiting_progress
+                                         : pl_waiting_examine)(&done, w, key->item - 1, admin);
+    tool_each_note_silent(e, admin);
+    key->has_it = key->retired && is_gone_where_seen(item, admin);
+    PL_TRY(key->has_it && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
     return tool_each_set(e, key, done ? TOOL_KEY_ALREADY : TOOL_KEY_PLANNED, "");
 }
 

@@ -10,6 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from naming import advice, at_console, new_folder, overwrite
 from harness.reference import Reference, constellation, end, ok, play, read, said, write
+from harness.waiting import Records, approve, waiting
 
 ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551  # of P-256
 FORGER = ec.generate_private_key(ec.SECP256R1())
@@ -264,6 +265,22 @@ def resumed_reshare(team):
            said(done))
 
 
+def waiting_deletion(team):
+    """Cy tracks a descriptor with the handle of Ann's key, and asks a colleague to delete what it describes."""
+    handle = create(team, 'ann', 'bystander', 3)['vaults'][0]['handle']
+    team.does('cy', 'key', 'split', '--name', 'scrap', '--descriptor', './scrap.key', input='secret')
+    scrap = json.loads(read('scrap.key'))
+    entries = scrap['descriptor']['vaults']
+    entries[3] = {**forged(entries[3], handle=handle), 'handle': handle}
+    team.does('cy', 'key', 'track', write('./false-scrap.key', canonical(scrap)))
+    team.does('cy', 'approval', 'request', '--op', 'delete', '--key', './scrap.key', '--out', 'scrap.json')
+    Records(team, 'cy').run('post', 'scrap.json')
+    done = approve(team, 'ben', *waiting(team))
+    ok('a colleague refuses a descriptor with a false entry', done.returncode == 1 and 'false entry' in done.stderr,
+       said(done))
+    ok('and the other key still signs', team.at('ann', 'sign', '--key', 'bystander', input='text').returncode == 0)
+
+
 def test():
     team = Reference()
     moves(team)
@@ -277,6 +294,7 @@ def test():
     false_entries(team)
     forged_pins(team, other)
     alias(team, other)
+    waiting_deletion(team)
 
 
 play(test, end)

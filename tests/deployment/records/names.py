@@ -125,7 +125,7 @@ def planted(team, agent):
     file, key = write('accepted.json', json.dumps(document)), ('--key', 'planted')
     approval = team.approval('ann', 'approval', 'request', '--op', 'update-policy', '--policy', file, *key)
     shown = said(team.at('ben', 'approval', 'show', approval[1]))
-    ok('the signer is told that this accepts the key', 'even if one member planted it' in shown, shown)
+    ok('the signer is told that this accepts the key', 'whoever created it' in shown, shown)
     team.does('ann', 'policy', 'set', '--yes', *key, *approval, file)
     team.does('ann', 'dev', 'down')
     team.does('ann', 'dev', 'up')

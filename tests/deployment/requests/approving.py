@@ -89,6 +89,7 @@ def scripts():
     create(team, 'release')
     code = ask(team, 'ann', 'team', 'add', 'dora=' + team.join('dora'))
     file, = glob.glob('roster-*.json')
+    time.sleep(2)  # so that the next roster has another date
     ok('a repetition leaves no second request',
        ask(team, 'ann', 'team', 'add', f'dora={team.folder("dora")}/identity.pem.pub') == code and
        waiting(team) == [code])
@@ -170,6 +171,33 @@ def retired():
     is_asked('the retired shares of a deleted key', code)
     works('a colleague deletes them', approve(team, 'ben', code))
     ok('and only them', [states(file) for file in files] == [{'deleted'}, {'frozen'}])
+
+
+def destructions():
+    """A destruction ends the key's record, so only its vaults can show that it is complete."""
+    team = Reference()
+    create(team, 'named')
+    team.does('ann', 'key', 'split', '--name', 'outside', '--descriptor', './outside.key', input='secret')
+    for key in 'named', './outside.key':
+        team.does('ann', 'key', 'delete', '--key', key,
+                  *team.approval('ann', 'approval', 'request', '--op', 'delete', '--key', key))
+    ann = Typed(team, 'ann', 'key', 'destroy', '--key', 'named', typing='yes\n')
+    works('a colleague destroys a key', approve(team, 'ben', ann.shows(CODE)[1]))
+    ok('and the waiting command ends well', ann.ends() == 0 and 'is complete' in ann.screen, ann.screen)
+
+    ann = Typed(team, 'ann', 'key', 'destroy', '--key', './outside.key', typing='yes\n')
+    ok('a key without a record cannot wait', ann.ends() == 1 and 'is not tracked' in ann.screen, ann.screen)
+    team.does('ann', 'approval', 'request', '--op', 'destroy', '--key', './outside.key', '--out', 'outside.json')
+    Records(team, 'ann').run('post', 'outside.json')
+    refused('nor does a colleague take it for destroyed', team.at('ben', 'approve'), 'is not tracked')
+
+    team.does('ann', 'key', 'split', '--name', 'old', input='secret')
+    team.does('ann', 'key', 'reshare', '--key', 'old', '--yes')
+    file, = glob.glob(HOME + '/keys/old.key.retired-' + '?' * 8)
+    team.does('ann', 'approval', 'request', '--op', 'destroy', '--key', file, '--out', 'early.json')
+    Records(team, 'ann').run('post', 'early.json')
+    refused('retired shares that refuse their destruction fail the request', approve(team, 'ben', *waiting(team)),
+            'retired shares of old lack the change')
 
 
 def three():

@@ -68,6 +68,11 @@ def one_key():
     reads('so does a right of a group', shown(request), 'the group pleiad.agents (now agent1, agent2) could then sign')
 
     document = json.loads(team.does('ann', 'policy', 'show', '--key', 'a', '--json'))[0]['policy']
+    others = json.loads(json.dumps(document))
+    others['principals']['managers']['admins']['group'] = 'pleiad.agents'
+    reads("another group in a manager's place gets the manager's acts",
+          shown(ask('policy', 'set', '--key', 'a', write('others.json', json.dumps(others)))),
+          '(now agent1, agent2) could then freeze', '(now agent1, agent2) could then copy', lines=14)
     document['principals']['clients']['ben'] = {'kind': 'key', 'spki_sha256': 'ab' * 32}
     document['operations'].append({'id': 'more', 'allow': ['sign'], 'to': ['clients/ben']})
     document['mutability']['transfer'] = {'by': ['owner/*']}
