@@ -196,8 +196,9 @@ def destructions():
     file, = glob.glob(HOME + '/keys/old.key.retired-' + '?' * 8)
     team.does('ann', 'approval', 'request', '--op', 'destroy', '--key', file, '--out', 'early.json')
     Records(team, 'ann').run('post', 'early.json')
-    refused('retired shares that refuse their destruction fail the request', approve(team, 'ben', *waiting(team)),
-            'retired shares of old lack the change')
+    done = approve(team, 'ben', *waiting(team))
+    ok('retired shares that refuse their destruction leave the request unfinished',
+       done.returncode == 3 and 'retired shares of old lack the change' in done.stderr, said(done))
 
 
 def three():
