@@ -283,6 +283,7 @@ def waiting_deletion(team):
 
 def test():
     team = Reference()
+    waiting_deletion(team)
     moves(team)
     omissions(team)
     changed_threshold(team)
@@ -294,7 +295,6 @@ def test():
     false_entries(team)
     forged_pins(team, other)
     alias(team, other)
-    waiting_deletion(team)
 
 
 play(test, end)
