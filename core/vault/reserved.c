@@ -68,7 +68,7 @@ pl_err pl_reserved_check(struct pl_turn *t)
     struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
     pl_wr_str(&w, "only the team's quorum may ");
     pl_wr_str(&w, act);
-    pl_wr_str(&w, "; an administrator must ask for it");
+    pl_wr_str(&w, "; an administrator asks for it, or uses --out");
     t->why.text[w.n] = '\0';
     return PL_FAIL(TEAM_ROLE);
 }

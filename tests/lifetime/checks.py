@@ -178,8 +178,9 @@ def one_person_is_no_quorum(life):
     for thing in life.model.having(ACTIVE):
         if life.is_over != (thing is life.thing):  # the step's thing now, and the others at the end
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
-            must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
-                        thing.attempt, admin, file, for_good=is_reachable(life, file))
+            if admin != thing.maybe_guest:
+                must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
+                            thing.attempt, admin, file, for_good=is_reachable(life, file))
         if life.step.event in ('maintain', 'lose-unattended') and not life.is_over:
             must_refuse('quorum', thing, 'the maintainer uses it', thing.attempt, 'maintainer')
     for kept in life.model.keepsakes if life.is_over else ():

@@ -143,9 +143,14 @@ def unfreeze_many(life, thing, admin):
 def allow(life, thing, admin):
     guest = outsider(life, thing, admin)
     thing.barred = [who for who in thing.barred if who != guest]
-    with unless_done(life, SAME_POLICY):
-        thing.allow(admin, guest)
-    thing.attempt(guest)
+    try:
+        with unless_done(life, SAME_POLICY):
+            thing.allow(admin, guest)
+        thing.attempt(guest)
+    except Failed:
+        thing.maybe_guest = guest if life.team.has_approved() else None
+        raise
+    thing.maybe_guest = None
     thing.guests.append(guest)
 
 

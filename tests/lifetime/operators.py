@@ -101,6 +101,7 @@ class Operators(Reference):
 
     def ask(self, admin, *command, restricts=False):
         """Returns the code or file of the command's request, or None if it has needed nobody."""
+        self.last.has_approved = False
         done = self.at(admin, *command)
         found = CODE.search(done.stderr) or SIGNED.search(done.stderr) or IN_A_FILE.search(done.stderr)
         is_partial = PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in command
@@ -115,10 +116,15 @@ class Operators(Reference):
             raise Failed(listed.returncode, f'{admin}: approve --json\n{said(listed)}', admin)
         request = id_in(listed and listed.stdout, request)
         time.sleep(COLLEAGUE_S)
+        self.last.has_approved = True
         done = self.at(admin, 'approve', request, '--yes')
         if done.returncode or 'is complete' not in done.stdout:
             raise Failed(done.returncode or 1, f'{admin}: approve {request}\n{said(done)}', admin)
         self.finished.append(request)
+
+    def has_approved(self):
+        """Whether a colleague has agreed to this lane's last request, even if their command has then failed."""
+        return vars(self.last).get('has_approved', False)
 
     def by_quorum(self, admin, *command, request=None, **more):
         """Changes keys. `request` is the command that writes the file, if it is another."""

@@ -41,6 +41,7 @@ class Promises:
     is_created: bool = False
     is_busy: bool = False  # Somebody is changing it, or has left a change unfinished.
     is_in_doubt: bool = False  # That change concerns who may use it.
+    maybe_guest: str | None = None  # The quorum has agreed to their right, but the change has failed.
     changes: int = 0  # how many such changes have begun
     past: list = field(default_factory=list)  # the events that concerned it alone, for waiting.tsv
     ends: dict = field(default_factory=dict)  # when each of those last ended in the crowd, or infinity

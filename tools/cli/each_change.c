@@ -490,7 +490,12 @@ static int open_one(struct tool_each *e, const struct tool_change *c, bool as_ow
 static int send_one(struct tool_run *r, struct tool_changing *k, struct tool_approvals *approvals)
 {
     k->error = send_change(r->change, k);
-    const int code = lacks_approvals(r->change, k, k->error) ? tool_run_ask_for_one(r, k) : -1;
+    const bool asks = lacks_approvals(r->change, k, k->error);
+    const int code = asks ? tool_run_ask_for_one(r, k) : -1;
+    if (asks && !r->asking.request && k->each->keys == 1 && k->key->outcome == TOOL_KEY_ALREADY) {
+        tool_note(k->each->t, "%s has this change already, so nobody is asked", k->subject);
+        return TOOL_DONE;
+    }
     if (r->asking.state == TOOL_COMPLETED) {
         printf("request %s is complete\n", pl_waiting_about(r->asking.request)->code);
         return TOOL_DONE;

@@ -122,6 +122,7 @@ def scripts():
         works(change, approve(team, 'cy', ask(team, 'ben', 'key', change, '--key', 'release')))
         rows = json.loads(team.does('ann', 'key', 'status', '--key', 'release', '--json'))
         ok(f'the key is then {state}', {row['state'] for row in rows} == {state}, rows)
+    works('a repetition of a complete change asks nobody', team.at('ben', 'key', 'delete', '--key', 'release'))
     works('destroy', approve(team, 'cy', ask(team, 'ben', 'key', 'destroy', '--key', 'release', '--yes')))
     ok('nothing is left of the key', 'release' not in team.does('ann', 'key', 'list') and waiting(team) == [])
 
