@@ -32,6 +32,8 @@ static int check_retired(struct tool_requests *r, const struct pl_waiting *w)
         if (key->retired && key->outcome != TOOL_KEY_ALREADY && !key->has_it)
             why = pl_hsm_explain(PL_FAIL(KEYS_SOME), "retired shares of %s lack the change",
                                  TOOL_KEY_SHOWN(key->health->name));
+    if (why == PL_OK && !tool_requests_are_done(r))
+        why = pl_hsm_explain(PL_FAIL(KEYS_SOME), "a vault has not confirmed the change");
     return why == PL_OK ? -1 : tool_request_fail(r->t, "the request", why);
 }
 

@@ -209,8 +209,10 @@ static int ask_colleagues(struct tool_run *r, struct tool_each *e)
         tool_asking_save(a);
         set_all(e, TOOL_KEY_REQUESTED, TOOL_KEY_FAILED);
     }
-    if (why != PL_OK)
+    if (why != PL_OK) {
         set_all(e, TOOL_KEY_PLANNED, TOOL_KEY_FAILED);
+        set_all(e, TOOL_KEY_ALREADY, TOOL_KEY_FAILED); /* its retired shares are unknown */
+    }
     return a->state == TOOL_ASKED && tool_is_typed(e->t) ? tool_asking_wait(a) : -1;
 }
 
