@@ -302,7 +302,7 @@ pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
                            const struct pl_api_create *m)
 {
     const uint64_t further =
-        pl_api_members(PL_API_create, m) & ~(create_layout | CREATE(statements));
+        pl_api_members(PL_API_create, m) & ~(create_layout | CREATE(statements) | CREATE(vouchers));
     struct pl_wr w = summary_of(out);
     PL_TRY(say_source(c, &w, m));
     PL_TRY(pl_sha256_one(c, out->document_sha256, pl_wr_span(&w)));

@@ -35,7 +35,8 @@ static pl_err read_create(struct pl_turn *t, struct pl_api_create *m, struct pl_
     const uint64_t of_share = PL_API_BIT(create, commitment) | PL_API_BIT(create, generation) |
                               PL_API_BIT(create, policy) | PL_API_BIT(create, share) |
                               PL_API_BIT(create, statements) | PL_API_BIT(create, tag) |
-                              PL_API_BIT(create, type) | PL_API_BIT(create, voucher);
+                              PL_API_BIT(create, type) | PL_API_BIT(create, voucher) |
+                              PL_API_BIT(create, vouchers);
     PL_REQUIRE(!(pl_api_members(PL_API_create, m) & ~of_share), USE_MEMBER);
     return PL_OK;
 }
