@@ -7,6 +7,7 @@
 #include "client/records/template.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
+#include "vault/guarded.h"
 #include "vault/retired.h"
 
 #include <stdio.h>
@@ -18,7 +19,10 @@ struct approved {
     struct pl_cell cell;
     const struct pl_update_seat *seat; /* a vault for which a change is planned */
     const char *name;                  /* NULL: the key has no template */
-    const uint8_t *digest;             /* of the template */
+    /* The templates of that name, of which the last is the newest. */
+    uint8_t digest[PL_APPROVED_MAX][PL_SHA256_BYTES];
+    size_t templates;
+    /* The one that is loaded. */
     struct pl_template_memo memo;
     struct pl_policy *policy, *next; /* NULL: the text is not known */
 };
@@ -32,35 +36,23 @@ static void approved_free(struct approved *t)
     pl_hsm_close(t->borrowed);
 }
 
-static bool has_digest(struct pl_crypto *c, struct pl_span policy, const uint8_t wanted[static 32])
+static bool has_digest(const struct approved *t, const struct pl_policy *p,
+                       const uint8_t digest[static 32])
 {
-    uint8_t digest[32];
-    return pl_policy_common(c, digest, policy) == PL_OK && memcmp(digest, wanted, 32) == 0;
+    return pl_template_has_digest(t->reg.crypto, pl_policy_text(p), digest);
 }
 
-/* Leaves the memo empty unless it has the policy of this digest. */
-static pl_err read_memo(struct approved *t, const uint8_t digest[static 32])
+static pl_err load(struct approved *t, size_t i)
 {
+    const uint8_t *digest = t->digest[i];
+    pl_policy_free(t->policy);
+    t->policy = NULL;
     pl_cell_free(&t->cell);
     t->cell = (struct pl_cell){0};
-    pl_template_memo_name(t->cell.name, digest);
-    PL_TRY(pl_register_read(&t->reg, &t->cell));
-    const bool is_memo = pl_template_memo_parse(&t->memo, t->cell.value.payload);
-    PL_REQUIRE(is_memo || t->cell.value.removed || !t->cell.value.payload.n, NAME_TAKEN);
-    if (!is_memo || !has_digest(t->reg.crypto, t->memo.policy, digest))
-        t->memo = (struct pl_template_memo){0};
-    return PL_OK;
-}
-
-static pl_err load(struct approved *t)
-{
-    const uint8_t *digest = t->digest;
-    if (!digest)
-        return PL_OK;
-    PL_TRY(read_memo(t, digest));
-    if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest))
+    PL_TRY(pl_template_memo_read(&t->memo, &t->reg, &t->cell, digest));
+    if (!t->memo.policy.n && has_digest(t, t->seat->was, digest))
         t->memo.policy = pl_policy_text(t->seat->was);
-    if (!t->memo.policy.n && has_digest(t->reg.crypto, pl_policy_text(t->seat->next), digest))
+    if (!t->memo.policy.n && has_digest(t, t->seat->next, digest))
         t->memo.policy = pl_policy_text(t->seat->next);
     return t->memo.policy.n ? pl_policy_load(&t->policy, t->reg.crypto, t->memo.policy, NULL)
                             : PL_OK;
@@ -69,6 +61,18 @@ static pl_err load(struct approved *t)
 static bool is_changing(const struct pl_update_seat *s)
 {
     return s->next && (s->changed || pl_update_due(s));
+}
+
+static void find_templates(struct approved *t, const struct pl_api_roster *m,
+                           const struct pl_origin *origin)
+{
+    for (size_t i = 0; !t->name && i < m->policies.n; i++)
+        if (origin->before_annex ? has_digest(t, t->seat->was, m->policies.v[i].sha256)
+                                 : strcmp(m->policies.v[i].name, origin->approved_policy) == 0)
+            t->name = m->policies.v[i].name;
+    for (size_t i = 0; t->name && i < m->policies.n; i++)
+        if (strcmp(m->policies.v[i].name, t->name) == 0)
+            memcpy(t->digest[t->templates++], m->policies.v[i].sha256, PL_SHA256_BYTES);
 }
 
 static pl_err find(struct approved *t, struct pl_admin *a)
@@ -90,15 +94,7 @@ static pl_err find(struct approved *t, struct pl_admin *a)
     if (!pl_policy_group(t->seat->was, PL_GROUP_APPS))
         return PL_OK;
     PL_REQUIRE(origin.described || origin.refused, RECOVER_FEW);
-    for (size_t i = 0; i < roster->m.policies.n; i++) {
-        const uint8_t *digest = roster->m.policies.v[i].sha256;
-        if (origin.before_annex ? !has_digest(t->reg.crypto, pl_policy_text(t->seat->was), digest)
-                                : strcmp(roster->m.policies.v[i].name, origin.approved_policy) != 0)
-            continue;
-        t->name = roster->m.policies.v[i].name;
-        t->digest = digest;
-        break;
-    }
+    find_templates(t, &roster->m, &origin);
     return PL_OK;
 }
 
@@ -192,24 +188,30 @@ bool pl_admin_removes_build(const struct pl_admin *a)
     return a->update.op == PL_OP_RETIRE;
 }
 
+static pl_err note_retired(struct approved *t)
+{
+    char names[PL_TRACKED_LABEL_MAX];
+    struct pl_wr retired = pl_wr_fixed(names, sizeof(names));
+    for (size_t i = 0; i < pl_policy_profiles(t->policy); i++)
+        if (is_retired(t, i)) {
+            pl_wr_str(&retired, retired.n ? "," : "");
+            pl_wr_str(&retired, pl_policy_profile_name(t->policy, i));
+        }
+    PL_TRY(pl_wr_end(&retired));
+    return pl_template_memo_write(&t->reg, &t->cell,
+                                  (struct pl_template_memo){t->memo.policy, pl_wr_span(&retired)});
+}
+
 pl_err pl_admin_note_template(struct pl_admin *a)
 {
     struct approved t PL_CLEANUP(approved_free) = {0};
     PL_TRY(find(&t, a));
     PL_TRY(t.reg.by.admin ? record_retirements(&t, &a->update) : PL_OK);
-    PL_TRY(load(&t));
-    if (!t.policy)
-        return PL_OK;
-    char names[PL_TRACKED_LABEL_MAX];
-    struct pl_wr retired = pl_wr_fixed(names, sizeof(names));
-    for (size_t i = 0; i < pl_policy_profiles(t.policy); i++)
-        if (is_retired(&t, i)) {
-            pl_wr_str(&retired, retired.n ? "," : "");
-            pl_wr_str(&retired, pl_policy_profile_name(t.policy, i));
-        }
-    PL_TRY(pl_wr_end(&retired));
-    t.memo.retired = pl_wr_span(&retired);
-    return pl_template_memo_write(&t.reg, &t.cell, t.memo);
+    for (size_t i = 0; i < t.templates; i++) {
+        PL_TRY(load(&t, i));
+        PL_TRY(t.policy ? note_retired(&t) : PL_OK);
+    }
+    return PL_OK;
 }
 
 static bool lacks_change(const struct pl_policy *p, const struct pl_update_seat *s)
@@ -243,6 +245,8 @@ static const struct pl_policy *changed(struct approved *t, const struct pl_admin
 {
     struct pl_refusal why;
     struct pl_act act = t->seat->act;
+    if (t->policy && !lacks_change(t->policy, t->seat))
+        return t->policy;
     if (t->policy &&
         pl_change_next(&t->next, t->reg.crypto, &act, a->update.document, t->policy, &why) ==
             PL_OK &&
@@ -251,19 +255,30 @@ static const struct pl_policy *changed(struct approved *t, const struct pl_admin
     return t->seat->next;
 }
 
+/* A promotion concerns only the newest template, and a retirement all. The newest stays loaded. */
+static pl_err needs_change(bool *out, struct approved *t)
+{
+    const bool retires = differing_build(t->seat->was, t->seat->was, t->seat->next) != NULL;
+    *out = false;
+    for (size_t i = 0; i < t->templates; i++) {
+        if (!retires && i + 1 < t->templates)
+            continue;
+        PL_TRY(load(t, i));
+        *out |= lacks_change(t->policy ? t->policy : t->seat->was, t->seat);
+    }
+    return PL_OK;
+}
+
 static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct pl_admin *a)
 {
     struct approved t PL_CLEANUP(approved_free) = {0};
-    uint8_t digest[32];
+    bool needed;
     PL_TRY(find(&t, a));
-    PL_TRY(load(&t));
-    if (!t.name || !lacks_change(t.policy ? t.policy : t.seat->was, t.seat))
+    PL_TRY(needs_change(&needed, &t));
+    if (!needed || !t.name)
         return PL_OK;
     const struct pl_span text = pl_policy_text(changed(&t, a));
-    PL_TRY(pl_policy_common(t.reg.crypto, digest, text));
-    PL_TRY(read_memo(&t, digest));
-    if (!t.memo.policy.n)
-        PL_TRY(pl_template_memo_write(&t.reg, &t.cell, (struct pl_template_memo){.policy = text}));
+    PL_TRY(pl_template_memo_keep(&t.reg, text));
     memcpy(out_name, t.name, strlen(t.name) + 1);
     return pl_result_deliver(out, pl_result_new(text, 0));
 }

@@ -326,6 +326,15 @@ static bool has_policy(const struct pl_roster *r, const struct pl_api_team_polic
     return false;
 }
 
+/* How many policies of this name the roster keeps from the other one. */
+static size_t count_kept(const struct pl_roster *r, const struct pl_roster *other, const char *name)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < r->m.policies.n; i++)
+        n += strcmp(r->m.policies.v[i].name, name) == 0 && has_policy(other, &r->m.policies.v[i]);
+    return n;
+}
+
 static pl_err tell_policy_text(const struct page *p, const struct pl_policy *policy)
 {
     if (p->brief) {
@@ -373,15 +382,32 @@ static bool is_changed_policy(const struct pl_api_team_policy *one, const struct
     return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(other, one);
 }
 
+/* A name can have several policies, one for each step of an application's upgrade. */
+static void tell_withdrawal(const struct page *p, const struct pl_api_team_policy *one)
+{
+    if (count_kept(p->was, p->was, one->name) == 1)
+        pl_display_line(p->w, "Withdraw the approval of the policy %s.", one->name);
+    else
+        pl_display_line(p->w, "Withdraw the approval of version %.8s of the policy %s%s.",
+                        hex(one->sha256).text, one->name,
+                        count_kept(p->is, p->was, one->name) ? "; another version stays approved"
+                                                             : "");
+}
+
 static pl_err tell_policies(const struct page *p)
 {
     for (size_t i = 0; i < p->was->m.policies.n; i++)
         if (is_changed_policy(&p->was->m.policies.v[i], p->is))
-            pl_display_line(p->w, "Withdraw the approval of the policy %s.",
-                            p->was->m.policies.v[i].name);
-    for (size_t i = 0; i < p->is->m.policies.n; i++)
-        if (is_changed_policy(&p->is->m.policies.v[i], p->was))
-            PL_TRY(tell_policy(p, &p->is->m.policies.v[i], p->request->m.policies));
+            tell_withdrawal(p, &p->was->m.policies.v[i]);
+    for (size_t i = 0; i < p->is->m.policies.n; i++) {
+        const struct pl_api_team_policy *one = &p->is->m.policies.v[i];
+        if (!is_changed_policy(one, p->was))
+            continue;
+        if (count_kept(p->is, p->was, one->name))
+            pl_display_line(p->w, "Add a version of the policy %s. The present one stays approved.",
+                            one->name);
+        PL_TRY(tell_policy(p, one, p->request->m.policies));
+    }
     return PL_OK;
 }
 

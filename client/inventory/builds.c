@@ -251,6 +251,33 @@ static void warn_of_keys(struct warner *w)
     }
 }
 
+static bool has_had_another(const struct pl_chain *chain, const struct pl_api_team_policy *approved)
+{
+    for (size_t at = 0; at < chain->n; at++)
+        for (size_t i = 0; i < chain->roster[at]->m.policies.n; i++) {
+            const struct pl_api_team_policy *p = &chain->roster[at]->m.policies.v[i];
+            if (strcmp(p->name, approved->name) == 0 &&
+                memcmp(p->sha256, approved->sha256, sizeof(p->sha256)) != 0)
+                return true;
+        }
+    return false;
+}
+
+/* Whether the team has ever retired a build, or given a template's name another policy. */
+static bool has_changed_a_build(const struct pl_health *h)
+{
+    const struct pl_chain *chain = &h->hsm->anchor->list->chain;
+    const struct pl_api_roster *now = &pl_chain_head(chain)->m;
+    for (const struct pl_build_memo *m = h->memos; m; m = m->next)
+        if (*m->retirement.build)
+            return true;
+    for (size_t i = 0; i < now->policies.n; i++)
+        if (template_of(h, now->policies.v[i].sha256).policy.n &&
+            has_had_another(chain, &now->policies.v[i]))
+            return true;
+    return false;
+}
+
 void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
@@ -265,6 +292,6 @@ void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg)
                      "with `pleiad team add --policy FILE NAME`, and then retire the build again",
                      (int)retired.n, (const char *)retired.p));
     }
-    if (h->memos)
+    if (has_changed_a_build(h))
         warn_of_keys(&(struct warner){.report = h, .warn = warn, .arg = arg});
 }

@@ -22,15 +22,6 @@ static const uint8_t *digest_in(const struct pl_roster *r, const char *name)
     return NULL;
 }
 
-static bool is_policy(struct pl_crypto *c, struct pl_span text, const uint8_t wanted[static 32])
-{
-    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
-    uint8_t digest[32];
-    return text.n && pl_policy_common(c, digest, text) == PL_OK &&
-           memcmp(digest, wanted, sizeof(digest)) == 0 &&
-           pl_policy_load(&p, c, text, NULL) == PL_OK;
-}
-
 /* ---- The folder ------------------------------------------------------------------------------ */
 
 static pl_err copy_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
@@ -56,7 +47,8 @@ static bool read_copy(struct pl_wr *out, struct pl_crypto *c, const char *folder
     char path[PL_HSM_PATH_SIZE];
     *out = pl_wr_heap(TEXT_BYTES);
     return folder && copy_path(path, folder, digest) == PL_OK &&
-           pl_file_read(out, path, TEXT_BYTES) == PL_OK && is_policy(c, pl_wr_span(out), digest);
+           pl_file_read(out, path, TEXT_BYTES) == PL_OK &&
+           pl_template_has_digest(c, pl_wr_span(out), digest);
 }
 
 /* The file policies/NAME.json, from which the folder's user has requested the approval. */
@@ -70,23 +62,10 @@ static bool read_original(struct pl_wr *out, const struct pl_team *team, const c
     *out = pl_wr_heap(TEXT_BYTES);
     return pl_file_there(path) && pl_input_read_document(&file, path, TEXT_BYTES) == PL_OK &&
            pl_team_fill(out, pl_wr_span(&file), team->info.id) == PL_OK &&
-           is_policy(team->app->crypto, pl_wr_span(out), digest);
+           pl_template_has_digest(team->app->crypto, pl_wr_span(out), digest);
 }
 
 /* ---- The records ----------------------------------------------------------------------------- */
-
-/* *out borrows from the cell, and is empty unless the memo has that policy. */
-static pl_err read_memo(struct pl_span *out, struct pl_register *reg, struct pl_cell *cell,
-                        const uint8_t digest[static 32])
-{
-    struct pl_template_memo memo;
-    pl_template_memo_name(cell->name, digest);
-    PL_TRY(pl_register_read(reg, cell));
-    const bool is_memo = pl_template_memo_parse(&memo, cell->value.payload);
-    PL_REQUIRE(is_memo || cell->value.removed || !cell->value.payload.n, NAME_TAKEN);
-    *out = is_memo && is_policy(reg->crypto, memo.policy, digest) ? memo.policy : pl_span(NULL, 0);
-    return PL_OK;
-}
 
 static pl_err missing(const char *name)
 {
@@ -103,13 +82,12 @@ static pl_err store(struct pl_hsm *hsm, const char *name, const uint8_t digest[s
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_span stored = {0};
+    struct pl_template_memo stored;
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    PL_TRY(read_memo(&stored, &reg, &cell, digest));
-    if (stored.n)
-        return PL_OK;
-    return text.n ? pl_template_memo_write(&reg, &cell, (struct pl_template_memo){.policy = text})
-                  : missing(name);
+    if (text.n)
+        return pl_template_memo_keep(&reg, text);
+    PL_TRY(pl_template_memo_read(&stored, &reg, &cell, digest));
+    return stored.policy.n ? PL_OK : missing(name);
 }
 
 pl_err pl_repair_agent_policies(struct pl_hsm *hsm)
@@ -149,7 +127,7 @@ static pl_err share_requested(struct pl_hsm **hsm, const struct pl_team *team, c
 {
     const uint8_t *digest = digest_in(r->next, name);
     for (size_t i = 0; digest && i < r->m.policies.n; i++)
-        if (is_policy(team->app->crypto, r->m.policies.v[i], digest))
+        if (pl_template_has_digest(team->app->crypto, r->m.policies.v[i], digest))
             return share(hsm, team, name, digest, r->m.policies.v[i]);
     return PL_OK;
 }
@@ -198,7 +176,7 @@ pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hs
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     struct pl_wr copy PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_span text = {0};
+    struct pl_template_memo memo;
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_register_open(&reg, hsm, 0));
@@ -210,7 +188,8 @@ pl_err pl_hsm_approved_policy(struct pl_hsm *hsm, const char *name, struct pl_hs
                               name);
     if (read_copy(&copy, reg.crypto, hsm->folder, digest))
         return pl_result_of(out, &copy, 0);
-    PL_TRY(read_memo(&text, &reg, &cell, digest));
+    PL_TRY(pl_template_memo_read(&memo, &reg, &cell, digest));
+    const struct pl_span text = memo.policy;
     PL_TRY(text.n ? PL_OK : missing(name));
     if (hsm->folder)
         (void)!keep_copy(hsm->folder, digest, text);

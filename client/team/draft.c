@@ -3,9 +3,7 @@
 #include "client/team/documents.h"
 #include "client/custodians/custodian.h"
 #include "pleiad/backup.h"
-#include "policy/change.h"
 #include "policy/config.h"
-#include "policy/data_owner.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -403,24 +401,30 @@ static pl_err change_custodians(struct pl_team *team, const struct pl_team_chang
 
 /* ---- Policies, vaults and the configuration -------------------------------------------------- */
 
-static pl_err digest_policy(uint8_t out[static 32], struct pl_team *team, struct pl_span template)
+const struct pl_api_roster *pl_team_draft_roster(const struct pl_team *team)
 {
+    return team->draft ? &team->draft->m : &pl_anchor_roster(team->anchor)->m;
+}
+
+pl_err pl_team_draft_policy(struct pl_team *team, size_t at, const struct pl_api_team_policy *entry,
+                            struct pl_span text)
+{
+    PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
-    struct pl_refusal why = {0};
-    PL_TRY(pl_team_fill(&text, pl_without_bom(template), team->info.id));
-    pl_err e = pl_policy_load(&p, team->app->crypto, pl_wr_span(&text), &why);
-    if (e == PL_OK)
-        e = pl_policy_check_new(p, NULL, UINT64_MAX, &why);
-    PL_TRY(pl_hsm_explain(e, "policy at %s: %s", why.pointer, why.text));
-    const struct pl_data_owner *users = pl_policy_data_owner(p);
-    if (users && (users->serial || memcmp(users->team, team->info.id, PL_ID_BYTES) != 0))
-        return refuse("this is a data owner's grant, or another team's template", "");
-    if (!users && pl_policy_team_owner(p, team->info.id) != pl_policy_group(p, PL_GROUP_OWNER))
-        return refuse("the team must be the policy's only owner", "");
-    PL_TRY(add_document(d, pl_policy_text(p)));
-    return pl_policy_common(team->app->crypto, out, pl_policy_text(p));
+    if (d->m.policies.n == LIST_MAX)
+        return refuse("a team approves at most 64 policies", "");
+    PL_TRY(add_document(d, text));
+    memmove(&d->policy[at + 1], &d->policy[at], (d->m.policies.n++ - at) * sizeof(*entry));
+    d->policy[at] = *entry;
+    d->policy[at].name = keep_text(d, entry->name);
+    return pl_wr_end(&d->kept);
+}
+
+pl_err pl_team_draft_withdrawal(struct pl_team *team, size_t at)
+{
+    PL_TRY(begin(team));
+    REMOVE_AT(team->draft->policy, team->draft->m.policies.n, at);
+    return PL_OK;
 }
 
 static size_t find_policy(const struct pl_roster_draft *d, const char *name)
@@ -469,27 +473,6 @@ static pl_err upgrade(struct pl_team *team, const char *annex, bool required)
     if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
         return e;
     pl_hsm_enter();
-    return PL_OK;
-}
-
-static pl_err change_policy(struct pl_team *team, const struct pl_team_change *c)
-{
-    struct pl_roster_draft *d = team->draft;
-    const size_t i = find_policy(d, c->policy_name);
-    PL_TRY(check_name(c->policy_name));
-    if (strcmp(c->policy_name, PL_ANNEX_POLICY) == 0)
-        return refuse("this name is reserved for the roster's annex", c->policy_name);
-    if (c->remove && i == d->m.policies.n)
-        return refuse("the team has approved no such policy", c->policy_name);
-    if (c->remove) {
-        REMOVE_AT(d->policy, d->m.policies.n, i);
-        return PL_OK;
-    }
-    if (i == LIST_MAX)
-        return refuse("a team approves at most 64 policies", "");
-    PL_TRY(digest_policy(d->policy[i].sha256, team, pl_span_of(c->policy)));
-    d->policy[i].name = keep_text(d, c->policy_name);
-    d->m.policies.n += i == d->m.policies.n;
     return PL_OK;
 }
 
@@ -661,7 +644,8 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     PL_TRY(names_maintainer(&c) ? check_maintainer(team) : PL_OK);
     PL_TRY(change_people(d, &c));
     PL_TRY(change_custodians(team, &c));
-    PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);
+    PL_TRY(c.policy_name ? check_name(c.policy_name) : PL_OK);
+    PL_TRY(c.policy_name ? pl_team_change_policy(team, &c) : PL_OK);
     PL_TRY(c.vaults ? change_vaults(team, c.vaults) : PL_OK);
     if (c.vaults)
         change_lost(team, c.quorum_lost);

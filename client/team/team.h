@@ -23,6 +23,14 @@ struct pl_team {
 void pl_roster_draft_free(struct pl_roster_draft **d);
 /* Replaces *r, which may be NULL, by the draft under the present serial. */
 PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, const struct pl_team *team);
+/* The next roster as far as it is drafted. */
+const struct pl_api_roster *pl_team_draft_roster(const struct pl_team *team);
+/* Inserts an approved policy into its list, with the text that the signers see. TEAM_CHANGE. */
+PL_CHECKED pl_err pl_team_draft_policy(struct pl_team *team, size_t at,
+                                       const struct pl_api_team_policy *entry, struct pl_span text);
+PL_CHECKED pl_err pl_team_draft_withdrawal(struct pl_team *team, size_t at); /* from that list */
+/* policies.c: replaces or withdraws all policies of the change's name. */
+PL_CHECKED pl_err pl_team_change_policy(struct pl_team *team, const struct pl_team_change *c);
 /* Adds a team_custodian, in place of one with that fingerprint, and the certificate with which the
  * signers verify it. */
 PL_CHECKED pl_err pl_team_draft_custodian(struct pl_team *team, struct pl_span entry,

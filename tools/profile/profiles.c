@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "tools/cli/asking.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
 #include "tools/team/templates.h"
@@ -191,9 +192,14 @@ static int print(const struct tool_changing *k)
 }
 
 /* Whoever names single keys may be trying a build out, so the template stays as it is. */
+static bool names_single_keys(const struct tool_each *e)
+{
+    return e->items.n && !e->items.has_pattern;
+}
+
 static pl_err draft_template(const struct tool_changing *k)
 {
-    if (!k->each->items.n || k->each->items.has_pattern)
+    if (!names_single_keys(k->each))
         tool_templates_add(&((struct job *)k->arg)->templates, k->each->t, k->admin);
     return PL_OK;
 }
@@ -212,7 +218,11 @@ static int change_templates(const struct job *j, int code)
         return tool_templates_request(&j->templates, t, tool_text(t, "out"));
     if (is_done && tool_text(t, "approval"))
         return tool_templates_apply(&j->templates, t, tool_text(t, "approval"));
-    return tool_templates_offer(&j->templates, t);
+    if (!is_done || !j->templates.adds || names_single_keys(e) || !tool_may_ask(t))
+        return tool_templates_offer(&j->templates, t);
+    /* The keys needed no approval and have the build, so a request that waits is no failure. */
+    (void)tool_templates_commit(&j->templates, t);
+    return -1;
 }
 
 static pl_err request_templates(struct pl_approval **out, struct tool *t, void *job)
@@ -223,11 +233,17 @@ static pl_err request_templates(struct pl_approval **out, struct tool *t, void *
     return PL_OK;
 }
 
+static pl_err plan_promotion(const struct tool_changing *k)
+{
+    return pl_admin_plan_promote(k->admin, k->each->t->args[0]);
+}
+
 static int run(struct tool *t, const struct pl_stage_spec *spec, struct tool_change change)
 {
     struct job j PL_CLEANUP(job_end) = {.one = calloc(1, sizeof(*j.one)), .spec = spec};
     if (!j.one)
         return tool_fail(t, "profile", PL_FAIL(NO_MEMORY));
+    j.templates.adds = change.plan == plan_promotion;
     change.arg = &j;
     change.request_roster = request_templates;
     change.one.seats = &j.one->s;
@@ -321,11 +337,6 @@ static pl_err not_staged(const struct tool_changing *k)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     return tool_change_set(k, TOOL_KEY_FAILED,
                            "a vault has neither the proposal nor its result; stage it again");
-}
-
-static pl_err plan_promotion(const struct tool_changing *k)
-{
-    return pl_admin_plan_promote(k->admin, k->each->t->args[0]);
 }
 
 /* The review file or the first plan pins the key, and a later plan must be the same. */

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "policy/roster.h"
 #include "private/agent_policies.h"
+#include "private/templates.h"
 #include "tools/cli/input.h"
 #include "tools/policy_new.h"
 #include "tools/team/commands.h"
@@ -111,6 +112,10 @@ void tool_team_share_policies(const struct tool *t, const struct tool_team *team
                   pl_err_code(e) == PL_E_NAME_UNKNOWN ? ""
                                                       : ", until you run `pleiad repair --all`",
                   pl_error_message(e, pl_hsm_detail()));
+    const pl_err why = request && e == PL_OK ? pl_team_share_templates(team->team, request) : PL_OK;
+    if (why != PL_OK)
+        tool_note(t, "warning: the team's records lack the text of the new policy: %s",
+                  pl_error_message(why, pl_hsm_detail()));
 }
 
 int tool_team_draft_agent_policies(struct tool *t, struct tool_team *team, bool auditors)

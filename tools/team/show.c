@@ -74,6 +74,24 @@ static pl_err print_vaults(const struct page *p)
     return tool_table_print(p->t, &table);
 }
 
+/* A name with several policies gets one line, at its first. */
+static void print_policy(const struct pl_api_roster *m, size_t at)
+{
+    const char *name = m->policies.v[at].name;
+    size_t first = at, versions = 0;
+    for (size_t i = m->policies.n; i-- > 0;)
+        if (strcmp(m->policies.v[i].name, name) == 0) {
+            first = i;
+            versions++;
+        }
+    if (first != at || strcmp(name, PL_ANNEX_POLICY) == 0)
+        return;
+    printf("policy  %s is approved", name);
+    if (versions > 1)
+        printf(", in %zu versions", versions);
+    putchar('\n');
+}
+
 static void print_builds(const struct page *p)
 {
     for (size_t i = 0; i < p->m.vault_profiles.n; i++) {
@@ -84,8 +102,7 @@ static void print_builds(const struct page *p)
                (int)measurements.n, (const char *)measurements.p);
     }
     for (size_t i = 0; i < p->m.policies.n; i++)
-        if (strcmp(p->m.policies.v[i].name, PL_ANNEX_POLICY) != 0)
-            printf("policy  %s is approved\n", p->m.policies.v[i].name);
+        print_policy(&p->m, i);
 }
 
 static size_t count_admins(const struct pl_api_roster *m)

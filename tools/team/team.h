@@ -92,7 +92,7 @@ struct pl_span tool_team_find(const struct tool_team *team, const char *list, co
 /* Adds a creator to the draft, as one of the agents that stand in for each other. */
 PL_CHECKED pl_err tool_team_draft_agent(struct pl_team *team, const char *name,
                                         struct pl_bytes key);
-/* pl_team_share_policies(), with a warning if that fails. */
+/* pl_team_share_policies() and pl_team_share_templates(), with a warning if they fail. */
 void tool_team_share_policies(const struct tool *t, const struct tool_team *team,
                               const struct pl_approval *request);
 

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
+#include "private/templates.h"
 #include "tools/cli/keys.h"
 #include "tools/team/team.h"
 
@@ -46,12 +47,38 @@ int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
             (void)tool_fail(t, path, e);
         else
             tool_note(t,
-                      "the template of %s still decides which builds get new keys; change it too "
-                      "with `pleiad team add --policy %s %s`, and give the application that file; "
-                      "then repeat this for the keys that it has created meanwhile",
+                      "the template of %s still decides which builds get new keys; `pleiad team "
+                      "add --policy %s %s` replaces it, and every build then needs that file to "
+                      "create keys; then repeat this for the keys that were created meanwhile",
                       d->name, path, d->name);
     }
     return -1;
+}
+
+static pl_err change_roster(struct pl_team *team, const struct tool_templates *all)
+{
+    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
+        struct pl_team_change change = PL_TEAM_CHANGE(.policy_name = d->name);
+        change.policy.p = pl_hsm_result_bytes(d->policy, &change.policy.n);
+        PL_TRY(all->adds ? pl_team_add_template(team, d->name, change.policy)
+                         : pl_team_change(team, &change));
+    }
+    return PL_OK;
+}
+
+static pl_err save_all(const struct tool_templates *all, const struct tool *t, const char *folder)
+{
+    char path[PATH_MAX];
+    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
+        PL_TRY(pl_hsm_explain(save(path, folder, d), "%s", path));
+        tool_note(t,
+                  all->adds ? "this also adds a template of %s; a new build needs %s to create "
+                              "keys, and a running one keeps its file"
+                            : "this also replaces the template of %s, which then needs %s to "
+                              "create keys",
+                  d->name, path);
+    }
+    return PL_OK;
 }
 
 pl_err tool_templates_draft(struct pl_approval **out, const struct tool_templates *all,
@@ -59,25 +86,28 @@ pl_err tool_templates_draft(struct pl_approval **out, const struct tool_template
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct tool_home home;
-    char path[PATH_MAX];
     *out = NULL;
     if (!all->n)
         return PL_OK;
     PL_TRY(tool_home(&home, t, false));
     PL_TRY(tool_team_open(&team, &home));
-    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
-        struct pl_team_change change = PL_TEAM_CHANGE(.policy_name = d->name);
-        change.policy.p = pl_hsm_result_bytes(d->policy, &change.policy.n);
-        PL_TRY(pl_team_change(team.team, &change));
-    }
+    PL_TRY(change_roster(team.team, all));
     PL_TRY(tool_team_show_and_sign(out, t, &team));
-    for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
-        PL_TRY(pl_hsm_explain(save(path, folder, d), "%s", path));
-        tool_note(
-            t, "the requests also replace the template of %s, which then needs %s to create keys",
-            d->name, path);
-    }
-    return PL_OK;
+    return save_all(all, t, folder);
+}
+
+int tool_templates_commit(const struct tool_templates *all, struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    if (!all->n)
+        return -1;
+    const int code = tool_team_begin(t, &team);
+    if (code >= 0)
+        return code;
+    pl_err e = change_roster(team.team, all);
+    if (e == PL_OK)
+        e = save_all(all, t, tool_home_name(t));
+    return e == PL_OK ? tool_team_commit(t, &team) : tool_use_fail(t, "roster", e);
 }
 
 int tool_templates_request(const struct tool_templates *all, struct tool *t, const char *folder)

@@ -13,6 +13,7 @@ struct tool_templates {
         struct pl_hsm_result *policy;
     } draft[64]; /* as many as a roster approves */
     size_t n;
+    bool adds; /* the present templates stay approved; otherwise the drafts replace them */
 };
 void tool_templates_free(struct tool_templates *all);
 
@@ -24,6 +25,8 @@ int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
  * if the roster needs no change. Close it in any case. */
 PL_CHECKED pl_err tool_templates_draft(struct pl_approval **out, const struct tool_templates *all,
                                        struct tool *t, const char *folder);
+/* Brings that roster into force, or leaves its request for colleagues. */
+int tool_templates_commit(const struct tool_templates *all, struct tool *t);
 /* Adds that request to a folder of requests. */
 int tool_templates_request(const struct tool_templates *all, struct tool *t, const char *folder);
 /* Brings that roster into force. If the folder has none, this is tool_templates_offer(). */
