@@ -1,4 +1,5 @@
 #include "policy/annex.h"
+#include "policy/builds.h"
 #include "policy/hold.h"
 
 #include <stdlib.h>
@@ -59,6 +60,7 @@ pl_err pl_annex_offer(struct pl_roster *r, struct pl_crypto *c, struct pl_span t
     const struct pl_span manifest = pl_json_member(text, "holds");
     PL_TRY(manifest.n ? read_manifest(r, manifest) : PL_OK);
     r->strict = pl_span_is(pl_json_member(text, "strict"), "true");
+    free(r->annexed);
     r->annexed = malloc(size);
     PL_REQUIRE(r->annexed, NO_MEMORY);
     struct pl_wr w = pl_wr_fixed(r->annexed, size);
@@ -66,8 +68,11 @@ pl_err pl_annex_offer(struct pl_roster *r, struct pl_crypto *c, struct pl_span t
     pl_wr_bytes(&w, text);
     pl_wr_u8(&w, ',');
     pl_wr_bytes(&w, pl_span_sub(r->text, 1, r->text.n - 1));
+    const struct pl_span copy = pl_span_sub(pl_wr_span(&w), lead.n, text.n);
+    const struct pl_span lists = pl_json_member(copy, PL_ANNEX_BUILDS);
+    PL_TRY(lists.n ? pl_build_lists_read(r, c, lists) : PL_OK);
     r->whole = pl_wr_span(&w);
-    r->annex = pl_span_sub(r->whole, lead.n, text.n);
+    r->annex = copy;
     return PL_OK;
 }
 
@@ -90,6 +95,10 @@ static const char *find_weakening(const struct pl_roster *now, const struct pl_r
 {
     if (!next->manifest.exists && pl_json_member(next->annex, "holds").n)
         return "its manifest of holds is malformed";
+    if (next->listed.malformed)
+        return "its lists of builds are malformed";
+    if (next->listed.n && !next->manifest.exists)
+        return "it lists builds without the manifest of holds, so nobody could retire one";
     if (next->manifest.floor >= next->m.serial)
         return "its manifest would end the holds that are signed while it awaits signatures";
     /* A vault that has a rival of the roster before `next` must still be able to follow. */

@@ -1,4 +1,5 @@
 /* Mistakes that are refused when a policy is about to be stored, but not when one is loaded. */
+#include "policy/builds.h"
 #include "policy/internal.h"
 #include "policy/say.h"
 #include "policy/staged.h"
@@ -176,6 +177,7 @@ pl_err pl_policy_check_new(const struct pl_policy *p, const struct pl_policy *wa
 {
     const uint64_t usage = ops & every_use();
     PL_TRY(check_profiles(p, was, why));
+    PL_TRY(pl_policy_check_references(p, why));
     if (is_usable(p, usage) || (was && !is_usable(was, usage)))
         return PL_OK;
     if (allowed_to(p, UINT64_MAX) & usage)

@@ -25,6 +25,12 @@ static void add_approvals(struct search *s, const struct quorum *q, unsigned dem
     }
 }
 
+/* Why a profile is neither known to match nor known not to. */
+static uint64_t doubt_of(const struct pl_facts *f)
+{
+    return f->retired ? PL_DENIAL_BIT(RETIRED) : PL_DENIAL_BIT(EVIDENCE);
+}
+
 /* Adds the conditions that keep node i from having the value `wanted`. The loader bounds the depth.
  */
 static void add_condition(struct search *s, unsigned i, /* NOLINT(misc-no-recursion) */
@@ -44,7 +50,7 @@ static void add_condition(struct search *s, unsigned i, /* NOLINT(misc-no-recurs
     else if (n->kind == PL_COND_TIME && unsure)
         s->causes |= PL_DENIAL_BIT(TIME_UNSURE);
     else if (n->kind == PL_COND_ATTESTED && unsure)
-        s->causes |= PL_DENIAL_BIT(EVIDENCE);
+        s->causes |= doubt_of(s->f);
     else
         s->causes |= causes[n->kind];
     if (n->kind == PL_COND_NOT)
@@ -78,7 +84,7 @@ static void add_rules(struct search *s)
         if (r->deny || (r->ops & PL_OP_BIT(s->f->op)) == 0)
             continue;
         if (who == 0) {
-            s->causes |= r->to & s->f->maybe ? PL_DENIAL_BIT(EVIDENCE) : 0;
+            s->causes |= r->to & s->f->maybe ? doubt_of(s->f) : 0;
             continue;
         }
         add_quotas(s, who);
@@ -125,7 +131,7 @@ uint64_t pl_policy_denial_of_caller(const struct pl_policy *p, const struct pl_f
                                     bool attested)
 {
     if (f->maybe)
-        return PL_DENIAL_BIT(EVIDENCE);
+        return doubt_of(f);
     return attested && p->profiles && !f->profile_is ? PL_DENIAL_BIT(BUILD) : PL_DENIAL_BIT(CALLER);
 }
 

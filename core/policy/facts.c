@@ -1,5 +1,6 @@
 /* What a policy says of itself, and whom it recognises. */
 #include "attest/tpm/provider.h"
+#include "policy/builds.h"
 #include "policy/internal.h"
 #include "policy/rights.h"
 #include "policy/roster.h"
@@ -168,19 +169,41 @@ static uint64_t signer_principals(const struct pl_policy *p, const struct pl_sig
 /* ---- Connections ---------------------------------------------------------------------------- */
 
 /* A cloud provider can quote any PCRs under the certificate of a vault that it hosts. Such a
- * machine is therefore an application only for a profile that lists it. */
+ * machine is therefore an application only for a profile that lists it.
+ *
+ * A retired build is unknown, and not false. False would disarm a deny rule or satisfy a `not`, so
+ * that one administrator could widen a policy. */
+static enum pl_tri match_build(struct pl_facts *out, struct pl_candidate *build,
+                               const struct pl_policy *p, unsigned i, const struct pl_caller *who)
+{
+    if (pl_claim_get(who->claims, PL_CLAIM_PROVIDER).n > 0)
+        build->profile.any_platform = false;
+    const pl_err e = pl_profile_match(who->claims, &build->profile, who->now);
+    if (e != PL_OK)
+        return pl_err_class(e) == PL_C_AGAIN ? PL_UNKNOWN : PL_FALSE;
+    const struct pl_build_id *retirement = pl_candidate_retirement(build, p, i, who);
+    if (retirement) {
+        out->retired = retirement;
+        return PL_UNKNOWN;
+    }
+    if (!out->build) {
+        out->build = build->name;
+        out->build_sha256 = build->sha256;
+    }
+    return PL_TRUE;
+}
+
 static void match_profiles(struct pl_facts *out, const struct pl_policy *p,
                            const struct pl_caller *who)
 {
-    for (unsigned i = 0; who->claims && i < p->profiles; i++) {
-        struct pl_profile profile;
-        pl_policy_profile(p, i, &profile);
-        if (pl_claim_get(who->claims, PL_CLAIM_PROVIDER).n > 0)
-            profile.any_platform = false;
-        pl_err e = pl_profile_match(who->claims, &profile, who->now);
-        out->profile_is |= (uint32_t)(e == PL_OK) << i;
-        out->profile_maybe |= (uint32_t)(pl_err_class(e) == PL_C_AGAIN) << i;
-    }
+    struct pl_candidate build;
+    for (unsigned i = 0; who->claims && i < p->profiles; i++)
+        for (size_t k = 0; pl_policy_candidate(&build, p, who->roster, i, k); k++) {
+            const enum pl_tri value = match_build(out, &build, p, i, who);
+            out->profile_is |= (uint32_t)(value == PL_TRUE) << i;
+            out->profile_maybe |= (uint32_t)(value == PL_UNKNOWN) << i;
+        }
+    out->profile_maybe &= ~out->profile_is;
 }
 
 /* Is this connection the principal? */

@@ -53,9 +53,22 @@ void pl_ascending_make(struct pl_wr *set, size_t size)
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
+static bool is_name(bool present, const char *text)
+{
+    return present && pl_is_policy_name(pl_span_str(text));
+}
+
+static bool fits_build(const struct pl_api_hold *m)
+{
+    if (m->subject != PL_API_HOLD_BUILD)
+        return !m->has_application && !m->has_build && !m->has_profile;
+    return is_name(m->has_application, m->application) && is_name(m->has_build, m->build) &&
+           m->has_profile;
+}
+
 static bool fits_subject(const struct pl_api_hold *m)
 {
-    return m->has_credentials == (m->subject == PL_API_HOLD_MEMBER) &&
+    return fits_build(m) && m->has_credentials == (m->subject == PL_API_HOLD_MEMBER) &&
            m->has_credentials == (m->credentials.n > 0) &&
            m->has_keys == pl_subject_is_keys(m->subject) &&
            m->has_policy == (m->subject == PL_API_HOLD_POLICY) &&
@@ -101,6 +114,17 @@ pl_err pl_hold_load(struct pl_hold **out, struct pl_crypto *c, struct pl_span te
 void pl_hold_free(struct pl_hold *h) { free(h); }
 
 void pl_hold_cleanup(struct pl_hold **h) { pl_hold_free(*h); }
+
+bool pl_hold_retires(struct pl_build_id *out, const struct pl_hold *h)
+{
+    *out = (struct pl_build_id){.application = ""};
+    if (h->m.subject != PL_API_HOLD_BUILD)
+        return false;
+    memcpy(out->application, h->m.application, strlen(h->m.application));
+    memcpy(out->name, h->m.build, strlen(h->m.build));
+    memcpy(out->sha256, h->m.profile, sizeof(out->sha256));
+    return true;
+}
 
 /* ---- Members --------------------------------------------------------------------------------- */
 

@@ -7,7 +7,7 @@
 #ifndef PL_POLICY_HOLD_H
 #define PL_POLICY_HOLD_H
 
-#include "policy/roster.h"
+#include "policy/builds.h"
 
 #define PL_HOLD_TYP      "pleiad-hold-1"
 #define PL_HOLD_LIST_TYP "pleiad-hold-list-1"
@@ -50,8 +50,11 @@ void pl_hold_cleanup(struct pl_hold **h);
 
 static inline bool pl_subject_is_keys(enum pl_api_hold_subject subject)
 {
-    return subject != PL_API_HOLD_EVERYTHING && subject != PL_API_HOLD_MEMBER;
+    return subject != PL_API_HOLD_EVERYTHING && subject != PL_API_HOLD_MEMBER &&
+           subject != PL_API_HOLD_BUILD;
 }
+/* Sets *out to the build that the hold retires. False for any other subject. */
+bool pl_hold_retires(struct pl_build_id *out, const struct pl_hold *h);
 static inline size_t pl_hold_keys(const struct pl_hold *h) { return h->m.keys.n / PL_HOLD_TAG; }
 /* The position of a handle among the hold's keys, or -1. */
 static inline ptrdiff_t pl_hold_find(const struct pl_hold *h, const uint8_t tag[static PL_HOLD_TAG])
@@ -97,7 +100,7 @@ struct pl_hold_item {
     enum pl_api_hold_subject subject;
     const struct pl_roster_member *signer; /* NULL: they are no longer an administrator */
     const struct pl_roster_member *member; /* NULL: it suspends no member */
-    unsigned keys, lagging;                /* its handles; the vault's copies that it still stops */
+    unsigned keys, lagging;                /* its handles; the vault's copies that still need it */
 };
 void pl_hold_item_write(struct pl_wr *out, const struct pl_hold *h, const struct pl_roster *r,
                         unsigned lagging);
@@ -126,8 +129,8 @@ const struct pl_hold_list *pl_hold_lists_find(const struct pl_hold_list *list, s
 uint32_t pl_hold_lists_omit(const struct pl_hold_list *list, size_t n, size_t vaults);
 /* Whether one of them is sure to have every hold that has succeeded. */
 bool pl_hold_lists_suffice(const struct pl_hold_list *list, size_t n, const struct pl_roster *r);
-/* Whether every vault that stays under `next` has listed this hold on keys, and no vault has a copy
- * that it still stops. */
+/* Whether every vault that stays under `next` has listed this hold on keys or on a build, and no
+ * vault has a copy that still needs it. */
 bool pl_hold_lists_show_obeyed(const struct pl_hold_list *list, size_t n,
                                const struct pl_roster *now, const struct pl_roster *next,
                                const uint8_t id[static PL_HOLD_ID]);

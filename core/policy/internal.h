@@ -62,6 +62,7 @@ struct profile {
     uint8_t sha256[32];
     uint32_t packed_at; /* where it lies among the packed ones */
     bool of_team;       /* it stands for a roster's vaults and builds; the team's id is packed */
+    bool refers;        /* it stands for the builds of the application of its name; see builds.h */
 };
 
 struct guard {
@@ -76,6 +77,7 @@ struct pl_policy {
     struct pl_lifecycle life;
     unsigned owner_quorum;
     bool has_mutability, names_team, has_data_owner;
+    bool follows_lists; /* it has references, and they are valid */
     struct guard guard[PL_GUARD_COUNT];
     uint64_t group[PL_GROUP_COUNT];
     uint64_t staging;  /* who may stage */
@@ -99,6 +101,11 @@ struct pl_policy {
 /* Asserted, both. */
 struct pl_span pl_word(const struct pl_policy *p, unsigned i);
 const struct node *pl_node(const struct pl_policy *p, unsigned i);
+
+#define PL_REFERENCE_TEE "custom-app"
+/* builds.c: whether one team is the only owner, and its quorum needs nobody else to add a profile.
+ */
+bool pl_quorum_alone_promotes(const struct pl_policy *p);
 
 enum pl_tri pl_both(enum pl_tri a, enum pl_tri b); /* Kleene's and */
 

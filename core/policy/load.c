@@ -1,5 +1,6 @@
 /* A policy's document: its fields and profiles; and the making of the compiled form.
  * The document is brought into canonical form first, and only that form is read. */
+#include "policy/builds.h"
 #include "policy/internal.h"
 #include "policy/say.h"
 
@@ -202,6 +203,16 @@ static bool load_team_profile(struct load *l, struct pl_json *j, struct profile 
     return true;
 }
 
+static bool is_reference(struct load *l, struct pl_json *j, const char *name, struct pl_span raw)
+{
+    uint8_t text[PL_REFERENCE_BYTES];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text));
+    const pl_err e = pl_reference_write(&w, l->c, name);
+    if (e != PL_OK)
+        pl_json_refuse(j, e);
+    return e == PL_OK && pl_span_eq(pl_wr_span(&w), raw);
+}
+
 static void load_profile_set(struct load *l, struct pl_json *j, struct profile *set,
                              uint16_t *count, size_t max)
 {
@@ -234,6 +245,8 @@ static void load_profile_set(struct load *l, struct pl_json *j, struct profile *
         pl_profile_pack(&l->packed, &compiled);
         pl_json_raw(&whole, &raw);
         pl_load_sha256(l, j, entry->sha256, raw);
+        entry->refers = !vault && strcmp(compiled.tee, PL_REFERENCE_TEE) == 0 &&
+                        is_reference(l, j, entry->name, raw);
         ++*count;
     }
 }
@@ -416,7 +429,9 @@ static pl_err load_canonical(struct pl_policy **out, struct pl_crypto *c, struct
     l->p.data_owner = &l->data_owner;
     l->p.packed = l->packed.p;
     l->p.packed_n = (uint32_t)l->packed.n;
-    return compact(out, c, &l->p, canonical);
+    PL_TRY(compact(out, c, &l->p, canonical));
+    (*out)->follows_lists = pl_policy_reference(*out) && pl_quorum_alone_promotes(*out);
+    return PL_OK;
 }
 
 enum { CANONICAL_MAX = 2 * PL_POLICY_BYTES }; /* with room to sort */

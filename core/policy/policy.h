@@ -261,6 +261,8 @@ bool pl_is_policy_name(struct pl_span s); /* see PL_POLICY_NAME */
 bool pl_policy_label(struct pl_span s);   /* has it this form? */
 
 struct pl_roster;
+struct pl_build_id;
+struct pl_retired_builds;
 
 /* What was proved about whoever asks, before any key is looked up. Borrowed. */
 struct pl_caller {
@@ -276,6 +278,8 @@ struct pl_caller {
     size_t consents;
     const struct pl_vault_facts *vault; /* NULL: nothing is known */
     const struct pl_roster *roster;     /* NULL: no principal of a team matches */
+    const struct pl_retired_builds *retired; /* NULL: none; see builds.h */
+    struct pl_span born_under;               /* the name of the key's template; empty: none */
     struct pl_interval now;
 };
 
@@ -318,6 +322,11 @@ struct pl_facts {
     uint64_t copied;               /* principals of whom pl_facts_doubt took something away */
     uint8_t admins, admins_needed; /* an administrator asks: how many agree, and their quorum */
     uint32_t profile_is, profile_maybe; /* profiles that the caller's claims satisfy */
+    /* The first build that the claims satisfy, and a retirement that has made a profile unknown.
+     * They borrow from the policy and from the caller's roster and retirements. NULL: none. */
+    const char *build;
+    const uint8_t *build_sha256;
+    const struct pl_build_id *retired;
     uint32_t changes;                   /* update_policy: guards of the fields that change */
     bool narrows;                       /* update_policy: it is certain that it only takes away */
     bool vault_profile;                 /* promote, retire: it is about a vault profile */

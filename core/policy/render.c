@@ -337,6 +337,12 @@ static void render_profile(struct page *g, const struct profile *one, const char
         end(g);
         return;
     }
+    if (one->refers) {
+        say(g, "%s %s: any build that the team's quorum has listed for the application %s", what,
+            one->name, one->name);
+        end(g);
+        return;
+    }
     pl_profile_unpack(&f, g->p->packed + one->packed_at);
     say(g, "%s %s: evidence of %s", what, one->name, f.tee);
     say(g, "%s", f.roots == 0 ? phrase(g, SAY_BUILT_IN_ROOTS) : " under root ");

@@ -1,6 +1,7 @@
 /* Loading a roster, and looking things up in it. */
 #include "policy/roster.h"
 #include "policy/annex.h"
+#include "policy/builds.h"
 #include "policy/internal.h"
 #include "policy/statement.h"
 #include "policy/webauthn.h"
@@ -496,6 +497,7 @@ void pl_roster_put(struct pl_roster *r)
     free(r->copy);
     free(r->annexed);
     free(r->manifest_ids);
+    pl_build_lists_free(&r->listed);
     free(r);
 }
 

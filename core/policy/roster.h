@@ -54,6 +54,13 @@ struct pl_manifest {
     struct pl_span kept, lifted; /* ids, in ascending order */
 };
 
+/* The builds of all applications; see policy/builds.h. */
+struct pl_build_lists {
+    struct pl_listed_build *at;
+    size_t n;
+    bool malformed;
+};
+
 struct pl_roster {
     uint32_t refs;
     struct pl_api_roster m;
@@ -68,6 +75,7 @@ struct pl_roster {
     const uint8_t *annex_sha256; /* NULL: it names none */
     /* From the annex, and zero while its text is not known. */
     struct pl_manifest manifest;
+    struct pl_build_lists listed;
     bool strict;
 
     /* Private. */

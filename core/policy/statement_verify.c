@@ -387,6 +387,8 @@ bool pl_grant_names(const struct pl_policy *p, const struct pl_caller *who, bool
         return who->client_spki_sha256 && memcmp(who->client_spki_sha256, subject, 32) == 0;
     struct pl_facts f;
     pl_policy_facts(&f, p, who);
+    if (f.build && memcmp(f.build_sha256, subject, 32) == 0)
+        return true;
     for (size_t i = 0; i < pl_policy_profiles(p); i++) {
         if ((f.profile_is >> i & 1) != 0 &&
             memcmp(pl_policy_profile_sha256(p, i), subject, 32) == 0)

@@ -40,6 +40,8 @@ pl_err pl_application_check_writer(struct pl_retirements *out_barring,
                                         .certified = peer->certified,
                                         .claims = peer->claims,
                                         .roster = roster,
+                                        .retired = call->retired,
+                                        .born_under = pl_span_str(name ? name : ""),
                                         .now = call->now});
     if (call->m.has_voucher) {
         PL_TRY(pl_policy_voucher_check(&vouched, env, roster, p, &facts, call->m.voucher));
@@ -106,11 +108,10 @@ pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
 void pl_application_note_build(struct pl_turn *t)
 {
     struct birth *b = &t->change.birth;
-    if (b->type == PL_KEY_RAW_SHARE || b->has_subject || !t->facts.profile_is)
+    if (b->type == PL_KEY_RAW_SHARE || b->has_subject || !t->facts.build)
         return;
-    const size_t profile = (size_t)__builtin_ctz(t->facts.profile_is);
     b->has_subject = b->subject_is_profile = true;
-    memcpy(b->subject, pl_policy_profile_sha256(t->policy->policy, profile), sizeof(b->subject));
+    memcpy(b->subject, t->facts.build_sha256, sizeof(b->subject));
 }
 
 bool pl_application_replicates(const struct pl_turn *t, struct pl_crypto *c)

@@ -564,6 +564,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     *out_wait = 0;
     t->holds = pl_vault_holds_mark(v);
     PL_REQUIRE(v->config == t->config && pl_chain_head(&v->rosters) == t->roster, TURN_AGAIN);
+    PL_REQUIRE(v->holds.retired == t->retired || !t->peer.claims, TURN_AGAIN);
     PL_REQUIRE(v->config, UNBORN);
     if (t->call.op == PL_OP_LIST)
         return pl_commit_list(v, t, log, out_wait);

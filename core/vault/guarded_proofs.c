@@ -54,6 +54,7 @@ pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *
                                         .certified = call->peer->certified,
                                         .claims = call->peer->claims,
                                         .roster = roster,
+                                        .retired = call->retired,
                                         .now = call->now});
     PL_REQUIRE(!call->by.maintainer && (facts.is & pl_policy_group(p, PL_GROUP_CLIENTS)),
                RECORD_WRITER);

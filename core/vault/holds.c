@@ -18,6 +18,7 @@ void pl_holds_free(struct holds *h)
     for (size_t i = 0; i < h->n + h->ended; i++)
         pl_obeyed_put(h->at[i]);
     free(h->at);
+    pl_retired_builds_put(h->retired);
 }
 
 /* The position of the first hold whose id is not below this one. */
@@ -86,6 +87,40 @@ static void check_complete(struct holds *h, const struct pl_roster *roster)
     h->digested = false;
 }
 
+static size_t count_retirements(const struct holds *h)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < h->n; i++)
+        n += h->at[i]->hold->m.subject == PL_API_HOLD_BUILD;
+    return n;
+}
+
+/* Replaces h->retired by the builds of the holds in force, and that of `added` unless it is NULL.
+ */
+static pl_err list_retired(struct holds *h, const struct pl_hold *added)
+{
+    const size_t room = count_retirements(h) + (added != NULL);
+    struct pl_retired_builds *next =
+        room ? calloc(1, sizeof(*next) + (room + 1) * sizeof(*next->at)) : NULL;
+    PL_REQUIRE(next || !room, NO_MEMORY);
+    for (size_t i = 0; next && i < h->n; i++)
+        next->n += pl_hold_retires(&next->at[next->n], h->at[i]->hold);
+    if (next && added)
+        next->n += pl_hold_retires(&next->at[next->n], added);
+    if (next)
+        next->refs = 1;
+    pl_retired_builds_put(h->retired);
+    h->retired = next;
+    return PL_OK;
+}
+
+struct pl_retired_builds *pl_vault_retired(struct pl_vault *v)
+{
+    if (v->holds.retired)
+        v->holds.retired->refs++;
+    return v->holds.retired;
+}
+
 static void keep_ended(struct holds *h, struct obeyed *o)
 {
     add_to_filter(h, o->hold);
@@ -109,6 +144,7 @@ void pl_holds_follow(struct pl_vault *v, int64_t now_s)
                         .capacity = h->capacity,
                         .adopted = h->adopted,
                         .wait = h->wait,
+                        .retired = h->retired,
                         .unlisted = pl_roster_takes_holds(roster) &&
                                     !pl_roster_vault(roster, v->self.vault_id)};
     for (size_t i = 0; i < n; i++) {
@@ -125,11 +161,13 @@ void pl_holds_follow(struct pl_vault *v, int64_t now_s)
         else
             pl_obeyed_put(h->at[i]);
     check_complete(h, roster);
+    (void)list_retired(h, NULL); /* without memory the earlier list stays, which refuses more */
 }
 
 /* ---- Adopting -------------------------------------------------------------------------------- */
 
-/* Makes room, so that insert() cannot fail. Free *out unless it is inserted. */
+/* Makes room, so that insert() cannot fail. Free *out unless it is inserted. A build is refused
+ * from now on, even if the hold cannot be logged. */
 static pl_err reserve(struct obeyed **out, struct holds *h, const struct pl_hold *hold)
 {
     *out = NULL;
@@ -139,6 +177,7 @@ static pl_err reserve(struct obeyed **out, struct holds *h, const struct pl_hold
         h->at = more;
         h->capacity = 2 * h->capacity + 8;
     }
+    PL_TRY(hold->m.subject == PL_API_HOLD_BUILD ? list_retired(h, hold) : PL_OK);
     *out = calloc(1, sizeof(**out) + pl_hold_keys(hold) * sizeof(*(*out)->freed));
     PL_REQUIRE(*out, NO_MEMORY);
     return PL_OK;

@@ -19,6 +19,8 @@ PL_CHECKED pl_err pl_vault_adopt_hold(struct pl_vault *v, const struct pl_log *l
                                       struct pl_interval now);
 /* A number above 0 that changes whenever the vault adopts a hold. */
 uint64_t pl_vault_holds_mark(const struct pl_vault *v);
+/* The builds that holds retire, or NULL. Release them with pl_retired_builds_put(). */
+struct pl_retired_builds *pl_vault_retired(struct pl_vault *v);
 /* The newest roster and every hold are in the log once this many entries are. */
 uint64_t pl_vault_holds_wait(const struct pl_vault *v);
 

@@ -12,6 +12,14 @@ bool pl_copy_can_be_held(const struct record *r)
     return r && !pl_record_grant(r) && pl_record_is_authoritys(r);
 }
 
+struct pl_span pl_copy_born_under(const struct record *r)
+{
+    const struct provenance *p = &r->birth.provenance;
+    const char *end = memchr(p->policy, 0, sizeof(p->policy));
+    const size_t n = end ? (size_t)(end - p->policy) : sizeof(p->policy);
+    return pl_span(p->policy, p->by == BY_KV_WRITER ? 0 : n);
+}
+
 /* ---- Holds on keys --------------------------------------------------------------------------- */
 
 /* A copy that only a restore, a configuration or a hand-over has frozen can serve again without

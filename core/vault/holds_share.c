@@ -117,6 +117,21 @@ static unsigned count_lagging(const struct obeyed *o, const struct suspects *s)
     return lagging;
 }
 
+/* The copies whose policy spells out a retired build. A deleted one counts, as it can be restored.
+ */
+static unsigned count_literal(const struct pl_vault *v, const struct pl_build_id *build)
+{
+    struct record *step[SCAN_STEP];
+    unsigned copies = 0;
+    for (size_t n = pl_order_from(&v->order, step, SCAN_STEP, 0); n;
+         n = pl_order_from(&v->order, step, SCAN_STEP, step[n - 1]->born + 1))
+        for (size_t k = 0; k < n; k++)
+            copies += pl_policy_has_literal(step[k]->policy->policy, build,
+                                            pl_copy_born_under(step[k])) &&
+                      pl_copy_can_be_held(step[k]);
+    return copies;
+}
+
 /* The flooding administrators, and then those with the most holds until the rest fits. */
 static uint32_t choose_omitted(const struct holds *h)
 {
@@ -148,8 +163,11 @@ pl_err pl_vault_list_holds(struct pl_api_hold_list *out, struct pl_wr *items, si
         const struct pl_hold *hold = h->at[i]->hold;
         if (is_unkept_of(hold, roster, omitted))
             continue;
-        pl_hold_item_write(items, hold, roster, count_lagging(h->at[i], &suspects));
-        *out_steps += 1 + pl_hold_keys(hold);
+        struct pl_build_id build;
+        const bool retires = pl_hold_retires(&build, hold);
+        pl_hold_item_write(items, hold, roster,
+                           retires ? count_literal(v, &build) : count_lagging(h->at[i], &suspects));
+        *out_steps += 1 + (retires ? v->records.n : pl_hold_keys(hold));
     }
     *out = (struct pl_api_hold_list){
         .enough = pl_vault_holds_enough(v), .holds = pl_wr_span(items), .omitted = omitted};

@@ -34,6 +34,7 @@ struct holds {
     bool everything, members;
     bool incomplete, unlisted;         /* a kept hold is missing; the roster lacks this vault */
     uint8_t filter[HOLD_FILTER_BYTES]; /* a bit for the first two bytes of each key's tag */
+    struct pl_retired_builds *retired; /* counted; NULL: none */
     bool digested;
     uint8_t sha256[32];
 };
@@ -64,6 +65,8 @@ bool pl_obeyed_applies(const struct obeyed *o, const struct record *r);
 bool pl_copy_lags(const struct pl_vault *v, const struct record *r); /* for any hold */
 /* Whether any hold keeps this copy from being used by everybody. */
 bool pl_copy_is_stopped(const struct pl_vault *v, const struct record *r);
+/* The name of the template under which the copy was created, or an empty span. */
+struct pl_span pl_copy_born_under(const struct record *r);
 /* Whether an administrator or a maintainer makes the request. */
 bool pl_turn_is_repairers(const struct pl_turn *t);
 /* For a request that the key's policy allows. SUSPENDED, REPLICA_LAGS, TEAM_ROLE,

@@ -16,6 +16,7 @@
 
 enum {
     PRINCIPALS_TEXT = 512, /* names of matched principals in an entry, comma separated */
+    BUILD_DIGEST_SHOWN = 8, /* bytes of a profile's digest among them */
     LAPSE_MAX = 256,       /* keys that one entry ends */
     SWEEP_STEP = 64,       /* keys looked at while the mutex is held */
     SWEEP_PARTS = 2,       /* and parts of tables */
@@ -709,6 +710,7 @@ struct pl_turn {
     struct record *record; /* counted; NULL: no such key */
     struct pl_config *config;
     struct pl_roster *roster;   /* counted; NULL: none */
+    struct pl_retired_builds *retired; /* likewise */
     bool team_consents;         /* create */
     uint64_t holds;             /* pl_vault_holds_mark() when it was decided */
     uint64_t since[PL_BELIEFS]; /* of the vault */

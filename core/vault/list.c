@@ -33,6 +33,7 @@ static void consider(struct pl_turn *t, const struct pl_env *env, size_t i)
         return;
     if (pl_record_grant(r) && !t->call.holdings && !t->call.details)
         return; /* data owners' keys would crowd out the team's own */
+    who.born_under = pl_copy_born_under(r);
     pl_policy_facts(&f, r->policy->policy, &who);
     if (t->call.holdings ? !consider_holding(t, &f, i) : !allows(r, &f, PL_OP_LIST))
         return;

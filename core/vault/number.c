@@ -44,17 +44,19 @@ static enum pl_code closest_mismatch(const struct pl_turn *t, struct pl_interval
 {
     enum pl_code closest = PL_E_OK;
     unsigned best = 0;
-    for (size_t i = 0; i < pl_policy_profiles(t->policy->policy); i++) {
-        struct pl_profile profile;
-        pl_policy_profile(t->policy->policy, i, &profile);
-        const enum pl_code code = pl_err_code(pl_profile_match(t->peer.claims, &profile, now));
-        const bool other_tee = code == PL_E_PROFILE_TEE || code == PL_E_PROFILE_ROOT;
-        const unsigned rank = other_tee ? 1 : code == PL_E_PROFILE_MEASUREMENT ? 2 : 3;
-        if (rank > best) {
-            closest = code;
-            best = rank;
+    const struct pl_policy *p = t->policy->policy;
+    struct pl_candidate build;
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        for (size_t k = 0; pl_policy_candidate(&build, p, t->roster, i, k); k++) {
+            const enum pl_code code =
+                pl_err_code(pl_profile_match(t->peer.claims, &build.profile, now));
+            const bool other_tee = code == PL_E_PROFILE_TEE || code == PL_E_PROFILE_ROOT;
+            const unsigned rank = other_tee ? 1 : code == PL_E_PROFILE_MEASUREMENT ? 2 : 3;
+            if (rank > best) {
+                closest = code;
+                best = rank;
+            }
         }
-    }
     return closest;
 }
 

@@ -1,6 +1,7 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
+#include "policy/say.h"
 #include "vault/application.h"
 #include "vault/data_owner.h"
 #include "vault/kv_key.h"
@@ -269,6 +270,14 @@ static pl_err load_new_policy(struct pl_turn *t, struct pl_crypto *c, struct pl_
     return PL_OK;
 }
 
+static pl_err check_references(struct pl_turn *t, const struct policy_ref *ref)
+{
+    const pl_err e = pl_policy_check_references(ref->policy, &t->why);
+    if (e != PL_OK)
+        pl_point_into_policy(&t->why);
+    return e;
+}
+
 static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_api_create *m)
 {
@@ -282,6 +291,7 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
         pl_point_into_policy(&t->why);
         return e;
     }
+    PL_TRY(m->has_parcel ? PL_OK : check_references(t, t->policy));
     memcpy(t->handle, env->entropy, sizeof(t->handle));
     ch->birth.generation = m->generation;
     memcpy(ch->birth.commitment, m->commitment, 32);
@@ -310,6 +320,16 @@ static void describe_act(struct pl_turn *t, const struct pl_env *env)
     memcpy(t->act.policy_sha256, pl_policy_sha256(t->policy->policy), 32);
 }
 
+/* A new key is about to get the name of its template. */
+static struct pl_span born_under(const struct pl_turn *t)
+{
+    if (t->call.op != PL_OP_CREATE)
+        return t->record ? pl_copy_born_under(t->record) : (struct pl_span){0};
+    const char *name =
+        t->roster && t->policy ? pl_roster_template(t->roster, t->policy->common) : NULL;
+    return name ? pl_span_str(name) : (struct pl_span){0};
+}
+
 struct pl_caller pl_turn_caller(const struct pl_turn *t, const struct pl_env *env)
 {
     return (struct pl_caller){
@@ -319,6 +339,8 @@ struct pl_caller pl_turn_caller(const struct pl_turn *t, const struct pl_env *en
         .token = t->token.form ? &t->token : NULL,
         .vault = &t->vault,
         .roster = t->roster,
+        .retired = t->retired,
+        .born_under = born_under(t),
         .now = env->now,
     };
 }
@@ -519,6 +541,24 @@ static void name_principals(struct pl_turn *t)
     t->change.approvers = pl_principal_names(t->approvers, t->policy->policy, approvers);
 }
 
+/* The caller's build follows its principals as "build/NAME@DIGEST". A name can be given again to
+ * another profile, so the start of the digest tells them apart. */
+static void name_build(struct pl_turn *t)
+{
+    const struct pl_facts *f = &t->facts;
+    const char *name = f->build ? f->build : f->retired ? f->retired->name : NULL;
+    char digest[2 * BUILD_DIGEST_SHOWN + 1], text[sizeof(",build/@") + PL_POLICY_NAME + sizeof(digest)];
+    struct pl_wr w = pl_wr_fixed(t->principals, PRINCIPALS_TEXT);
+    if (!name)
+        return;
+    pl_hex(digest, pl_span(f->build ? f->build_sha256 : f->retired->sha256, BUILD_DIGEST_SHOWN));
+    w.n = t->change.principals.n;
+    pl_say_text(text, sizeof(text), "%sbuild/%s@%s", w.n ? "," : "", name, digest);
+    if (w.cap - w.n >= strlen(text))
+        pl_wr_str(&w, text);
+    t->change.principals = pl_wr_span(&w);
+}
+
 /* A principal's claim follows its names as "for/NAME". It has no comma, so it cannot add a name. */
 static void name_beneficiary(struct pl_turn *t)
 {
@@ -653,6 +693,8 @@ static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
     }
     if (t->principal)
         PL_TRY(read_change(t, env, m));
+    if (t->next && t->unfit == PL_OK)
+        t->unfit = check_references(t, t->next);
     if (t->unfit == PL_OK)
         PL_TRY(check_words(t));
     if (t->use.round == 2) { /* round one has spent the statements and charged the quotas */
@@ -689,6 +731,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     t->facts.consent |= t->consented;
     t->facts.received = t->received;
     name_principals(t);
+    name_build(t);
     name_approving_members(t, &who);
     bool hidden = !t->record || (t->record->state == PL_STATE_PREPARED && !t->creator);
     t->principal = !hidden && (pl_facts_is(&t->facts) || t->creator);

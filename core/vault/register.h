@@ -101,6 +101,7 @@ struct pl_register_call {
     /* For the policy of a pinned share. Without a peer, no pin is lifted. */
     const struct pl_peer *peer;
     struct pl_span vendor;
+    const struct pl_retired_builds *retired; /* for the policy that the caller presents */
     const char *application; /* whose template the caller has presented; NULL: none */
     /* For guarded records. */
     struct pl_voters voters;

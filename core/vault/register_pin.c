@@ -60,6 +60,8 @@ static bool may_export(const struct pl_vault *v, const struct record *r,
                                         .claims = peer->claims,
                                         .vault = &vault,
                                         .roster = pl_chain_head(&v->rosters),
+                                        .retired = v->holds.retired,
+                                        .born_under = pl_copy_born_under(r),
                                         .now = call->now});
     facts.op = PL_OP_EXPORT;
     memset(facts.room_is, 0xff, sizeof(facts.room_is));

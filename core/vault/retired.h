@@ -7,11 +7,8 @@
 #ifndef PL_VAULT_RETIRED_H
 #define PL_VAULT_RETIRED_H
 
-#include "policy/policy.h"
+#include "policy/builds.h"
 #include "vault/register.h"
-
-/* Stands for the application of a share that the quorum created, or that predates the annex. */
-#define PL_UNNAMED_APPLICATION "pleiad.unnamed"
 
 enum { PL_RETIRED_BUILD = 12 }; /* bytes of a maker: a tag, and the start of the profile's digest */
 

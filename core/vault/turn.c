@@ -1,5 +1,6 @@
 #include "vault/data_owner.h"
 #include "api/api.h"
+#include "policy/say.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -69,6 +70,7 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     v->turns++;
     t->config = v->config;
     t->roster = pl_vault_roster(v);
+    t->retired = pl_vault_retired(v);
     memcpy(t->since, v->since, sizeof(t->since));
     t->believed_s = v->believed_s;
     if (t->config)
@@ -168,6 +170,8 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     t->config = NULL;
     pl_roster_put(t->roster);
     t->roster = NULL;
+    pl_retired_builds_put(t->retired);
+    t->retired = NULL;
     pl_wr_free(&t->sealed);
     pl_wr_free(&t->transfer.uses);
     pl_wr_free(&t->transfer.siblings);
@@ -185,6 +189,16 @@ static bool about_the_request(enum pl_code code)
            k == PL_C_BUG || k == PL_C_CRYPTO || k == PL_C_STORAGE;
 }
 
+/* Holds are public, and the caller has proved to be this build. */
+static void explain_retirement(struct pl_turn *t)
+{
+    const struct pl_build_id *build = t->facts.retired;
+    pl_say_text(t->why.text, sizeof(t->why.text),
+                "an administrator has retired the build %s of %s; run a newer build, or have the "
+                "quorum promote this one again",
+                build->name, build->application);
+}
+
 /* Whoever the policy refuses is told what would satisfy it. What was logged is copied by now. */
 static void explain_refusal(struct pl_turn *t, struct pl_told *told)
 {
@@ -198,6 +212,8 @@ static void explain_refusal(struct pl_turn *t, struct pl_told *told)
         pl_wr_str(&why, pl_code_text(PL_E_KEY_NOT_EXPORTABLE));
     if (unexportable || pl_tell_quota(t, &why))
         t->why.text[why.n] = 0;
+    else if (t->facts.retired && !t->facts.build)
+        explain_retirement(t);
     else
         pl_policy_advice(t->why.text, p, &t->facts, &t->trace);
     told->approvable = !unexportable && pl_policy_is_approvable(p, &t->facts, view);
@@ -295,13 +311,19 @@ pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
 
 /* Those who repair a team's keys must not take one that excludes them for one that is gone. Nor is
  * a prepared one gone, since its creator can still activate it. To everybody else it is absent. */
-static struct pl_told tell_non_principal(const struct pl_turn *t, bool hidden)
+static struct pl_told tell_non_principal(struct pl_turn *t, bool hidden)
 {
     struct pl_told told = {.code = PL_E_DENIED,
                            .pointer = "",
                            .detail = PL_PHRASE_ABSENT,
                            .hidden = hidden,
                            .cause = PL_API_CAUSE_ABSENT};
+    if (t->record && t->facts.retired) {
+        explain_retirement(t);
+        told.detail = t->why.text;
+        told.cause = PL_API_CAUSE_HELD;
+        return told;
+    }
     if (!t->record || !pl_team_manages(t))
         return told;
     const bool prepared = t->record->state == PL_STATE_PREPARED;
@@ -323,6 +345,8 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
                            .hidden = hidden,
                            .cause = t->cause};
     explain_date(t, code);
+    if (birth && code == PL_E_TEAM_CONSENT && t->facts.retired)
+        explain_retirement(t);
     if (t->principal && t->courier)
         told.pointer = told.detail = "";
     else if (t->principal)

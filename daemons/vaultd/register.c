@@ -1,6 +1,7 @@
 /* The routes below /v1/team/records/. */
 #include "vault/register.h"
 #include "vault/application.h"
+#include "vault/holds.h"
 #include "vault/signer.h"
 #include "vault/team.h"
 #include "routes.h"
@@ -13,6 +14,7 @@ struct request {
     struct pl_register_answer answer;
     struct worker *w;
     struct pl_roster *roster; /* by which a policy or promises were checked */
+    struct pl_retired_builds *retired;
     /* The rest serves a change of a guarded record. */
     uint8_t vault_id[PL_VOTERS_MAX][32];
     struct pl_api_record_promise promise;
@@ -28,6 +30,7 @@ static void request_free(struct request **request)
     if (q->roster) {
         pthread_mutex_lock(&q->w->vd->mutex);
         pl_roster_put(q->roster);
+        pl_retired_builds_put(q->retired);
         pthread_mutex_unlock(&q->w->vd->mutex);
     }
     pl_wr_free(&q->answer.values);
@@ -106,6 +109,7 @@ static pl_err check_rights(struct request *q)
     struct worker *w = q->w;
     pthread_mutex_lock(&w->vd->mutex);
     q->roster = pl_vault_roster(w->vd->vault);
+    call->retired = q->retired = q->roster ? pl_vault_retired(w->vd->vault) : NULL;
     const pl_err e = identify(q);
     pthread_mutex_unlock(&w->vd->mutex);
     PL_TRY(e);
@@ -166,6 +170,7 @@ pl_err serve_record(const struct routed *routed, struct parked *p)
     struct pl_arena scratch = pl_arena(q->scratch, scratch_bytes);
     q->w = w;
     q->roster = NULL;
+    q->retired = NULL;
     q->key_list = q->shown = q->answer.values = (struct pl_wr){0};
     q->call = (struct pl_register_call){.op = op_of(routed),
                                         .despite_loss = routed->query.n > 0,
