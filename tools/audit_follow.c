@@ -72,6 +72,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     pl_jw_open(&j, '{');
     put(&j, "approved_by", m->approved_by != NULL, m->approved_by);
     put(&j, "approvers", m->approvers != NULL, m->approvers);
+    put(&j, "build", m->build != NULL, m->build);
     put(&j, "ceremony", m->ceremony != NULL, m->ceremony);
     put(&j, "counter_back", m->counter_back != NULL, m->counter_back);
     put_time(&j, "earliest", m->earliest_s != 0, m->earliest_s);

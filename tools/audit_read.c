@@ -38,7 +38,9 @@ static pl_err show(struct reading *r, const struct pl_audit_entry *m)
     const char *by = m->principals ? m->principals : "";
     if (m->member)
         snprintf(cell, sizeof(cell), "%s%steam/%s", by, *by ? "," : "", m->member);
-    tool_cell(&r->table, m->member ? cell : by);
+    else if (m->build)
+        snprintf(cell, sizeof(cell), "%s%s(build %s)", by, *by ? " " : "", m->build);
+    tool_cell(&r->table, m->member || m->build ? cell : by);
     tool_cell(&r->table, m->rule ? m->rule : "");
     tool_cell(&r->table, m->receipt ? "yes" : "not yet");
     tool_cell(&r->table, m->reason ? m->reason : "");

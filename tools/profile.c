@@ -2,6 +2,9 @@
  */
 #include "tools/profile.h"
 #include "tools/cli/each_change.h"
+#include "tools/console/send.h"
+#include "tools/profile/lists.h"
+#include "tools/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -280,8 +283,35 @@ int tool_profile_document(struct tool *t, enum pl_op op, const char *which, stru
 
 /* ---- the table ---- */
 
-static const struct tool_opt look_opts[] = {TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, {0}};
+static int dispatch(struct tool *t, int (*of_list)(struct tool *), int (*of_keys)(struct tool *))
+{
+    static const char *const for_lists[] = {"to", "sign-with"};
+    if (tool_names_build_list(t))
+        return of_list(t);
+    if (tool_text(t, "app") && of_list != tool_list_stage)
+        return tool_usage(t, "give --app for an application's list, or the keys, not both");
+    for (size_t i = 0; i < sizeof(for_lists) / sizeof(*for_lists); i++)
+        if (tool_nth_if_taken(t, for_lists[i], 0))
+            return tool_usage(t, "--%s goes with --app", for_lists[i]);
+    return of_keys(t);
+}
+
+static int run_stage(struct tool *t) { return dispatch(t, tool_list_stage, tool_profile_stage); }
+static int run_list(struct tool *t) { return dispatch(t, tool_list_show, list); }
+static int run_review(struct tool *t) { return dispatch(t, tool_list_review, tool_profile_review_run); }
+static int run_promote(struct tool *t) { return dispatch(t, tool_list_promote, tool_profile_promote); }
+static int run_retire(struct tool *t) { return dispatch(t, tool_list_retire, tool_profile_retire); }
+static int run_revoke(struct tool *t) { return dispatch(t, tool_list_revoke, tool_profile_revoke); }
+
+#define LIST_OPT                                                                                   \
+    {.name = "app",                                                                                \
+     .arg = TOOL_TEXT,                                                                             \
+     .meta = "NAME",                                                                               \
+     .help = "instead of --key: the application whose list of builds is meant"}
+
+static const struct tool_opt look_opts[] = {LIST_OPT, TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, {0}};
 static const struct tool_opt review_opts[] = {
+    LIST_OPT,
     TOOL_MANY_SEATS_OPTS,
     TOOL_ALL_KEYS_OPT,
     TOOL_PINNED_NAME_OPT,
@@ -290,10 +320,11 @@ static const struct tool_opt review_opts[] = {
      .meta = "FILE",
      .help = "record what was shown in this file, for `promote --reviewed`"},
     {0}};
-static const struct tool_opt retire_opts[] = {TOOL_MANY_SEATS_OPTS, TOOL_ALL_KEYS_OPT,
+static const struct tool_opt retire_opts[] = {LIST_OPT, TOOL_MANY_SEATS_OPTS, TOOL_ALL_KEYS_OPT,
                                               TOOL_PINNED_NAME_OPT, TOOL_CHANGE_OPTS,
                                               TOOL_YES_OPT,         {0}};
 static const struct tool_opt revoke_opts[] = {
+    LIST_OPT,
     TOOL_MANY_SEATS_OPTS,
     TOOL_PINNED_NAME_OPT,
     TOOL_CHANGE_OPTS,
@@ -302,10 +333,17 @@ static const struct tool_opt revoke_opts[] = {
      .help = "do not ask before retiring it where it was already promoted"},
     {0}};
 static const struct tool_opt promote_opts[] = {
+    LIST_OPT,
     TOOL_MANY_SEATS_OPTS,
     TOOL_ALL_KEYS_OPT,
-    TOOL_PINNED_NAME_OPT,
+    {.name = "name",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "with --app: PROFILE is a file, and this is the build's name; otherwise, refuse a key "
+             "of another name"},
     TOOL_CHANGE_OPTS,
+    TOOL_SIGN_WITH_OPT,
+    TOOL_CONSOLE_OPTS,
     {.name = "reviewed",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -314,7 +352,7 @@ static const struct tool_opt promote_opts[] = {
     {.name = "seen",
      .arg = TOOL_TEXT,
      .meta = "HEX",
-     .help = "refuse unless the resulting policy has this digest, which `review` prints"},
+     .help = "refuse unless the build or the resulting policy has the digest that `review` printed"},
     {0}};
 static const struct tool_opt stage_opts[] = {
     TOOL_MANY_SEATS_OPTS,
@@ -322,7 +360,7 @@ static const struct tool_opt stage_opts[] = {
     {.name = "app",
      .arg = TOOL_TEXT,
      .meta = "NAME",
-     .help = "the member of principals.apps that the profile is for",
+     .help = "the application whose list it is for; with keys, that member of principals.apps",
      .required = true,
      .unless = "vault"},
     {.name = "vault",
@@ -331,7 +369,7 @@ static const struct tool_opt stage_opts[] = {
     {.name = "name",
      .arg = TOOL_TEXT,
      .meta = "NAME",
-     .help = "the profile's name in the policy",
+     .help = "the build's name in the list or the policy",
      .required = true},
     {.name = "claim",
      .arg = TOOL_TEXT,
@@ -342,7 +380,7 @@ static const struct tool_opt stage_opts[] = {
     {0},
 };
 
-#define ONE "--anchor anchor.json --descriptor backup.key billing-v"
+#define ONE "--app billing billing-v"
 const struct tool_cmd tool_profile[] = {
     {.verb = "stage",
      .summary = "propose the profile of a new build, without granting access",
@@ -350,15 +388,14 @@ const struct tool_cmd tool_profile[] = {
      .min_args = 1,
      .max_args = 1,
      .opts = stage_opts,
-     .example = "pleiad profile stage --app billing --name billing-v2 --identity ci.pem --anchor "
-                "anchor.json --descriptor backup.key v2.profile",
-     .run = tool_profile_stage},
+     .example = "pleiad profile stage --app billing --name billing-v2 v2.profile",
+     .run = run_stage},
     {.verb = "list",
-     .summary = "list the staged profiles at each vault",
+     .summary = "list an application's builds, or a key's staged profiles at each vault",
      .args = "",
      .opts = look_opts,
-     .example = "pleiad profile list --anchor anchor.json --descriptor backup.key",
-     .run = list},
+     .example = "pleiad profile list --app billing",
+     .run = run_list},
     {.verb = "review",
      .summary = "show what a promotion would change, and who proposed it",
      .args = "PROFILE",
@@ -366,23 +403,23 @@ const struct tool_cmd tool_profile[] = {
      .max_args = 1,
      .opts = review_opts,
      .example = "pleiad profile review " ONE "2",
-     .run = tool_profile_review_run},
+     .run = run_review},
     {.verb = "promote",
-     .summary = "add a staged profile to the policy, so that the build can use the key",
+     .summary = "let a staged build use an application's keys, or single keys",
      .args = "PROFILE",
      .min_args = 1,
      .max_args = 1,
      .opts = promote_opts,
      .example = "pleiad profile promote " ONE "2",
-     .run = tool_profile_promote},
+     .run = run_promote},
     {.verb = "retire",
-     .summary = "remove a profile from the policy at once",
+     .summary = "stop a build at once",
      .args = "PROFILE",
      .min_args = 1,
      .max_args = 1,
      .opts = retire_opts,
      .example = "pleiad profile retire " ONE "1",
-     .run = tool_profile_retire},
+     .run = run_retire},
     {.verb = "revoke",
      .summary = "discard a staged profile",
      .args = "PROFILE",
@@ -390,6 +427,6 @@ const struct tool_cmd tool_profile[] = {
      .max_args = 1,
      .opts = revoke_opts,
      .example = "pleiad profile revoke " ONE "2",
-     .run = tool_profile_revoke},
+     .run = run_revoke},
     {0},
 };

@@ -56,7 +56,8 @@ pl_err pl_entry_check(const uint8_t handle[static PL_HANDLE_BYTES],
     PL_TRY(read_payload(&s, handle, m));
     PL_REQUIRE(strcmp(m->kind, s.kind) == 0 && strcmp(m->op, s.op) == 0, VAULT_ANSWER);
     PL_REQUIRE(is_text(m->has_error, m->error, pl_span_str(s.error ? s.error : "")), VAULT_ANSWER);
-    PL_REQUIRE(is_text(m->has_principals, m->principals, s.principals), VAULT_ANSWER);
+    PL_REQUIRE(is_text(m->has_principals, m->principals, s.principals) && !m->has_build,
+               VAULT_ANSWER);
     PL_REQUIRE(is_text(m->has_approvers, m->approvers, s.approvers), VAULT_ANSWER);
     PL_REQUIRE(is_text(m->has_counter_back, m->counter_back, s.back), VAULT_ANSWER);
     PL_REQUIRE(is_text(m->has_rule, m->rule, s.rule), VAULT_ANSWER);
@@ -202,9 +203,42 @@ static void describe_secret(struct pl_audit_entry *entry, struct secret *s,
     entry->text = s->text;
 }
 
-pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_log_entry *m,
+/* An entry whose build is apart from its principals. The log has it among them, where released
+ * readers accept it. */
+struct shown {
+    struct pl_api_key_log_entry m;
+    char principals[TEXT_SIZE], build[PL_POLICY_NAME + sizeof("@0123456789abcdef")];
+};
+
+static void separate_build(struct shown *out, const struct pl_api_key_log_entry *m)
+{
+    const struct pl_span prefix = PL_LIT("build/");
+    const char *list = optional(m->has_principals, m->principals);
+    struct pl_wr w = pl_wr_fixed(out->principals, sizeof(out->principals) - 1);
+    *out->build = '\0';
+    for (struct pl_span name; pl_text_item(&name, &list, ",");) {
+        if (name.n > prefix.n && memcmp(name.p, prefix.p, prefix.n) == 0) {
+            (void)snprintf(out->build, sizeof(out->build), "%.*s", (int)(name.n - prefix.n),
+                           (const char *)name.p + prefix.n);
+            continue;
+        }
+        pl_wr_str(&w, w.n ? "," : "");
+        pl_wr_bytes(&w, name);
+    }
+    out->principals[w.n] = '\0';
+    out->m = *m;
+    out->m.has_principals = w.n > 0;
+    out->m.principals = out->principals;
+    out->m.has_build = *out->build != '\0';
+    out->m.build = out->build;
+}
+
+pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_log_entry *logged,
                         size_t vault, pl_audit_callback *each, void *arg)
 {
+    struct shown shown;
+    const struct pl_api_key_log_entry *m = &shown.m;
+    separate_build(&shown, logged);
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     char text[TEXT_SIZE], summary[TEXT_SIZE], reason[PL_DENIAL_TEXT];
     struct pl_entry_said said;
@@ -249,6 +283,7 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
         .caller = optional(said.has_caller, caller),
         .approved_by = approving_members(approved_by, optional(m->has_approvers, m->approvers)),
         .of_vault = said.of_vault,
+        .build = optional(m->has_build, m->build),
         .handle = admin->info.vault[vault].handle,
         .signer_sha256 = admin->info.vault[vault].signer_sha256,
     };

@@ -25,6 +25,7 @@ static bool keep(void *arg, const struct pl_audit_entry *e)
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
     pl_put_text(&j, "approvers", e->approvers);
+    pl_put_text(&j, "build", e->build);
     pl_put_text(&j, "error", e->error);
     pl_jw_put_u64(&j, "index", e->index);
     pl_put_text(&j, "kind", e->kind);

@@ -135,8 +135,7 @@ static void staged_path(char out[static PATH_SIZE], const struct pl_admin *a, co
 
 /* ---- Staging --------------------------------------------------------------------------------- */
 
-/* The document is canonical, so that the same input is the same proposal at every vault. */
-static pl_err compose(struct pl_wr *out, const struct pl_stage_spec *spec)
+pl_err pl_staged_compose(struct pl_wr *out, const struct pl_stage_spec *spec)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)4 * PL_STAGED_BYTES);
     struct pl_jw w = pl_jw(&text);
@@ -166,7 +165,7 @@ static pl_err compose(struct pl_wr *out, const struct pl_stage_spec *spec)
 static pl_err stage(struct pl_admin *a, const struct pl_stage_spec *spec, char *out_id)
 {
     PL_REQUIRE(spec->name && (spec->claim || !spec->claims), CALL_ARGUMENT);
-    PL_TRY(compose(&a->document, spec));
+    PL_TRY(pl_staged_compose(&a->document, spec));
     if (pl_staged_is_placeholder(a->app->crypto, pl_wr_span(&a->document))) {
         pl_app_say(a->app, "", "its measurement is all zeros, which no program has");
         return PL_FAIL(POLICY_PLACEHOLDER);

@@ -10,4 +10,8 @@
 PL_CHECKED pl_err pl_admin_plan_reviewed(struct pl_admin *admin, const char *name_or_id,
                                          struct pl_span document);
 
+/* Appends the message `staged`. It is canonical, so that the same input is the same proposal at
+ * every vault. */
+PL_CHECKED pl_err pl_staged_compose(struct pl_wr *out, const struct pl_stage_spec *spec);
+
 #endif

@@ -7,6 +7,7 @@
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 #include "policy/backup.h"
+#include "policy/builds.h"
 #include "policy/change.h"
 #include "policy/extraction.h"
 
@@ -481,9 +482,9 @@ static void tell_rules(const struct page *p)
 
 static void tell_annex(const struct page *p)
 {
-    /* tell_rules() and pl_display_holds() put these into words. A first manifest should be
-     * empty, so anything in it is shown as it is. */
-    static const char *const told[] = {"/holds", "/strict", NULL};
+    /* pl_display_holds(), tell_rules() and pl_display_applications() put these into words. A first
+     * manifest should be empty, so anything in it is shown as it is. */
+    static const char *const told[] = {"/holds", "/strict", "/" PL_ANNEX_BUILDS, NULL};
     const bool tells_holds =
         pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;
@@ -499,6 +500,7 @@ static void tell_annex(const struct page *p)
     if (p->w->n == headed)
         p->w->n = before;
     tell_rules(p);
+    pl_display_applications(p->w, p->was, p->is);
     const struct pl_span logins = pl_json_member(p->is->annex, "logins");
     if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
         pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "

@@ -40,6 +40,13 @@ struct pl_roster_request;
 PL_CHECKED pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c,
                                    const struct pl_roster_request *r);
 
+/* ---- roster_applications.c ------------------------------------------------------------------- */
+
+/* Writes every difference between two rosters' lists of builds. */
+struct pl_roster;
+void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
+                             const struct pl_roster *is);
+
 /* ---- roster_builds.c ------------------------------------------------------------------------- */
 
 /* Writes every difference between two rosters' vault profiles. Their order has no effect. */

@@ -13,6 +13,7 @@ struct telling {
     size_t lists;
     bool resumes_all, resumes[PL_ROSTER_MEMBERS];
     struct pl_wr listed, obeyed, lagging; /* ids: of all holds, and of those on keys that end */
+    struct pl_wr retirements;             /* of those on builds that end */
 };
 
 static void telling_free(struct telling *t)
@@ -22,6 +23,7 @@ static void telling_free(struct telling *t)
     pl_wr_free(&t->listed);
     pl_wr_free(&t->obeyed);
     pl_wr_free(&t->lagging);
+    pl_wr_free(&t->retirements);
 }
 
 static pl_err read_lists(struct telling *t, struct pl_crypto *c, struct pl_spans documents)
@@ -64,6 +66,8 @@ static void note_item(struct telling *t, const struct pl_hold_item *item)
         t->resumes_all = true;
     else if (item->subject == PL_API_HOLD_MEMBER && item->member)
         t->resumes[item->member - t->now->member] = true;
+    else if (item->subject == PL_API_HOLD_BUILD)
+        pl_wr_bytes(&t->retirements, PL_ARR(item->id));
     else if (item->subject != PL_API_HOLD_MEMBER)
         pl_wr_bytes(pl_hold_lists_show_obeyed(t->list, t->lists, t->now, t->next, item->id)
                         ? &t->obeyed
@@ -133,6 +137,45 @@ static void tell_keys(const struct telling *t)
                     lagging, plural(lagging));
     for (size_t i = 0; i < t->now->m.vaults.n; i++)
         tell_lagging_vault(t, t->now->m.vaults.v[i].vault_id);
+}
+
+static void tell_retirement(const struct telling *t, const struct pl_hold *hold,
+                            const struct pl_build_id *build)
+{
+    if (pl_roster_lists(t->next, build->application, build->sha256) ||
+        !pl_hold_lists_show_obeyed(t->list, t->lists, t->now, t->next, hold->id))
+        pl_display_line(t->w,
+                        "UNDO THE RETIREMENT of the build %s of %s, which gets its keys back.",
+                        build->name, build->application);
+    else
+        pl_display_line(t->w,
+                        "Forget the retirement of the build %s of %s, which no list or key admits. "
+                        "Only a template that names it could let it create new keys.",
+                        build->name, build->application);
+}
+
+/* A vault's list does not say which build a hold retires, so the request carries the hold. */
+static void tell_retirements(const struct telling *t, struct pl_crypto *c,
+                             struct pl_spans documents)
+{
+    const struct pl_span ending = pl_wr_span(&t->retirements);
+    bool told[PL_VAULTS_MAX * PL_HOLD_ITEMS] = {false};
+    size_t untold = ending.n / PL_HOLD_ID;
+    for (size_t i = 0; untold && i < documents.n; i++) {
+        struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
+        struct pl_build_id build;
+        if (pl_hold_load(&hold, c, documents.v[i]) != PL_OK || !pl_hold_retires(&build, hold))
+            continue;
+        const ptrdiff_t at = pl_ascending_find(ending, PL_ARR(hold->id));
+        if (at < 0 || told[at])
+            continue;
+        told[at] = true;
+        untold--;
+        tell_retirement(t, hold, &build);
+    }
+    if (untold)
+        pl_display_line(t->w, "UNDO %zu RETIREMENT%s of builds that the request does not name.",
+                        untold, untold == 1 ? "" : "S");
 }
 
 /* The ids in `ids` that no list describes, and that neither of the other two sets has. */
@@ -206,7 +249,8 @@ pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c, const struct pl_ro
                                                  .next = r->next,
                                                  .listed = pl_wr_heap(bytes),
                                                  .obeyed = pl_wr_heap(bytes),
-                                                 .lagging = pl_wr_heap(bytes)};
+                                                 .lagging = pl_wr_heap(bytes),
+                                                 .retirements = pl_wr_heap(bytes)};
     if (pl_roster_has_annex(t.now) && !t.now->annex.n)
         return pl_hsm_explain(PL_FAIL(ROSTER_ANNEX), "the request lacks the present annex");
     if (!pl_roster_takes_holds(t.now))
@@ -222,13 +266,14 @@ pl_err pl_display_holds(struct pl_wr *w, struct pl_crypto *c, const struct pl_ro
             const struct pl_hold_item item = pl_hold_list_item(list, t.now, i);
             note_item(&t, &item);
         }
-    struct pl_wr *sets[] = {&t.listed, &t.obeyed, &t.lagging};
+    struct pl_wr *sets[] = {&t.listed, &t.obeyed, &t.lagging, &t.retirements};
     for (size_t i = 0; i < sizeof(sets) / sizeof(*sets); i++) {
         PL_TRY(pl_wr_end(sets[i]));
         pl_ascending_make(sets[i], PL_HOLD_ID);
     }
     tell_members(&t);
     tell_keys(&t);
+    tell_retirements(&t, c, r->m.policies);
     tell_unseen(&t);
     tell_signers(&t);
     return PL_OK;

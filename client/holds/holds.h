@@ -55,6 +55,10 @@ bool pl_hsm_may_hold(struct pl_hsm *hsm);
 /* Signs a hold with this subject, and has enough vaults acknowledge it. If one has not, `out_away`
  * is the start of its id, and otherwise "". HOLD_FEW, HOLD_LIMIT. */
 PL_CHECKED pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m);
+/* pl_hsm_retire_build(), which leaves the detail to its caller. */
+PL_CHECKED pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm,
+                                   const char *application, const char *name,
+                                   const uint8_t sha256[static 32]);
 /* Sets the thread's detail to what a restriction means for a vault that has not confirmed it. */
 void pl_hold_explain_away(const char *vault);
 

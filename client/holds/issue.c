@@ -1,10 +1,12 @@
-/* Signing a hold and having the vaults acknowledge it, and suspensions, which are nothing else. */
+/* Signing a hold and having the vaults acknowledge it, and suspensions and retirements, which are
+ * nothing else. */
 #include "client/holds/holds.h"
 #include "client/hsm/attempts.h"
 #include "client/identity/signing_key.h"
 #include "client/vault_list/roster_round.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
+#include "private/builds.h"
 #include "private/holds.h"
 
 #include <stdio.h>
@@ -190,6 +192,44 @@ pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
         (struct pl_api_hold){.has_credentials = member != NULL,
                              .credentials = {credential, n},
                              .subject = member ? PL_API_HOLD_MEMBER : PL_API_HOLD_EVERYTHING}));
+    pl_hsm_enter();
+    if (*away)
+        pl_hold_explain_away(away);
+    return PL_OK;
+}
+
+/* ---- Retirements ----------------------------------------------------------------------------- */
+
+/* It signs again even if the build is retired, because a waiting request may undo the first hold.
+ */
+pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char *application,
+                        const char *name, const uint8_t sha256[static 32])
+{
+    struct pl_api_hold m = {.subject = PL_API_HOLD_BUILD,
+                            .has_application = true,
+                            .application = application,
+                            .has_build = true,
+                            .build = name,
+                            .has_profile = true};
+    pl_hsm_enter();
+    PL_REQUIRE(pl_anchor_roster(hsm->anchor), TEAM_FOLDER);
+    PL_REQUIRE(pl_is_policy_name(pl_span_str(application)) && pl_is_policy_name(pl_span_str(name)),
+               POLICY_NAME);
+    if (!is_administrator(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can retire a build");
+    if (!pl_hsm_may_hold(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                              "no vault shows that this team takes retirements; name the keys with "
+                              "--key, or run `pleiad team upgrade`");
+    memcpy(m.profile, sha256, sizeof(m.profile));
+    return pl_hold_issue(out_away, hsm, m);
+}
+
+pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
+                           const uint8_t sha256[32])
+{
+    char away[9];
+    PL_TRY(pl_hold_on_build(away, hsm, application, name, sha256));
     pl_hsm_enter();
     if (*away)
         pl_hold_explain_away(away);

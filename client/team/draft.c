@@ -25,8 +25,8 @@ struct pl_roster_draft {
     struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
     struct pl_span lost[PL_VAULTS_MAX];
     struct pl_api_team_restore restore[PL_VAULTS_MAX];
-    struct pl_span
-        document[DOCUMENTS_MAX + 2 + PL_VAULTS_MAX]; /* with annexes and lists of holds */
+    /* Then come the lists of holds, the retirements that end, and both annexes. */
+    struct pl_span document[DOCUMENTS_MAX + PL_VAULTS_MAX + PL_ENDED_RETIREMENTS + 2];
     struct pl_span config[2];
     size_t documents, configs;
     struct pl_span annex; /* empty: it stays as it is */
@@ -455,6 +455,11 @@ struct pl_span pl_team_draft_annex(const struct pl_team *team)
     return d && d->annex.n ? d->annex : pl_anchor_roster(team->anchor)->annex;
 }
 
+struct pl_spans pl_team_draft_documents(const struct pl_team *team)
+{
+    return (struct pl_spans){team->draft->document, team->draft->documents};
+}
+
 pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical)
 {
     PL_TRY(begin(team));
@@ -746,7 +751,7 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     struct pl_roster *next PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
-    struct pl_wr lists PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)PL_VAULTS_MAX * PL_CARRIER_MAX);
+    struct pl_wr lists PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     struct pl_rivals rivals;
     *out = NULL;
     pl_hsm_enter();

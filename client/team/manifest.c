@@ -4,7 +4,7 @@
  * reaches new vaults. If enough vaults list theirs, it also raises the floor, below which nothing
  * else is in force. A team without holds never changes its annex for this. */
 #include "client/change.h"
-#include "client/holds/holds.h"
+#include "client/team/builds.h"
 #include "client/team/documents.h"
 #include "client/vault_list/roster_round.h"
 #include "private/holds.h"
@@ -23,11 +23,15 @@ struct drafting {
     uint32_t flooding;                /* the administrators who have too many holds */
     size_t room;                      /* for ids in the annex */
     struct pl_wr kept, lifted;
+    struct pl_template_texts templates;
+    const struct pl_hold *ending[PL_ENDED_RETIREMENTS]; /* of those on builds */
+    size_t endings;
     bool resumes; /* it ends a hold because that was asked for */
 };
 
 static void drafting_free(struct drafting *d)
 {
+    pl_template_texts_free(&d->templates);
     pl_hold_set_free(&d->set);
     for (size_t i = 0; i < d->lists; i++)
         pl_hold_list_free(&d->list[i]);
@@ -108,6 +112,9 @@ static bool is_resumed(const struct drafting *d, const struct pl_hold *hold)
 {
     const struct pl_resumption *asked = &d->team->resumed;
     const struct pl_roster_member *member = pl_hold_member(hold, d->now);
+    struct pl_build_id build;
+    if (pl_hold_retires(&build, hold))
+        return pl_team_readmits(d->team, &build);
     if (hold->m.subject == PL_API_HOLD_MEMBER)
         return member && asked->member[member - d->now->member];
     return hold->m.subject == PL_API_HOLD_EVERYTHING ? asked->all : asked->keys;
@@ -119,6 +126,37 @@ static bool is_needless(const struct drafting *d, const struct pl_hold *hold)
         return !pl_hold_member(hold, d->next);
     return pl_subject_is_keys(hold->m.subject) && !is_restoring(d) &&
            pl_hold_lists_show_obeyed(d->list, d->lists, d->now, d->next, hold->id);
+}
+
+/* The draft's list no longer has a retired build, so only literal profiles need its hold. The
+ * request carries each hold that ends, and readmitted builds get that room first. */
+static pl_err choose_retirements(struct drafting *d, struct pl_wr *documents)
+{
+    struct pl_build_id build;
+    for (unsigned pass = 0; pass < 2; pass++)
+        for (size_t i = 0; i < d->set.n && d->endings < PL_ENDED_RETIREMENTS; i++) {
+            const struct pl_hold *hold = d->set.at[i];
+            if (!pl_hold_retires(&build, hold) || is_resumed(d, hold) != (pass == 0))
+                continue;
+            if (pass == 1 &&
+                (is_restoring(d) ||
+                 !pl_hold_lists_show_obeyed(d->list, d->lists, d->now, d->next, hold->id) ||
+                 pl_templates_may_admit(&d->templates, &build)))
+                continue;
+            struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
+            PL_TRY(pl_jcs(&canonical, hold->text));
+            pl_wr_vec(documents, pl_wr_span(&canonical));
+            d->ending[d->endings++] = hold;
+        }
+    return pl_wr_end(documents);
+}
+
+static bool is_ending_retirement(const struct drafting *d, const struct pl_hold *hold)
+{
+    for (size_t i = 0; i < d->endings; i++)
+        if (d->ending[i] == hold)
+            return true;
+    return false;
 }
 
 /* Whoever has flooded the vaults has stopped everything, and that ends only with all their holds.
@@ -167,6 +205,8 @@ static void carry_over(struct drafting *d, uint64_t floor)
 
 static bool ends(const struct drafting *d, const struct pl_hold *hold)
 {
+    if (hold->m.subject == PL_API_HOLD_BUILD)
+        return is_ending_retirement(d, hold) || is_dropped_unread(d, hold);
     return is_resumed(d, hold) || is_needless(d, hold) || is_dropped_unread(d, hold);
 }
 
@@ -220,7 +260,7 @@ pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *documents, struct
         .team = team,
         .now = pl_anchor_roster(team->anchor),
         .next = next,
-        .room = count_room(pl_team_draft_annex(team)),
+        .templates = {.team = team, .next = next},
         .kept = pl_wr_heap((size_t)PL_MANIFEST_IDS * PL_HOLD_ID),
         .lifted = pl_wr_heap((size_t)PL_MANIFEST_IDS * PL_HOLD_ID)};
     const struct pl_manifest *was = &d.now->manifest;
@@ -228,6 +268,10 @@ pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *documents, struct
     if (!was->exists)
         return PL_OK;
     PL_TRY(gather(&d, documents));
+    PL_TRY(pl_team_drop_retired(team, &d.set));
+    PL_TRY(pl_templates_drop_retired(&d.templates, &d.set));
+    PL_TRY(choose_retirements(&d, documents));
+    d.room = count_room(pl_team_draft_annex(team));
     if (!d.set.n && !was->kept.n && !was->lifted.n)
         return PL_OK;
     const bool raises = !is_restoring(&d) && has_all_listed(&d) &&

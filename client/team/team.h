@@ -3,13 +3,17 @@
 #define PL_CLIENT_TEAM_TEAM_H
 
 #include "client/vault_list/team.h"
+#include "policy/builds.h"
 
 /* ---- draft.c, publish.c ---------------------------------------------------------------------- */
 
+enum { PL_ENDED_RETIREMENTS = 32 }; /* whose holds one request carries for its signers */
 /* The holds that the next roster is to end; see private/holds.h. */
 struct pl_resumption {
     bool any, all, keys;
     bool member[PL_ROSTER_MEMBERS]; /* in the order of the present roster */
+    struct pl_build_id build[PL_ENDED_RETIREMENTS];
+    size_t builds;
 };
 
 struct pl_team {
@@ -31,6 +35,8 @@ PL_CHECKED pl_err pl_team_draft_policy(struct pl_team *team, size_t at,
 PL_CHECKED pl_err pl_team_draft_withdrawal(struct pl_team *team, size_t at); /* from that list */
 /* policies.c: replaces or withdraws all policies of the change's name. */
 PL_CHECKED pl_err pl_team_change_policy(struct pl_team *team, const struct pl_team_change *c);
+/* The policies and certificates that the draft has added for its signers. */
+struct pl_spans pl_team_draft_documents(const struct pl_team *team);
 /* Adds a team_custodian, in place of one with that fingerprint, and the certificate with which the
  * signers verify it. */
 PL_CHECKED pl_err pl_team_draft_custodian(struct pl_team *team, struct pl_span entry,
@@ -46,8 +52,9 @@ struct pl_rivals {
 PL_CHECKED pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team);
 /* peers.c: fails if the vaults that answer would not accept each other under `next`. */
 PL_CHECKED pl_err pl_team_check_peers(const struct pl_team *team, const struct pl_roster *next);
-/* manifest.c: rewrites the draft's manifest of holds, and appends a vec for each list that the
- * signers need. `next` is the draft. *out_resumes: it ends a hold that team->resumed names. */
+/* manifest.c: rewrites the draft's manifest of holds, and drops retired builds, and appends a vec
+ * for each list and hold that the signers need. `next` is the draft. *out_resumes: it ends a hold
+ * that team->resumed names. */
 PL_CHECKED pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *documents,
                                          struct pl_team *team, const struct pl_roster *next);
 /* Gives the vaults the holds that the folder has, and those of a backup unless that is NULL. */

@@ -68,6 +68,8 @@ struct pl_audit_entry {
     const char *record;
     const char *path; /* of that secret, if its writer has logged it and the reader is a member */
     bool of_part;     /* with `path`: the record has only a part of one of its values */
+    /* The attested caller's build: the name of its profile, "@", and 16 digits of its digest. */
+    const char *build;
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
  * with that entry. It must not call functions of this reader, its handle or its pl_hsm. */
@@ -113,7 +115,7 @@ PL_API_CHECKED pl_err pl_audit_seek(struct pl_audit_reader *reader, size_t vault
 /* Reads every vault, and returns a JSON array with one object for each: `vault_id`, `endpoint`,
  * `error` ("" if all of its entries verified), `entries` and `omitted`. `entries` has the newest
  * `limit` (0: 1000; at most 100000), each with `index`, `kind`, `op`, `text` and `proved`, and
- * where known `when`, `error`, `reason`, `principals`, `member`, `approvers` and `rule`.
+ * where known `when`, `error`, `reason`, `principals`, `build`, `member`, `approvers` and `rule`.
  * RECOVER_FEW if no vault could be read. */
 PL_API_CHECKED pl_err pl_admin_history(struct pl_admin *admin, size_t limit,
                                        struct pl_hsm_result **out);

@@ -132,6 +132,7 @@ type Entry struct {
 	Approvers  string `json:"approvers"`
 	Error      Code   `json:"error"`  // why the request was refused, if it was
 	Proved     bool   `json:"proved"` // it has a receipt
+	Build      string `json:"build"`  // an attested caller's, as NAME@DIGEST
 }
 
 // Audit returns each vault's newest entries for the key. A limit of 0 means 1000.

@@ -30,6 +30,7 @@ static pl_err write_common(struct pl_wr *w, const struct pl_audit_entry *m, cons
     pl_jw_open(&j, '{');
     audit_put_text(&j, "approved_by", m->approved_by);
     audit_put_text(&j, "approvers", m->approvers);
+    audit_put_text(&j, "build", m->build);
     audit_put_text(&j, "ceremony", m->ceremony);
     audit_put_text(&j, "counter_back", m->counter_back);
     audit_put_text(&j, "error", m->error);
@@ -320,7 +321,9 @@ static void put_caller(struct tool_table *table, const struct audit_event *event
         tool_cellf(table, "%s%s%s", text, former ? " (former)" : "", workload ? workload : "");
         return;
     }
-    if (event->caller)
+    if (*member_of(text, event, "build"))
+        tool_cellf(table, "%s%s(build %s)", principals, *principals ? " " : "", text);
+    else if (event->caller)
         tool_cellf(table, "%s%s(key %.8s)", principals, *principals ? " " : "", event->caller);
     else
         tool_cell(table, principals);

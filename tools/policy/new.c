@@ -5,7 +5,7 @@
 #include "tools/policy_new.h"
 
 #include "platform/input/input.h"
-#include "policy/policy.h"
+#include "policy/builds.h"
 #include "tools/client.h"
 #include "tools/home.h"
 #include "tools/team/team.h"
@@ -48,11 +48,12 @@ struct draft {
     struct tool_team team;    /* open if the folder is a team's */
     const char *client_group; /* if set, it is the only principal, and no option is read */
     bool drafts_auditors;     /* the next roster adds the group `auditors` */
+    const char *application;  /* whose list of builds is the only app; NULL: those of --app */
     char approvals[128];      /* the member that asks for approvals; empty without approvers */
 };
 
 struct member {
-    char name[NAME_MAX_BYTES + 1];
+    char name[PL_POLICY_NAME + 1];
     const char *path;
 };
 
@@ -74,6 +75,8 @@ __attribute__((format(printf, 2, 3))) static void put(struct draft *d, const cha
 
 static const char *nth_value(const struct draft *d, const struct group *g, unsigned i)
 {
+    if (g == &apps && d->application)
+        return i == 0 ? d->application : NULL;
     if (!d->client_group)
         return tool_nth(d->t, g->option, i);
     return g == &clients && i == 0 ? d->client_group : NULL;
@@ -97,6 +100,11 @@ static const char *admins(const struct draft *d)
 static int parse_member(struct draft *d, struct member *out, const struct group *g, unsigned i)
 {
     const char *value = nth_value(d, g, i), *name = value;
+    if (g == &apps && d->application) {
+        (void)snprintf(out->name, sizeof(out->name), "%s", value);
+        out->path = value;
+        return -1;
+    }
     const char *equals = tool_exists(value) ? NULL : strchr(value, '=');
     out->path = equals ? equals + 1 : value;
     for (const char *at = value; !equals && *at; at++)
@@ -141,7 +149,8 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
     uint8_t digest[32];
     char hex[65];
     if (g == &apps) {
-        put(d, "{ \"kind\": \"tee\", \"profiles\": [\"%s-v1\"] }", m->name);
+        put(d, "{ \"kind\": \"tee\", \"profiles\": [\"%s%s\"] }", m->name,
+            d->application ? "" : "-v1");
         return PL_OK;
     }
     const char *kind = d->team.team ? tool_team_kind(&d->team, m->path) : NULL;
@@ -210,9 +219,22 @@ static int put_group(struct draft *d, const struct group *g)
     return -1;
 }
 
+static int put_reference(struct draft *d)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    put(d, "  \"profiles\": {\n    \"%s\": ", d->application);
+    pl_err e = pl_crypto_new(&c);
+    if (e == PL_OK)
+        e = pl_reference_write(&d->text, c, d->application);
+    put(d, "\n  },\n");
+    return e == PL_OK ? -1 : tool_fail(d->t, d->application, e);
+}
+
 static int put_profiles(struct draft *d)
 {
     const unsigned n = count(d, &apps);
+    if (d->application)
+        return put_reference(d);
     for (unsigned i = 0; i < n; i++) {
         struct member m;
         const int code = parse_member(d, &m, &apps, i);
@@ -467,6 +489,22 @@ int tool_policy_for_group(struct tool *t, struct pl_wr *out, const struct tool_t
     return code < 0 ? check_policy(&d) : code;
 }
 
+static int read_application(struct draft *d)
+{
+    struct tool *t = d->t;
+    d->application = tool_text(t, "application");
+    if (!d->application)
+        return -1;
+    if (!pl_is_policy_name(pl_span_str(d->application)))
+        return tool_usage(t, "--application takes a name of 1 to 31 of a-z A-Z 0-9 - _ .");
+    if (tool_text(t, "app") || tool_text(t, "approver") || tool_flag(t, "data-owner"))
+        return tool_usage(t, "the team's quorum alone decides on the builds of --application, so "
+                             "it takes no --app, --approver or --data-owner");
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return tool_usage(t, "only a team keeps lists of builds; name a build with --app");
+    return -1;
+}
+
 static int read_options(struct draft *d)
 {
     struct tool *t = d->t;
@@ -476,7 +514,8 @@ static int read_options(struct draft *d)
                           "KIND is owner, disk, secret, kv, transit, signing, encryption or mac");
     if (strcmp(d->purpose->word, "disk") == 0 && count(d, &apps) == 0)
         return tool_usage(
-            t, "a disk needs --app NAME=PROFILE, the profile of the machine that opens it");
+            t, "a disk needs --application, or --app NAME=PROFILE with the profile of the machine "
+               "that opens it");
     if (strcmp(d->purpose->word, "owner") == 0 && count(d, &apps) + count(d, &clients) > 0)
         return tool_usage(t, "only the owner uses a key under this policy; for --app and --client, "
                              "choose the kind disk, secret, signing, encryption or mac");
@@ -501,7 +540,9 @@ static int read_options(struct draft *d)
 int tool_policy_new_run(struct tool *t)
 {
     struct draft d PL_CLEANUP(draft_free) = {.t = t, .text = pl_wr_heap(2 * PL_POLICY_BYTES)};
-    int code = read_options(&d);
+    int code = read_application(&d);
+    if (code < 0)
+        code = read_options(&d);
     if (code < 0 && pl_team_is_folder(tool_home_name(t)))
         code = tool_team_begin(t, &d.team);
     if (code < 0)
@@ -523,6 +564,10 @@ int tool_policy_new_run(struct tool *t)
 }
 
 const struct tool_opt tool_policy_new_opts[] = {
+    {.name = "application",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "let the builds in the team's list for this application use the key"},
     {.name = "app",
      .arg = TOOL_TEXT,
      .meta = "[NAME=]PROFILE",

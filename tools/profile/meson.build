@@ -1,1 +1,1 @@
-tool_sources += files('profiles.c')
+tool_sources += files('lists.c', 'profiles.c')

@@ -9,6 +9,7 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/input.h"
+#include "tools/seats.h"
 #include "tools/team/team.h"
 
 #include <stdlib.h>
@@ -362,11 +363,11 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
                      "if the vaults are locked, `pleiad constellation recover --roster`");
 }
 
-pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
-                               struct tool_team *team)
+static pl_err show_request(struct pl_approval **out, const struct tool *t, struct tool_team *team)
 {
     const char *given = tool_nth_if_taken(t, "reason", 0), *caveat = team->caveat;
     char reason[2048];
+    given = given ? given : team->reason;
     snprintf(reason, sizeof(reason), "%s%s%s", caveat ? caveat : "", caveat && given ? " " : "",
              given ? given : "");
     PL_TRY(pl_team_request(team->team, reason, out));
@@ -374,9 +375,22 @@ pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
         return PL_OK;
     fprintf(stderr, "%s\n%s%s", pl_approval_about(*out)->display, caveat ? caveat : "",
             caveat ? "\n" : "");
-    PL_TRY(sign_all(*out, t, team));
-    tool_team_share_policies(t, team, *out);
     return PL_OK;
+}
+
+static pl_err sign_request(struct pl_approval *request, const struct tool *t,
+                           const struct tool_team *team)
+{
+    PL_TRY(sign_all(request, t, team));
+    tool_team_share_policies(t, team, request);
+    return PL_OK;
+}
+
+pl_err tool_team_show_and_sign(struct pl_approval **out, const struct tool *t,
+                               struct tool_team *team)
+{
+    PL_TRY(show_request(out, t, team));
+    return *out ? sign_request(*out, t, team) : PL_OK;
 }
 
 int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
@@ -393,7 +407,12 @@ int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
 int tool_team_commit(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
-    const pl_err e = tool_team_show_and_sign(&request, t, team);
+    pl_err e = show_request(&request, t, team);
+    const int code = e == PL_OK && request && team->question ? tool_confirm(t, team->question) : -1;
+    if (code >= 0)
+        return code;
+    if (e == PL_OK && request)
+        e = sign_request(request, t, team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
     if (!request || !pl_team_missing(request, NULL))

@@ -1,6 +1,7 @@
 /* pleiad team show: the roster, for people. */
 #include "api/api.h"
 #include "policy/annex.h"
+#include "private/builds.h"
 #include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 
 struct page {
     const struct tool *t;
+    const struct pl_team *team;
     struct pl_api_roster m;
     struct pl_crypto *c;
     void *scratch;
@@ -105,6 +107,13 @@ static void print_builds(const struct page *p)
         print_policy(&p->m, i);
 }
 
+static void print_applications(const struct pl_team *team)
+{
+    const char *application, *name;
+    for (size_t i = 0; pl_team_listed_build(team, i, &application, &name); i++)
+        printf("app     %s lists the build %s\n", application, name);
+}
+
 static size_t count_admins(const struct pl_api_roster *m)
 {
     size_t n = 0;
@@ -141,6 +150,7 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
     PL_TRY(print_members(p));
     PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);
     print_builds(p);
+    print_applications(p->team);
     return PL_OK;
 }
 
@@ -182,7 +192,7 @@ const char *tool_team_kind(const struct tool_team *team, const char *name)
 
 int tool_team_print(const struct tool *t, const struct tool_team *team, bool whole)
 {
-    struct page p PL_CLEANUP(page_free) = {.t = t};
+    struct page p PL_CLEANUP(page_free) = {.t = t, .team = team->team};
     const struct pl_team_info *info = pl_team_about(team->team);
     pl_err e = read_page(&p, info);
     if (e == PL_OK && (t->json || whole))

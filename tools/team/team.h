@@ -10,7 +10,9 @@ struct tool_team {
     struct tool_home h;
     struct pl_app *app; /* it has no identity: rosters are public, and prove themselves */
     struct pl_team *team;
-    const char *caveat; /* goes before the reason of the next request; may be NULL */
+    const char *caveat;   /* goes before the reason of the next request; may be NULL */
+    const char *reason;   /* of that request, unless --reason gives one; may be NULL */
+    const char *question; /* which tool_team_commit() asks before it signs; may be NULL */
     /* Further keys, ended by NULL, that sign while the quorum is incomplete; may be NULL. */
     const char *const *cosigner;
     bool waits;     /* a typed command waits until colleagues have completed its request */

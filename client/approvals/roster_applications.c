@@ -1,0 +1,80 @@
+/* How a roster changes the applications' lists of builds. A new build is always shown whole. */
+#include "client/approvals/roster_display.h"
+#include "policy/builds.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool has_entry(const struct pl_roster *r, const struct pl_listed_build *b)
+{
+    const struct pl_listed_build *list;
+    const size_t n = pl_roster_builds(&list, r, b->id.application);
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(list[i].id.name, b->id.name) == 0 && pl_build_is_same(&list[i].id, &b->id))
+            return true;
+    return false;
+}
+
+/* Appends the members of `of` that `other` lacks, or if `changed` has with another value. */
+static void name_members(struct pl_wr *w, struct pl_span of, struct pl_span other, bool changed)
+{
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, value;
+    struct pl_json j;
+    pl_json_init(&j, of);
+    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_raw(&j, &value);) {
+        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        const struct pl_span there = pl_json_member(other, name);
+        if (there.n && (!changed || pl_span_eq(there, value)))
+            continue;
+        pl_wr_str(w, w->n ? ", " : "");
+        pl_wr_str(w, name);
+    }
+}
+
+/* A usual release changes only the measurements or the image, so anything else stands out. */
+static void compare(struct pl_wr *w, const struct pl_listed_build *b, const struct pl_roster *was)
+{
+    char text[2][256];
+    const struct pl_listed_build *list, *closest = NULL;
+    struct pl_span fewest = {0};
+    const size_t n = pl_roster_builds(&list, was, b->id.application);
+    for (size_t i = 0, spare = 0; i < n; i++) {
+        struct pl_wr names = pl_wr_fixed(text[spare], sizeof(text[spare]));
+        name_members(&names, b->profile, list[i].profile, true);
+        name_members(&names, list[i].profile, b->profile, false);
+        w->bad |= names.bad;
+        if (closest && names.n > fewest.n)
+            continue;
+        closest = &list[i];
+        fewest = pl_wr_span(&names);
+        spare = !spare;
+    }
+    if (closest && fewest.n)
+        pl_display_line(w, "  It differs from %s in: %.*s.", closest->id.name, (int)fewest.n,
+                        (const char *)fewest.p);
+}
+
+static void tell_build(struct pl_wr *w, const struct pl_listed_build *b,
+                       const struct pl_roster *was)
+{
+    char digest[2 * sizeof(b->id.sha256) + 1];
+    pl_hex(digest, PL_ARR(b->id.sha256));
+    pl_display_line(w, "Let the build %s use ALL keys, disks and secrets of the application %s:",
+                    b->id.name, b->id.application);
+    pl_display_paths(w, (struct pl_span){0}, b->profile, NULL);
+    compare(w, b, was);
+    pl_display_line(w, "  Its profile has the digest %s.", digest);
+}
+
+void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
+                             const struct pl_roster *is)
+{
+    for (size_t i = 0; i < is->listed.n; i++)
+        if (!has_entry(was, &is->listed.at[i]))
+            tell_build(w, &is->listed.at[i], was);
+    for (size_t i = 0; i < was->listed.n; i++)
+        if (!has_entry(is, &was->listed.at[i]))
+            pl_display_line(w, "Remove the build %s from the list of the application %s.",
+                            was->listed.at[i].id.name, was->listed.at[i].id.application);
+}

@@ -1,0 +1,132 @@
+/* What retirements mean for the templates that spell their builds out. The roster has only their
+ * digests, so the texts come from the memos (records/template.h). */
+#include "client/records/template.h"
+#include "client/team/builds.h"
+#include "policy/change.h"
+
+#include <string.h>
+
+void pl_template_texts_free(struct pl_template_texts *texts)
+{
+    for (size_t i = 0; i < PL_APPROVED_MAX; i++)
+        pl_policy_free(texts->policy[i]);
+}
+
+static bool is_annex(const struct pl_api_team_policy *entry)
+{
+    return strcmp(entry->name, PL_ANNEX_POLICY) == 0;
+}
+
+/* Leaves *out NULL unless the text is the policy with this digest. */
+static void load(struct pl_policy **out, struct pl_crypto *c, struct pl_span text,
+                 const uint8_t wanted[static 32])
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    if (!*out && text.n && pl_policy_common(c, digest, text) == PL_OK &&
+        memcmp(digest, wanted, sizeof(digest)) == 0 && pl_policy_load(out, c, text, NULL) != PL_OK)
+        *out = NULL;
+}
+
+static pl_err read_memos(struct pl_template_texts *texts)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    const struct pl_api_roster *m = &texts->next->m;
+    PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = texts->team->folder, .as_owner = true)));
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    for (size_t i = 0; i < m->policies.n; i++) {
+        struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+        struct pl_template_memo memo;
+        if (texts->policy[i] || is_annex(&m->policies.v[i]))
+            continue;
+        pl_template_memo_name(cell.name, m->policies.v[i].sha256);
+        PL_TRY(pl_register_read(&reg, &cell));
+        if (pl_template_memo_parse(&memo, cell.value.payload))
+            load(&texts->policy[i], reg.crypto, memo.policy, m->policies.v[i].sha256);
+    }
+    return PL_OK;
+}
+
+/* A text that cannot be read only keeps a hold or a template, so that is no error. */
+static void read_texts(struct pl_template_texts *texts)
+{
+    const struct pl_spans added = pl_team_draft_documents(texts->team);
+    const struct pl_api_roster *m = &texts->next->m;
+    if (texts->read)
+        return;
+    texts->read = true;
+    for (size_t i = 0; i < m->policies.n; i++)
+        for (size_t k = 0; k < added.n; k++)
+            load(&texts->policy[i], texts->team->app->crypto, added.v[k], m->policies.v[i].sha256);
+    if (read_memos(texts) != PL_OK)
+        pl_hsm_enter();
+}
+
+bool pl_templates_may_admit(struct pl_template_texts *texts, const struct pl_build_id *build)
+{
+    const struct pl_api_roster *m = &texts->next->m;
+    read_texts(texts);
+    for (size_t i = 0; i < m->policies.n; i++) {
+        const struct pl_policy *p = texts->policy[i];
+        if (is_annex(&m->policies.v[i]) || (texts->dropped >> i & 1))
+            continue;
+        if (!p || (pl_policy_can_be_held(p, texts->next) &&
+                   pl_policy_has_literal(p, build, pl_span_str(m->policies.v[i].name))))
+            return true;
+    }
+    return false;
+}
+
+static bool is_retired(const struct pl_template_texts *texts, const struct pl_hold_set *holds,
+                       size_t template, size_t profile)
+{
+    const struct pl_policy *p = texts->policy[template];
+    const struct pl_span name = pl_span_str(texts->next->m.policies.v[template].name);
+    struct pl_build_id id;
+    for (size_t i = 0; i < holds->n; i++)
+        if (pl_hold_retires(&id, holds->at[i]) && !pl_team_readmits(texts->team, &id) &&
+            memcmp(id.sha256, pl_policy_profile_sha256(p, profile), sizeof(id.sha256)) == 0 &&
+            pl_retirement_concerns(id.application, p, name))
+            return true;
+    return false;
+}
+
+static bool admits_nobody(const struct pl_template_texts *texts, const struct pl_hold_set *holds,
+                          size_t template)
+{
+    const struct pl_policy *p = texts->policy[template];
+    bool nobody = p && pl_policy_can_be_held(p, texts->next) && pl_policy_profiles(p) > 0 &&
+                  !pl_policy_group(p, PL_GROUP_CLIENTS);
+    for (size_t i = 0; nobody && i < pl_policy_profiles(p); i++)
+        nobody = is_retired(texts, holds, template, i);
+    return nobody;
+}
+
+/* The name must stay, because the application's keys and records are stored under it. */
+static bool has_sibling(const struct pl_template_texts *texts, size_t template)
+{
+    const struct pl_api_roster *m = &texts->next->m;
+    for (size_t i = 0; i < m->policies.n; i++)
+        if (i != template && !(texts->dropped >> i & 1) &&
+            strcmp(m->policies.v[i].name, m->policies.v[template].name) == 0)
+            return true;
+    return false;
+}
+
+pl_err pl_templates_drop_retired(struct pl_template_texts *texts, const struct pl_hold_set *holds)
+{
+    const struct pl_api_roster *m = &texts->next->m;
+    bool retires = false;
+    for (size_t i = 0; i < holds->n; i++)
+        retires |= holds->at[i]->m.subject == PL_API_HOLD_BUILD;
+    for (size_t i = m->policies.n; retires && i-- > 0;) { /* so that earlier positions stay */
+        if (!has_sibling(texts, i))
+            continue;
+        read_texts(texts);
+        if (!admits_nobody(texts, holds, i))
+            continue;
+        texts->dropped |= UINT64_C(1) << i;
+        PL_TRY(pl_team_draft_withdrawal(texts->team, i));
+    }
+    return PL_OK;
+}
