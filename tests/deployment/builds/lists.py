@@ -1,0 +1,232 @@
+#!/usr/bin/python3
+"""An application's list of builds on the reference deployment.
+
+    lists.py PART
+"""
+import json
+import re
+import sys
+
+from harness import holds
+from harness.held_team import Team
+from harness.listed_app import ListedApp
+from harness.reference import Reference, end, ok, play, read, refused, said, works, write
+from harness.waiting import approve, ask, waiting
+
+
+def add_deployer(team):
+    team.does('ann', 'team', 'add', '--role', 'creator', 'ci=' + team.join('ci'), *team.quorum())
+
+
+def upgrade():
+    team = Reference()
+    add_deployer(team)
+    app = ListedApp(team)
+    refused('a build creates nothing before it is listed', app.create(1, 'release'), 'none of its builds')
+    app.promote(1)
+    works('the listed build creates a key', app.create(1, 'release'))
+    works('and stores a secret', app.store(1, 'cookie', 'crumbs'))
+    policy = team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json')
+
+    told = works('a deployer stages version 2',
+                 app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'Adds\x1b[2J carts', app.profile(2)))
+    digest = re.search('[0-9a-f]{64}', told)[0]
+    refused('which gives it no access', app.read(2, 'cookie'), 'denied')
+    shown = works('Ann reviews it', app.profile_command('ann', 'review', 'shop-v2'))
+    ok('and sees the proposer, the note as text, and what differs',
+       'ci staged shop-v2' in shown and 'Adds?[2J carts' in shown and 'differs from shop-v1 in: measurements' in shown,
+       shown)
+    code = ask(team, 'ann', 'profile', 'promote', '--app', 'shop', '--yes', '--seen', digest, 'shop-v2')
+    refused('her request alone gives no access', app.read(2, 'cookie'), 'denied')
+    shown = works('Ben approves it', approve(team, 'ben', code))
+    ok('Ben was told what the build gets', 'Let the build shop-v2 use ALL keys' in shown and digest in shown, shown)
+    for version in 1, 2:
+        ok(f'version {version} reads the secret', app.read(version, 'cookie').stdout == 'crumbs')
+        works('signs', app.sign(version, 'release'))
+        works('and creates a key with the same template', app.create(version, f'key-{version}'))
+    ok('the proposal has ended', app.states() == [('shop-v1', 'listed'), ('shop-v2', 'listed')], app.states())
+
+    works('one administrator retires version 1', app.retire(1))
+    refused('it reads nothing, and is told why', app.read(1, 'cookie'), 'retired the build shop-v1 of shop')
+    refused('it signs nothing', app.sign(1, 'key-1'), 'retired')
+    refused('and creates nothing', app.create(1, 'late'))
+    works('version 2 stores another secret', app.store(2, 'later'))
+    refused('which version 1 cannot read', app.read(1, 'later'), 'retired')
+    ok('no policy has changed', team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json') == policy)
+    ok('all is well', team.status()['status'] == 'ok', team.status()['advice'])
+
+    log = json.loads(team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie', '--json'))
+    exports = [entry for vault in log for entry in vault['entries'] if entry['op'] == 'export']
+    ok('the log names the build behind each use, apart from the principal',
+       {(entry['principals'], entry['build'].split('@')[0]) for entry in exports if 'error' not in entry} ==
+       {('apps/shop', 'shop-v1'), ('apps/shop', 'shop-v2')}, exports)
+    text = team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie')
+    ok('with its digest, and the cause of a refusal',
+       f'apps/shop (build shop-v2@{digest[:16]})' in text and "the caller's build is retired" in text, text)
+
+
+def retirement():
+    team = Team()
+    app, twin = ListedApp(team), ListedApp(team, 'till', ['secret'])
+    app.promote(1)
+    app.promote(2)
+    team.does('ann', 'profile', 'promote', '--app', 'till', '--name', 'same', app.profile(1), *team.quorum())
+    team.does(app.build(1), 'key', 'split', '--name', 'drawer', '--grant', twin.template('secret'), input='coins')
+    works('version 1 stores a secret', app.store(1, 'cookie'))
+    write('before.key', read(team.folder(app.build(1)) + '/keys/cookie.key'))
+    works('and reshares it', team.at(app.build(1), 'key', 'reshare', '--key', 'cookie', '--grant', app.template('secret')))
+    team.does('ann', 'team', 'add', 'guest=' + team.join('guest'), '--out', 'earlier.json')
+
+    away = team.hosts[0]
+    away.kill()
+    told = works('Cy retires it while a vault is down', app.retire(1))
+    ok('and is told which vault has not confirmed it', team.id_of(away)[:8] in told, told)
+    team.restart(away)
+    ok('that vault learns of it without a repair', holds.count_at(away.endpoint) == 1)
+    refused('the present shares refuse the build', app.read(1, 'cookie'), 'retired')
+    refused('and so do those of the earlier generation', app.read(1, './before.key'))
+    ok('another application that lists the same program is not affected', app.read(1, 'drawer').stdout == 'coins')
+
+    team.does('ben', 'approval', 'sign', 'earlier.json', '--yes', '--out', 'earlier.signed')
+    team.does('ann', 'team', 'apply', 'earlier.signed')
+    refused('a roster that was drafted before does not undo it', app.read(1, 'cookie'), 'retired')
+    team.restart(*team.hosts)
+    refused('nor does a restart', app.read(1, 'cookie'), 'retired')
+    team.does('ann', 'team', 'suspend', '--all')
+    away.kill()
+    shown = works('the quorum resumes everything else', team.at('ann', 'team', 'resume', '--all', *team.quorum()))
+    ok('which drops the build from the list, and keeps its hold while a vault is silent',
+       'Remove the build shop-v1 from the list of the application shop' in shown and 'etirement' not in shown and
+       app.states() == [('shop-v1', 'retired'), ('shop-v2', 'listed')], shown)
+    team.restart(away)
+    refused('its name alone no longer promotes it', app.profile_command('ann', 'promote', 'shop-v1'), 'stage it again')
+
+    team.does('ann', 'profile', 'promote', '--app', 'shop', '--name', 'harmless', app.profile(1), '--out', 'again.json')
+    refused('one administrator does not undo it', app.read(1, 'cookie'))
+    request = json.loads(read('again.json'))
+    request['policies'] = [document for document in request['policies'] if 'statement' not in document]
+    shown = said(team.at('ben', 'approval', 'show', write('hidden.json', json.dumps(request))))
+    ok('a request that leaves the hold out is still shown as an undoing', 'UNDO 1 RETIREMENT' in shown, shown)
+    shown = works('Ben signs', team.at('ben', 'approval', 'sign', 'again.json', '--yes', '--out', 'again.signed'))
+    ok('and is told that this undoes the retirement, whatever the new name',
+       'UNDO THE RETIREMENT of the build shop-v1 of shop' in shown, shown)
+    works('Cy retires it once more meanwhile', app.retire(1))
+    team.does('ann', 'team', 'apply', 'again.signed')
+    refused('which that request does not undo', app.read(1, 'cookie'), 'retired')
+    app.promote(1)
+    works('a promotion that knows of it does', app.read(1, 'cookie'))
+
+    works('Cy retires it for good', app.profile_command('cy', 'retire', '--yes', 'harmless'))
+    shown = app.promote(3)
+    ok('the next roster forgets a retirement that nothing needs', 'Forget the retirement of the build harmless' in shown
+       and all(holds.count_at(host.endpoint) == 0 for host in team.hosts), shown)
+    refused('and the build stays out', app.read(1, 'cookie'), 'denied')
+    works('version 2 is retired', app.retire(2))
+    ok('the last build is retired with a warning', 'this is the last build' in works('version 3', app.retire(3)))
+
+
+def edited(app, name, change):
+    document = json.loads(read(app.template('signing')))
+    change(document)
+    return write(name, json.dumps(document))
+
+
+def guards():
+    team = Reference()
+    add_deployer(team)
+    app = ListedApp(team)
+    app.promote(1)
+    app.promote(2)
+    works('version 1 creates a key', app.create(1, 'release'))
+    refused('a creator retires nothing', app.retire(1, 'ci'), 'only an administrator')
+    refused('a mistyped name is refused', app.profile_command('cy', 'retire', '--yes', 'shop-v9'), 'shop-v1, shop-v2')
+    refused('and so is a mistyped application', team.at('cy', 'profile', 'retire', '--app', 'shp', '--yes', 'shop-v1'),
+            'nothing was retired')
+    refused('a retirement asks first', app.profile_command('cy', 'retire', 'shop-v1'), 'needs a terminal')
+    refused('a name is not given to a second build',
+            app.profile_command('ann', 'promote', '--name', 'shop-v1', app.profile(3), *team.quorum()), 'a new name')
+    zeros = json.loads(read(app.profile(3)))
+    zeros['measurements'] = {name: ['0' * len(values[0])] for name, values in zeros['measurements'].items()}
+    for name, text, cause in (('a placeholder', json.dumps(zeros), 'all zeros'), ('a policy', '{"salt": 1}', '/salt')):
+        done = app.profile_command('ann', 'promote', '--name', 'x', write('wrong', text), *team.quorum())
+        ok(f'{name} is no build', done.returncode and cause in said(done), said(done))
+    works('none of that has stopped version 1', app.sign(1, 'release'))
+
+    def needs_manager(document):
+        document['principals']['managers'] = {'cy': {**document['principals']['owner']['team'], 'member': 'cy'}}
+        for name in document['mutability'].keys() - {'narrow', 'transfer'}:
+            document['mutability'][name]['approvals'] = {'of': ['managers/*'], 'at_least': 1, 'fresh_for': '15m'}
+
+    managed = edited(app, 'managed.json', needs_manager)
+    for name, command in (('a template', ('team', 'add', '--policy', managed, 'managed', *team.quorum())),
+                          ('a key', ('policy', 'set', '--key', 'shop-signing/release', '--yes', managed))):
+        done = team.at('ann', *command)
+        ok(f'{name} with managers cannot refer to a list', done.returncode and 'list of builds' in said(done), said(done))
+
+    # Version 1 is admitted by a second profile, and kept out only by the rule that denies it.
+    def denies_listed(document):
+        document['profiles']['other'] = {**json.loads(read(app.profile(1))), 'min_svn': 0}
+        document['principals']['apps'] = {'tool': {'kind': 'tee', 'profiles': ['other']}}
+        document['operations'].append({'id': 'not-shop', 'deny': ['sign'], 'when': {'attested': {'profile': 'shop'}}})
+
+    denying = edited(app, 'denying.json', denies_listed)
+    change = 'policy', 'set', '--key', 'shop-signing/release', '--yes', denying
+    team.does('ann', *change, *team.approval('ann', *change))
+    refused('a rule denies the listed builds', app.sign(1, 'release'), 'denied')
+    works('Cy retires version 1', app.retire(1))
+    refused('which does not disarm that rule', app.sign(1, 'release'), 'denied')
+
+    cy, first = holds.Signer(team, 'cy'), json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['vaults'][0]
+    build = {'application': 'shop', 'build': 'shop-v2', 'profile': 'ab' * 32}
+    for name, hold in [*((f'lacks its {field}', cy.hold('build', **{k: v for k, v in build.items() if k != field}))
+                         for field in build),
+                       ('has a malformed name', cy.hold('build', **{**build, 'build': 'a\nb'})),
+                       ('has another subject', cy.hold('everything', **build))]:
+        answer = holds.deliver(first['endpoint'], hold)
+        ok(f'a hold on a build that {name} is refused', answer.get('code') == 'hold-form', answer)
+
+
+def proposals():
+    team = Reference()
+    add_deployer(team)
+    team.does('ann', 'team', 'add', 'guest=' + team.join('guest'), *team.quorum())
+    app = ListedApp(team, kinds=())
+    app.promote(1)
+
+    def stage(who, name, version):
+        return app.profile_command(who, 'stage', '--name', name, app.profile(version))
+
+    refused('a user stages nothing', stage('guest', 'shop-v2', 2), 'role creator')
+    refused('the name of a listed build is taken', stage('ci', 'shop-v1', 2), 'a new name')
+    ok('a listed build needs no proposal', 'already lists' in works('staging it again', stage('ci', 'again', 1)))
+    saved = write('saved.profile', '\ufeff' + json.dumps(json.loads(read(app.profile(2))), indent=2).replace('\n', '\r\n'))
+    works('a profile that Windows has saved is staged', app.profile_command('ci', 'stage', '--name', 'shop-v2', saved))
+    works('the clean file is the same build', stage('ci', 'shop-v2', 2))
+    refused('the name of a proposal is taken', stage('agent1', 'shop-v2', 3), 'pleiad profile revoke')
+    ok('there is one proposal', app.states() == [('shop-v1', 'listed'), ('shop-v2', 'staged')], app.states())
+    refused('another creator cannot discard it', app.profile_command('agent1', 'revoke', 'shop-v2'), 'only ci or')
+    refused('a promoted build is not revoked', app.profile_command('ann', 'revoke', 'shop-v1'), 'pleiad profile retire')
+
+    digest = next(build['sha256'] for build in app.builds() if build['state'] == 'staged')
+    done = app.profile_command('ann', 'promote', '--yes', 'shop-v2')
+    ok('a script cannot promote a name unseen', done.returncode == 2 and '--seen' in said(done), said(done))
+    refused('a person is asked before they sign', app.profile_command('ann', 'promote', 'shop-v2'), 'needs a terminal')
+    works('the deployer discards their proposal', app.profile_command('ci', 'revoke', 'shop-v2'))
+    works('and stages another build under its name', stage('ci', 'shop-v2', 3))
+    refused('which is not what Ann has seen',
+            app.profile_command('ann', 'promote', '--yes', '--seen', digest, 'shop-v2', *team.quorum()), 'review it again')
+    ok('none of that has left a request', waiting(team) == [])
+    ok('the proposal is no key or secret', team.status()['status'] == 'ok' and
+       'pleiad.builds' not in team.does('ann', 'key', 'list'))
+
+    team.does('ann', 'team', 'remove', 'ci', *team.quorum())
+    ok("a leaver's proposal is void", app.states() == [('shop-v1', 'listed')], app.states())
+    works('an administrator stages', stage('cy', 'shop-v2', 2))
+    team.does('ann', 'profile', 'promote', '--app', 'shop', '--yes', digest, *team.quorum())
+    works('the build is promoted by its digest, and retired', app.retire(2))
+    app.promote(3)
+    ok('its proposal does not come back', app.states() == [('shop-v1', 'listed'), ('shop-v3', 'listed')], app.states())
+
+
+if __name__ == '__main__':
+    play({part.__name__: part for part in (upgrade, retirement, guards, proposals)}[sys.argv[1]], end)
