@@ -1,7 +1,7 @@
 """An application of the reference deployment whose keys refer to its list of builds."""
 import json
 
-from harness.reference import ANCHOR, HOME, Build, write
+from harness.reference import ANCHOR, Build, write
 
 
 class ListedApp:
@@ -23,8 +23,7 @@ class ListedApp:
         """Returns the file of that build's profile."""
         build = self.build(version)
         return write(build + '.profile', self.team.does(
-            'ann', 'sim', 'measure', '--socket', HOME + '/machine-0/simd.sock', '--as', build, '--measured', ANCHOR,
-            '--', self.team.program))
+            'ann', 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', self.team.program))
 
     def profile_command(self, who, verb, *args):
         return self.team.at(who, 'profile', verb, '--app', self.name, *args)
