@@ -37,13 +37,15 @@ bool tool_names_build_list(const struct tool *t)
 
 static int open_list(struct list *l, struct tool *t)
 {
-    static const char *const for_keys[] = {"anchor",   "as",       "identity", "token",
-                                           "approval", "reviewed", "minutes",  "file-name"};
+    static const char *const for_keys[] = {"anchor",   "identity", "token",    "approval",
+                                           "reviewed", "minutes",  "file-name"};
     *l = (struct list){.t = t, .application = tool_text(t, "app")};
     for (size_t i = 0; i < sizeof(for_keys) / sizeof(*for_keys); i++)
         if (is_given(t, for_keys[i]))
             return tool_usage(t, "--%s goes with --key; a list is changed from a member's folder",
                               for_keys[i]);
+    if (is_given(t, "as") && strcmp(tool_text(t, "as"), "owner") != 0)
+        return tool_usage(t, "a list is changed from a member's folder, and not --as app");
     if (!pl_team_is_folder(tool_home_name(t)))
         return tool_usage(t,
                           "%s is not a team's folder, and only a team keeps lists of builds; name "
