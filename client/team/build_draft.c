@@ -68,19 +68,32 @@ static pl_err set_build(struct pl_team *team, const struct pl_build_id *id, stru
     return pl_team_draft_set_annex(team, pl_wr_span(&annex));
 }
 
+/* Reads the next member of an object. Reading its value overwrites the parser's copy of its name.
+ */
+static bool next_member(char name[static PL_POLICY_NAME + 1], struct pl_span *value,
+                        struct pl_json *j)
+{
+    struct pl_span key;
+    if (!pl_json_key(j, &key))
+        return false;
+    (void)snprintf(name, PL_POLICY_NAME + 1, "%.*s", (int)key.n, (const char *)key.p);
+    return pl_json_raw(j, value);
+}
+
 /* Sets out->name to that of the drafted build with out->sha256, or to "". */
 static pl_err find_drafted(struct pl_build_id *out, const struct pl_team *team)
 {
     const struct pl_span list = drafted_list(team, out->application);
     uint8_t sha256[PL_SHA256_BYTES];
-    struct pl_span name, profile;
+    char name[sizeof(out->name)];
+    struct pl_span profile;
     struct pl_json j;
     *out->name = '\0';
     pl_json_init(&j, list.n ? list : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &profile);) {
+    for (pl_json_object(&j); next_member(name, &profile, &j);) {
         PL_TRY(pl_sha256_one(team->app->crypto, sha256, profile));
         if (memcmp(sha256, out->sha256, sizeof(sha256)) == 0)
-            (void)snprintf(out->name, sizeof(out->name), "%.*s", (int)name.n, (const char *)name.p);
+            (void)snprintf(out->name, sizeof(out->name), "%s", name);
     }
     return PL_OK;
 }
@@ -171,18 +184,19 @@ static size_t count_builds(struct pl_span list)
 static pl_err check_room(const struct pl_team *team)
 {
     const struct pl_span lists = drafted_lists(team);
-    struct pl_span name, list;
+    char name[PL_POLICY_NAME + 1];
+    struct pl_span list;
     struct pl_json j;
     if (lists.n > PL_LIMIT_BUILD_LISTS_BYTES)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "the lists of builds would exceed %d bytes; first retire a build",
                               PL_LIMIT_BUILD_LISTS_BYTES);
     pl_json_init(&j, lists.n ? lists : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &list);)
+    for (pl_json_object(&j); next_member(name, &list, &j);)
         if (count_builds(list) > PL_LIMIT_APPLICATION_BUILDS)
             return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                                  "%.*s would have more than %d builds; first retire one",
-                                  (int)name.n, (const char *)name.p, PL_LIMIT_APPLICATION_BUILDS);
+                                  "%s would have more than %d builds; first retire one", name,
+                                  PL_LIMIT_APPLICATION_BUILDS);
     return PL_OK;
 }
 

@@ -380,7 +380,7 @@ static pl_err sign_proposal(struct edit *e, struct pl_hsm *hsm, const struct pl_
         pl_parse(&memory, PL_API_staged, &m, pl_wr_span(&staged)) != PL_OK)
         return pl_hsm_explain(PL_FAIL(POLICY_LIMIT),
                               "a proposal has at most %d bytes, with a note of 1 to 512 bytes of "
-                              "UTF-8 and at most 16 claims of 160",
+                              "printable text, and at most 16 claims of 160",
                               PL_STAGED_BYTES);
     PL_TRY(pl_proposal_write(&statement, pl_wr_span(&staged), date_s, e->holds.roster->team));
     e->proposal = pl_wr_heap((size_t)2 * PL_STAGED_BYTES);

@@ -171,8 +171,8 @@ static uint64_t signer_principals(const struct pl_policy *p, const struct pl_sig
 /* A cloud provider can quote any PCRs under the certificate of a vault that it hosts. Such a
  * machine is therefore an application only for a profile that lists it.
  *
- * A retired build is unknown, and not false. False would disarm a deny rule or satisfy a `not`, so
- * that one administrator could widen a policy. */
+ * A retired build is unknown, and not false. Nothing is allowed because something is unknown, so
+ * one administrator's retirement cannot widen any policy. */
 static enum pl_tri match_build(struct pl_facts *out, struct pl_candidate *build,
                                const struct pl_policy *p, unsigned i, const struct pl_caller *who)
 {

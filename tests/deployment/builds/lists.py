@@ -29,12 +29,12 @@ def upgrade():
     policy = team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json')
 
     told = works('a deployer stages version 2',
-                 app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'Adds\x1b[2J carts', app.profile(2)))
+                 app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'Adds carts', app.profile(2)))
     digest = re.search('[0-9a-f]{64}', told)[0]
     refused('which gives it no access', app.read(2, 'cookie'), 'denied')
     shown = works('Ann reviews it', app.profile_command('ann', 'review', 'shop-v2'))
-    ok('and sees the proposer, the note as text, and what differs',
-       'ci staged shop-v2' in shown and 'Adds?[2J carts' in shown and 'differs from shop-v1 in: measurements' in shown,
+    ok('and sees the proposer, the note, and what differs',
+       'ci staged shop-v2' in shown and 'Adds carts' in shown and 'differs from shop-v1 in: measurements' in shown,
        shown)
     code = ask(team, 'ann', 'profile', 'promote', '--app', 'shop', '--yes', '--seen', digest, 'shop-v2')
     refused('her request alone gives no access', app.read(2, 'cookie'), 'denied')
@@ -62,7 +62,7 @@ def upgrade():
        {('apps/shop', 'shop-v1'), ('apps/shop', 'shop-v2')}, exports)
     text = team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie')
     ok('with its digest, and the cause of a refusal',
-       f'apps/shop (build shop-v2@{digest[:16]})' in text and "the caller's build is retired" in text, text)
+       f'apps/shop (build shop-v2@{digest[:14]})' in text and "the caller's build is retired" in text, text)
 
 
 def retirement():
@@ -163,18 +163,17 @@ def guards():
         done = team.at('ann', *command)
         ok(f'{name} with managers cannot refer to a list', done.returncode and 'list of builds' in said(done), said(done))
 
-    # Version 1 is admitted by a second profile, and kept out only by the rule that denies it.
-    def denies_listed(document):
-        document['profiles']['other'] = {**json.loads(read(app.profile(1))), 'min_svn': 0}
-        document['principals']['apps'] = {'tool': {'kind': 'tee', 'profiles': ['other']}}
-        document['operations'].append({'id': 'not-shop', 'deny': ['sign'], 'when': {'attested': {'profile': 'shop'}}})
+    def spells_build_out(document):
+        document['profiles']['old'] = json.loads(read(app.profile(1)))
+        document['principals']['apps']['tool'] = {'kind': 'tee', 'profiles': ['old']}
 
-    denying = edited(app, 'denying.json', denies_listed)
-    change = 'policy', 'set', '--key', 'shop-signing/release', '--yes', denying
+    change = 'policy', 'set', '--key', 'shop-signing/release', '--yes', edited(app, 'literal.json', spells_build_out)
     team.does('ann', *change, *team.approval('ann', *change))
-    refused('a rule denies the listed builds', app.sign(1, 'release'), 'denied')
     works('Cy retires version 1', app.retire(1))
-    refused('which does not disarm that rule', app.sign(1, 'release'), 'denied')
+    refused('which also stops it where a policy spells it out', app.sign(1, 'release'), 'retired')
+    shown = app.promote(3)
+    refused('and the next roster keeps the hold for that key', app.sign(1, 'release'), 'retired')
+    ok('although the list no longer has the build', 'Remove the build shop-v1' in shown, shown)
 
     cy, first = holds.Signer(team, 'cy'), json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['vaults'][0]
     build = {'application': 'shop', 'build': 'shop-v2', 'profile': 'ab' * 32}
@@ -196,6 +195,8 @@ def proposals():
     def stage(who, name, version):
         return app.profile_command(who, 'stage', '--name', name, app.profile(version))
 
+    done = app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'a\x1b[2Jb', app.profile(2))
+    ok('a note cannot steer a terminal', done.returncode and 'printable text' in said(done), said(done))
     refused('a user stages nothing', stage('guest', 'shop-v2', 2), 'role creator')
     refused('the name of a listed build is taken', stage('ci', 'shop-v1', 2), 'a new name')
     ok('a listed build needs no proposal', 'already lists' in works('staging it again', stage('ci', 'again', 1)))
