@@ -203,42 +203,23 @@ static void describe_secret(struct pl_audit_entry *entry, struct secret *s,
     entry->text = s->text;
 }
 
-/* An entry whose build is apart from its principals. The log has it among them, where released
- * readers accept it. */
-struct shown {
-    struct pl_api_key_log_entry m;
-    char principals[TEXT_SIZE], build[PL_POLICY_NAME + sizeof("@0123456789abcdef")];
-};
+enum { BUILD_SIZE = PL_POLICY_NAME + sizeof("@0123456789abcd") };
 
-static void separate_build(struct shown *out, const struct pl_api_key_log_entry *m)
+/* NULL if the entry names no build. A faulty vault may have logged any bytes. */
+static const char *build_of(char out[static BUILD_SIZE], const struct pl_logged_build *build)
 {
-    const struct pl_span prefix = PL_LIT("build/");
-    const char *list = optional(m->has_principals, m->principals);
-    struct pl_wr w = pl_wr_fixed(out->principals, sizeof(out->principals) - 1);
-    *out->build = '\0';
-    for (struct pl_span name; pl_text_item(&name, &list, ",");) {
-        if (name.n > prefix.n && memcmp(name.p, prefix.p, prefix.n) == 0) {
-            (void)snprintf(out->build, sizeof(out->build), "%.*s", (int)(name.n - prefix.n),
-                           (const char *)name.p + prefix.n);
-            continue;
-        }
-        pl_wr_str(&w, w.n ? "," : "");
-        pl_wr_bytes(&w, name);
-    }
-    out->principals[w.n] = '\0';
-    out->m = *m;
-    out->m.has_principals = w.n > 0;
-    out->m.principals = out->principals;
-    out->m.has_build = *out->build != '\0';
-    out->m.build = out->build;
+    const struct pl_span name = pl_span(build->name, strnlen(build->name, sizeof(build->name)));
+    char digest[2 * sizeof(build->digest) + 1];
+    if (!pl_is_policy_name(name))
+        return NULL;
+    pl_hex(digest, PL_ARR(build->digest));
+    (void)snprintf(out, BUILD_SIZE, "%.*s@%s", (int)name.n, (const char *)name.p, digest);
+    return out;
 }
 
-pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_log_entry *logged,
+pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_log_entry *m,
                         size_t vault, pl_audit_callback *each, void *arg)
 {
-    struct shown shown;
-    const struct pl_api_key_log_entry *m = &shown.m;
-    separate_build(&shown, logged);
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     char text[TEXT_SIZE], summary[TEXT_SIZE], reason[PL_DENIAL_TEXT];
     struct pl_entry_said said;
@@ -247,7 +228,11 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
     PL_TRY(read_payload(&said, admin->info.vault[vault].handle, m));
     pl_hex(caller, PL_ARR(said.caller));
     write_reason(reason, &said);
-    PL_TRY(pl_api_write_key_log_entry(&json, m));
+    char build[BUILD_SIZE];
+    struct pl_api_key_log_entry shown = *m;
+    shown.build = build_of(build, &said.build);
+    shown.has_build = shown.build != NULL;
+    PL_TRY(pl_api_write_key_log_entry(&json, &shown));
     write_text(text, m, &said, m->has_times);
     write_text(summary, m, &said, false);
     pl_hex(operation, PL_ARR(said.operation));
@@ -283,7 +268,7 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
         .caller = optional(said.has_caller, caller),
         .approved_by = approving_members(approved_by, optional(m->has_approvers, m->approvers)),
         .of_vault = said.of_vault,
-        .build = optional(m->has_build, m->build),
+        .build = shown.build,
         .handle = admin->info.vault[vault].handle,
         .signer_sha256 = admin->info.vault[vault].signer_sha256,
     };

@@ -11,7 +11,9 @@
  *     handle      flag {16}
  *     idem        flag {32}
  *     spent       u8 n, n * {32, i64 exp}. If the last exp is -2^63, those 32 bytes are the key's
- *                 provenance instead: here, auditors of earlier releases skip it
+ *                 provenance instead: here, auditors of earlier releases skip it. Before that
+ *                 may come the caller's build: the byte 0, 31 of its profile's name, the byte 255
+ *                 and 7 of that profile's digest
  *     grant       flag {32, i64 exp}
  *     charges     vec of n * {16 window of a quota, i64 its end, u32 0}; of a passkey that signed:
  *                 {16 of its key's hash, i64 2^63 - 1, u32 its counter}
@@ -97,10 +99,32 @@ static void read_provenance(struct change *ch)
     ch->spends--;
 }
 
+static void write_build(struct pl_wr *w, const struct change *ch)
+{
+    pl_wr_u8(w, 0);
+    pl_wr_bytes(w, pl_span(ch->build.name, sizeof(ch->build.name)));
+    pl_wr_u8(w, UINT8_MAX);
+    pl_wr_bytes(w, PL_ARR(ch->build.digest));
+}
+
+/* No statement expires before 1970. */
+static void read_build(struct change *ch)
+{
+    const struct spent *last = ch->spends ? &ch->spent[ch->spends - 1] : NULL;
+    const size_t n = sizeof(ch->build.digest);
+    if (!last || last->sha256[0] || !last->sha256[1] || (uint64_t)last->exp_s >> 8 * n != UINT8_MAX)
+        return;
+    memcpy(ch->build.name, last->sha256 + 1, sizeof(ch->build.name));
+    for (size_t i = 0; i < n; i++)
+        ch->build.digest[i] = (uint8_t)((uint64_t)last->exp_s >> 8 * (n - 1 - i));
+    ch->spends--;
+}
+
 static void code_spent(struct coder *k, struct change *ch)
 {
     const bool with_provenance = k->w && ch->birth.provenance.by;
-    uint8_t n = (uint8_t)(ch->spends + with_provenance);
+    const bool with_build = k->w && *ch->build.name;
+    uint8_t n = (uint8_t)(ch->spends + with_build + with_provenance);
     pl_code_u8(k, &n);
     pl_code_need(k, n <= PL_STATEMENTS_MAX);
     if (!k->w)
@@ -109,10 +133,14 @@ static void code_spent(struct coder *k, struct change *ch)
         pl_code_bytes(k, ch->spent[i].sha256, 32);
         pl_code_i64(k, &ch->spent[i].exp_s);
     }
+    if (with_build)
+        write_build(k->w, ch);
     if (with_provenance)
         write_provenance(k->w, ch);
-    else if (!k->w)
+    if (!k->w) {
         read_provenance(ch);
+        read_build(ch);
+    }
     if (pl_code_flag(k, &ch->has_grant)) {
         pl_code_bytes(k, ch->grant, 32);
         pl_code_i64(k, &ch->grant_exp_s);
@@ -330,7 +358,8 @@ static void code_change(struct coder *k, struct change *ch)
 pl_err pl_change_write(struct pl_wr *w, struct change *ch)
 {
     struct coder k = {.w = w};
-    PL_REQUIRE(!ch->birth.provenance.by || ch->spends < PL_STATEMENTS_MAX, LIST_LONG);
+    const unsigned further = (ch->birth.provenance.by != 0) + (*ch->build.name != 0);
+    PL_REQUIRE(ch->spends + further <= PL_STATEMENTS_MAX, LIST_LONG);
     code_change(&k, ch);
     return pl_wr_end(w);
 }

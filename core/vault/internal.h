@@ -16,7 +16,6 @@
 
 enum {
     PRINCIPALS_TEXT = 512, /* names of matched principals in an entry, comma separated */
-    BUILD_DIGEST_SHOWN = 8, /* bytes of a profile's digest among them */
     LAPSE_MAX = 256,       /* keys that one entry ends */
     SWEEP_STEP = 64,       /* keys looked at while the mutex is held */
     SWEEP_PARTS = 2,       /* and parts of tables */
@@ -158,6 +157,7 @@ struct change {
     uint8_t caller[32], claims[32];
     uint8_t request[32];                              /* HMAC of the request's body */
     struct pl_span rule, principals, approvers, back; /* whose passkey's counter went back */
+    struct pl_logged_build build;
     bool has_handle;
     uint8_t handle[PL_HANDLE_BYTES];
     bool has_idem;

@@ -1,7 +1,6 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
-#include "policy/say.h"
 #include "vault/application.h"
 #include "vault/data_owner.h"
 #include "vault/kv_key.h"
@@ -541,22 +540,16 @@ static void name_principals(struct pl_turn *t)
     t->change.approvers = pl_principal_names(t->approvers, t->policy->policy, approvers);
 }
 
-/* The caller's build follows its principals as "build/NAME@DIGEST". A name can be given again to
- * another profile, so the start of the digest tells them apart. */
+/* A name can be given again to another profile, so the start of the digest goes with it. */
 static void name_build(struct pl_turn *t)
 {
     const struct pl_facts *f = &t->facts;
-    const char *name = f->build ? f->build : f->retired ? f->retired->name : NULL;
-    char digest[2 * BUILD_DIGEST_SHOWN + 1], text[sizeof(",build/@") + PL_POLICY_NAME + sizeof(digest)];
-    struct pl_wr w = pl_wr_fixed(t->principals, PRINCIPALS_TEXT);
-    if (!name)
+    struct pl_logged_build *build = &t->change.build;
+    if (!f->build && !f->retired)
         return;
-    pl_hex(digest, pl_span(f->build ? f->build_sha256 : f->retired->sha256, BUILD_DIGEST_SHOWN));
-    w.n = t->change.principals.n;
-    pl_say_text(text, sizeof(text), "%sbuild/%s@%s", w.n ? "," : "", name, digest);
-    if (w.cap - w.n >= strlen(text))
-        pl_wr_str(&w, text);
-    t->change.principals = pl_wr_span(&w);
+    const char *name = f->build ? f->build : f->retired->name;
+    memcpy(build->name, name, strlen(name));
+    memcpy(build->digest, f->build ? f->build_sha256 : f->retired->sha256, sizeof(build->digest));
 }
 
 /* A principal's claim follows its names as "for/NAME". It has no comma, so it cannot add a name. */

@@ -402,6 +402,11 @@ PL_CHECKED pl_err pl_turn_number(uint8_t out[static PL_NUMBER_BYTES], const stru
  * finish writes nothing: the log is the caller's to read. */
 uint64_t pl_turn_history(const struct pl_turn *t, uint8_t out_handle[static PL_HANDLE_BYTES]);
 
+/* The profile that an attested caller has matched. Zeroed: none. */
+struct pl_logged_build {
+    char name[31];     /* padded with zeros, so it need not end with one */
+    uint8_t digest[7]; /* the start of the profile's */
+};
 /* An entry in words; spans borrow its body. */
 struct pl_entry_said {
     const char *kind, *op; /* names of entry.def and op.def */
@@ -409,6 +414,7 @@ struct pl_entry_said {
     uint64_t denial;       /* the causes of a DENIED; see policy/denial.h */
     struct pl_interval now;
     struct pl_span rule, principals, approvers, back; /* back: whose passkey's counter went back */
+    struct pl_logged_build build;
     uint64_t times;              /* so many requests; 0: one, and its own entry */
     char source[PL_SOURCE_TEXT]; /* of these */
     uint32_t version;            /* of the typed key that was used or made; 0: none */

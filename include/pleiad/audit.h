@@ -68,7 +68,7 @@ struct pl_audit_entry {
     const char *record;
     const char *path; /* of that secret, if its writer has logged it and the reader is a member */
     bool of_part;     /* with `path`: the record has only a part of one of its values */
-    /* The attested caller's build: the name of its profile, "@", and 16 digits of its digest. */
+    /* The attested caller's build: the name of its profile, "@", and 14 digits of its digest. */
     const char *build;
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
