@@ -358,7 +358,7 @@ static void code_change(struct coder *k, struct change *ch)
 pl_err pl_change_write(struct pl_wr *w, struct change *ch)
 {
     struct coder k = {.w = w};
-    const unsigned further = (ch->birth.provenance.by != 0) + (*ch->build.name != 0);
+    const unsigned further = (ch->birth.provenance.by ? 1U : 0U) + (*ch->build.name ? 1U : 0U);
     PL_REQUIRE(ch->spends + further <= PL_STATEMENTS_MAX, LIST_LONG);
     code_change(&k, ch);
     return pl_wr_end(w);
