@@ -20,6 +20,7 @@
 #include "tools/seats.h"
 #include "tools/use/use.h"
 #include "platform/input/input.h"
+#include "tools/constellation/tpm_check.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/team.h"
 #include "tools/cli/pins.h"
@@ -316,8 +317,10 @@ static int sign(struct tool *t)
     if (tool_is_folder(t->args[0]))
         return sign_folder(t);
     pl_err e = read_one(&a, t->args[0]);
-    const int code =
+    int code =
         e == PL_OK ? tool_approval_present(t, a, t->args[0]) : tool_use_fail(t, t->args[0], e);
+    if (code < 0)
+        code = tool_check_new_tpms(t, a);
     if (code >= 0)
         return code;
     if (!agreed(t))
@@ -591,6 +594,7 @@ static const struct tool_opt sign_opts[] = {
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "sign although a name could lose its pins, or a restore could undo a freeze"},
+    TOOL_TPM_OPT,
     TOOL_DETAILS_OPT,
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},

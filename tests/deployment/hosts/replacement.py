@@ -69,8 +69,9 @@ def bad_requests():
                 at('ben', *command, altered('request.json', lambda p: p.update(platforms='any')), '--yes'), 'any TPM')
     renamed = altered('request.json', lambda p: p.update(platforms='any', tee=p['tee'].replace('personal', 'shared')))
     refused('also under another name', approve('ben', renamed), 'any TPM', 'custom-shared-')
-    refused('a TPM that no host has is refused',
-            approve('ben', altered('request.json', lambda p: p['platforms'].append('ab' * 32))), 'not confirmed')
+    for command in ['approve'], ['approval', 'sign']:
+        invented = altered('request.json', lambda p: p['platforms'].append('ab' * 32))
+        refused(f'{command[0]} refuses a TPM that no host has', at('ben', *command, invented, '--yes'), 'not confirmed')
 
     config = read('.ssh/config')
     write('.ssh/config', config + 'Host host2\nHostName spare\n')
@@ -78,7 +79,9 @@ def bad_requests():
     write('.ssh/config', config + 'Host host2\nPort 1\n')
     refused('without ssh, the signer is told to ask the operator', approve('ben', 'request.json'), '--tpm')
     refused('a wrong digest is refused', approve('ben', 'request.json', '--tpm', tpms('spare')[0]), 'does not list')
-    ok('also when it is typed', 'does NOT list' in approve_at_terminal(tpms('spare')[0]))
+    done = at('ben', 'approval', 'sign', 'request.json', '--tpm', new, '--yes', '--out', 'checked.json')
+    ok("approval sign takes the operator's digest", done.returncode == 0, said(done))
+    ok('a wrong digest that is typed is refused', 'does NOT list' in approve_at_terminal(tpms('spare')[0]))
 
     document = json.loads(read(altered('request.json', lambda _: None)))
     document['next']['roster']['vaults'][-1]['endpoint'] = '-Fconfig:8443'

@@ -88,7 +88,8 @@ def second_signer(add, new):
     ok("the request names the new vault's provider, and its majority",
        re.search("is at aws. WARNING: aws will host a majority", request["reason"]), request["reason"])
     write("request.json", json.dumps({**request, "reason": "It is at azure."}))
-    said = run("pleiad approval sign request.json --dir ben --yes > /dev/null")
+    fingerprint = event(read(new.log), "enrolment")["fingerprint"]
+    said = run(f"pleiad approval sign request.json --dir ben --tpm {fingerprint} --yes > /dev/null")
     ok("the second signer sees both, whatever the request claims",
        re.findall(r"provider +(\w+)", said) == ["aws", "WARNING"] and "aws will host a majority" in said, said)
     stop(new.vault.process)
