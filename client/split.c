@@ -154,8 +154,7 @@ static pl_err fill_create(struct split *s, const struct pl_vc *vc, struct pl_api
     memcpy(place.split_id, s->s.id, sizeof(place.split_id));
     m->has_commitment = m->has_generation = m->has_share = m->has_tag = m->has_statements = true;
     m->generation = what.generation;
-    m->has_voucher = s->resplit.voucher.n > 0;
-    m->voucher = s->resplit.voucher;
+    pl_vouchers_present(m, &s->resplit.vouchers);
     m->type = "raw_share";
     PL_TRY(pl_commitment(s->w.app->crypto, m->commitment, PL_ARR(s->link_secret), &what));
     return pl_share_tag(s->w.app->crypto, m->tag, PL_ARR(s->link_secret), &place, share_of(s, c));
@@ -163,7 +162,7 @@ static pl_err fill_create(struct split *s, const struct pl_vc *vc, struct pl_api
 
 /* A vault may take its time to answer, and the share waits here for it: in locked memory. */
 static pl_err write_create(struct candidate *c, struct pl_api_create *m, struct pl_share share,
-                           struct pl_arena *secrets)
+                           struct pl_arena *secrets, size_t voucher_bytes)
 {
     const size_t n = 1 + share.y.n, mark = pl_arena_mark(secrets);
     uint8_t *xy = pl_arena_take(secrets, n);
@@ -171,8 +170,8 @@ static pl_err write_create(struct candidate *c, struct pl_api_create *m, struct 
     xy[0] = share.x;
     memcpy(xy + 1, share.y.p, share.y.n);
     m->share = pl_span(xy, n);
-    pl_err e = pl_locked_map(&c->body, PL_B64U_LEN(n) + m->policy.n + m->voucher.n +
-                                           c->grant->grant.n + 1024);
+    const size_t documents = m->policy.n + voucher_bytes + c->grant->grant.n;
+    pl_err e = pl_locked_map(&c->body, PL_B64U_LEN(n) + documents + 1024);
     c->request = pl_wr_fixed(c->body.base, c->body.size);
     if (e == PL_OK)
         e = pl_api_write_create(&c->request, m);
@@ -191,7 +190,7 @@ static pl_err make_create(struct split *s, const struct pl_vc *vc)
                            c->grant->owner_sha256));
     PL_TRY(pl_sha256_one(s->w.app->crypto, c->policy_sha256, pl_wr_span(&policy)));
     m.policy = pl_wr_span(&policy);
-    return write_create(c, &m, share_of(s, c), &s->w.app->secrets);
+    return write_create(c, &m, share_of(s, c), &s->w.app->secrets, s->resplit.vouchers.bytes);
 }
 
 static pl_err new_idempotency(struct pl_vc *vc)

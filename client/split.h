@@ -4,6 +4,7 @@
 
 #include "client/base/common.h"
 #include "client/internal.h"
+#include "client/records/application.h"
 
 /* The journal: PATH.journal, a JSON line a fact, appended and synced before what it announces or
  * after what it reports. No secret, share, tag or link secret stands in it.
@@ -46,7 +47,7 @@ size_t pl_split_least(const struct pl_split_order *o, size_t n);
 /* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {
     uint64_t generation;
-    struct pl_span voucher; /* for the policy of a team's application; may be empty */
+    struct pl_vouchers vouchers; /* for the policy of a team's application; may be none */
     /* Of the order's places, the first `required` are chosen before all others, and the first
      * `preferred` before the rest. */
     size_t required, preferred;

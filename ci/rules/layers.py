@@ -83,6 +83,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/policy/data_owner.h',
               'core/policy/denial.h', 'core/policy/extraction.h', 'core/policy/rights.h', 'core/policy/roster.h', 'core/vault/register.h', 'core/vault/team.h',
               'core/policy/hold.h', 'core/vault/holds.h', 'core/vault/application.h', 'core/vault/retired.h', 'core/vault/signer.h',
+              'core/vault/policy_voucher.h',
               'core/policy/annex.h', 'core/policy/generation.h', 'core/vault/generation.h', 'core/vault/guarded.h', 'core/vault/lines.h',
               'core/vault/collateral.h', 'core/vault/confirm.h', 'core/vault/holdings.h', 'core/vault/survivor.h', 'core/vault/version_limits.h',
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/jose.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h',

@@ -477,7 +477,8 @@ static void tell_rules(const struct page *p)
     if (p->is->strict && !p->was->strict)
         pl_display_line(p->w,
                         "Let only the quorum destroy a key before its seven days are over, or "
-                        "bring back a retired version. This cannot be undone.");
+                        "bring back a retired version. Let no single vault vouch for an "
+                        "application. This cannot be undone.");
 }
 
 static void tell_annex(const struct page *p)

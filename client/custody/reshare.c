@@ -449,7 +449,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
     const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
-                                       .voucher = pl_wr_span(&r->as.voucher),
+                                       .vouchers = r->as.vouchers,
                                        .required = c->added,
                                        .preferred = c->preferred,
                                        .successors = c->preferred - c->holding,
@@ -658,7 +658,7 @@ static pl_err open_command(struct command *m, const struct pl_reshare_order *giv
     PL_TRY(pl_hsm_borrow(&m->hsm, r->app, r->o.anchor, r->o.place,
                          r->o.places < PL_VAULTS_MAX ? r->o.places : PL_VAULTS_MAX));
     pl_run_begin(&m->run, m->hsm);
-    PL_TRY(pl_reshare_act(r));
+    PL_TRY(pl_reshare_act(r, m->hsm));
     const struct pl_custody_order order = {.key = r->o.descriptor,
                                            .slot = r->o.slot,
                                            .name = r->o.name,

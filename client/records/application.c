@@ -70,12 +70,35 @@ pl_err pl_acting_begin(struct pl_acting *out, const struct pl_app *app,
     return PL_OK;
 }
 
+void pl_vouchers_present(struct pl_api_create *m, const struct pl_vouchers *vouchers)
+{
+    m->voucher = vouchers->first;
+    m->has_voucher = m->voucher.n > 0;
+    m->vouchers = vouchers->others;
+    m->has_vouchers = m->vouchers.n > 0;
+}
+
+pl_err pl_acting_vouch(struct pl_acting *as, const char *application, struct pl_spans vouchers)
+{
+    size_t bytes = 0;
+    PL_ASSERT(vouchers.n > 0 && vouchers.n <= PL_VOUCHERS_MAX && !as->vouchers.bytes);
+    as->vouchers_text = pl_wr_heap((size_t)PL_VOUCHERS_MAX * PL_POLICY_BYTES);
+    for (size_t i = 0; i < vouchers.n; i++)
+        pl_wr_bytes(&as->vouchers_text, vouchers.v[i]);
+    PL_TRY(pl_wr_end(&as->vouchers_text));
+    for (size_t i = 0; i < vouchers.n; bytes += vouchers.v[i++].n)
+        as->voucher[i] = pl_span_sub(pl_wr_span(&as->vouchers_text), bytes, vouchers.v[i].n);
+    as->vouchers = (struct pl_vouchers){as->voucher[0], {as->voucher + 1, vouchers.n - 1}, bytes};
+    (void)snprintf(as->application, sizeof(as->application), "%s", application);
+    return PL_OK;
+}
+
 void pl_acting_end(struct pl_acting *as)
 {
     if (innermost == as)
         innermost = as->outer;
     pl_wr_free(&as->policy);
-    pl_wr_free(&as->voucher);
+    pl_wr_free(&as->vouchers_text);
 }
 
 struct pl_acting *pl_acting_now(void)

@@ -10,12 +10,25 @@
 
 struct pl_chain;
 
+enum { PL_VOUCHERS_MAX = 16 };
+
+/* The holders' vouchers for a policy, as a request carries them. Zeroed: none. */
+struct pl_vouchers {
+    struct pl_span first;
+    struct pl_spans others;
+    size_t bytes; /* of all of them */
+};
+/* Adds them to the request for a share. */
+void pl_vouchers_present(struct pl_api_create *m, const struct pl_vouchers *vouchers);
+
 /* While it lasts, each register that this thread opens presents the policy, and writes as the
  * application. One pl_hsm can thus serve several templates at once. */
 struct pl_acting {
     char application[PL_POLICY_NAME_SIZE]; /* empty: the caller acts as itself */
     struct pl_wr policy;
-    struct pl_wr voucher; /* for that policy, during a reshare; otherwise empty */
+    struct pl_vouchers vouchers; /* for that policy, during a reshare; they borrow from these: */
+    struct pl_span voucher[PL_VOUCHERS_MAX];
+    struct pl_wr vouchers_text;
     /* The stored name and the descriptor of a key that is being created; otherwise empty. */
     char name[PL_HSM_NAME_MAX + 1], descriptor[PL_HSM_PATH_SIZE];
     bool outdated; /* a write has failed because the vaults' release knows no applications */
@@ -25,6 +38,10 @@ struct pl_acting {
  * End a zeroed *out in any case, after closing those registers. */
 PL_CHECKED pl_err pl_acting_begin(struct pl_acting *out, const struct pl_app *app,
                                   const struct pl_anchor *anchor, struct pl_bytes policy);
+/* Acts as the application that these vouchers name, and keeps a copy of them. There are 1 to
+ * PL_VOUCHERS_MAX. NO_MEMORY. */
+PL_CHECKED pl_err pl_acting_vouch(struct pl_acting *as, const char *application,
+                                  struct pl_spans vouchers);
 void pl_acting_end(struct pl_acting *as);
 struct pl_acting *pl_acting_now(void); /* NULL: the caller acts as itself */
 /* Gives a new key its stored name, and returns true. It returns false if the caller acts as itself,

@@ -253,19 +253,30 @@ bool pl_rivals_overlap(const struct pl_pins *pins)
     return overlap;
 }
 
+/* Whether this vault says that a later write has lifted the pin of one of the descriptor's copies.
+ */
+static bool reports_lift(const struct pl_shown_pin *other, const struct pl_descriptor *d,
+                         struct pl_ballot pinned)
+{
+    for (struct pl_rd r = pl_rd(pl_span(other->lifted, other->lifted_n));
+         pl_rd_left(&r) >= PL_LIFT_BYTES;) {
+        const struct pl_span handle = pl_rd_bytes(&r, HANDLE_BYTES);
+        const uint64_t serial = pl_rd_be64(&r);
+        const struct pl_ballot at = {serial, pl_rd_be64(&r)};
+        if (has_handle(d, handle.p) && pl_ballot_compare(pinned, at) < 0)
+            return true;
+    }
+    return false;
+}
+
+/* Fewer vaults than could recover the secret must not be able to give its name away. */
 static bool is_lifted(const struct judgement *j, size_t vault)
 {
-    for (const struct pl_shown_pin *other = j->shown; other < j->shown + j->reg->n; other++)
-        for (struct pl_rd r = pl_rd(pl_span(other->lifted, other->lifted_n));
-             pl_rd_left(&r) >= PL_LIFT_BYTES;) {
-            const struct pl_span handle = pl_rd_bytes(&r, HANDLE_BYTES);
-            const uint64_t serial = pl_rd_be64(&r);
-            const struct pl_ballot at = {serial, pl_rd_be64(&r)};
-            if (has_handle(&j->d[vault], handle.p) &&
-                pl_ballot_compare(j->shown[vault].value.ballot, at) < 0)
-                return true;
-        }
-    return false;
+    const struct pl_descriptor *d = &j->d[vault];
+    uint64_t reports = 0;
+    for (size_t i = 0; i < j->reg->n; i++)
+        reports += reports_lift(&j->shown[i], d, j->shown[vault].value.ballot);
+    return reports >= 2 && reports >= d->m.k;
 }
 
 static uint64_t pins_of_key(const struct judgement *j, size_t vault)

@@ -1,8 +1,8 @@
 /* Which key a name belongs to, according to the pins of its record (vault/register.h).
  *
  * A vault cannot read what it pins, so a pin counts only if its value is a descriptor of the pinned
- * copy. It no longer counts once another of its holders has lifted it, or once too few of its
- * shares remain in the team's vaults. The values of KV secrets have no pins. */
+ * copy. It no longer counts once k of its holders, and at least two, have lifted it, or once too
+ * few of its shares remain in the team's vaults. The values of KV secrets have no pins. */
 #ifndef PL_CLIENT_RECORDS_PINS_H
 #define PL_CLIENT_RECORDS_PINS_H
 

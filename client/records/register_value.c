@@ -174,8 +174,10 @@ void pl_register_present(struct pl_api_record_request *m, const struct pl_regist
     if (!reg->as)
         return;
     m->policy = pl_wr_span(&reg->as->policy);
-    m->voucher = pl_wr_span(&reg->as->voucher);
+    m->voucher = reg->as->vouchers.first;
     m->has_voucher = m->voucher.n > 0;
+    m->vouchers = reg->as->vouchers.others;
+    m->has_vouchers = m->vouchers.n > 0;
 }
 
 static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, size_t vault,

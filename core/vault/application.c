@@ -1,7 +1,6 @@
 #include "vault/application.h"
 #include "policy/change.h"
 #include "vault/internal.h"
-#include "vault/policy_voucher.h"
 
 #include <string.h>
 
@@ -22,14 +21,12 @@ static pl_err find_template(const char **out_name, uint8_t out_digest[static 32]
     return PL_OK;
 }
 
-pl_err pl_application_check_writer(struct pl_retirements *out_barring,
-                                   struct pl_register_call *call, const struct pl_env *env,
-                                   const struct pl_roster *roster)
+pl_err pl_application_check_writer(struct pl_writer_conditions *out, struct pl_register_call *call,
+                                   const struct pl_env *env, const struct pl_roster *roster)
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     const struct pl_peer *peer = call->peer;
     struct pl_crypto *c = env->crypto;
-    struct pl_vouched vouched;
     struct pl_facts facts;
     uint8_t digest[PL_SHA256_BYTES];
     const char *name;
@@ -44,13 +41,22 @@ pl_err pl_application_check_writer(struct pl_retirements *out_barring,
                                         .born_under = pl_span_str(name ? name : ""),
                                         .now = call->now});
     if (call->m.has_voucher) {
-        PL_TRY(pl_policy_voucher_check(&vouched, env, roster, p, &facts, call->m.voucher));
-        name = vouched.application;
-        pl_retirements_for(out_barring, name, p, facts.profile_is);
+        const struct pl_shown_vouchers shown = {call->m.voucher, call->m.vouchers};
+        PL_TRY(pl_policy_voucher_check(&out->claim, env, roster, p, &facts, shown));
+        out->claim.any_generation = true;
+        name = out->claim.what.application;
+        pl_retirements_for(&out->barring, name, p, facts.profile_is);
     }
     PL_REQUIRE(name && is_user(p, &facts), TEAM_CONSENT);
     call->application = name;
     return PL_OK;
+}
+
+pl_err pl_application_confirm_writer(const struct pl_vault *v,
+                                     const struct pl_writer_conditions *conditions)
+{
+    PL_REQUIRE(!pl_vault_has_retirement(v, &conditions->barring), TEAM_CONSENT);
+    return pl_policy_claim_confirm(v, &conditions->claim);
 }
 
 /* Whoever brings a share, an import or a ticket may know the key. */
@@ -89,20 +95,33 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
 }
 
 pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
-                                 uint8_t out_digest[static 32], const struct pl_turn *t,
+                                 uint8_t out_digest[static 32], struct pl_turn *t,
                                  const struct pl_env *env, const struct pl_api_create *m)
 {
     const struct pl_policy *p = t->policy->policy;
-    struct pl_vouched vouched;
+    struct pl_policy_claim *claim = &t->claim;
     const char *name;
     PL_TRY(find_template(&name, out_digest, env->crypto, t->roster, p));
     if (m->has_voucher && t->change.birth.type == PL_KEY_RAW_SHARE) {
-        PL_TRY(pl_policy_voucher_check(&vouched, env, t->roster, p, &t->facts, m->voucher));
-        name = m->generation == vouched.generation + 1 ? vouched.application : NULL;
+        const struct pl_shown_vouchers shown = {m->voucher, m->vouchers};
+        PL_TRY(pl_policy_voucher_check(claim, env, t->roster, p, &t->facts, shown));
+        const bool fits = claim->is_template || m->generation == claim->what.generation + 1;
+        name = fits ? claim->what.application : NULL;
     }
     *out_cause = why_refused(t, name != NULL);
     *out_name = *out_cause ? NULL : name;
     return PL_OK;
+}
+
+pl_err pl_application_confirm_key(const struct pl_vault *v, struct pl_turn *t)
+{
+    const pl_err e = pl_policy_claim_confirm(v, &t->claim);
+    if (pl_err_code(e) != PL_E_TEAM_CONSENT)
+        return e;
+    return pl_turn_refuse(t, e,
+                          "only one vault vouches for this policy, and this vault has no share "
+                          "with it; update the application's library, or run `pleiad repair --all` "
+                          "first");
 }
 
 void pl_application_note_build(struct pl_turn *t)

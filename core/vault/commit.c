@@ -1,5 +1,6 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
+#include "vault/application.h"
 #include "vault/data_owner.h"
 #include "vault/kv_key.h"
 #include "vault/member/member.h"
@@ -119,6 +120,7 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
     PL_REQUIRE(v->records.n < t->config->keys_max, VAULT_FULL);
     if (pl_vault_find(v, t->handle) && !pl_replaced_copy(v, t))
         return t->received || t->ceremony ? PL_FAIL(KEY_EXISTS) : PL_FAIL(TURN_AGAIN);
+    PL_TRY(pl_application_confirm_key(v, t));
     PL_TRY(pl_check_siblings(v, t));
     PL_TRY(check_owners(v, t));
     PL_TRY(pl_check_source(v, t));

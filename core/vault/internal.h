@@ -10,6 +10,7 @@
 #include "vault/holds_state.h"
 #include "vault/kv_freeze.h"
 #include "vault/map.h"
+#include "vault/policy_voucher.h"
 #include "vault/quota.h"
 #include "vault/team.h"
 #include "vault/versions.h"
@@ -756,6 +757,7 @@ struct pl_turn {
     struct use_request use;
     struct transfer_request transfer;
     struct arrival arrival;
+    struct pl_policy_claim claim; /* create */
     struct ceremony *ceremony; /* in the arena, as the items of a use are; NULL: none */
     struct rebuild *rebuild;   /* likewise */
     bool imitation;            /* an older share in this vault has the commitment of `record` */

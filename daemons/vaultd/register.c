@@ -90,15 +90,14 @@ static pl_err sign_promise(struct request *q)
 static pl_err check_application(struct worker *w, struct pl_register_call *call,
                                 const struct pl_roster *roster)
 {
-    struct pl_retirements barring = {0};
-    PL_TRY(pl_application_check_writer(&barring, call, &w->env, roster));
-    if (!barring.n)
+    struct pl_writer_conditions conditions = {0};
+    PL_TRY(pl_application_check_writer(&conditions, call, &w->env, roster));
+    if (!call->m.has_voucher)
         return PL_OK;
     pthread_mutex_lock(&w->vd->mutex);
-    const bool retired = pl_vault_has_retirement(w->vd->vault, &barring);
+    const pl_err e = pl_application_confirm_writer(w->vd->vault, &conditions);
     pthread_mutex_unlock(&w->vd->mutex);
-    PL_REQUIRE(!retired, TEAM_CONSENT);
-    return PL_OK;
+    return e;
 }
 
 /* Checks the policy or the promises without the mutex. The request names its roster, so it is

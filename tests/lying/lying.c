@@ -6,6 +6,7 @@
  * connection; PL_LIE=busy: of three who ask for evidence two are told to come again; PL_LIE=full:
  * of three requests two find no room; PL_LIE=filled: for the first three seconds none does.
  * With PL_LIE=term, it contributes a wrong term when a lost share is rebuilt.
+ * With PL_VOUCH, it vouches for a policy that no share has: see voucher.c.
  * With PL_LEAK it never lies; the private key of its channel is written to that file.
  * With PL_TELL, the path of a socket, whoever listens there says what is lied: see edit.c. */
 #include "api/api.h"

@@ -62,7 +62,12 @@ struct attempt {
     const char *altered; /* the character after this text is changed; may be NULL */
     int64_t later_s;
     bool by_owner, from_unlisted;
+    bool strict;
+    const char *annex; /* may be NULL */
+    bool twice;        /* the voucher is shown a second time */
 };
+
+static struct pl_policy_claim claim; /* of the last attempt */
 
 static pl_err present(struct attempt a)
 {
@@ -84,8 +89,12 @@ static pl_err present(struct attempt a)
     if (at)
         at[strlen(a.altered)]++;
     env.now = (struct pl_interval){w.now_s + a.later_s, w.now_s + a.later_s};
-    const pl_err e =
-        pl_policy_voucher_check(&what, &env, roster, shown, &facts, pl_wr_span(&voucher));
+    const struct pl_span text = pl_wr_span(&voucher);
+    roster->strict = a.strict;
+    if (a.annex)
+        roster->annex = pl_span_str(a.annex);
+    const pl_err e = pl_policy_voucher_check(&claim, &env, roster, shown, &facts,
+                                             (struct pl_shown_vouchers){text, {&text, a.twice}});
     pl_policy_free(held);
     pl_policy_free(shown);
     world_close(&w);
@@ -93,6 +102,18 @@ static pl_err present(struct attempt a)
 }
 
 TEST(an_app_presents_it_within_the_hour) { CHECK_OK(present((struct attempt){.later_s = 3600})); }
+
+TEST(one_voucher_needs_a_share_under_the_strict_rules_or_beside_a_list_of_builds)
+{
+    static const struct attempt needing[] = {
+        {.strict = true}, {.strict = true, .twice = true}, {.annex = "{\"applications\":{}}"}};
+    CHECK_OK(present((struct attempt){.annex = "{\"holds\":{}}"}));
+    CHECK(!claim.needs_share);
+    for (size_t i = 0; i < sizeof(needing) / sizeof(*needing); i++) {
+        CHECK_OK(present(needing[i]));
+        CHECK(claim.needs_share);
+    }
+}
 
 TEST(anything_else_is_refused)
 {

@@ -55,7 +55,9 @@ static void say_consequences(const struct tool *t, const struct tool_team *team)
     }
     tool_note(t,
               "  like all others, they need the quorum to destroy a key before its seven days are "
-              "over, or to lower a minimum version");
+              "over, or to lower a minimum version;");
+    tool_note(t, "  under a policy that is no template, their applications reshare only to vaults "
+                 "that have a share");
 }
 
 static int propose(struct tool *t, struct tool_team *team)

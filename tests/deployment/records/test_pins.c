@@ -10,7 +10,7 @@ enum { N = 4, ALL = 0xf, HISTORIES = 4, STEPS = 30 };
 
 static struct pl_register ben, cy;
 static struct pl_cell cell = {.name = "db"};
-static uint8_t splits;
+static uint8_t splits, threshold;
 
 static void begin(void)
 {
@@ -20,6 +20,7 @@ static void begin(void)
     cy = desk(ADMIN, 'c');
     ben.by.pins = cy.by.pins = true;
     splits = 0;
+    threshold = 2;
     CHECK_OK(fill(&filled, &ben, PL_FOUND_IF_ALL));
 }
 
@@ -41,7 +42,8 @@ static pl_err split(struct pl_wr *out_file, uint64_t holders)
     const struct pl_span endpoint = PL_LIT("host:1");
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     struct pl_api_descriptor_vault vault[N];
-    struct pl_api_descriptor m = {.generation = ++splits, .k = 2, .name = "db", .vaults.v = vault};
+    struct pl_api_descriptor m = {
+        .generation = ++splits, .k = threshold, .name = "db", .vaults.v = vault};
     for (size_t i = 0; i < N; i++) {
         const uint8_t handle = (uint8_t)(splits * N + i);
         if (!(holders >> i & 1))
@@ -152,6 +154,22 @@ TEST(a_reader_reshares_while_a_holder_is_down)
         CHECK(resolve() == 3 && cell.pins.state == PL_PINS_AGREE);
         CHECK_OK(put(&cy, ALL));
         CHECK(resolve() == 3);
+        end();
+    }
+}
+
+TEST(a_pin_counts_until_k_holders_report_its_lift)
+{
+    for (uint8_t k = 2; k <= 3; k++) {
+        begin();
+        threshold = k;
+        CHECK_OK(put(&ben, k == 2 ? 0xe : ALL));
+        set_down(0x8);
+        CHECK_OK(put(&ben, 0x7));
+        set_down(0x2);
+        CHECK(resolve() == 0 && cell.pins.state == PL_PINS_DISPUTED);
+        set_down(0);
+        CHECK(resolve() == 2);
         end();
     }
 }
