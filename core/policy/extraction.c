@@ -195,7 +195,7 @@ static void find_unlocks(struct search *s)
          one++)
         if (one->of_team && pl_policy_accepts_unlock(p, p->packed + one->packed_at))
             team = p->packed + one->packed_at;
-    if (!team)
+    if (!team || pl_span_zero(pl_span(team, 32))) /* no team has the id of a placeholder */
         return;
     const struct pl_roster *roster = roster_of(s, team);
     say_administrators(s, roster);
@@ -267,6 +267,90 @@ pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
 
 /* ---- A data owner's key ---------------------------------------------------------------------- */
 
+enum { PINS = 4 };
+
+/* The forms of a profile that are known to admit one program and to hide its memory: a TEE under
+ * its vendor's root, and the measurements that together cover all of the program's code. */
+static const struct sound_form {
+    enum pl_tee tee;
+    enum pl_claim pins[PINS];
+} sound_forms[] = {
+    {PL_TEE_SGX, {PL_CLAIM_MRENCLAVE}},
+    {PL_TEE_TDX, {PL_CLAIM_TD_DIGEST}},
+    {PL_TEE_TDX, {PL_CLAIM_MRTD, PL_CLAIM_RTMR0, PL_CLAIM_RTMR1, PL_CLAIM_RTMR2}},
+    {PL_TEE_SNP, {PL_CLAIM_MEASUREMENT}},
+    {PL_TEE_NITRO, {PL_CLAIM_PCR0}},
+    {PL_TEE_NITRO, {PL_CLAIM_PCR1, PL_CLAIM_PCR2}},
+};
+
+static bool has_form(const struct pl_profile *f, const struct sound_form *form)
+{
+    bool has = pl_tee_of_name(pl_span_str(f->tee)) == form->tee;
+    for (size_t i = 0; i < PINS && form->pins[i]; i++)
+        has = has && pl_profile_lists(f, form->pins[i]);
+    return has;
+}
+
+static bool has_sound_form(const struct pl_profile *f)
+{
+    for (size_t i = 0; i < sizeof(sound_forms) / sizeof(*sound_forms); i++)
+        if (has_form(f, &sound_forms[i]))
+            return true;
+    return false;
+}
+
+/* Whether it accepts a machine that a profile without further members would refuse. */
+static bool relaxes_defaults(const struct pl_profile *f)
+{
+    bool relaxes =
+        (f->tcb & ~(PL_TCB_FLOOR | PL_TCB_BIT(PL_TCB_NOT_RATED))) || f->collateral_max_age_s;
+    for (const struct pl_profile_value *v = f->claim; v < f->claim + f->claims; v++)
+        relaxes |= pl_claim_info(v->claim)->use == PL_CLAIM_USE_OPT_IN &&
+                   !pl_span_zero(pl_span(v->want, v->n));
+    return relaxes;
+}
+
+static bool is_simulated(const struct pl_profile *f) { return strncmp(f->tee, "sim-", 4) == 0; }
+
+static bool are_simulated(const struct pl_policy *p, const struct profile *list, unsigned n)
+{
+    struct pl_profile f;
+    for (const struct profile *one = list; one < list + n; one++) {
+        if (one->of_team)
+            continue;
+        pl_profile_unpack(&f, p->packed + one->packed_at);
+        if (!is_simulated(&f))
+            return false;
+    }
+    return true;
+}
+
+bool pl_data_owner_is_simulated(const struct pl_policy *p)
+{
+    return are_simulated(p, p->profile, p->profiles) &&
+           are_simulated(p, p->vault_profile, p->vault_profiles);
+}
+
+static void find_root(struct search *s, const struct profile *one, const struct pl_profile *f)
+{
+    if (f->roots) {
+        pl_say(&s->who, "whoever has the key of a root that profile %s names", one->name);
+        pl_wr_str(&s->how, "forging evidence");
+        tell_way(s, "forge_evidence");
+        return;
+    }
+    say_administrators(s, NULL);
+    pl_say(&s->how, "adding a root of trust, since profile %s names none", one->name);
+    tell_way(s, "add_root");
+}
+
+static void tell_host(struct search *s, const struct profile *one, const char *act, const char *how)
+{
+    pl_say(&s->who, "the host of a machine that matches profile %s", one->name);
+    pl_wr_str(&s->how, how);
+    tell_way(s, act);
+}
+
 /* A build of the application sees the data, so its profile matters as much as a vault's. */
 static void find_exposure(struct search *s, const struct profile *one)
 {
@@ -274,21 +358,23 @@ static void find_exposure(struct search *s, const struct profile *one)
     if (one->of_team) /* find_unlocks() has named the team */
         return;
     pl_profile_unpack(&f, s->p->packed + one->packed_at);
+    const bool has_vendors_root = pl_tee_of_name(pl_span_str(f.tee)) != PL_TEE_NONE &&
+                                  (!is_simulated(&f) || pl_data_owner_is_simulated(s->p));
     if (trusts_signer(&f)) {
         pl_say(&s->who, "whoever has the signing key that profile %s names", one->name);
         pl_wr_str(&s->how, "signing a build");
         tell_way(s, "sign_build");
     }
-    if (f.debug || f.host_readable) {
-        pl_say(&s->who, "the host of a machine that matches profile %s", one->name);
-        pl_wr_str(&s->how, f.debug ? "running it in debug mode" : "reading its memory");
-        tell_way(s, f.debug ? "debug_build" : "read_memory");
-    }
-    if (!f.roots && pl_tee_of_name(pl_span_str(f.tee)) == PL_TEE_NONE) {
-        say_administrators(s, NULL);
-        pl_say(&s->how, "adding a root of trust, since profile %s names none", one->name);
-        tell_way(s, "add_root");
-    }
+    if (!has_vendors_root)
+        find_root(s, one, &f);
+    if (f.debug)
+        tell_host(s, one, "debug_build", "running it in debug mode");
+    else if (f.host_readable)
+        tell_host(s, one, "read_memory", "reading its memory");
+    else if (relaxes_defaults(&f))
+        tell_host(s, one, "weak_isolation", "using the weaker isolation that the profile accepts");
+    else if (has_vendors_root && !trusts_signer(&f) && !has_sound_form(&f))
+        tell_host(s, one, "unmeasured_code", "running code that the profile may not cover");
 }
 
 pl_err pl_data_owner_exposures(const struct pl_policy *p, pl_extraction_fn *tell, void *arg)

@@ -30,8 +30,12 @@ typedef void pl_extraction_fn(void *arg, const struct pl_extraction *way);
 PL_CHECKED pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
                                         const struct pl_roster *roster, pl_extraction_fn *tell,
                                         void *arg);
+/* Whether all the builds that a data owner's policy names run on simulated hardware. */
+bool pl_data_owner_is_simulated(const struct pl_policy *p);
 /* For a data owner's policy: each way to get the key, or the data that it protects, without a
- * further grant. It adds the acts "read_memory" and "add_root". NO_MEMORY. */
+ * further grant. Every profile that is not known to be sound gives at least one. A simulated TEE
+ * counts as the real one only if the whole policy is simulated. It adds the acts "read_memory",
+ * "add_root", "forge_evidence", "weak_isolation" and "unmeasured_code". NO_MEMORY. */
 PL_CHECKED pl_err pl_data_owner_exposures(const struct pl_policy *p, pl_extraction_fn *tell,
                                           void *arg);
 

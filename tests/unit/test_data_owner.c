@@ -1,6 +1,7 @@
 /* Loading a data owner's template or grant: its terms, and the policies that are too weak. */
 #include "policy_world.h"
 #include "policy/data_owner.h"
+#include "policy/extraction.h"
 
 #define PROGRAM(b) "'measurements':{'mrenclave':['" HEX(b) "']},'platforms':'any','tee':'sim-sgx'"
 #define TEAM       "{'team':'" HEX("7e") "'}"
@@ -90,6 +91,50 @@ TEST(malformed_terms_and_weak_policies_are_refused)
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         CHECK(
             policy_is_refused(edited(rows[i].was, rows[i].is), rows[i].code, rows[i].pointer, ""));
+}
+
+static void add_act(void *acts, const struct pl_extraction *way) { pl_wr_str(acts, way->act); }
+
+#define LONG(b)    "['" HEX(b) b b b b b b b b b b b b b b b b "']"
+#define ON(tee, m) "'tee':'" tee "','measurements':{" m "}"
+#define PROGRAM_ON(tee) ON(tee, "'mrenclave':['" HEX("aa") "']")
+#define SGX PROGRAM_ON("sgx")
+#define SNP        ON("snp", "'measurement':" LONG("aa"))
+#define MRTD       "'mrtd':" LONG("aa")
+#define BOOT       ",'rtmr0':" LONG("aa") ",'rtmr1':" LONG("aa")
+
+/* Whether these are the ways to the data, for such a profile of the application on real vaults. */
+static bool exposes(const char *profile, const char *expected)
+{
+    const char *program = strstr(draft, PROGRAM("aa")), *vault = strstr(draft, PROGRAM("01"));
+    const char *rest = program + strlen(PROGRAM("aa"));
+    struct pl_policy *p PL_CLEANUP(free_policy) = load_text(
+        json("%.*s'platforms':'any',%s%.*s'platforms':'any'," SGX "%s", (int)(program - draft),
+             draft, profile, (int)(vault - rest), rest, vault + strlen(PROGRAM("01"))));
+    char text[128];
+    struct pl_wr acts = pl_wr_fixed(text, sizeof(text));
+    return CHECK(p) && pl_data_owner_exposures(p, add_act, &acts) == PL_OK &&
+           !pl_data_owner_is_simulated(p) && pl_span_is(pl_wr_span(&acts), expected);
+}
+
+TEST(only_the_known_forms_of_a_profile_expose_nothing)
+{
+    CHECK(exposes(SGX, "") && exposes(SNP, ""));
+    CHECK(exposes(SNP ",'claims':{'migratable':false}", ""));
+    CHECK(exposes(ON("tdx", MRTD BOOT ",'rtmr2':" LONG("aa")), ""));
+    CHECK(exposes(ON("tdx", "'td_digest':['" HEX("aa") "']"), ""));
+    CHECK(exposes(ON("nitro", "'pcr0':" LONG("aa")), ""));
+    CHECK(exposes(ON("tdx", MRTD), "unmeasured_code"));
+    CHECK(exposes(ON("tdx", MRTD BOOT), "unmeasured_code"));
+    CHECK(exposes(ON("tpm", "'pcr_digest':['" HEX("aa") "']"), "unmeasured_code"));
+    CHECK(exposes(ON("nitro", "'pcr8':" LONG("aa")), "sign_build"));
+    CHECK(exposes(SNP ",'claims':{'migratable':true}", "weak_isolation"));
+    CHECK(exposes(SNP ",'claims':{'vmpl':2}", "weak_isolation"));
+    CHECK(exposes(SGX ",'tcb':['OutOfDate']", "weak_isolation"));
+    CHECK(exposes(SGX ",'collateral_max_age':'30d'", "weak_isolation"));
+    CHECK(exposes(PROGRAM_ON("sim-sgx"), "add_root"));
+    CHECK(exposes(PROGRAM_ON("custom-ours"), "add_root"));
+    CHECK(exposes(PROGRAM_ON("custom-ours") ",'roots':['" HEX("bb") "']", "forge_evidence"));
 }
 
 TEST_MAIN()
