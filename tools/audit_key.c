@@ -2,15 +2,21 @@
 
 #include <stdlib.h>
 
+static int begin(struct audit_key *k, struct tool *t)
+{
+    if (tool_anchor_is_grant(t))
+        return tool_seats_begin_owned(t, &k->s);
+    k->s.j.identity = tool_text(t, "identity");
+    k->s.j.identity_only = k->s.j.identity != NULL;
+    const int code = tool_job_begin(t, &k->s.j, tool_job_who(t, TOOL_OWNER));
+    return code < 0 ? tool_seats_attach(t, &k->s) : code;
+}
+
 int audit_key_open(struct audit_key *k, struct tool *t)
 {
     k->t = t;
     k->s.name = tool_text(t, "name");
-    k->s.j.identity = tool_text(t, "identity");
-    k->s.j.identity_only = k->s.j.identity != NULL;
-    int code = tool_job_begin(t, &k->s.j, tool_job_who(t, TOOL_OWNER));
-    if (code < 0)
-        code = tool_seats_attach(t, &k->s);
+    const int code = begin(k, t);
     if (code >= 0)
         return code;
     k->options.size = sizeof(k->options);

@@ -1,3 +1,4 @@
+#include "pleiad/data_owner.h"
 #include "pleiad/key.h"
 #include "tools/job.h"
 #include "base/message.h"
@@ -21,6 +22,7 @@ static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
     if (who == TOOL_APP && (pl_app_attested(j->app) || !j->identity))
         tool_note(t, "%s is not measured input of this process: trusted as a file", path);
     PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
+    PL_REQUIRE(!pl_is_data_owners((struct pl_bytes){text.p, text.n}), GRANT_REQUIRED);
     return pl_anchor_read(&j->anchor, j->app, text.p, text.n);
 }
 
@@ -52,6 +54,12 @@ int tool_job_begin(struct tool *t, struct tool_job *j, enum tool_who who)
     e = open_anchor(t, j, who);
     if (e == PL_OK)
         return tool_key_settle(t, j, who);
+    if (pl_err_code(e) == PL_E_GRANT_REQUIRED) {
+        tool_fail_as(t, tool_text(t, "anchor"), e,
+                     "this command takes no data owner's grant; the owner reads their key with "
+                     "`pleiad key status` and `audit read`, and changes it with `grant amend`");
+        return TOOL_REFUSED;
+    }
     int code = tool_app_fail(t, j->app, tool_text(t, "anchor"), e);
     if (who == TOOL_APP_STRICT && pl_err_code(e) == PL_E_FILE_MISSING)
         tool_note(t, "start it with the anchor as measured input (pleiad sim run --measured), or "

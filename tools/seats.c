@@ -1,11 +1,16 @@
 #include "tools/seats.h"
+#include "platform/platform.h"
+#include "pleiad/data_owner.h"
+#include "pleiad/team.h"
 #include "policy/change.h"
+#include "tools/cli/session.h"
 #include "tools/policy_diff.h"
 #include "tools/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct pl_recover_order tool_seats_order(const struct tool *t, const struct tool_seats *s)
@@ -59,6 +64,36 @@ int tool_seats_begin(struct tool *t, struct tool_seats *s)
     return code < 0 ? tool_seats_attach(t, s) : code;
 }
 
+/* A pipe cannot be read twice, so only a regular file is looked at. */
+bool tool_anchor_is_grant(const struct tool *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_FILE_MAX);
+    const char *path = tool_text(t, "anchor");
+    struct stat file;
+    return path && stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
+           pl_file_read(&text, path, TOOL_FILE_MAX) == PL_OK &&
+           pl_is_data_owners((struct pl_bytes){text.p, text.n});
+}
+
+int tool_seats_begin_owned(struct tool *t, struct tool_seats *s)
+{
+    const char *identity = tool_text(t, "identity"), *path = tool_text(t, "descriptor");
+    char own[PL_HSM_PATH_SIZE];
+    if (!identity && pl_folder_key_name(own, tool_home_name(t)) == PL_OK &&
+        (!pl_signing_key_names_file(own) || tool_exists(own)))
+        identity = own;
+    const int code = tool_connect(&s->hsm, t, PL_HSM_CONFIG(), identity);
+    if (code >= 0)
+        return code;
+    pl_err e = tool_read(&s->descriptor, path, TOOL_FILE_MAX);
+    if (e == PL_OK)
+        e = pl_admin_load(&s->admin, s->hsm, s->descriptor.p, s->descriptor.n, s->name);
+    if (e != PL_OK)
+        return tool_use_fail(t, path, e);
+    s->vaults = pl_admin_key(s->admin)->vaults;
+    return -1;
+}
+
 void tool_seats_end(struct tool_seats *s)
 {
     for (size_t i = 0; i < s->vaults; i++) {
@@ -66,6 +101,7 @@ void tool_seats_end(struct tool_seats *s)
         pl_policy_free(s->at[i].next);
     }
     pl_admin_close(s->admin);
+    pl_hsm_close(s->hsm);
     tool_approvals_end(&s->approvals);
     tool_job_end(&s->j);
     pl_crypto_free(s->crypto);

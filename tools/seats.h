@@ -15,6 +15,7 @@ struct tool_seats {
     struct tool_approvals approvals;
     struct pl_crypto *crypto;
     struct pl_wr descriptor;
+    struct pl_hsm *hsm; /* only after tool_seats_begin_owned() */
     struct pl_admin *admin;
     size_t vaults;
     struct tool_seat {
@@ -24,7 +25,12 @@ struct tool_seats {
 /* Opens the handle as the options say, and contacts no vault. End it in either case. The caller is
  * the owner, unless --identity is given without --as owner. */
 int tool_seats_begin(struct tool *t, struct tool_seats *s);
-/* The same for a job that has begun. */
+/* Whether --anchor is a data owner's grant. */
+bool tool_anchor_is_grant(const struct tool *t);
+/* Opens the handle of that grant's key, which can read only its state and its log. The caller is
+ * --identity, or else the folder's key. The job stays without an app and an anchor. */
+int tool_seats_begin_owned(struct tool *t, struct tool_seats *s);
+/* tool_seats_begin() for a job that has begun. */
 int tool_seats_attach(struct tool *t, struct tool_seats *s);
 /* The key, for a call that needs no handle. */
 struct pl_recover_order tool_seats_order(const struct tool *t, const struct tool_seats *s);

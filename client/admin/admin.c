@@ -40,6 +40,7 @@ void pl_admin_close(struct pl_admin *admin)
     if (!admin)
         return;
     forget(admin);
+    pl_hsm_key_close(admin->owned);
     pl_wr_free(&admin->descriptor);
     free(admin->path);
     free(admin);
@@ -146,6 +147,8 @@ static pl_err read_descriptor(struct pl_admin *a, const char *path)
     pl_wr_bytes(&a->descriptor, pl_span(a->key.descriptor, a->key.descriptor_bytes));
     PL_TRY(pl_wr_end(&a->descriptor));
     a->key.descriptor = a->descriptor.p;
+    if (a->hsm->grant.n && !pl_hsm_descriptor_type(a->descriptor.p, a->descriptor.n))
+        return pl_admin_find_owned(a);
     PL_TRY(pl_descriptor_verify(&a->info, a->app, &a->key));
     pl_descriptor_follow(&a->info, a->key.anchor);
     a->key.name = a->info.name;
@@ -290,6 +293,8 @@ pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op)
 pl_err pl_admin_status(struct pl_admin *admin)
 {
     PL_TRY(pl_admin_begin(admin));
+    if (admin->owned)
+        return pl_admin_leave(admin, pl_admin_owned_status(admin));
     const struct pl_recover_order order = pl_admin_order(admin, NULL);
     return pl_admin_leave(admin, pl_keys_status(admin->app, &order, &admin->report));
 }

@@ -23,6 +23,7 @@ struct pl_admin {
     struct pl_wr descriptor; /* behind `key`, unless the handle is attached */
     char *path;              /* of the descriptor; NULL: none */
     struct pl_descriptor_info info;
+    struct pl_hsm_key *owned; /* a data owner's key, with a replica for each of info.vault */
 
     /* The rest is cleared by pl_admin_begin(). */
     struct pl_report report; /* the first error of each vault */
@@ -85,6 +86,17 @@ PL_CHECKED pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op);
 /* The `seen` of a policy. */
 PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
                                   const struct pl_policy *p);
+
+/* ---- owned.c --------------------------------------------------------------------------------- */
+
+/* Opens a->key.descriptor under the grant of a->hsm, and asks the listed vaults which of them have
+ * the key. Call it between pl_admin_enter() and pl_admin_leave(), like the next two. */
+PL_CHECKED pl_err pl_admin_find_owned(struct pl_admin *a);
+/* Fills a->report with the state of each copy. */
+PL_CHECKED pl_err pl_admin_owned_status(struct pl_admin *a);
+/* pl_vault_call() for a GET at vault i, whose evidence the grant must accept. */
+PL_CHECKED pl_err pl_admin_owned_get(struct pl_answer *out, struct pl_admin *a, size_t i,
+                                     const char *path);
 
 /* ---- policy.c -------------------------------------------------------------------------------- */
 

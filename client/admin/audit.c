@@ -23,13 +23,22 @@ struct visit {
 
 /* ---- The reader ------------------------------------------------------------------------------ */
 
-static pl_err prepare(struct pl_audit_reader *r)
+static void locate_owned(struct pl_audit_reader *r)
+{
+    const struct pl_hsm_key *key = r->admin->owned;
+    for (size_t i = 0; i < key->replicas; i++) {
+        r->vault[i].place = key->replica[i].place;
+        memcpy(r->vault[i].prefix, key->replica[i].prefix, sizeof(r->vault[i].prefix));
+        r->vault[i].successor = true; /* no vault has signed for the handle */
+    }
+}
+
+static pl_err locate(struct pl_audit_reader *r)
 {
     struct pl_admin *a = r->admin;
     const size_t vaults = a->info.vaults;
     PL_TRY(pl_descriptor_verify(&a->info, a->app, &a->key));
     PL_ASSERT(a->info.vaults == vaults);
-    a->report.vaults = vaults;
     for (size_t i = 0; i < vaults; i++) {
         struct pl_place *place = &r->vault[i].place;
         const struct pl_api_listed_vault *successor =
@@ -41,6 +50,17 @@ static pl_err prepare(struct pl_audit_reader *r)
                 *place = a->key.place[k];
     }
     pl_descriptor_follow(&a->info, a->key.anchor);
+    return PL_OK;
+}
+
+static pl_err prepare(struct pl_audit_reader *r)
+{
+    struct pl_admin *a = r->admin;
+    if (a->owned)
+        locate_owned(r);
+    else
+        PL_TRY(locate(r));
+    a->report.vaults = a->info.vaults;
     return r->options.log_policy.n
                ? pl_trust_read(a->app->crypto, &r->log_policy, pl_span_of(r->options.log_policy))
                : PL_OK;
@@ -105,7 +125,8 @@ static pl_err get(const struct visit *x, const char *path, struct pl_answer *out
                                         .method = "GET",
                                         .path = path,
                                         .deadline_ms = a->key.deadline_ms};
-    return pl_vault_call(a->app, &order, out, &a->report.vault[x->i]);
+    return a->owned ? pl_admin_owned_get(out, a, x->i, path)
+                    : pl_vault_call(a->app, &order, out, &a->report.vault[x->i]);
 }
 
 /* Reads the log's key from the vault's signed key list. The vault must be the one that signed for

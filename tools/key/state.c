@@ -89,11 +89,24 @@ static bool conclude(pl_err *e, struct tool *t, const struct tool_job *j)
     return is_lost;
 }
 
+static int owned_status(struct tool *t, struct tool_seats *s)
+{
+    const int code = tool_seats_begin_owned(t, s);
+    if (code >= 0)
+        return code;
+    tool_note(t, "the key is called %s", pl_admin_key(s->admin)->name);
+    pl_err e = pl_admin_status(s->admin);
+    s->j.report = *pl_admin_report(s->admin);
+    return conclude(&e, t, &s->j) ? TOOL_REFUSED : tool_seats_done(t, &s->j, e);
+}
+
 int tool_key_status(struct tool *t)
 {
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {.name = tool_text(t, "name"),
                                                       .otherwise = TOOL_APP};
     bool unfinished;
+    if (tool_anchor_is_grant(t))
+        return owned_status(t, &s);
     const int code = tool_seats_begin(t, &s);
     if (code >= 0)
         return code;
