@@ -1,5 +1,6 @@
 /* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
 #include "platform/platform.h"
+#include "pleiad/data_owner.h"
 #include "private/cleanup.h"
 #include "tools/team/logins.h"
 #include "tools/console/send.h"
@@ -61,6 +62,28 @@ static int add_member(struct tool *t, struct tool_team *team, const char *argume
     return code;
 }
 
+static void warn_of_replacement(const struct tool *t, const char *name, struct pl_bytes policy)
+{
+    if (pl_is_data_owners(policy))
+        tool_note(t,
+                  "this replaces the template %s for new users; an existing key keeps its builds "
+                  "until its owner signs the new template",
+                  name);
+    else
+        tool_note(
+            t,
+            "warning: this replaces the policy %s, but existing keys keep theirs; if it drops "
+            "a build, run `pleiad profile retire --key '%s/*' BUILD` once it is in force",
+            name, name);
+}
+
+static bool promotes_automatically(struct pl_span policy)
+{
+    const struct pl_span lifecycle = pl_json_member(policy, "lifecycle");
+    return pl_json_member(lifecycle, "auto_migrate_to_next_attestation_profile").n > 0;
+}
+
+/* Applications create keys under an approved policy without further confirmation. */
 static int add_one(struct tool *t, struct tool_team *team, const char *argument)
 {
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
@@ -68,16 +91,14 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
     if (!path)
         return add_member(t, team, argument);
     const int code = read_document(t, &policy, path);
-    if (code < 0 && tool_team_find(team, "policies", argument).n)
-        tool_note(
-            t,
-            "warning: this replaces the policy %s, but existing keys keep theirs; if it drops "
-            "a build, run `pleiad profile retire --key '%s/*' BUILD` once it is in force",
-            argument, argument);
-    return code >= 0
-               ? code
-               : change(t, team, path,
-                        PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));
+    if (code >= 0)
+        return code;
+    if (promotes_automatically(pl_wr_span(&policy)) && !tool_flag(t, "auto-migrate"))
+        return tool_fail(t, path, PL_FAIL(POLICY_MIGRATES));
+    if (tool_team_find(team, "policies", argument).n)
+        warn_of_replacement(t, argument, (struct pl_bytes){policy.p, policy.n});
+    return change(t, team, path,
+                  PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));
 }
 
 static int remove_one(struct tool *t, struct tool_team *team, const char *name)
@@ -149,6 +170,8 @@ static bool changes_members(const struct tool *t)
 static int add(struct tool *t)
 {
     unsigned replies = 0;
+    if (tool_flag(t, "auto-migrate") && !tool_text(t, "policy"))
+        return tool_usage(t, "--auto-migrate goes with --policy");
     for (unsigned i = 0; !changes_members(t) && i < t->n_args; i++)
         replies += names_reply(t->args[i]);
     if (replies && tool_text(t, "to") && tool_text(t, "out"))
@@ -326,6 +349,7 @@ static const struct tool_opt add_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "instead, approve this policy as NAME, so that its apps and clients can create keys"},
+    TOOL_MIGRATE_OPT,
     {.name = "logins",
      .arg = TOOL_FILE,
      .meta = "FILE",
