@@ -65,6 +65,8 @@ static int issue(struct tool *t)
         return tool_data_grant_issue(t, (struct pl_bytes){text.p, text.n});
     if (tool_text(t, "identity"))
         return tool_usage(t, "--identity goes with a data owner's template");
+    if (tool_flag(t, "details"))
+        return tool_usage(t, "--details goes with a data owner's template");
     if (pl_team_is_folder(tool_home_name(t)))
         return tool_not_for_team(t, "a team has no grants; approve the policy with `pleiad team "
                                     "add --policy FILE NAME`, and give the application that file");
@@ -173,6 +175,7 @@ static const struct tool_opt issue_opts[] = {
      .help = "the validity period (default 1)"},
     TOOL_MIGRATE_OPT,
     TOOL_DATA_OWNER_KEY_OPT,
+    TOOL_DATA_OWNER_DETAILS_OPT,
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     {0},
 };

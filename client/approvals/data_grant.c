@@ -1,6 +1,7 @@
 /* Drafting, describing and signing the grants of a data owner, all without a vault. */
 #include "client/hsm/data_owner.h"
 #include "client/admin/admin.h"
+#include "client/approvals/consent.h"
 #include "client/identity/signing_key.h"
 #include "policy/change.h"
 #include "policy/extraction.h"
@@ -219,6 +220,7 @@ static void put_field(struct pl_jw *j, const struct pl_policy *p, const char *na
 
 static pl_err describe_policy(struct pl_jw *j, const struct pl_data_grant *g)
 {
+    struct pl_wr words PL_CLEANUP(pl_wr_free) = pl_wr_heap(DESCRIPTION_BYTES);
     uint8_t template[PL_SHA256_BYTES];
     PL_TRY(pl_data_owner_template_sha256(g->crypto, template, g->policy));
     pl_put_text(j, "app", g->terms->app);
@@ -230,6 +232,9 @@ static pl_err describe_policy(struct pl_jw *j, const struct pl_data_grant *g)
     pl_jw_put_open(j, "readers", '[');
     PL_TRY(pl_data_owner_exposures(g->policy, put_reader, j));
     pl_jw_close(j, ']');
+    pl_jw_put_bool(j, "simulated", pl_data_owner_is_simulated(g->policy));
+    PL_TRY(pl_consent_say_readers(&words, g->policy));
+    pl_jw_put_str(j, "who_else", pl_wr_span(&words));
     return PL_OK;
 }
 
@@ -271,11 +276,25 @@ static void say_new_terms(struct pl_wr *w, const struct pl_data_owner *was,
         pl_wr_str(w, " Its serial is NOT the next one.");
 }
 
+static void put_sentences(struct pl_jw *j, const char *name, const struct pl_wr *words)
+{
+    pl_jw_put_str(j, name, words->n ? pl_span_sub(pl_wr_span(words), 1, words->n - 1) : PL_LIT(""));
+}
+
+static pl_err describe_access(struct pl_jw *j, const struct pl_data_grant *g)
+{
+    struct pl_wr decision PL_CLEANUP(pl_wr_free) = pl_wr_heap(DESCRIPTION_BYTES);
+    PL_TRY(pl_consent_say_access(&decision, g->policy));
+    put_sentences(j, "decision", &decision);
+    return PL_OK;
+}
+
 static pl_err describe_changes(struct pl_jw *j, const struct pl_data_grant *g, struct pl_span text)
 {
     struct pl_data_grant was PL_CLEANUP(pl_data_grant_free) = {0};
     struct pl_data_grant same_terms PL_CLEANUP(pl_data_grant_free) = {0};
     struct pl_wr words PL_CLEANUP(pl_wr_free) = pl_wr_heap(DESCRIPTION_BYTES);
+    struct pl_wr decision PL_CLEANUP(pl_wr_free) = pl_wr_heap(DESCRIPTION_BYTES);
     PL_TRY(pl_data_grant_read(&was, text));
     PL_TRY(check_same_key(was.terms, g->terms));
     if (g->terms->serial)
@@ -283,9 +302,13 @@ static pl_err describe_changes(struct pl_jw *j, const struct pl_data_grant *g, s
     PL_TRY(compose(&same_terms, g->policy, was.terms,
                    pl_data_owner_principal(g->terms->serial ? g->policy : was.policy),
                    pl_data_owner_proof(was.policy)));
+    PL_TRY(pl_consent_say_change(&decision, was.policy, same_terms.policy));
+    pl_wr_bytes(&decision, pl_wr_span(&words));
+    pl_wr_str(&decision, decision.n ? "" : " It changes nothing.");
+    PL_TRY(pl_wr_end(&decision));
     PL_TRY(pl_policy_say_change(&words, was.policy, same_terms.policy));
-    pl_jw_put_str(j, "changes",
-                  words.n ? pl_span_sub(pl_wr_span(&words), 1, words.n - 1) : PL_LIT(""));
+    put_sentences(j, "decision", &decision);
+    put_sentences(j, "changes", &words);
     return PL_OK;
 }
 
@@ -301,7 +324,7 @@ pl_err pl_data_grant_describe(struct pl_hsm_result **out, struct pl_bytes docume
     pl_jw_open(&j, '{');
     PL_TRY(describe_terms(&j, &g));
     PL_TRY(describe_policy(&j, &g));
-    PL_TRY(previous.n ? describe_changes(&j, &g, pl_span_of(previous)) : PL_OK);
+    PL_TRY(previous.n ? describe_changes(&j, &g, pl_span_of(previous)) : describe_access(&j, &g));
     pl_jw_close(&j, '}');
     return pl_result_of(out, &text, 0);
 }

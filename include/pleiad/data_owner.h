@@ -43,7 +43,8 @@ PL_API_CHECKED pl_err pl_data_grant_draft(struct pl_hsm_result **out,
 
 /* Describes a template, draft or grant as JSON, and verifies a grant's signature; libpleiad-sdk(3)
  * lists the members under grant.show. With `previous`, which may be empty, it also says what
- * changes. Show the owner `readers` and `changes` before they sign. */
+ * changes. Show the owner `decision` and `who_else` before they sign; `changes` and `readers`
+ * give the details. */
 PL_API_CHECKED pl_err pl_data_grant_describe(struct pl_hsm_result **out, struct pl_bytes document,
                                              struct pl_bytes previous);
 

@@ -12,7 +12,12 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { FILE_BYTES = 256 * 1024, DECISION_S = 600, CREATION_S = 7 * 86400 };
+enum {
+    FILE_BYTES = 256 * 1024,
+    DESCRIPTION_BYTES = 2048,
+    DECISION_S = 600,
+    CREATION_S = 7 * 86400
+};
 
 static pthread_mutex_t storing = PTHREAD_MUTEX_INITIALIZER;
 
@@ -79,6 +84,34 @@ static pl_err read_offer(struct terms *t, const struct call *call, const char *p
     return PL_OK;
 }
 
+static void offer_path(char out[static PATH_MAX], const struct call *call, const char *suffix)
+{
+    (void)snprintf(out, PATH_MAX, "%s/%s%s", call->console->config->data_owners, call->subject,
+                   suffix);
+}
+
+/* What the provider says about the offer. A faulty file is only logged, and gives NULL. */
+static json_t *read_description(const struct call *call)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX];
+    offer_path(path, call, DESCRIPTION_SUFFIX);
+    pl_err e = pl_input_read(&text, path, DESCRIPTION_BYTES);
+    if (e == PL_OK && !pl_utf8_ok(pl_wr_span(&text)))
+        e = PL_FAIL(JSON_UTF8);
+    if (e != PL_OK && pl_err_code(e) != PL_E_FILE_MISSING)
+        pl_event_error("description-unusable", path, e);
+    const struct pl_span words = pl_trimmed(pl_wr_span(&text));
+    return e == PL_OK && words.n ? json_stringn((const char *)words.p, words.n) : NULL;
+}
+
+static bool has_declined(const struct call *call, const json_t *offer)
+{
+    struct pl_wr digest PL_CLEANUP(pl_wr_free) = {0};
+    return offer && read_own(&digest, call, DECLINED_SUFFIX) == PL_OK &&
+           pl_span_is(pl_trimmed(pl_wr_span(&digest)), text_of(offer, "template_sha256"));
+}
+
 /* An unusable template does not keep an owner from freezing or deleting their key. */
 static pl_err read_terms(struct terms *t, const struct call *call)
 {
@@ -86,8 +119,7 @@ static pl_err read_terms(struct terms *t, const struct call *call)
     PL_TRY(read_own(&t->grant_text, call, GRANT_SUFFIX));
     if (t->grant_text.n)
         PL_TRY(describe(&t->grant, bytes_of(&t->grant_text), (struct pl_bytes){0}));
-    (void)snprintf(path, sizeof(path), "%s/%s" TEMPLATE_SUFFIX, call->console->config->data_owners,
-                   call->subject);
+    offer_path(path, call, TEMPLATE_SUFFIX);
     const pl_err e = read_offer(t, call, path);
     if (e != PL_OK)
         pl_event_error("template-unusable", path, e);
@@ -119,8 +151,10 @@ struct reply grant_deliver(const struct call *call)
     if (e != PL_OK)
         pl_event(PL_LOG_WARN, "grant-undelivered", "data_owner", call->person, "key", call->subject,
                  "error", pl_error_name(e), "detail", pl_hsm_detail(), NULL);
-    return reply_ok(json_pack("{sO?,sO?,sb,ss}", "grant", t.grant, "offer", t.offer, "created",
-                              created, "error", e == PL_OK ? "" : pl_error_name(e)));
+    return reply_ok(json_pack("{sO?,sO?,so?,sb,sb,ss}", "grant", t.grant, "offer", t.offer,
+                              "description", t.offer ? read_description(call) : NULL, "declined",
+                              has_declined(call, t.offer), "created", created, "error",
+                              e == PL_OK ? "" : pl_error_name(e)));
 }
 
 static pl_err draft_first(struct pl_hsm_result **out, const struct call *call,
@@ -155,6 +189,33 @@ static struct reply refuse_changed(void)
                         "This key or its offer has changed. Reload the page, and choose again.");
 }
 
+static bool names_offer(const struct call *call, const struct terms *t)
+{
+    return json_equal(json_object_get(call->json, "template"),
+                      json_object_get(t->offer, "template_sha256"));
+}
+
+/* The body has the digest of the `template` that the page has shown. Nothing is signed, and the
+ * offer can still be accepted. */
+struct reply grant_decline(const struct call *call)
+{
+    struct terms t PL_CLEANUP(terms_free) = {0};
+    char path[PATH_MAX];
+    pl_err e = read_terms(&t, call);
+    if (e != PL_OK)
+        return own_error(call, e);
+    if (!names_offer(call, &t))
+        return refuse_changed();
+    person_path(path, call, call->subject, DECLINED_SUFFIX);
+    e = pl_file_write(path, pl_span_str(text_of(t.offer, "template_sha256")), 0644,
+                      PL_FILE_REPLACE);
+    if (e != PL_OK)
+        return own_error(call, e);
+    pl_event(PL_LOG_INFO, "decision", "data_owner", call->person, "key", call->subject, "answer",
+             "decline", NULL);
+    return grant_deliver(call);
+}
+
 /* The body has a `state`, or the digest of the `template` that the page has shown. */
 struct reply grant_begin(const struct call *call)
 {
@@ -166,9 +227,7 @@ struct reply grant_begin(const struct call *call)
     pl_err e = read_terms(&t, call);
     if (e != PL_OK)
         return own_error(call, e);
-    if (state ? !t.grant
-              : !json_equal(json_object_get(call->json, "template"),
-                            json_object_get(t.offer, "template_sha256")))
+    if (state ? !t.grant : !names_offer(call, &t))
         return refuse_changed();
     e = draft(&text, call, &t, state);
     if (e == PL_OK)
@@ -195,6 +254,13 @@ static pl_err store(const struct call *call, struct pl_bytes grant, const char *
     return pl_file_write(path, pl_span(grant.p, grant.n), 0644, PL_FILE_REPLACE);
 }
 
+static void forget_refusal(const struct call *call)
+{
+    char path[PATH_MAX];
+    person_path(path, call, call->subject, DECLINED_SUFFIX);
+    (void)unlink(path); /* there usually is none */
+}
+
 /* The grant is stored first, so that no vault has a serial that the next draft would repeat. */
 struct reply grant_finish(const struct call *call)
 {
@@ -215,6 +281,8 @@ struct reply grant_finish(const struct call *call)
     pthread_mutex_unlock(&storing);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_GRANT_OUTDATED ? refuse_changed() : own_error(call, e);
+    if (strcmp(text_of(decision, "answer"), "consent") == 0)
+        forget_refusal(call);
     pl_event(PL_LOG_INFO, "decision", "data_owner", call->person, "key", call->subject, "answer",
              text_of(decision, "answer"), NULL);
     return grant_deliver(call);

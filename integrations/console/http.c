@@ -41,6 +41,7 @@ static const struct route {
     {"POST", "/api/own/keys/*/begin", ROLE_DATA_OWNER, consent_begin},
     {"POST", "/api/own/keys/*/finish", ROLE_DATA_OWNER, consent_finish},
     {"POST", "/api/own/grants/*/deliver", ROLE_DATA_OWNER, grant_deliver},
+    {"POST", "/api/own/grants/*/decline", ROLE_DATA_OWNER, grant_decline},
     {"POST", "/api/own/grants/*/begin", ROLE_DATA_OWNER, grant_begin},
     {"POST", "/api/own/grants/*/finish", ROLE_DATA_OWNER, grant_finish},
     {"GET", "/api/requests", ROLE_APPROVER, request_list},

@@ -2,7 +2,9 @@
  *
  *   console.json        the principal under which the console presents their decisions
  *   KEY.template        offers everybody a key of their own, or a new build for it
+ *   KEY.description     what the provider says about that offer
  *   NAME/KEY.grant      their newest grant for such a key
+ *   NAME/KEY.declined   the digest of the template that they have declined
  *   NAME/passkey.json   the principal of their passkey, written once when they register
  *   NAME/KEY.key        the descriptors of their keys
  *   NAME/anchor.json    the anchor of those keys, if it is not the console's

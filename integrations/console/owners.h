@@ -13,6 +13,8 @@ PL_CHECKED pl_err owners_start(const struct console *c);
 #define KEY_SUFFIX      ".key"
 #define GRANT_SUFFIX    ".grant"
 #define TEMPLATE_SUFFIX ".template"
+#define DESCRIPTION_SUFFIX ".description"
+#define DECLINED_SUFFIX ".declined"
 void person_path(char out[static PATH_MAX], const struct call *call, const char *file,
                  const char *suffix);
 /* The details of a local error name the operator's files, so they go only to the log. */
@@ -37,6 +39,6 @@ handler consent_begin, consent_finish;
 
 /* ---- grants.c -------------------------------------------------------------------------------- */
 
-handler grant_deliver, grant_begin, grant_finish;
+handler grant_deliver, grant_decline, grant_begin, grant_finish;
 
 #endif

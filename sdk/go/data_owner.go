@@ -60,7 +60,7 @@ func (c *Client) AmendGrant(ctx context.Context, previous, template, state strin
 	return c.grant(ctx, "grant.draft", Args{"previous": previous, "policy": template, "state": state})
 }
 
-// A Grant describes a template, a draft or a signed grant. Show the owner Readers and Changes before
+// A Grant describes a template, a draft or a signed grant. Show the owner Decision and WhoElse before
 // they sign. The action "grant.show" returns further members.
 type Grant struct {
 	Kind      string          `json:"kind"` // "template", "draft" or "grant"
@@ -76,6 +76,8 @@ type Grant struct {
 	Template  string          `json:"template_sha256"` // the digest of its template
 	Challenge string          `json:"challenge"`       // what a passkey signs, in base64url
 	Seen      string          `json:"statement_sha256"`
+	Decision  string          `json:"decision"` // what the owner agrees to, in plain words
+	WhoElse   string          `json:"who_else"` // the readers in one sentence
 }
 
 // ShowGrant describes a document, and verifies its signature if it has one. Previous may be empty.

@@ -2,15 +2,18 @@
 """A data owner's grants, descriptor and frozen key, in the formats of 399396a2. TAP.
 
     data_owners.py            opens 399396a2/data_owners.tar.gz
+    data_owners.py --console  also opens 399396a2/note.declined, the later record of a refusal of its template
     data_owners.py --write    wrote it; never write it again
 """
 import json
 import os
+import shutil
 import subprocess
 import sys
 import time
 
 from released import Commands, Folder
+from harness.consoles import Console
 from harness.e2e_scene import ok, play, work
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -57,6 +60,25 @@ def test():
     ok("the key is still frozen", b"frozen by its owner" in f.run("unwrap", "note.blob", *OWNER, "first.grant").stderr)
     decide(f, "frozen.grant", "active")
     ok("the next grant opens its data", f.must("unwrap", "note.blob", *OWNER, "active.grant").stdout == f.read("note"))
+    if "--console" in sys.argv:
+        declined()
+
+
+def declined():
+    """The console's file for an owner who has declined this template, which has only its digest."""
+    os.makedirs(f.path("data/bob"))
+    shutil.copy(f.path("template.json"), f.path("data/note.template"))
+    shutil.copy(os.path.join(HERE, "399396a2", "note.declined"), f.path("data/bob"))
+    os.environ.update(f.env)
+    Console.address = f.address
+    console = Console(0, "--dir", f.path("home"), "--data-owners", f.path("data"))
+    try:
+        for name in "bob", "carol":
+            link = f.must("console", "--invite", "data-owner", "--name", name).stdout.decode()
+            answer = console.send("/api/own/grants/note/deliver", {}, console.sign_in(link))[1]
+            ok(f"the console knows whether {name} has declined", answer["declined"] == (name == "bob"))
+    finally:
+        console.stop()
 
 
 if "--write" in sys.argv:

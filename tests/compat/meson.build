@@ -125,7 +125,8 @@ test('compat_unlock', find_program('unlock.py'), env: compat_env, depends: compa
   protocol: 'tap', timeout: 240)
 test('compat_generations', simulated, args: files('generations.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
-test('compat_data_owners', simulated, args: files('data_owners.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+test('compat_data_owners', simulated, args: [files('data_owners.py')] + (get_option('console') ? ['--console'] : []),
+  env: compat_env, depends: compat_depends + (get_option('console') ? [pleiad_console] : []), suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 foreach name, commit : {'compat_applications': '9f9f70f5', 'compat_retirement': '15b55c0f'}
   test(name, simulated, args: [files('applications.py'), commit], env: compat_env, depends: compat_depends,

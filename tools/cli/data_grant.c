@@ -40,33 +40,40 @@ static void put_readers(FILE *to, struct pl_span readers)
 {
     struct pl_span reader;
     struct pl_json j;
-    if (pl_span_is(readers, "[]"))
-        fputs("Only these builds can read the data. The team cannot add one without the owner.\n",
-              to);
     pl_json_init(&j, readers);
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &reader);) {
-        put_string(to, reader);
-        fputc('\n', to);
-    }
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &reader);)
+        put_row(to, "reader", reader);
 }
 
-pl_err tool_data_grant_print(FILE *to, struct pl_bytes document, struct pl_bytes previous)
+static void put_details(FILE *to, struct pl_span json)
 {
     static const char *const rows[][2] = {
         {"document", "kind"}, {"application", "app"}, {"team", "team"},
         {"key", "name"},      {"type", "type"},       {"owner", "owner"},
         {"serial", "serial"}, {"state", "state"},     {"create by", "create_until"}};
-    struct pl_hsm_result *description;
-    PL_TRY(pl_data_grant_describe(&description, document, previous));
-    const struct pl_span json = pl_span_str(pl_hsm_result_bytes(description, NULL));
+    fputc('\n', to);
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         put_row(to, rows[i][0], pl_json_member(json, rows[i][1]));
     put_profiles(to, "build", pl_json_member(json, "profiles"));
     put_profiles(to, "vault build", pl_json_member(json, "vault_profiles"));
     put_row(to, "changes", pl_json_member(json, "changes"));
     put_readers(to, pl_json_member(json, "readers"));
+}
+
+pl_err tool_data_grant_print(FILE *to, struct pl_bytes document, struct pl_bytes previous,
+                             bool with_details)
+{
+    struct pl_hsm_result *description;
+    PL_TRY(pl_data_grant_describe(&description, document, previous));
+    const struct pl_span json = pl_span_str(pl_hsm_result_bytes(description, NULL));
+    put_string(to, pl_json_member(json, "decision"));
+    fputc('\n', to);
+    put_string(to, pl_json_member(json, "who_else"));
+    fputc('\n', to);
     if (pl_span_is(pl_json_member(json, "sealed"), "true"))
         fputs("The vaults are sealed, so the key has no backup.\n", to);
+    if (with_details)
+        put_details(to, json);
     pl_hsm_result_free(description);
     return PL_OK;
 }

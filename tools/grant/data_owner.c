@@ -52,8 +52,14 @@ static int sign(struct tool *t, struct pl_data_grant_spec *spec, const char *sub
     if (e == PL_OK)
         e = pl_data_grant_sign(&grant, result_bytes(draft), key);
     if (e == PL_OK)
-        e = tool_data_grant_print(stderr, result_bytes(grant), spec->previous);
-    return e == PL_OK ? tool_deliver(t, result_bytes(grant).p) : tool_use_fail(t, subject, e);
+        e = tool_data_grant_print(stderr, result_bytes(draft), spec->previous,
+                                  tool_flag(t, "details"));
+    if (e != PL_OK)
+        return tool_use_fail(t, subject, e);
+    if (spec->policy.n)
+        fprintf(stderr, "To agree, send this grant to the provider. To decline, delete it.%s\n",
+                tool_flag(t, "details") ? "" : " --details shows the measurements.");
+    return tool_deliver(t, result_bytes(grant).p);
 }
 
 int tool_data_grant_issue(struct tool *t, struct pl_bytes template)
@@ -95,7 +101,7 @@ int tool_data_grant_show(struct tool *t, struct pl_bytes document)
 {
     struct pl_hsm_result *description PL_CLEANUP(pl_result_cleanup) = NULL;
     pl_err e = t->json ? pl_data_grant_describe(&description, document, (struct pl_bytes){0})
-                       : tool_data_grant_print(stdout, document, (struct pl_bytes){0});
+                       : tool_data_grant_print(stdout, document, (struct pl_bytes){0}, true);
     if (description)
         e = tool_json(t, pl_span_str(result_bytes(description).p));
     return e == PL_OK ? TOOL_DONE : tool_use_fail(t, t->args[0], e);
@@ -189,6 +195,7 @@ const struct tool_opt tool_grant_amend_opts[] = {
      .choices = "active,frozen,deleted",
      .help = "the key's new state; active also accepts the vaults' present trust settings"},
     TOOL_DATA_OWNER_KEY_OPT,
+    TOOL_DATA_OWNER_DETAILS_OPT,
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     TOOL_HOME_OPT,
     {0},

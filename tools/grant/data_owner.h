@@ -20,5 +20,7 @@ extern const struct tool_opt tool_grant_amend_opts[], tool_grant_apply_opts[];
         .help = "the data owner's key: a file, ssh-agent:FILE.pub or a pkcs11: URI (default: the " \
                 "folder's)"                                                                        \
     }
+#define TOOL_DATA_OWNER_DETAILS_OPT \
+    {.name = "details", .arg = TOOL_FLAG, .help = "also show a data owner the measurements and the changes of the policy"}
 
 #endif

@@ -559,7 +559,7 @@ int tool_policy_new_run(struct tool *t)
     pl_err e = pl_wr_end(&d.text);
     if (e == PL_OK && tool_flag(t, "data-owner"))
         e = tool_data_grant_print(stderr, (struct pl_bytes){d.text.p, d.text.n - 1},
-                                  (struct pl_bytes){0});
+                                  (struct pl_bytes){0}, true);
     return e == PL_OK ? tool_deliver(t, (const char *)d.text.p) : tool_fail(t, "the new policy", e);
 }
 

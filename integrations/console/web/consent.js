@@ -45,9 +45,12 @@ function proposal(key, policy, staged, decided) {
     el('div', '', el('h3', '', `\u201c${document.name}\u201d asks for access`),
       el('p', 'faint', `A new build of ${document.app === '@vault' ? 'the vaults' : document.app}`, by && `, staged by ${by}`,
         ' \u00b7 expires ', relative(expires))),
-    comparison(document, currentProfiles(policy, document)), provenance(document), errors,
+    document.note && el('p', '', `Its provider says: \u201c${document.note}\u201d`),
+    document.app === '@vault' && notice('warn', 'Your key could then be moved to that build, which can read it.'), errors,
     el('div', 'actions', button([icon('passkeys'), 'Consent'], 'primary', choose('consent'), errors),
-      button('Decline', '', choose('decline'), errors)));
+      button('Decline', '', choose('decline'), errors)),
+    el('details', 'faint', el('summary', '', 'Technical details'),
+      comparison(document, currentProfiles(policy, document)), provenance(document)));
 }
 
 /** @param {HTMLElement} root @param {string} name @param {string} credential @param {Child} [outcome] */

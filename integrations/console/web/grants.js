@@ -7,13 +7,10 @@ import { approve, usable } from './webauthn.js';
 /** @typedef {(decision: {template: string} | {state: string}, outcome: string) => Promise<void>} Decide */
 
 /** @param {Terms} terms */
-function readers({ sealed, readers: sentences }) {
-  if (sealed && sentences.length === 0) {
-    return notice('good', 'These vaults are sealed. The service\u2019s administrators cannot give your key to a build that you have not signed for.');
-  }
-  return notice('warn', el('strong', '', sealed ? 'Others could read your data.' : 'These vaults are not sealed, so others could read your data.'),
-    sentences.map((sentence) => el('p', '', sentence)));
-}
+const whoElse = ({ readers, simulated, who_else: sentence }) => notice(readers.length || simulated ? 'warn' : 'good', sentence);
+
+/** @param {Terms} terms */
+const ways = ({ readers }) => readers.map((sentence) => el('p', '', sentence));
 
 /** @param {string} app @param {Record<string, Profile>} offered @param {Record<string, Profile>} [current] */
 function newBuilds(app, offered, current = {}) {
@@ -22,20 +19,22 @@ function newBuilds(app, offered, current = {}) {
     .map(([name, profile]) => comparison({ app, name, profile }, current));
 }
 
-/** @param {Terms} offer @param {Grant | null} grant @param {Decide} decide */
-function offerView(offer, grant, decide) {
+/** @param {Terms} offer @param {OwnedKey} key @param {Decide} decide @param {() => Promise<void>} decline */
+function offerView(offer, { grant, description, declined }, decide, decline) {
   const errors = el('div', '');
-  const consent = () => decide({ template: offer.template_sha256 }, grant ? 'You consented.' : 'You are enrolled.');
-  return el('div', 'stack proposal',
-    el('h3', '', `\u201c${offer.app}\u201d ${grant ? 'asks you to accept a change' : 'offers you a key of your own'}`),
-    newBuilds(offer.app, offer.profiles, grant?.profiles),
-    grant ? newBuilds('@vault', offer.vault_profiles, grant.vault_profiles)
-      : el('details', 'faint', el('summary', '', 'The vaults that may hold it'), newBuilds('', offer.vault_profiles)),
-    offer.changes && el('p', '', offer.changes),
-    grant?.readers.join() !== offer.readers.join() && [el('h3', '', 'If you agree'), readers(offer)],
-    el('p', 'faint', 'A passkey does not show what it signs, so you trust whoever runs this page to describe it truthfully. ',
-      grant ? 'If you do nothing, your key stays as it is.' : 'If you lose your passkey, no new build can use this key.'),
-    errors, el('div', 'actions', button([icon('passkeys'), grant ? 'Consent' : 'Enrol'], 'primary', consent, errors)));
+  const allow = () => decide({ template: offer.template_sha256 }, grant ? 'You allowed it.' : 'You are enrolled.');
+  const question = el('div', 'stack proposal',
+    el('h3', '', offer.decision), description && el('p', '', `Its provider says: \u201c${description}\u201d`), whoElse(offer), errors,
+    el('div', 'actions', button([icon('passkeys'), 'Allow'], 'primary', allow, errors), !declined && button('Decline', '', decline, errors)),
+    el('p', 'faint', 'A passkey does not show what it signs, so you trust whoever runs this page to describe it truthfully.',
+      !grant && ' If you lose your passkey, no new build can use this key.', !grant && offer.sealed && ' The key has no backup.'),
+    el('details', 'faint', el('summary', '', 'Technical details'),
+      newBuilds(offer.app, offer.profiles, grant?.profiles),
+      grant ? newBuilds('@vault', offer.vault_profiles, grant.vault_profiles)
+        : [el('h3', '', 'The vaults that may hold the key'), newBuilds('', offer.vault_profiles)],
+      offer.changes && el('p', '', offer.changes), ways(offer)));
+  return declined ? [notice('info', 'You declined this request, and signed nothing.'),
+    el('details', '', el('summary', '', 'Reconsider'), question)] : question;
 }
 
 /** @param {Decide} decide */
@@ -90,14 +89,16 @@ function draw(root, name, credential, key, outcome) {
     if (usable(request).length === 0) throw new Error(`Your passkey was not made for ${location.origin}.`);
     draw(root, name, credential, await api(`own/grants/${name}/finish`, await approve(request)), done);
   };
+  const decline = async () => draw(root, name, credential, await api(`own/grants/${name}/decline`, { template: offer?.template_sha256 }));
   const mine = !grant || grant.owner.credential_id === credential;
+  const asks = offer && mine && grant?.state !== 'deleted';
   fill(root, el('div', 'heading', el('h2', 'title', name),
     grant && created && !error && badge(grant.state === 'active' ? 'good' : 'warn', grant.state)),
     !mine && notice('warn', 'Your passkey does not own this key.'), outcome && !error && notice('good', outcome),
-    grant && [progress(grant, key), readers(grant),
-      el('p', 'faint', `Accepted builds: ${Object.keys(grant.profiles).join(', ')}.`, !offer && ' No new build is waiting.')],
-    mine && [offer && grant?.state !== 'deleted' && offerView(offer, grant, decide),
-      grant && (created || grant.state !== 'active') && stateView(grant, decide)]);
+    grant && progress(grant, key), asks && offerView(offer, key, decide, decline),
+    grant && [el('p', 'faint', `Accepted builds: ${Object.keys(grant.profiles).join(', ')}.`, !offer && ' No new build is waiting.'),
+      (!asks || key.declined) && [whoElse(grant), grant.readers.length > 0 && el('details', 'faint', el('summary', '', 'How they could'), ways(grant))]],
+    mine && grant && (created || grant.state !== 'active') && stateView(grant, decide));
 }
 
 /** @param {HTMLElement} root @param {string} name @param {string} credential */

@@ -105,7 +105,8 @@ interface Challenge { challenge: string; passkeys: { credential_id: string; rp_i
 /** A template, and a draft or grant, as libpleiad-sdk(3) describes them under grant.show. */
 interface Terms {
   app: string; sealed: boolean; template_sha256: string; readers: string[]; changes?: string;
+  decision: string; who_else: string; simulated: boolean;
   profiles: Record<string, Profile>; vault_profiles: Record<string, Profile>;
 }
 interface Grant extends Terms { state: string; create_until: string; challenge: string; owner: Challenge['passkeys'][0] }
-interface OwnedKey { grant: Grant | null; offer: Terms | null; created: boolean; error: string }
+interface OwnedKey { grant: Grant | null; offer: Terms | null; description: string | null; declined: boolean; created: boolean; error: string }

@@ -83,7 +83,7 @@ class Management(abc.ABC):
         return str(self.manage('grant.draft', previous=previous, policy=template, state=state)['grant'])
 
     def show_grant(self, grant: str, previous: str | None = None) -> dict[str, Any]:
-        """Describes a template, draft or grant. Show the owner 'readers' and 'changes' before they sign."""
+        """Describes a template, draft or grant. Show the owner 'decision' and 'who_else' before they sign."""
         return self.manage('grant.show', grant=grant, previous=previous)
 
     def sign_grant(self, draft: str, seen: str, *, assertion: dict[str, str] | None = None) -> str:

@@ -111,7 +111,7 @@ impl Client {
         text(&self.manage("grant.draft", json!({"previous": previous, "policy": template, "state": state}))?, "grant")
     }
 
-    /// Describes a template, draft or grant. Show the owner `readers` and `changes` before they sign.
+    /// Describes a template, draft or grant. Show the owner `decision` and `who_else` before they sign.
     pub fn show_grant(&self, grant: &str, previous: Option<&str>) -> Result<Value> {
         self.manage("grant.show", json!({"grant": grant, "previous": previous}))
     }

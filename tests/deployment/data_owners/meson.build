@@ -1,8 +1,8 @@
 # Keys that the users of an application own.
-foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable']
+foreach name : ['sealed', 'guards', 'leftovers', 'deletion_quota', 'trust', 'unlockable', 'words', 'own_log']
   test('data_owners_' + name, name in ['leftovers', 'deletion_quota'] ? unsimulated : simulated,
     args: [files('owners.py'), name], env: reference_env, depends: reference_programs,
-    suite: ['e2e', 'plain'] + {'sealed': [], 'leftovers': ['release'], 'deletion_quota': ['release']}.get(name, ['long']),
+    suite: ['e2e', 'plain'] + {'sealed': [], 'words': [], 'leftovers': ['release'], 'deletion_quota': ['release']}.get(name, ['long']),
     protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['acceptance', 'hosts', 'restore', 'destroyed', 'restored_rival', 'frozen_team_key', 'sealed', 'sealed_successors']

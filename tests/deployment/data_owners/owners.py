@@ -336,7 +336,7 @@ def unlockable():
                     ('alice', 'grant', 'issue', '--policy', team.first, '--name', 'other')):
         done = team.at(*command)
         ok(f'{command[1]} {command[2]} says who could read the data',
-           all(f"team's {who} could read the data" in done.stderr for who in ('administrators', 'custodians')),
+           "the provider's administrators or a quorum of the provider's custodians could also read" in done.stderr,
            said(done))
     consent(team, alice, bob)
     bob.amend(state='frozen').relay()
@@ -359,6 +359,73 @@ def unlockable():
     fails('one that its owner had frozen stays frozen', bob.read(), 'frozen by its owner')
     reconfigure(team, '--pin-witnesses')
     ok('a change of trust needs no owner here', alice.readable())
+
+
+def asked(team, user, template):
+    done = team.at(user.name, 'grant', 'amend', user.grant, '--policy', template)
+    assert done.returncode == 0, done.stderr
+    return done.stderr
+
+
+def words():
+    team = Provider('--sealed')
+    alice, both = User(team, 'alice'), team.template(V1, V2)
+    first = team.at('alice', 'grant', 'issue', '--policy', team.first, '--name', 'other').stderr
+    ok('the first grant begins with the decision, and says that nobody else reads the data', first.startswith(
+        'The application notes asks to read your data, with its build notes-v1.\nOnly these builds can read'), first)
+    text = asked(team, alice, both)
+    ok('so does a later one', text.startswith('The application notes asks to read your data with a new build, '
+                                              'notes1-v1. If you decline, notes-v1 keeps its access.\n'), text)
+    ok('neither shows a digest or policy text', not re.search('[0-9a-f]{32}|WIDENS|/principals', first + text))
+    details = team.at('alice', 'grant', 'amend', alice.grant, '--policy', both, '--details').stderr
+    ok('--details does', shown(team, both)['profiles']['notes1-v1']['measurements']['mrenclave'][0] in details
+       and 'WIDENS' in details, details)
+    text = asked(team, alice, team.template(V2))
+    ok('a new build is not hidden by the name of an old one',
+       'a new build, notes-v1. If you agree, the present build notes-v1 loses its access.' in text, text)
+    wider = json.loads(read(both))
+    wider['principals']['auditors']['eve'] = {'kind': 'key', 'spki_sha256': 'ee' * 32}
+    ok('nor is a change of the rules by a new build', 'change the rules' in asked(team, alice, team.file(wider)))
+    wider = json.loads(read(team.first))
+    wider['vault_profiles']['vault-1']['measurements'] = {'mrenclave': ['ee' * 32]}
+    ok('a new build of the vaults is named', 'new build of its vaults' in asked(team, alice, team.file(wider)))
+    signing = team.at('ann', 'policy', 'new', 'signing', '--data-owner', '--app', V1 + '.profile').stderr
+    ok('a signing key is not described as reading', 'asks to sign in your name' in signing, signing)
+    done = team.at('ann', 'team', 'add', '--policy', both, 'notes', *team.quorum())
+    ok('the team is not advised to retire a build of these keys',
+       'until its owner signs' in done.stderr and 'profile retire' not in done.stderr, said(done))
+
+
+def own_log():
+    team = Provider('--sealed')
+    alice, bob = User(team, 'alice').enrol(), User(team, 'bob').enrol()
+
+    def ask(*command, user=alice, key=alice, grant=alice):
+        return team.at(team.folder(V1), *command, '--key', './' + key.descriptor, '--anchor', grant.grant,
+                       '--identity', user.name + '/owner.pem')
+
+    def states():
+        return {row['vault_id']: row['state'] for row in json.loads(ask('key', 'status', '--json').stdout)}
+
+    ok('an owner sees the state of each copy', states() == dict.fromkeys(alice.holders, 'active'), states())
+    ann = team.courier()
+    spare = alice.spare(ann)
+    alice.copy(ann, alice.holders[0], spare)
+    assert alice.readable(first=spare)
+    done = ask('audit', 'read', '--json')
+    uses = [log['vault_id'] for log in json.loads(done.stdout) for entry in log['entries'] if entry['op'] == 'unwrap']
+    ok('and a use at a vault that the descriptor does not name', done.returncode == 0 and uses == [spare], said(done))
+    done = ask('audit', 'verify')
+    ok('the logs verify', done.returncode == 0, said(done))
+    alice.decides('--state', 'frozen')
+    ok('a freeze shows at all four copies', list(states().values()) == ['frozen'] * 4, states())
+    for command in ('key', 'status'), ('audit', 'read'):
+        fails(f'another owner gets no {" ".join(command)}', ask(*command, user=bob), 'DENIED')
+        fails("nor does a grant open another's key", ask(*command, key=bob), 'GRANT_OTHER')
+    fails('other commands say what an owner can run', ask('policy', 'show'), 'takes no data owner')
+    constellation.stop(spare)
+    done = ask('audit', 'read')
+    ok('a log that lacks a silent vault is not reported as complete', done.returncode == 3, said(done))
 
 
 play(globals()[sys.argv[1]], end)

@@ -37,18 +37,19 @@ async function choose(page, name, expected) {
 await step(`before they enrol, users are told ${sealed ? 'that the vaults are sealed' : 'who could read their key'}`, async () => {
   for (const [user, page] of Object.entries(users)) {
     await signIn(page, pleiad('console', '--invite', 'data-owner', '--name', user).trim(), 'Your keys');
-    await choose(page, 'Create passkey', measurement('v1'));
+    await choose(page, 'Create passkey', 'The application notes asks to read your data');
   }
   const shown = await alice.locator('body').innerText();
-  for (const warning of [/not sealed/, /administrators.*could read/, /custodians.*could read/]) assert.equal(warning.test(shown), !sealed, warning);
-  assert.equal(/vaults are sealed/.test(shown), sealed);
+  assert.equal(/administrators or .*custodians could also read your data/.test(shown), !sealed);
+  assert.equal(/Only these builds can read your data/.test(shown), sealed);
+  assert.doesNotMatch(shown, /[0-9a-f]{32}/);
   await look(alice, 'grant-offer');
 });
 
 await step('they enrol, and version 1 creates their keys, with no change of the roster', async () => {
   const roster = pleiad('team', 'show');
   for (const [user, page] of Object.entries(users)) {
-    await choose(page, 'Enrol', 'has not created your key yet');
+    await choose(page, 'Allow', 'has not created your key yet');
     run(create, user);
     assert.equal(note('v1', user), 'dear diary');
   }
@@ -59,25 +60,56 @@ await step('a template is offered only once the team has approved it, which admi
   run(upgrade.replace(/pleiad team add.*/, ''));
   await reload(alice, 'No new build is waiting');
   run(upgrade);
-  await reload(alice, measurement('v2'));
-  await see(alice, measurement('v1'));
+  await reload(alice, 'with a new build, notes2-v1. If you decline, notes-v1 keeps its access.');
+  await see(alice, 'Its provider says: \u201cAdds weekly summaries.\u201d');
+  assert.doesNotMatch(await alice.locator('body').innerText(), /[0-9a-f]{32}|WIDENS/);
+  await alice.getByText('Technical details').click();
+  for (const build of ['v1', 'v2']) await see(alice, measurement(build));
   assert.throws(() => note('v2', 'alice'), /DENIED/);
   await look(alice, 'grant-upgrade');
 });
 
+await step('declining signs nothing and is remembered', async () => {
+  const before = text('data/alice/note.grant');
+  await choose(alice, 'Decline', 'You declined');
+  await reload(alice, 'You declined');
+  assert.doesNotMatch(await alice.locator('body').innerText(), /asks to read/);
+  assert.equal(text('data/alice/note.grant'), before);
+  assert.equal(note('v1', 'alice'), 'dear diary');
+  await look(alice, 'grant-declined');
+  await alice.getByText('Reconsider').click();
+});
+
 await step('version 2 reads only the note of the user who consents', async () => {
   renameSync('data/alice/note.key', 'elsewhere.key'); // the console needs no descriptor
-  await choose(alice, 'Consent', 'You consented');
+  await choose(alice, 'Allow', 'You allowed it');
   renameSync('elsewhere.key', 'data/alice/note.key');
   assert.equal(note('v2', 'alice'), 'dear diary');
   assert.throws(() => note('v2', 'bob'), /DENIED/);
   assert.equal(note('v1', 'bob'), 'dear diary');
 });
 
-await step('nobody consents to a template that their page has not shown', async () => {
-  await reload(bob, measurement('v2'));
+await step('nobody decides on a template that their page has not shown', async () => {
+  await reload(bob, 'asks to read your data');
   run(upgrade.replaceAll('v2', 'v3'));
-  await choose(bob, 'Consent', 'Reload the page');
+  await choose(bob, 'Allow', 'Reload the page');
+  const [answer] = await Promise.all([bob.waitForResponse('**/decline'), click(bob, 'Decline')]);
+  assert.equal(answer.status(), 409);
+});
+
+await step('a user who has declined one build is asked about the next', async () => {
+  await reload(bob, 'asks to read your data');
+  await choose(bob, 'Decline', 'You declined');
+  run(upgrade.replaceAll('v2', 'v4'));
+  await reload(bob, 'asks to read your data');
+});
+
+await step("the provider's description stays text", async () => {
+  writeFileSync('data/note.description', '\ufeff<b>bold</b>\r\n');
+  await reload(bob, '\u201c<b>bold</b>\u201d');
+  writeFileSync('data/note.description', 'x'.repeat(3000));
+  await reload(bob, 'asks to read your data');
+  assert.doesNotMatch(await bob.locator('body').innerText(), /provider says/);
 });
 
 await step('the signature for one decision does not make another', async () => {

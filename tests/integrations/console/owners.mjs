@@ -63,6 +63,7 @@ await step('each sees version 2 with both measurements and its provenance, and n
       '--claim', 'builder=ci.example/notes/runs/77', '--note', `Adds search to the notes of ${user}.`, 'v2.profile');
     await page.goto(`${server.url}/#/overview`);
     await reload(page, `notes of ${user}`);
+    await page.getByText('Technical details').click();
     for (const text of [measurement('v1'), measurement('v2'), 'ci.example/notes']) await see(page, text);
     assert.equal(await page.locator('#nav a').count(), 0);
     assert.throws(() => notes('v2', 'read', user), /DENIED/);
