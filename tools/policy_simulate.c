@@ -128,6 +128,7 @@ struct scene {
     struct pl_span san;
     struct pl_vault_facts vault;
     uint32_t runs; /* profiles of the apps that the caller is */
+    uint64_t of_team; /* the team's principals that the caller is, since a case has no roster */
     struct pl_facts facts;
 };
 
@@ -145,6 +146,7 @@ static int play_caller(struct play *y, struct scene *s, int64_t at_s)
             return wrong(y, "the policy has no principal `%s`", (const char *)c->as.v[i].p);
         const struct pl_principal *pr = pl_policy_principal(y->policy, who);
         s->runs |= pr->kind == PL_KIND_TEE ? pr->profiles & -pr->profiles : 0;
+        s->of_team |= (uint64_t)pl_is_of_team(pr) << who;
         if (pr->kind == PL_KIND_CERTIFICATE) {
             s->san = says(y->policy, pr, "san");
             s->certified = (struct pl_certified){&pr->spki_sha256, 1, &s->san, 1};
@@ -272,6 +274,7 @@ static int set(struct play *y, struct scene *s, const struct pl_api_scenario *m)
         return code;
     pl_policy_facts(&s->facts, y->policy, &s->who);
     run_as(y->policy, &s->facts, s->runs);
+    s->facts.is |= s->of_team;
     s->facts.op = op;
     bool waited = c->waited >= pl_policy_lifecycle(y->policy)->release.after_s;
     s->facts.released = c->has_waited && waited ? PL_TRUE : PL_FALSE;

@@ -88,11 +88,21 @@ size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *sp
 
 /* ---- Kind ------------------------------------------------------------------------------------ */
 
+/* Members verify each other by the vault profiles, which nobody can add to an approved template. */
+static bool template_lacks_vaults(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const struct pl_span profiles =
+        pl_json_member(pl_without_bom(pl_span_of(spec->grant)), "vault_profiles");
+    return hsm->anchor->team && spec->grant.n &&
+           !(profiles.n && memchr(profiles.p, '"', profiles.n));
+}
+
 static size_t default_threshold(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     const bool is_application = spec->grant.n || !pl_hsm_manages(hsm);
     if (!is_shared_by_default(type_of(spec)) || spec->exportable || spec->replicas || spec->vault ||
-        lacks_vaults(hsm) || (is_application && !pl_hsm_prefers_threshold(hsm)))
+        lacks_vaults(hsm) || template_lacks_vaults(hsm, spec) ||
+        (is_application && !pl_hsm_prefers_threshold(hsm)))
         return 0;
     const size_t k = hsm->default_threshold;
     const size_t raised = spares_needed(type_of(spec), hsm->places) + 1;
@@ -148,6 +158,8 @@ static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_k
         return "threshold keys need three vaults";
     if (!pl_hsm_prefers_threshold(key->hsm) && (spec->grant.n || !pl_hsm_manages(key->hsm)))
         return "it was created with a grant";
+    if (template_lacks_vaults(key->hsm, spec))
+        return "its template has no vault_profiles";
     if (pl_app_name_split(NULL, key->name))
         return "it already existed as a whole key";
     return "it was made from existing material";

@@ -265,7 +265,7 @@ class Reader:
         if field in WIDENING: self.guards.append((by, approvals_asked(self.people, g.get("approvals"))))
 
     def lifecycle(self, life):
-        if not self.members(life, (), ("expires", "recoverable", "replicas", "sealed", "time", "unwitnessed_max", MIGRATE)): return
+        if not self.members(life, (), ("expires", "recoverable", "replicas", "sealed", "time", "unlock", "unwitnessed_max", MIGRATE)): return
         if MIGRATE in life: self.releases(life[MIGRATE])
         if not 1 <= life.get("replicas", 1) <= 16: self.no("POLICY_VALUE")
         most = life.get("unwitnessed_max", 0)

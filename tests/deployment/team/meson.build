@@ -55,3 +55,9 @@ foreach name : ['many_keys', 'one_key', 'rosters']
   test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach
+foreach name : ['sealed', 'unlockable']
+  test('unextractable_' + name, simulated, args: [files('unextractable.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+endforeach
+test('team_examples', simulated, args: files('examples.py'), env: reference_env, depends: reference_programs,
+  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
