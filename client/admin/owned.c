@@ -79,7 +79,7 @@ pl_err pl_admin_find_owned(struct pl_admin *a)
     a->info.n = (unsigned)n;
     (void)snprintf(a->info.name, sizeof(a->info.name), "%s", key->name);
     memcpy(a->info.key_id, key->commitment, sizeof(a->info.key_id));
-    memset(&a->report, 0, sizeof(a->report));
+    a->report = (struct pl_report){0};
     return PL_OK;
 }
 

@@ -88,6 +88,8 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
 {
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
     const char *path = tool_text(t, "policy");
+    if (!path && tool_flag(t, "auto-migrate"))
+        return tool_usage(t, "--auto-migrate goes with --policy");
     if (!path)
         return add_member(t, team, argument);
     const int code = read_document(t, &policy, path);
@@ -170,8 +172,6 @@ static bool changes_members(const struct tool *t)
 static int add(struct tool *t)
 {
     unsigned replies = 0;
-    if (tool_flag(t, "auto-migrate") && !tool_text(t, "policy"))
-        return tool_usage(t, "--auto-migrate goes with --policy");
     for (unsigned i = 0; !changes_members(t) && i < t->n_args; i++)
         replies += names_reply(t->args[i]);
     if (replies && tool_text(t, "to") && tool_text(t, "out"))

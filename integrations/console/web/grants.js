@@ -97,7 +97,8 @@ function draw(root, name, credential, key, outcome) {
     !mine && notice('warn', 'Your passkey does not own this key.'), outcome && !error && notice('good', outcome),
     grant && progress(grant, key), asks && offerView(offer, key, decide, decline),
     grant && [el('p', 'faint', `Accepted builds: ${Object.keys(grant.profiles).join(', ')}.`, !offer && ' No new build is waiting.'),
-      (!asks || key.declined) && [whoElse(grant), grant.readers.length > 0 && el('details', 'faint', el('summary', '', 'How they could'), ways(grant))]],
+      (!asks || key.declined) && [whoElse(grant),
+        grant.readers.length > 0 && el('details', 'faint', el('summary', '', 'How they could'), ways(grant))]],
     mine && grant && (created || grant.state !== 'active') && stateView(grant, decide));
 }
 

@@ -38,7 +38,8 @@ def for_application(team, name, policy, file):
         refused('automatic promotion needs confirmation', approve(team, name, file), 'add --auto-migrate')
     approve(team, name, file, *confirmation).check_returncode()
     create = ('create', '--type', 'ed25519') if signs(policy) else ('split', '--generate', '32')
-    works(f'the application creates a key under {name}', team.at(BUILD, 'key', *create, '--name', name, '--grant', file))
+    works(f'the application creates a key under {name}',
+          team.at(BUILD, 'key', *create, '--name', name, '--grant', file))
     use = ('sign', '--json') if signs(policy) else ('key', 'recover')
     done = team.at(BUILD, *use, '--key', name, input='text')
     if name in NEEDS_APPROVAL:

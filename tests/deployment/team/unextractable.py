@@ -96,7 +96,8 @@ def moves(team, target):
         source, handle = next(iter(holders(key).items()))
         for route in 'replicate', 'hand_over':
             try:
-                ok(f'the route {route} gives no parcel of the {key} key', False, ann.seal(handle, source, target, route))
+                ok(f'the route {route} gives no parcel of the {key} key', False,
+                   ann.seal(handle, source, target, route))
             except Failed as failure:
                 ok(f'the route {route} gives no parcel of the {key} key', failure.status in (400, 403), failure.text)
 
