@@ -1,8 +1,10 @@
-/* A manifest, and a hold, a vault's list of holds or a folder's file of them. The input is a
- * letter, a signed roster, its annex and that document, with a line `--` between them. */
+/* A manifest and lists of builds, and then a hold, a vault's list of holds, a folder's file of them
+ * or the staged builds. The input is a letter, a signed roster, its annex and that document, with a
+ * line `--` between them. */
 #include "named_files.h"
 
 #include "client/holds/holds.h"
+#include "client/records/proposals.h"
 #include "policy/annex.h"
 
 #include <fcntl.h>
@@ -10,6 +12,20 @@
 #include <unistd.h>
 
 static struct pl_crypto *crypto;
+
+static void check_lists(const struct pl_roster *r)
+{
+    FUZZ_CHECK(!r->listed.malformed || r->listed.n == 0);
+    for (size_t i = 0; i < r->listed.n; i++) {
+        const struct pl_build_id *id = &r->listed.at[i].id;
+        const struct pl_listed_build *first;
+        const size_t n = pl_roster_builds(&first, r, id->application);
+        FUZZ_CHECK(n <= PL_LIMIT_APPLICATION_BUILDS && first <= &r->listed.at[i] &&
+                   &r->listed.at[i] < first + n);
+        FUZZ_CHECK(pl_is_policy_name(pl_span_str(id->name)) &&
+                   pl_build_is_same(&pl_roster_lists(r, id->application, id->sha256)->id, id));
+    }
+}
 
 /* Any annex is accepted as the one that the roster names. Leaves the document in *rest. */
 static struct pl_roster *read_roster(struct pl_span *rest)
@@ -25,6 +41,7 @@ static struct pl_roster *read_roster(struct pl_span *rest)
     if (pl_annex_offer(r, crypto, annex) == PL_OK)
         FUZZ_CHECK(pl_is_ascending(r->manifest.kept, PL_HOLD_ID) &&
                    pl_is_ascending(r->manifest.lifted, PL_HOLD_ID));
+    check_lists(r);
     return r;
 }
 
@@ -56,6 +73,10 @@ static void read_hold(struct pl_span rest)
                (pl_hold_keys(h) > 0) == pl_subject_is_keys(h->m.subject));
     for (size_t i = 0; i < pl_hold_keys(h); i++)
         FUZZ_CHECK(pl_hold_find(h, h->m.keys.p + i * PL_HOLD_TAG) == (ptrdiff_t)i);
+    struct pl_build_id build;
+    if (pl_hold_retires(&build, h))
+        FUZZ_CHECK(pl_is_policy_name(pl_span_str(build.application)) &&
+                   pl_is_policy_name(pl_span_str(build.name)));
     if (pl_hold_check(h, r) == PL_OK)
         check_in_force(h, r);
 }
@@ -72,6 +93,18 @@ static void read_list(struct pl_span rest)
         FUZZ_CHECK(item.subject != PL_API_hold_subject_none && item.serial <= r->m.serial);
         FUZZ_CHECK(!pl_hold_lists_show_obeyed(&list, 1, r, r, item.id) || r->m.vaults.n == 1);
     }
+}
+
+static void read_proposals(struct pl_span rest)
+{
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = read_roster(&rest);
+    struct pl_proposals all;
+    if (!r)
+        return;
+    pl_proposals_parse(&all, crypto, r, rest, r->m.date);
+    for (const struct pl_proposal *p = all.at; p < all.at + all.n; p++)
+        FUZZ_CHECK(pl_member_creates(p->by) && pl_is_policy_name(pl_span_str(p->id.name)) &&
+                   p->profile.n > 0 && r->m.date - p->date_s <= PL_PROPOSAL_LIFE_S);
 }
 
 /* A folder with one empty file of holds, for which the input stands in. */
@@ -107,7 +140,7 @@ static void read_folder(struct pl_span rest)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct fuzz_parser parsers[] = {
-        {'h', read_hold}, {'l', read_list}, {'f', read_folder}, {0}};
+        {'h', read_hold}, {'l', read_list}, {'f', read_folder}, {'p', read_proposals}, {0}};
     if (!crypto) {
         FUZZ_CHECK(pl_crypto_new(&crypto) == PL_OK);
         make_folder();
