@@ -2,8 +2,6 @@
 #include "platform/platform.h"
 #include "pleiad/restore.h"
 #include "private/cleanup.h"
-#include "private/templates.h"
-#include "private/templates.h"
 #include "tools/team/restore.h"
 #include "tools/console/send.h"
 #include "tools/constellation/constellation.h"
@@ -193,12 +191,19 @@ static pl_err sign_all(struct pl_approval *request, const struct tool *t,
     return PL_OK;
 }
 
+static pl_err sign_request(struct pl_approval *request, const struct tool *t,
+                           const struct tool_team *team)
+{
+    PL_TRY(sign_all(request, t, team));
+    tool_team_share_policies(t, team, request);
+    return PL_OK;
+}
+
 pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(pl_team_request(team->team, NULL, &request));
-    PL_TRY(request ? sign_all(request, t, team) : PL_OK);
-    PL_TRY(request ? pl_team_share_templates(team->team, request) : PL_OK);
+    PL_TRY(request ? sign_request(request, t, team) : PL_OK);
     PL_TRY(request ? pl_team_share_templates(team->team, request) : PL_OK);
     return pl_team_apply(team->team, request, NULL);
 }
@@ -377,14 +382,6 @@ static pl_err show_request(struct pl_approval **out, const struct tool *t, struc
         return PL_OK;
     fprintf(stderr, "%s\n%s%s", pl_approval_about(*out)->display, caveat ? caveat : "",
             caveat ? "\n" : "");
-    return PL_OK;
-}
-
-static pl_err sign_request(struct pl_approval *request, const struct tool *t,
-                           const struct tool_team *team)
-{
-    PL_TRY(sign_all(request, t, team));
-    tool_team_share_policies(t, team, request);
     return PL_OK;
 }
 

@@ -6,6 +6,7 @@
 import json
 import re
 import sys
+import time
 
 from harness import holds
 from harness.held_team import Team
@@ -61,8 +62,7 @@ def upgrade():
        {(entry['principals'], entry['build'].split('@')[0]) for entry in exports if 'error' not in entry} ==
        {('apps/shop', 'shop-v1'), ('apps/shop', 'shop-v2')}, exports)
     text = team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie')
-    ok('with its digest, and the cause of a refusal',
-       f'apps/shop (build shop-v2@{digest[:14]})' in text and "the caller's build is retired" in text, text)
+    ok('and with its digest', f'apps/shop (build shop-v2@{digest[:14]})' in text, text)
 
 
 def retirement():
@@ -85,6 +85,9 @@ def retirement():
     ok('that vault learns of it without a repair', holds.count_at(away.endpoint) == 1)
     refused('the present shares refuse the build', app.read(1, 'cookie'), 'retired')
     refused('and so do those of the earlier generation', app.read(1, './before.key'))
+    time.sleep(61)  # vaults log such refusals once a minute
+    ok('the log gives the cause',
+       "the caller's build is retired" in team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie'))
     ok('another application that lists the same program is not affected', app.read(1, 'drawer').stdout == 'coins')
 
     team.does('ben', 'approval', 'sign', 'earlier.json', '--yes', '--out', 'earlier.signed')
