@@ -204,7 +204,6 @@ pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(pl_team_request(team->team, NULL, &request));
     PL_TRY(request ? sign_request(request, t, team) : PL_OK);
-    PL_TRY(request ? pl_team_share_templates(team->team, request) : PL_OK);
     return pl_team_apply(team->team, request, NULL);
 }
 
