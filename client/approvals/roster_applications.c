@@ -1,6 +1,7 @@
 /* How a roster changes the applications' lists of builds. A new build is always shown whole. */
 #include "client/approvals/roster_display.h"
 #include "policy/builds.h"
+#include "vault/policy_voucher.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -71,6 +72,8 @@ static void tell_build(struct pl_wr *w, const struct pl_listed_build *b,
 void pl_display_applications(struct pl_wr *w, const struct pl_roster *was,
                              const struct pl_roster *is)
 {
+    if (pl_roster_trusts_one_voucher(was) && !pl_roster_trusts_one_voucher(is) && !is->strict)
+        pl_display_line(w, "Let no single vault vouch for an application. This cannot be undone.");
     for (size_t i = 0; i < is->listed.n; i++)
         if (!has_entry(was, &is->listed.at[i]))
             tell_build(w, &is->listed.at[i], was);

@@ -64,7 +64,7 @@ static pl_err set_build(struct pl_team *team, const struct pl_build_id *id, stru
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * TEXT_BYTES);
     PL_TRY(pl_json_with(&list, drafted_list(team, id->application), id->name, profile));
     PL_TRY(pl_json_with(&lists, drafted_lists(team), id->application, unless_empty(&list)));
-    PL_TRY(pl_json_with(&annex, pl_team_draft_annex(team), PL_ANNEX_BUILDS, unless_empty(&lists)));
+    PL_TRY(pl_json_with(&annex, pl_team_draft_annex(team), PL_ANNEX_BUILDS, pl_wr_span(&lists)));
     return pl_team_draft_set_annex(team, pl_wr_span(&annex));
 }
 
@@ -78,6 +78,28 @@ static bool next_member(char name[static PL_POLICY_NAME + 1], struct pl_span *va
         return false;
     (void)snprintf(name, PL_POLICY_NAME + 1, "%.*s", (int)key.n, (const char *)key.p);
     return pl_json_raw(j, value);
+}
+
+static bool has_reference(struct pl_crypto *c, struct pl_span document)
+{
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
+    return pl_policy_load(&p, c, document, NULL) == PL_OK && pl_policy_reference(p);
+}
+
+pl_err pl_team_begin_lists(struct pl_team *team)
+{
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * TEXT_BYTES);
+    const struct pl_spans documents = pl_team_draft_documents(team);
+    const struct pl_span was = pl_team_draft_annex(team);
+    bool refers = false;
+    if (!pl_json_member(was, "holds").n || drafted_lists(team).n)
+        return PL_OK;
+    for (size_t i = 0; !refers && i < documents.n; i++)
+        refers = has_reference(team->app->crypto, documents.v[i]);
+    if (!refers)
+        return PL_OK;
+    PL_TRY(pl_json_with(&annex, was, PL_ANNEX_BUILDS, PL_LIT("{}")));
+    return pl_team_draft_set_annex(team, pl_wr_span(&annex));
 }
 
 /* Sets out->name to that of the drafted build with out->sha256, or to "". */

@@ -14,6 +14,10 @@
  * profile. POLICY_*, JSON_*. */
 PL_CHECKED pl_err pl_build_check(struct pl_wr *out, struct pl_build_id *out_id, struct pl_crypto *c,
                                  const struct pl_stage_spec *spec);
+/* If the draft approves a template with a reference, gives the annex its member for the lists. That
+ * ends the vaults' trust in one voucher (vault/policy_voucher.h) before the first build is listed.
+ */
+PL_CHECKED pl_err pl_team_begin_lists(struct pl_team *team);
 /* Whether the draft is to undo this retirement. */
 bool pl_team_readmits(const struct pl_team *team, const struct pl_build_id *build);
 /* Takes the builds that these holds retire out of the draft's lists, unless it readmits them. */

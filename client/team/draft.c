@@ -1,5 +1,6 @@
 /* The draft of a team's next roster. */
 #include "client/approvals/roster_request.h"
+#include "client/team/builds.h"
 #include "client/team/documents.h"
 #include "client/custodians/custodian.h"
 #include "pleiad/backup.h"
@@ -734,6 +735,7 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     PL_TRY(is_new ? upgrade(team, PL_ANNEX_FIRST, false) : PL_OK);
     PL_TRY(is_new || rivals->has_annex ? upgrade(team, PL_ANNEX_EMPTY, false) : PL_OK);
     PL_TRY(d->needs_annex ? check_annex(team) : PL_OK);
+    PL_TRY(pl_team_begin_lists(team));
     PL_TRY(load_draft(next, team, &d->m));
     const bool changes =
         rivals->n || d->new_basis || !pl_span_eq((*next)->statement, now->statement);

@@ -106,6 +106,9 @@ static const char *find_weakening(const struct pl_roster *now, const struct pl_r
         return NULL;
     if (now->manifest.exists && !next->manifest.exists)
         return "it drops the manifest of holds";
+    if (pl_json_member(now->annex, PL_ANNEX_BUILDS).n &&
+        !pl_json_member(next->annex, PL_ANNEX_BUILDS).n)
+        return "it drops the member for the lists of builds, which must stay even if it is empty";
     return now->strict && !next->strict ? "it drops the strict rules" : NULL;
 }
 

@@ -46,7 +46,7 @@ foreach name, run : {'records_applications': [[], []], 'records_applications_lon
     depends: reference_programs + [overwrite_record, sdk_application], protocol: 'tap', timeout: 600)
 endforeach
 intruder = executable('intruder', 'intruder.c', kwargs: records_args)
-foreach name : ['intrusion', 'reshares']
+foreach name : ['intrusion', 'reshares', 'lists']
   test('one_vault_' + name, simulated, args: [files('one_vault.py'), name],
     env: reference_env + {'INTRUDER': intruder.full_path(), 'LYING_VAULT': vaultd_lying.full_path()},
     suite: ['e2e', 'plain', 'long'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)

@@ -10,10 +10,11 @@ import shutil
 import sys
 
 INTRUDER, LYING_VAULT = (os.path.abspath(os.environ[name]) for name in ('INTRUDER', 'LYING_VAULT'))
-from harness import held_team, lying  # noqa: E402
+from harness import held_team, holds, lying  # noqa: E402
 from harness.desks import b64u, unb64u  # noqa: E402
-from harness.reference import (ANCHOR, APP, HOME, PLEIAD, Build, end, ok, play, policy, read, said,  # noqa: E402
-                               works, write)
+from harness.listed_app import ListedApp  # noqa: E402
+from harness.reference import (ANCHOR, APP, HOME, PLEIAD, Build, end, ok, play, policy, read, refused,  # noqa: E402
+                               said, works, write)
 
 EVIL = Build('evil')
 VOUCH = os.path.abspath('vouch')
@@ -79,10 +80,10 @@ class Team(held_team.Team):
         os.remove(VOUCH)
         ok('the liar has vouched', given)
 
-    def false_voucher(self):
+    def false_voucher(self, application='secret'):
         name = self.new_name('scrap')
         self.split(name)
-        with self.false_vouchers() as given:
+        with self.false_vouchers(application) as given:
             self.at(APP, 'key', 'reshare', '--key', name)
         return given[0]
 
@@ -184,7 +185,31 @@ def reshares(team):
        outcome)
 
 
-SCENARIOS = intrusion, reshares
+def lists(team):
+    """The team lacks the strict rules."""
+    app = ListedApp(team, kinds=['secret'])
+    voucher = team.false_voucher('shop-secret')
+    ok('a template with a reference ends the warning', WARNING not in team.advice(), team.advice())
+    is_refused(team, 'one voucher gives nothing before the first build is listed', 'shop-secret/db', voucher)
+    app.promote(1)
+    works('a listed build stores a secret', app.store(1, 'db', 'genuine'))
+    works('and reshares it', team.at(app.build(1), 'key', 'reshare', '--key', 'db'))
+    is_refused(team, 'one voucher gives nothing while it is listed', 'shop-secret/db', voucher)
+    works('it is retired', app.retire(1))
+    team.does('ann', 'team', 'add', '--role', 'user', 'dee=' + team.join('dee'), *team.quorum())
+    is_refused(team, 'nor when the list is empty again', 'shop-secret/db', voucher)
+
+    team.does('ann', 'team', 'add', '--policy', app.template('secret'), 'copy', '--out', 'next.json')
+    request = json.loads(read('next.json'))
+    annex = next(each for each in request['policies'] if 'holds' in each)
+    honest = holds.annex_digest(annex)
+    ok('the annex keeps its empty member', annex.pop('applications') == {}, annex)
+    request['next']['proofs'] = []
+    forged = write('forged.json', json.dumps(request).replace(honest, holds.annex_digest(annex)))
+    refused('which no roster may drop', team.at('ben', 'approval', 'sign', forged, '--yes'), 'drops the member')
+
+
+SCENARIOS = intrusion, reshares, lists
 
 
 def test():
