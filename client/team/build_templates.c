@@ -2,7 +2,6 @@
  * digests, so the texts come from the memos (records/template.h). */
 #include "client/records/template.h"
 #include "client/team/builds.h"
-#include "policy/change.h"
 
 #include <string.h>
 
@@ -21,9 +20,8 @@ static bool is_annex(const struct pl_api_team_policy *entry)
 static void load(struct pl_policy **out, struct pl_crypto *c, struct pl_span text,
                  const uint8_t wanted[static 32])
 {
-    uint8_t digest[PL_SHA256_BYTES];
-    if (!*out && text.n && pl_policy_common(c, digest, text) == PL_OK &&
-        memcmp(digest, wanted, sizeof(digest)) == 0 && pl_policy_load(out, c, text, NULL) != PL_OK)
+    if (!*out && pl_template_has_digest(c, text, wanted) &&
+        pl_policy_load(out, c, text, NULL) != PL_OK)
         *out = NULL;
 }
 
@@ -39,10 +37,8 @@ static pl_err read_memos(struct pl_template_texts *texts)
         struct pl_template_memo memo;
         if (texts->policy[i] || is_annex(&m->policies.v[i]))
             continue;
-        pl_template_memo_name(cell.name, m->policies.v[i].sha256);
-        PL_TRY(pl_register_read(&reg, &cell));
-        if (pl_template_memo_parse(&memo, cell.value.payload))
-            load(&texts->policy[i], reg.crypto, memo.policy, m->policies.v[i].sha256);
+        PL_TRY(pl_template_memo_read(&memo, &reg, &cell, m->policies.v[i].sha256));
+        load(&texts->policy[i], reg.crypto, memo.policy, m->policies.v[i].sha256);
     }
     return PL_OK;
 }

@@ -105,7 +105,7 @@ static pl_err store(const struct pl_team *team, struct pl_span text)
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = team->folder, .as_owner = true)));
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    return pl_template_memo_keep(&reg, text);
+    return reg.by.creator ? pl_template_memo_keep(&reg, text) : PL_OK;
 }
 
 pl_err pl_team_share_templates(const struct pl_team *team, const struct pl_approval *request)
@@ -113,8 +113,7 @@ pl_err pl_team_share_templates(const struct pl_team *team, const struct pl_appro
     const struct pl_roster_request *r = &request->content->roster;
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     pl_hsm_enter();
-    if (!r->next || !now->m.vaults.n || !pl_roster_has_annex(now) ||
-        !pl_member_creates(pl_anchor_member(team->anchor, team->app)))
+    if (!r->next || !now->m.vaults.n || !pl_roster_has_annex(now))
         return PL_OK;
     for (size_t i = 0; i < r->m.policies.n; i++)
         if (is_template(team->app->crypto, r->next, r->m.policies.v[i]))
