@@ -5,6 +5,7 @@
  * with the vaults that are left. */
 #include "client/shares/splitting.h"
 #include "client/place.h"
+#include "client/records/application.h"
 #include "client/records/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"

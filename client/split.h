@@ -4,7 +4,6 @@
 
 #include "client/base/common.h"
 #include "client/internal.h"
-#include "client/records/application.h"
 
 /* The journal: PATH.journal, a JSON line a fact, appended and synced before what it announces or
  * after what it reports. No secret, share, tag or link secret stands in it.
@@ -43,6 +42,13 @@ PL_CHECKED pl_err pl_split_forget(const struct pl_split_files *f); /* removes th
 /* How many of a split's n shares must be active before it ends well. A demand for vendors was met
  * by all of them together. */
 size_t pl_split_least(const struct pl_split_order *o, size_t n);
+
+/* The holders' vouchers for a policy, as a request carries them. Zeroed: none. */
+struct pl_vouchers {
+    struct pl_span first;
+    struct pl_spans others;
+    size_t bytes; /* of all of them */
+};
 
 /* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {

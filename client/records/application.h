@@ -6,19 +6,14 @@
 #define PL_CLIENT_RECORDS_APPLICATION_H
 
 #include "client/records/register.h"
+#include "client/split.h"
 #include "client/store/app_names.h"
 
 struct pl_chain;
 
 enum { PL_VOUCHERS_MAX = 16 };
 
-/* The holders' vouchers for a policy, as a request carries them. Zeroed: none. */
-struct pl_vouchers {
-    struct pl_span first;
-    struct pl_spans others;
-    size_t bytes; /* of all of them */
-};
-/* Adds them to the request for a share. */
+/* Adds the vouchers to the request for a share. */
 void pl_vouchers_present(struct pl_api_create *m, const struct pl_vouchers *vouchers);
 
 /* While it lasts, each register that this thread opens presents the policy, and writes as the

@@ -91,6 +91,16 @@ static bool is_understood(struct pl_span text, struct pl_arena *scratch)
     return pl_api_read_annex(&m, &in) == PL_OK && strcmp(m.typ, PL_ANNEX_TYP) == 0;
 }
 
+static const char *find_dropped(const struct pl_roster *now, const struct pl_roster *next)
+{
+    if (now->manifest.exists && !next->manifest.exists)
+        return "it drops the manifest of holds";
+    if (pl_json_member(now->annex, PL_ANNEX_BUILDS).n &&
+        !pl_json_member(next->annex, PL_ANNEX_BUILDS).n)
+        return "it drops the member for the lists of builds, which must stay even if it is empty";
+    return now->strict && !next->strict ? "it drops the strict rules" : NULL;
+}
+
 static const char *find_weakening(const struct pl_roster *now, const struct pl_roster *next)
 {
     if (!next->manifest.exists && pl_json_member(next->annex, "holds").n)
@@ -104,12 +114,7 @@ static const char *find_weakening(const struct pl_roster *now, const struct pl_r
     /* A vault that has a rival of the roster before `next` must still be able to follow. */
     if (!now || (next->m.previous.n > 1 && !pl_span_eq(next->m.previous.v[0], PL_ARR(now->sha256))))
         return NULL;
-    if (now->manifest.exists && !next->manifest.exists)
-        return "it drops the manifest of holds";
-    if (pl_json_member(now->annex, PL_ANNEX_BUILDS).n &&
-        !pl_json_member(next->annex, PL_ANNEX_BUILDS).n)
-        return "it drops the member for the lists of builds, which must stay even if it is empty";
-    return now->strict && !next->strict ? "it drops the strict rules" : NULL;
+    return find_dropped(now, next);
 }
 
 static const char *find_fault(const struct pl_roster *now, const struct pl_roster *next,

@@ -33,8 +33,8 @@ struct pl_policy_claim {
 };
 
 /* Whether one voucher still suffices, as the libraries of release 0.3.0 need at a vault without a
- * share. The strict rules end that. So does a list of builds: a vault knows a template only by its
- * digest, and cannot tell which names belong to the applications that have a list. */
+ * share. The strict rules end that. So does the annex's member for lists of builds, even an empty
+ * one: a vault knows templates only by their digests, and cannot tell which refer to a list. */
 static inline bool pl_roster_trusts_one_voucher(const struct pl_roster *roster)
 {
     return !pl_roster_is_strict(roster) && !pl_json_member(roster->annex, "applications").n;
