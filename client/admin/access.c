@@ -1,6 +1,7 @@
 /* Whom a name means, and the view of who can do what. */
 #include "client/admin/access.h"
 #include "pleiad/mounts.h"
+#include "policy/builds.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -151,8 +152,14 @@ static void put_members(struct view *v, size_t principal)
 static void put_builds(struct view *v, uint32_t profiles)
 {
     pl_jw_put_open(&v->j, "builds", '[');
-    for (; profiles; profiles &= profiles - 1)
-        pl_jw_text(&v->j, pl_policy_profile_name(v->p, (size_t)__builtin_ctz(profiles)));
+    for (; profiles; profiles &= profiles - 1) {
+        const size_t i = (size_t)__builtin_ctz(profiles);
+        char text[sizeof("listed for ") + PL_POLICY_NAME];
+        (void)snprintf(text, sizeof(text), "%s%s",
+                       pl_profile_is_reference(v->p, i) ? "listed for " : "",
+                       pl_policy_profile_name(v->p, i));
+        pl_jw_text(&v->j, text);
+    }
     pl_jw_close(&v->j, ']');
 }
 

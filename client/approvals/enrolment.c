@@ -1,7 +1,7 @@
 #include "client/approvals/enrolment.h"
 #include "attest/tpm/personal.h"
 #include "client/approvals/roster_display.h"
-#include "policy/roster.h"
+#include "policy/builds.h"
 
 #include <stdio.h>
 
@@ -50,6 +50,11 @@ static pl_err check_roster(const struct pl_roster_request *r)
         if (is_open(profile) || (has_lists && pl_profile_may_be_enrolled(profile) &&
                                  !pl_profile_lists_platforms(profile)))
             return refuse(PL_FAIL(ROSTER_FORM), profile, "the roster");
+    }
+    for (size_t i = 0; i < r->next->listed.n; i++) {
+        const struct pl_listed_build *b = &r->next->listed.at[i];
+        if (is_open(b->profile))
+            return refuse(PL_FAIL(POLICY_VALUE), b->profile, b->id.name);
     }
     for (size_t i = 0; i < r->m.policies.n; i++)
         PL_TRY(check_policy(r->m.policies.v[i], (struct pl_span){0}));

@@ -240,6 +240,31 @@ static void bound_dates(const struct holds *h, int64_t now_s)
             h->at[i]->since_s = now_s;
 }
 
+static bool has_profile(const struct pl_policy *p, const uint8_t sha256[static 32])
+{
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        if (memcmp(pl_policy_profile_sha256(p, i), sha256, PL_SHA256_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* A narrowing can remove the principal or the reference by which a key belongs to an application,
+ * and leave a retired build to another principal. */
+static pl_err check_retirements(const struct holds *h, struct pl_turn *t)
+{
+    if (!t->next || !h->retired ||
+        (t->facts.is & pl_policy_group(t->policy->policy, PL_GROUP_OWNER)))
+        return PL_OK;
+    const struct pl_span born_under = pl_copy_born_under(t->record);
+    for (const struct pl_build_id *b = h->retired->at; b < h->retired->at + h->retired->n; b++)
+        if (pl_policy_has_literal(t->policy->policy, b, born_under) &&
+            has_profile(t->next->policy, b->sha256) &&
+            !pl_policy_has_literal(t->next->policy, b, born_under))
+            return refuse(t, PL_FAIL(TEAM_ROLE), b->name,
+                          " is retired and would get the key back; remove its profile too");
+    return PL_OK;
+}
+
 static bool concerns_team(const struct pl_turn *t)
 {
     if (t->asked != PL_OP_CREATE)
@@ -253,6 +278,7 @@ pl_err pl_holds_check(const struct pl_vault *v, struct pl_turn *t)
     if ((h->n + h->ended == 0 && !stops_every_copy(h)) || !concerns_team(t))
         return PL_OK;
     PL_TRY(check_members(v, t));
+    PL_TRY(check_retirements(h, t));
     if (t->statements && t->config->time != PL_TIME_HOST)
         bound_dates(h, t->change.now.latest_s);
     const struct named named = t->asked == PL_OP_CREATE ? unnamed : find_named(h, t->record);

@@ -11,7 +11,8 @@ import time
 from harness import holds
 from harness.held_team import Team
 from harness.listed_app import ListedApp
-from harness.reference import Reference, end, ok, play, read, refused, said, works, write
+from harness.parcel import Courier
+from harness.reference import Failed, Reference, end, ok, play, read, refused, said, works, write
 from harness.waiting import approve, ask, waiting
 
 
@@ -150,7 +151,10 @@ def guards():
             app.profile_command('ann', 'promote', '--name', 'shop-v1', app.profile(3), *team.quorum()), 'a new name')
     zeros = json.loads(read(app.profile(3)))
     zeros['measurements'] = {name: ['0' * len(values[0])] for name, values in zeros['measurements'].items()}
-    for name, text, cause in (('a placeholder', json.dumps(zeros), 'all zeros'), ('a policy', '{"salt": 1}', '/salt')):
+    any_tpm = {'tee': 'custom-personal-' + 'ab' * 6, 'roots': ['ab' * 32], 'platforms': 'any', 'memory': 'host_readable',
+               'measurements': {'pcr_digest': ['ab' * 32]}}
+    for name, text, cause in (('a placeholder', json.dumps(zeros), 'all zeros'), ('a policy', '{"salt": 1}', '/salt'),
+                              ("any TPM of one administrator's authority", json.dumps(any_tpm), 'forge evidence')):
         done = app.profile_command('ann', 'promote', '--name', 'x', write('wrong', text), *team.quorum())
         ok(f'{name} is no build', done.returncode and cause in said(done), said(done))
     works('none of that has stopped version 1', app.sign(1, 'release'))
@@ -174,11 +178,26 @@ def guards():
     team.does('ann', *change, *team.approval('ann', *change))
     works('Cy retires version 1', app.retire(1))
     refused('which also stops it where a policy spells it out', app.sign(1, 'release'), 'retired')
+
+    def leaves_application(document):
+        spells_build_out(document)
+        del document['principals']['apps']['shop'], document['profiles']['shop']
+
+    refused('one administrator cannot narrow that key out of the retirement',
+            team.at('cy', 'policy', 'set', '--key', 'shop-signing/release', '--yes',
+                    edited(app, 'escape.json', leaves_application)), 'would get the key back')
     shown = app.promote(3)
     refused('and the next roster keeps the hold for that key', app.sign(1, 'release'), 'retired')
     ok('although the list no longer has the build', 'Remove the build shop-v1' in shown, shown)
 
     cy, first = holds.Signer(team, 'cy'), json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['vaults'][0]
+    create = {'type': 'ed25519', 'policy': json.loads(read(managed).replace('0' * 64, cy.team_id))}
+    try:
+        answer = Courier(team, 'ann', {'first': first['endpoint']}).call('first', 'keys', create)
+    except Failed as failure:
+        answer = failure.text
+    ok('a vault refuses such a reference by itself', 'list of builds' in str(answer), answer)
+
     build = {'application': 'shop', 'build': 'shop-v2', 'profile': 'ab' * 32}
     for name, hold in [*((f'lacks its {field}', cy.hold('build', **{k: v for k, v in build.items() if k != field}))
                          for field in build),
