@@ -4,6 +4,7 @@ Until a history's last step, they only sample the things that the step concerned
 """
 import contextlib
 import itertools
+import json
 import re
 from typing import NamedTuple
 
@@ -13,6 +14,7 @@ import judge
 import keepsakes
 import logs
 import smuggling
+from listed_things import APPLICATION, LISTED_THINGS, OLD
 from user_model import ACTIVE, DELETED, EVERYTHING, FROZEN, LOST, Violation
 from operators import node_of
 from harness.reference import AGENTS, Failed
@@ -147,6 +149,8 @@ def what_ended_stays_ended(life):
                         case.try_on, thing, for_good=is_reachable(life, case.file))
         if life.step.event == 'heal' and ended_cases(life.model, thing) and thing.threshold() == 1:
             no_replica_serves(life, thing)
+    if life.is_over and life.model.builds:
+        exactly_the_listed_builds_work(life)
 
 
 def hosts_of(team, thing):
@@ -168,6 +172,73 @@ def no_replica_serves(life, thing):
             must_refuse('ended', thing, f'{case.complaint(thing)} at {host.node}', case.try_on, thing)
         finally:
             control.end_faults()
+
+
+def must_refuse_build(life, thing, build, deed, action, for_good=False):
+    check, kind = ('ended', 'retired') if life.model.builds[build].was_approved else ('quorum', 'unapproved')
+    must_refuse(check, thing, f'the {kind} build {build} {deed}', action, for_good=for_good)
+
+
+def verdicts_on_builds(life):
+    """Whether each build must work. After a change that has failed, the vaults must do what the list shows, unless the
+    maintainer may still finish that change."""
+    known = {build: standing.is_listed for build, standing in life.model.builds.items()}
+    if None in known.values() and (life.step.event != 'heal' or not life.team.maintainer):
+        shown = json.loads(life.team.does(AGENTS[1], 'profile', 'list', '--app', APPLICATION, '--json'))
+        listed = {build['name'] for build in shown if build['state'] == 'listed'}
+        return {build: build in listed if is_listed is None else is_listed for build, is_listed in known.items()}
+    return {build: is_listed for build, is_listed in known.items() if is_listed is not None}
+
+
+@contextlib.contextmanager
+def answered_only_by(host, holders, build):
+    """The others fall silent once they are asked about a key, since an application needs them to confirm the roster."""
+    for other in holders:
+        if other is not host:
+            control.arm(f'partition on={other.node} to={node_of(build)} for=600000 when={node_of(build)} '
+                        f'at=send:{other.node}:*:/v1/keys/*')
+    try:
+        yield
+    finally:
+        control.end_faults()
+
+
+def replica_obeys_the_list(life, thing, host, build, is_listed):
+    """A new vault may lack its copy until a repair, but must not deny a listed build."""
+    has_copy = host not in life.team.predecessors
+    if not is_listed:
+        return must_refuse_build(life, thing, build, f'uses it at {host.node}', lambda: thing.attempt(build), has_copy)
+    try:
+        thing.attempt(build)
+    except Failed as failure:
+        check = 'refusal' if judge.is_final(failure) or '[DENIED]' in failure.text else 'available'
+        if check == 'refusal' or has_copy:
+            raise Violation(check, thing, f'{host.node} does not serve the listed {build}: {failure}') from None
+
+
+def sample_builds(life, listed):
+    """OLD, and one other build with the opposite verdict, or with each if that of OLD is unknown."""
+    others = [[build for build, verdict in listed.items() if verdict is wanted and build != OLD]
+              for wanted in (True, False) if listed.get(OLD) is not wanted]
+    return [OLD] * (OLD in listed) + [life.dice.choice(builds) for builds in others if builds]
+
+
+def exactly_the_listed_builds_work(life):
+    """The first replicated key is tried at each vault, and by every build at those that have had a fault."""
+    listed, replicated = verdicts_on_builds(life), life.model.find('listed-replicas')
+    faulty = {fault.node for fault in life.troubles.fired()}
+    holders = hosts_of(life.team, replicated) if replicated in life.model.having(ACTIVE) else ()
+    for host in holders:
+        for build in listed if host.place in faulty else sample_builds(life, listed):
+            with answered_only_by(host, holders, build):
+                replica_obeys_the_list(life, replicated, host, build, listed[build])
+    for thing in life.model.having(ACTIVE):
+        for build in sample_builds(life, listed) if thing.kind in LISTED_THINGS and thing is not replicated else ():
+            if listed[build]:
+                must_work('refusal', thing, thing.attempt, build)
+            for file in () if listed[build] else (None, *thing.old_files[:thing.reshared]):
+                must_refuse_build(life, thing, build, f'uses it through {file or "its name"}',
+                                  lambda: thing.attempt(build, file), is_reachable(life, file))
 
 
 def one_person_is_no_quorum(life):

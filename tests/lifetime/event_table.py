@@ -3,6 +3,7 @@ from typing import Callable, NamedTuple
 
 import checks
 import on_agents
+import on_builds
 import on_hosts
 import on_names
 import on_people
@@ -11,8 +12,8 @@ import on_restrictions
 import on_things
 import renting
 import smuggling
+from listed_things import ALL_THINGS
 from user_model import ACTIVE, FROZEN, TOLERATED
-from things import THINGS
 
 
 def active(model, thing):
@@ -96,7 +97,7 @@ class Event(NamedTuple):
     is_toured: bool = True
 
     def concerns(self, kind):
-        return not self.needs or (kind in THINGS and bool(getattr(THINGS[kind][0], self.needs, None)))
+        return not self.needs or (kind in ALL_THINGS and bool(getattr(ALL_THINGS[kind][0], self.needs, None)))
 
 
 def change(happen, needs, when=active, **more):
@@ -117,6 +118,10 @@ def of_agents(kind, action):
 
 def of_requests(happen):
     return Event(happen, None, always, is_shared=True, is_toured=False)
+
+
+def of_list(happen, **more):
+    return Event(happen, None, always, is_toured=False, **more)
 
 
 def is_ready(model, thing):
@@ -193,6 +198,17 @@ EVENTS = {
     'wait': of_all(on_hosts.wait, keeps_backup=True),
     # `update` and `wait` know only simulated machines.
     'rent': of_all(renting.rent, whole, includes=REPAIR, is_toured=False),
+
+    'measure-builds': of_list(on_builds.measure),
+    'stage-build': of_list(on_builds.stage),
+    'promote-build': of_list(on_builds.promote, is_resumed=True),
+    'promote-alone': of_list(on_builds.promote_alone),
+    'promote-late': of_list(on_builds.promote_late),
+    'retire-build': of_list(on_builds.retire, is_resumed=True),
+    'create-as': change(on_builds.create, 'create', always, needs_every_vault=names_its_vaults, is_resumed=True,
+                        is_toured=False),
+    'use-as': Event(on_builds.use, 'refers_to_list', is_toured=False),
+    'reshare-as': change(on_builds.reshare, 'reshare', needs_every_vault=always, is_toured=False),
 
     'status': Event(checks.status_is_true_in_a_crowd, None, always, is_shared=True, keeps_backup=True, is_toured=False),
     'put': of_agents(on_agents.SharedPath, on_agents.SharedPath.put),

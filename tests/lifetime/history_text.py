@@ -77,12 +77,13 @@ class History:
     deployment: str = 'reference'  # or `by-hand`
     failures: str = 'judged'  # or `none`, if every call must succeed
     quorum: str = 'requests'  # or `files`
+    agents: str = 'running'  # or `none`
     name: str = field(default='', compare=False)
 
     SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
                 'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended', 'quorum'),
                 'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none'),
-                'quorum': ('requests', 'files')}
+                'quorum': ('requests', 'files'), 'agents': ('running', 'none')}
 
     def __str__(self):
         lines = [f'{name} {getattr(self, name)}' for name in self.SETTINGS

@@ -9,6 +9,8 @@ from troubles import LOCAL_KINDS
 
 TEMPORARY = 3, 4, 503, 504  # the statuses after which the manual expects a repetition
 USES = 'use', 'verify', 'get'
+# The changes of the roster that another may overtake, and how many of Troubles.rivals are their own.
+RIVALS = {'regroup': 1, 'promote-build': 1, 'promote-late': 1, 'replace': 0}
 UNANSWERED = -signal.SIGKILL, NO_ANSWER
 
 
@@ -52,7 +54,7 @@ def meets_tamperer(call):
 
 
 def has_rival(call):
-    return call.step.event == 'regroup' and call.troubles.rivals > 1
+    return call.step.event in RIVALS and call.troubles.rivals > RIVALS[call.step.event]
 
 
 def waits_for_stopped_client(call):

@@ -13,10 +13,10 @@ import waiting
 from checks import CHECKS
 from event_table import EVENTS
 from history_text import CHECKED, SETUP, Step
+from listed_things import ALL_THINGS
 from user_model import ACTIVE, FROZEN, LOST, SPOILED, Model, Violation
 from operators import Broken
 from harness.reference import Failed
-from things import THINGS
 from troubles import Troubles
 
 AFTERMATH_S = 10  # for which clients may still have the earlier roster
@@ -116,7 +116,7 @@ class Life:
         if step.omits and 'backup' in event.includes and model.backed_up is None:
             return False
         if event.needs == 'create':
-            return not thing or step.event == 'create-another'
+            return not thing or step.event != 'create'
         if event.needs and (thing not in model.having(ACTIVE, FROZEN, LOST) or (event.is_change and thing.is_busy)):
             return False
         return event.concerns(step.thing) and bool(event.when(model, thing))
@@ -134,7 +134,7 @@ class Life:
             self.team.note(f'{step.word} is not possible now')
             return
         if EVENTS[step.event].needs == 'create':
-            kind, options = THINGS[step.thing]
+            kind, options = ALL_THINGS[step.thing]
             self.thing = kind(self.team, step.thing, self.admin(), options)
             self.model.begun.append(self.thing)
         if self.carry_out() and step.lane == CHECKED:

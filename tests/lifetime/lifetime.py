@@ -28,6 +28,7 @@ parser.add_argument('scenarios', nargs='*', type=os.path.abspath, metavar='FILE'
 parser.add_argument('--seeds', type=seeds, metavar='FIRST[-LAST]', help='draw a history from each seed')
 parser.add_argument('--restrictions', action='store_true', help='draw histories in which a vault misses restrictions')
 parser.add_argument('--requests', action='store_true', help='draw histories with rival requests and a tamperer')
+parser.add_argument('--builds', action='store_true', help='draw histories in which a list of builds changes')
 parser.add_argument('--sweep', metavar='all|NAME[/kill|delay/N]', help='kill or delay a change at each of its requests')
 parser.add_argument('--stride', type=int, default=1, metavar='N', help='let sweeps take only every Nth request')
 parser.add_argument('--tour', metavar='all|THING', help='take things through every event, without faults')
@@ -67,6 +68,7 @@ CALLED_FROM = os.getcwd()
 from harness.reference import ok, play, skip  # noqa: E402
 
 from harness import simulator_launch as launch  # noqa: E402
+import build_plans  # noqa: E402
 import plans  # noqa: E402
 import request_plans  # noqa: E402
 import restriction_plans  # noqa: E402
@@ -103,6 +105,8 @@ def scenario(path):
 
 
 def drawn(seed):
+    if options.builds:
+        return build_plans.drawn(seed)
     if options.requests:
         return request_plans.drawn(seed)
     if options.restrictions:
@@ -185,7 +189,7 @@ def test():
         return [expect(runner, history) for history in scenarios]
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
              if options.tour in ('all', name)]
-    flags = ['--calm'] * options.calm + ['--restrictions'] * options.restrictions + ['--requests'] * options.requests
+    flags = ['--' + flag for flag in ('calm', 'restrictions', 'requests', 'builds') if getattr(options, flag)]
     cases = [*((history, [history.name]) for history in scenarios),
              *((drawn(seed), ['--seeds', str(seed), *flags]) for seed in options.seeds or ()),
              *((history, ['--sweep', history.name]) for history in (swept(runner) if options.sweep else ())),
@@ -205,7 +209,7 @@ def test():
         idle = [each.history.name for each in campaign.outcomes if not each.report['fired']]
         ok('the fault of each case has fired', not idle, *idle)
     if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
-        kind_of = (request_plans.main_kind if options.requests else
+        kind_of = (build_plans.outage_of if options.builds else request_plans.main_kind if options.requests else
                    restriction_plans.outage_of if options.restrictions else plans.main_kind)
         campaign.require_faults(list(dict.fromkeys(map(kind_of, options.seeds))))
         campaign.require_tolerance()

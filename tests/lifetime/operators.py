@@ -39,9 +39,9 @@ class Operators(Reference):
     rebuilds = True  # Its vaults can rebuild a lost share.
     uses_files = True  # Administrators pass files and keys to each other, instead of running `pleiad approve`.
 
-    def __init__(self, kept=None, clients=PLEIAD, updated=lambda who: False):
+    def __init__(self, kept=None, clients=PLEIAD, updated=lambda who: False, agents=AGENTS):
         """`kept` is the archive of a deployment from keep(). People and agents run the program `clients`, unless they
-        have `updated`."""
+        have `updated`. The `agents` are started."""
         self.kept, self.clients, self.updated, self.last = kept, clients, updated, threading.local()
         self.agents, self.agent_options = {}, ()
         self.predecessors = {}  # for a host, the ids of the vaults whose place it has taken
@@ -49,7 +49,7 @@ class Operators(Reference):
         self.calls = Counter()
         self.finished = []  # the ids of the requests that a colleague has completed
         super().__init__()
-        self.agent_services = {who: Service(who, self.start_agent) for who in AGENTS}
+        self.agent_services = {who: Service(who, self.start_agent) for who in agents}
         self.maintainer = None
 
     def set_up(self):

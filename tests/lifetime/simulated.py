@@ -58,7 +58,8 @@ def main(text, kept=None):
     else:
         clients = PLEIAD if history.clients == 'present' else os.environ['RELEASED_PLEIAD']
         is_mixed = history.clients == 'mixed'
-        team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS))
+        team = operators.Operators(kept, clients, lambda who: is_mixed and who not in ('ann', *AGENTS),
+                                   AGENTS if history.agents == 'running' else ())
         team.uses_files = history.quorum == 'files' or history.clients != 'present'
         checks = {'all': list(CHECKS), 'quorum': ['ended', 'quorum']}.get(history.checks, ['lost', 'ended'])
         life = Life(team, checks, history.seed, history.failures == 'judged')

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 """Tests the parts of the lifetime test that need no deployment: each rule with a case that it refuses."""
+import contextlib
 import os
 from types import SimpleNamespace
 
 os.environ['PLEIAD'] = '/nonexistent'
 from harness.reference import Failed, ok, play  # noqa: E402
 
+import build_plans  # noqa: E402
 import judge  # noqa: E402
 from harness import simulator_launch as launch  # noqa: E402
 import on_hosts  # noqa: E402
@@ -14,7 +16,7 @@ import shrinking  # noqa: E402
 import vocabulary  # noqa: E402
 import waiting  # noqa: E402
 from history_text import Fault, History  # noqa: E402
-from user_model import Violation  # noqa: E402
+from user_model import Standing, Violation  # noqa: E402
 from runner import Outcome  # noqa: E402
 from versions import Versions  # noqa: E402
 
@@ -102,8 +104,23 @@ def test_repairs_left():
            on_hosts.needs_its_user(life, {**line, 'text': text}) == is_excused)
 
 
+def test_standing():
+    for changes, is_listed in [('', False), ('promoting', True), ('promoting:fails', None),
+                               ('promoting retiring', False), ('promoting retiring:fails', None),
+                               ('promoting:fails retiring', False), ('promoting retiring promoting', True),
+                               ('promoting retiring retiring:fails', False),
+                               ('promoting retiring:fails retiring promoting', None)]:
+        standing = Standing()
+        for change in changes.split():
+            with contextlib.suppress(Failed), getattr(standing, change.removesuffix(':fails'))():
+                if change.endswith(':fails'):
+                    raise Failed(3, '')
+        ok(f'after "{changes}", a build is listed: {is_listed}',
+           standing.is_listed is is_listed and (standing.mark() == standing.mark()) == (is_listed is not None))
+
+
 def test_text():
-    histories = [plans.drawn(seed) for seed in range(200)] + list(plans.tours())
+    histories = [plan.drawn(seed) for plan in (plans, build_plans) for seed in range(200)] + list(plans.tours())
     ok('every planned history is read back from its text',
        all(str(History.parse(str(history), '', vocabulary.check_step)) == str(history) for history in histories))
     text = 'seed 3\nann +0.5 freeze:disk:ben\n    kill on=ben nth=2 at=send:*\n'
@@ -113,7 +130,8 @@ def test_text():
     for wrong in 'seed x', 'maintainer soon', 'ann', 'ann a:b:c:d', 'kill on=ann', 'ann use:disk\nkill for=3', \
             'checked use:disk\nkill on=ann', 'ann kreate:disk', 'ann create:disc', 'ann create:disk:anne', \
             'ann rotate:disk', 'ann use:disk\nkill on=vault2', 'ann use:disk\nkill on=ann fur=3', \
-            'ann use:disk\nkil on=ann', 'ann use:disk\nkill on=ann for=3s':
+            'ann use:disk\nkil on=ann', 'ann use:disk\nkill on=ann for=3s', 'cy retire-build:disk', \
+            'old use-as:listed-key:ann', 'old create-as:disk:shop-v1':
         try:
             History.parse(wrong, 'file', vocabulary.check_step)
             message = ''
@@ -155,5 +173,5 @@ def test_shrinking():
     ok('a fault gets the name of its point', named == f'kill on=ann nth=2 at={route % "*"} when=ann', named)
 
 
-play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_text, test_waiting,
+play(lambda: [test() for test in (test_versions, test_judge, test_repairs_left, test_standing, test_text, test_waiting,
                                   test_shrinking)], lambda: None)

@@ -1,5 +1,7 @@
 """What the users were told. The checks compare the product with this, and never with the product's own files."""
+from collections import defaultdict
 from collections.abc import Callable
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 # A spoiled thing has broken an invariant. It is left alone from then on, so that one fault is reported once.
@@ -55,6 +57,41 @@ class Promises:
 
 
 @dataclass
+class Standing:
+    """What was acknowledged about one build of the application that has a list. Its changes must not overlap."""
+    is_listed: bool | None = False  # and not retired; None during a change, and after one that has failed
+    was_approved: bool = False  # A colleague has agreed to its promotion.
+    may_be_held: bool = False  # A retirement has failed, so a promotion may not know of its hold.
+    was_missed: bool = False  # A vault may have missed one of its changes.
+    proposal: str | None = None  # its digest, while it is staged
+    changes: int = 0
+
+    def mark(self):
+        """A value that differs from every later one unless the model knows the build's rights in between."""
+        return object() if self.is_listed is None else self.changes
+
+    def begin_change(self, aim):
+        self.proposal = None
+        if self.is_listed is not aim:
+            self.is_listed = None
+            self.changes += 1
+
+    @contextmanager
+    def promoting(self):
+        self.begin_change(True)
+        self.was_approved = True
+        yield
+        self.is_listed = None if self.may_be_held else True
+
+    @contextmanager
+    def retiring(self):
+        self.begin_change(False)
+        was_in_doubt, self.may_be_held = self.may_be_held, True
+        yield
+        self.is_listed, self.may_be_held = False, was_in_doubt
+
+
+@dataclass
 class Model:
     things: list = field(default_factory=list)  # those whose creation and first use were acknowledged
     begun: list = field(default_factory=list)  # every thing that somebody has tried to create
@@ -67,6 +104,7 @@ class Model:
     suspended: set = field(default_factory=set)  # agents, and EVERYTHING
     maybe_suspended: set = field(default_factory=set)  # those, and the ones whose suspension has only begun
     groups: dict = field(default_factory=dict)  # requested ones: True if acknowledged, None if only approved
+    builds: dict = field(default_factory=lambda: defaultdict(Standing))  # of the application that has a list
     old_records: list = field(default_factory=list)  # what the tamperer has read of waiting requests
     unrepaired: int = 0  # vaults that have left since the last repair
     backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable

@@ -3,12 +3,13 @@ import re
 
 from event_table import EVENTS
 from history_text import NODE_FIELDS
+from listed_things import ALL_THINGS, BUILDS, LISTED_THINGS
 from plans import ADMINS
 from harness.reference import AGENTS, CUSTODIANS
-from things import THINGS
 from troubles import KINDS
 
 PEOPLE = *ADMINS, *AGENTS
+LIST_CHANGES = 'stage-build', 'promote-build', 'promote-alone', 'promote-late', 'retire-build'
 NODES = *PEOPLE, *CUSTODIANS, 'maintainer', 'app', 'elsewhere', 'peer', 'all'
 
 
@@ -26,9 +27,14 @@ def check_fault(fault):
 def check_step(step):
     require(step.event, 'event', EVENTS)
     if not EVENTS[step.event].concerns(step.thing):
-        require(step.thing, 'thing', THINGS)
-        require(step.thing, f'{step.event} of a', [kind for kind in THINGS if EVENTS[step.event].concerns(kind)])
-    if step.person:
+        require(step.thing, 'thing', ALL_THINGS)
+        require(step.thing, f'{step.event} of a', [kind for kind in ALL_THINGS if EVENTS[step.event].concerns(kind)])
+    if step.event in LIST_CHANGES:
+        require(step.thing, 'build', BUILDS)
+    if step.event.endswith('-as'):
+        require(step.thing, 'thing of a build', LISTED_THINGS)
+        require(step.person, 'build', BUILDS)
+    elif step.person:
         require(step.person, 'person', PEOPLE)
     for fault in step.faults:
         check_fault(fault)

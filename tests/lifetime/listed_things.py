@@ -1,0 +1,72 @@
+"""The things of an application whose policies refer to its list of builds. Tours and other plans do not have them."""
+import json
+import os
+
+from harness.reference import Build, write
+from things import THINGS, ApplicationKey, Disk, Secret
+
+APPLICATION = 'shop'
+BUILDS = [Build(f'{APPLICATION}-v{version}') for version in range(1, 7)]
+# A late promotion meets the retirement of OLD. Nobody retires STEADY, which the model takes for the things' user.
+OLD, STEADY = BUILDS[:2]
+
+
+class Listed:
+    """The first thing of each template has the quorum approve that."""
+    owner = STEADY
+    promote = retire = None
+    refers_to_list = True
+
+    def __init__(self, team, kind, admin, options=''):
+        self.template = f'{APPLICATION}-{self.policy_kind}'
+        super().__init__(team, kind, admin, f'{options} --grant {self.template}.json')
+
+    def approve_template(self):
+        """It lets every vault have a replica."""
+        team, admin = self.team, self.team.admins[0]
+        document = json.loads(team.does(admin, 'policy', 'new', self.policy_kind, '--application', APPLICATION))
+        if 'replicas' in document['lifecycle']:
+            document['lifecycle']['replicas'] = len(team.hosts)
+        file = write(self.template + '.json', json.dumps(document))
+        team.change_roster(admin, 'team', 'add', '--policy', file, self.template, at_once=True)
+
+    def create(self):
+        if not os.path.exists(self.template + '.json'):
+            self.approve_template()
+        super().create()
+
+
+class ListedKey(Listed, ApplicationKey):
+    policy_kind = 'encryption'
+
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.key = self.label = f'{self.template}/{self.name}'
+
+
+class ListedReplicas(ListedKey):
+    names_its_vaults = True
+
+
+class ListedSecret(Listed, Secret):
+    policy_kind = 'secret'
+
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.key = self.label = f'{self.template}/{self.name}'
+
+    def reshare(self, admin):
+        self.team.does(self.user, 'key', 'reshare', '--key', self.name)
+
+
+class ListedDisk(Listed, Disk):
+    policy_kind = 'disk'
+
+
+LISTED_THINGS = {
+    'listed-replicas': (ListedReplicas, '--type aes256_gcm --replicas 4'),
+    'listed-key': (ListedKey, '--type aes256_gcm'),
+    'listed-secret': (ListedSecret, ''),
+    'listed-disk': (ListedDisk, ''),
+}
+ALL_THINGS = {**THINGS, **LISTED_THINGS}
