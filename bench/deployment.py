@@ -66,11 +66,11 @@ def require_kv_custody(w: Any, folder: str, claimed: Custody) -> None:
 
 
 @contextlib.contextmanager
-def reference(w: Any) -> Iterator[str]:
+def reference(w: Any, program: str = 'pleiad') -> Iterator[str]:
     """The first administrator's folder of a new reference deployment. After a failure, the world stops it."""
     home = tempfile.mkdtemp(prefix='team.', dir=w.dir)
     w.homes.add(home)
-    w.run(['pleiad', 'dev', 'up', '--team', '--no-maintainer', '--dir', home])
+    w.run([program, 'dev', 'up', '--team', '--no-maintainer', '--dir', home])
     require(w, home, REFERENCE)
     yield home
     w.run(['pleiad', 'dev', 'down', '--dir', home])

@@ -35,5 +35,7 @@ endforeach
 bench_programs += executable('bench_registry', 'registry.c', include_directories: root_inc,
   link_with: registryd_libs, dependencies: registryd_deps)
 bench_programs += executable('bench_languages', 'languages.c', dependencies: [libpleiad_dep, threads])
+bench_programs += executable('bench_vaultd', 'entry_count.c', include_directories: root_inc, link_whole: lib_vaultd,
+  link_with: vaultd_libs, dependencies: vaultd_deps + [tee_sim_dep], link_args: '-Wl,--wrap=pl_store_append')
 bench_programs += shared_library('request_count', 'request_count.c', override_options: ['b_sanitize=none'],
   dependencies: nghttp2.partial_dependency(compile_args: true))

@@ -56,7 +56,7 @@ SECTIONS = {
     'The agent': r'agent-|kv-',
     'Between distant sites': r'distance|round-trips',
     'Memory, disk and starts': r'growth-|share-memory|scale',
-    'Maintenance and the console': r'hand-over|repair|update|status|generation|holds|console-|maintain|data-owners',
+    'Maintenance and the console': r'hand-over|repair|update|status|generation|holds|builds|console-|maintain|data-owners',
     'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
     'Under attack': r'hostile-peers|refusal-timing',
     'Components': r'',

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import agents
+import builds
 import console
 import custody
 import deployment
@@ -674,6 +675,7 @@ ROWS = {
     **items.ROWS,
     **generations.ROWS,
     **holds.ROWS,
+    **builds.ROWS,
     'cold-start': p1,
     'one-silent-vault': p2,
     'two-silent-vaults': p3,
