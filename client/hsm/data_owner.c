@@ -1,5 +1,6 @@
 #include "client/hsm/data_owner.h"
 #include "client/vault_list/team.h"
+#include "policy/builds.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +23,9 @@ pl_err pl_data_grant_parse(struct pl_data_grant *out, struct pl_span text, const
 {
     struct pl_refusal why = {0};
     PL_TRY(pl_crypto_new(&out->crypto));
-    const pl_err e = pl_policy_load(&out->policy, out->crypto, pl_without_bom(text), &why);
+    pl_err e = pl_policy_load(&out->policy, out->crypto, pl_without_bom(text), &why);
+    if (e == PL_OK)
+        e = pl_policy_check_references(out->policy, &why);
     PL_TRY(
         pl_hsm_explain(e, "%s%s%s: %s", what, *why.pointer ? " at " : "", why.pointer, why.text));
     out->terms = pl_policy_data_owner(out->policy);

@@ -112,7 +112,8 @@ def weak_templates(team, alice):
              'signing'),
             (('vault_profiles', 'vault-1', 'memory'), 'host_readable', 'reading its memory')]:
         readers = shown(team, edited(path, value))['readers']
-        ok(f'the owner is told of a reader by {word}', len(readers) == 1 and word in readers[0], readers)
+        simulator = value == 'custom-ours'  # Beside a real root, the simulator's root is a way in too.
+        ok(f'the owner is told of a reader by {word}', len(readers) == 1 + simulator and word in readers[-1], readers)
 
 
 def creations(team, bob):
@@ -389,6 +390,13 @@ def words():
     wider = json.loads(read(team.first))
     wider['vault_profiles']['vault-1']['measurements'] = {'mrenclave': ['ee' * 32]}
     ok('a new build of the vaults is named', 'new build of its vaults' in asked(team, alice, team.file(wider)))
+    listed = json.loads(read(team.first))
+    listed['profiles'] = json.loads(team.does('ann', 'policy', 'new', 'mac', '--application', 'notes'))['profiles']
+    listed['principals']['apps']['notes']['profiles'] = ['notes']
+    for who, *command in (('alice', 'grant', 'amend', alice.grant), ('alice', 'grant', 'issue', '--name', 'other'),
+                          ('ann', 'team', 'add', 'notes', *team.quorum())):
+        fails(f"{command[0]} {command[1]} refuses a template that refers to the team's list of builds",
+              team.at(who, *command, '--policy', team.file(listed)), 'name the builds themselves')
     signing = team.at('ann', 'policy', 'new', 'signing', '--data-owner', '--app', V1 + '.profile').stderr
     ok('a signing key is not described as reading', 'asks to sign in your name' in signing, signing)
     done = team.at('ann', 'team', 'add', '--policy', both, 'notes', *team.quorum())
