@@ -82,7 +82,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'integrations/locksmith/custodian.h',
               'core/policy/data_owner.h',
               'core/policy/denial.h', 'core/policy/extraction.h', 'core/policy/rights.h', 'core/policy/roster.h', 'core/vault/register.h', 'core/vault/team.h',
-              'core/policy/hold.h', 'core/vault/holds.h', 'core/vault/application.h', 'core/vault/retired.h', 'core/vault/signer.h',
+              'core/policy/builds.h', 'core/policy/hold.h', 'core/vault/holds.h', 'core/vault/application.h', 'core/vault/retired.h', 'core/vault/signer.h',
               'core/vault/policy_voucher.h',
               'core/policy/annex.h', 'core/policy/generation.h', 'core/vault/generation.h', 'core/vault/guarded.h', 'core/vault/lines.h',
               'core/vault/collateral.h', 'core/vault/confirm.h', 'core/vault/holdings.h', 'core/vault/survivor.h', 'core/vault/version_limits.h',

@@ -228,7 +228,7 @@ pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char 
 pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
                            const uint8_t sha256[32])
 {
-    char away[9];
+    char away[9] = "";
     PL_TRY(pl_hold_on_build(away, hsm, application, name, sha256));
     pl_hsm_enter();
     if (*away)

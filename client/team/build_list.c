@@ -150,6 +150,7 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
     pl_hsm_enter();
     PL_REQUIRE(all, NO_MEMORY);
     PL_TRY(open_holds(&all->holds, hsm));
+    PL_ASSERT(all->holds.roster);
     all->all = pl_wr_heap((all->holds.n + all->holds.roster->listed.n + PL_LIMIT_PROPOSALS) *
                           sizeof(struct pl_build));
     add_in_force(all, application);

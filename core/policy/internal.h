@@ -120,6 +120,8 @@ void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i,
 void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g, uint64_t view);
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i);
 void pl_render_release(struct pl_wr *w, const struct pl_policy *p);
+/* team.c: what a profile stands for that a roster fills in. */
+void pl_render_roster_profile(struct pl_wr *w, const struct pl_policy *p, const struct profile *one);
 
 /* What the policy says of the principal, profile, rule or quota that a pointer ends with, or of the
  * whole field of this guard: a space and a sentence for each; nothing of what is not there. The

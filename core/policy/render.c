@@ -331,15 +331,9 @@ static void render_profile(struct page *g, const struct profile *one, const char
 {
     struct pl_profile f;
     begin(g);
-    if (one->of_team) {
-        say(g, "%s %s: the vaults and builds in the roster of the team ", what, one->name);
-        say_hex(g, g->p->packed + one->packed_at, 32);
-        end(g);
-        return;
-    }
-    if (one->refers) {
-        say(g, "%s %s: any build that the team's quorum has listed for the application %s", what,
-            one->name, one->name);
+    if (one->of_team || one->refers) {
+        say(g, "%s %s: ", what, one->name);
+        pl_render_roster_profile(g->w, g->p, one);
         end(g);
         return;
     }

@@ -1,6 +1,7 @@
 /* What a team's roster means for a policy that names the team. */
 #include "policy/internal.h"
 #include "policy/rights.h"
+#include "policy/say.h"
 
 #include <string.h>
 
@@ -95,4 +96,15 @@ bool pl_policy_is_teams_alone(const struct pl_policy *p, const uint8_t team[stat
         if (pl_guards[g].kind == FIELD || g == PL_GUARD_LIFECYCLE_ACTS)
             alone = alone && (pl_guard_of(p, (enum pl_guard)g).by & ~owner) == 0;
     return alone;
+}
+
+void pl_render_roster_profile(struct pl_wr *w, const struct pl_policy *p, const struct profile *one)
+{
+    char team[2 * PL_SHA256_BYTES + 1];
+    if (one->refers) {
+        pl_say(w, "any build that the team's quorum has listed for the application %s", one->name);
+        return;
+    }
+    pl_hex(team, pl_span(p->packed + one->packed_at, PL_SHA256_BYTES));
+    pl_say(w, "the vaults and builds in the roster of the team %s", team);
 }

@@ -1,6 +1,5 @@
 #include "vault/data_owner.h"
 #include "api/api.h"
-#include "policy/say.h"
 #include "vault/member/member.h"
 #include "vault/rebuild/rebuild.h"
 
@@ -193,10 +192,13 @@ static bool about_the_request(enum pl_code code)
 static void explain_retirement(struct pl_turn *t)
 {
     const struct pl_build_id *build = t->facts.retired;
-    pl_say_text(t->why.text, sizeof(t->why.text),
-                "an administrator has retired the build %s of %s; run a newer build, or have the "
-                "quorum promote this one again",
-                build->name, build->application);
+    struct pl_wr why = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
+    pl_wr_str(&why, "an administrator has retired the build ");
+    pl_wr_str(&why, build->name);
+    pl_wr_str(&why, " of ");
+    pl_wr_str(&why, build->application);
+    pl_wr_str(&why, "; run a newer build, or have the quorum promote this one again");
+    t->why.text[why.n] = 0;
 }
 
 /* Whoever the policy refuses is told what would satisfy it. What was logged is copied by now. */
@@ -300,6 +302,12 @@ static void explain_date(struct pl_turn *t, enum pl_code code)
     t->why.text[why.n] = 0;
 }
 
+static void explain_creation(struct pl_turn *t, enum pl_code code)
+{
+    if (t->call.op == PL_OP_CREATE && code == PL_E_TEAM_CONSENT && t->facts.retired)
+        explain_retirement(t);
+}
+
 pl_err pl_turn_refuse(struct pl_turn *t, pl_err e, const char *cause)
 {
     struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
@@ -345,8 +353,7 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
                            .hidden = hidden,
                            .cause = t->cause};
     explain_date(t, code);
-    if (birth && code == PL_E_TEAM_CONSENT && t->facts.retired)
-        explain_retirement(t);
+    explain_creation(t, code);
     if (t->principal && t->courier)
         told.pointer = told.detail = "";
     else if (t->principal)

@@ -75,7 +75,8 @@ def retirement():
     team.does(app.build(1), 'key', 'split', '--name', 'drawer', '--grant', twin.template('secret'), input='coins')
     works('version 1 stores a secret', app.store(1, 'cookie'))
     write('before.key', read(team.folder(app.build(1)) + '/keys/cookie.key'))
-    works('and reshares it', team.at(app.build(1), 'key', 'reshare', '--key', 'cookie', '--grant', app.template('secret')))
+    works('and reshares it',
+          team.at(app.build(1), 'key', 'reshare', '--key', 'cookie', '--grant', app.template('secret')))
     team.does('ann', 'team', 'add', 'guest=' + team.join('guest'), '--out', 'earlier.json')
 
     away = team.hosts[0]
@@ -151,8 +152,8 @@ def guards():
             app.profile_command('ann', 'promote', '--name', 'shop-v1', app.profile(3), *team.quorum()), 'a new name')
     zeros = json.loads(read(app.profile(3)))
     zeros['measurements'] = {name: ['0' * len(values[0])] for name, values in zeros['measurements'].items()}
-    any_tpm = {'tee': 'custom-personal-' + 'ab' * 6, 'roots': ['ab' * 32], 'platforms': 'any', 'memory': 'host_readable',
-               'measurements': {'pcr_digest': ['ab' * 32]}}
+    any_tpm = {'tee': 'custom-personal-' + 'ab' * 6, 'roots': ['ab' * 32], 'platforms': 'any',
+               'memory': 'host_readable', 'measurements': {'pcr_digest': ['ab' * 32]}}
     for name, text, cause in (('a placeholder', json.dumps(zeros), 'all zeros'), ('a policy', '{"salt": 1}', '/salt'),
                               ("any TPM of one administrator's authority", json.dumps(any_tpm), 'forge evidence')):
         done = app.profile_command('ann', 'promote', '--name', 'x', write('wrong', text), *team.quorum())
@@ -168,7 +169,8 @@ def guards():
     for name, command in (('a template', ('team', 'add', '--policy', managed, 'managed', *team.quorum())),
                           ('a key', ('policy', 'set', '--key', 'shop-signing/release', '--yes', managed))):
         done = team.at('ann', *command)
-        ok(f'{name} with managers cannot refer to a list', done.returncode and 'list of builds' in said(done), said(done))
+        ok(f'{name} with managers cannot refer to a list',
+           done.returncode and 'list of builds' in said(done), said(done))
 
     def spells_build_out(document):
         document['profiles']['old'] = json.loads(read(app.profile(1)))
@@ -222,7 +224,8 @@ def proposals():
     refused('a user stages nothing', stage('guest', 'shop-v2', 2), 'role creator')
     refused('the name of a listed build is taken', stage('ci', 'shop-v1', 2), 'a new name')
     ok('a listed build needs no proposal', 'already lists' in works('staging it again', stage('ci', 'again', 1)))
-    saved = write('saved.profile', '\ufeff' + json.dumps(json.loads(read(app.profile(2))), indent=2).replace('\n', '\r\n'))
+    saved = write('saved.profile',
+                  '\ufeff' + json.dumps(json.loads(read(app.profile(2))), indent=2).replace('\n', '\r\n'))
     works('a profile that Windows has saved is staged', app.profile_command('ci', 'stage', '--name', 'shop-v2', saved))
     works('the clean file is the same build', stage('ci', 'shop-v2', 2))
     refused('the name of a proposal is taken', stage('agent1', 'shop-v2', 3), 'pleiad profile revoke')
@@ -237,7 +240,8 @@ def proposals():
     works('the deployer discards their proposal', app.profile_command('ci', 'revoke', 'shop-v2'))
     works('and stages another build under its name', stage('ci', 'shop-v2', 3))
     refused('which is not what Ann has seen',
-            app.profile_command('ann', 'promote', '--yes', '--seen', digest, 'shop-v2', *team.quorum()), 'review it again')
+            app.profile_command('ann', 'promote', '--yes', '--seen', digest, 'shop-v2', *team.quorum()),
+            'review it again')
     ok('none of that has left a request', waiting(team) == [])
     ok('the proposal is no key or secret', team.status()['status'] == 'ok' and
        'pleiad.builds' not in team.does('ann', 'key', 'list'))
