@@ -3,6 +3,7 @@
 #include "policy/change.h"
 #include "policy/statement.h"
 #include "tools/cli/each_change.h"
+#include "tools/policy/move.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
 #include "tools/seats.h"
@@ -292,6 +293,8 @@ int tool_policy_set_run(struct tool *t)
 {
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {0};
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
+    if (tool_text(t, "application"))
+        return tool_policy_move(t);
     int code = check_usage(t);
     if (code < 0 && t->n_args)
         code = read_policy(t, &policy);
@@ -315,6 +318,10 @@ const struct tool_opt tool_policy_set_opts[] = {
     TOOL_OWNER_NAME_OPT,
     TOOL_MIGRATE_OPT,
     TOOL_CHANGE_OPTS,
+    {.name = "application",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "instead of FILE: list the keys' builds for this application, and refer to that list"},
     {.name = "resume",
      .arg = TOOL_FLAG,
      .help = "instead of FILE: finish a change that was interrupted or did not reach all vaults"},

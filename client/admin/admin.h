@@ -52,6 +52,11 @@ PL_CHECKED pl_err pl_admin_note_template(struct pl_admin *a);
 /* Whether the planned change is a retirement, or takes a build from the key in another way. */
 bool pl_admin_removes_build(const struct pl_admin *a);
 
+struct pl_origin;
+/* app_builds.c. Asks how the key came to be. A handle without a pl_hsm gets one in *borrowed. */
+PL_CHECKED pl_err pl_admin_origin(struct pl_origin *out, struct pl_hsm **borrowed,
+                                  struct pl_admin *a);
+
 /* ---- admin.c --------------------------------------------------------------------------------- */
 
 /* pl_admin_attach() for a key of a pl_hsm. */

@@ -3,24 +3,26 @@
 #include "client/inventory/builds.h"
 #include "client/inventory/origin.h"
 #include "client/admin/admin.h"
+#include "client/holds/holds.h"
 #include "client/records/retirement.h"
 #include "client/records/template.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
-#include "vault/guarded.h"
+#include "private/templates.h"
 #include "vault/retired.h"
 
 #include <stdio.h>
 #include <string.h>
 
 struct approved {
-    struct pl_hsm *borrowed;
+    struct pl_hsm *hsm, *borrowed;
+    struct pl_hold_set holds; /* read only for a draft */
     struct pl_register reg;
     struct pl_cell cell;
     const struct pl_update_seat *seat; /* a vault for which a change is planned */
     const char *name;                  /* NULL: the key has no template */
     /* The templates of that name, of which the last is the newest. */
-    uint8_t digest[PL_APPROVED_MAX][PL_SHA256_BYTES];
+    uint8_t digest[PL_TEMPLATES_MAX][PL_SHA256_BYTES];
     size_t templates;
     /* The one that is loaded. */
     struct pl_template_memo memo;
@@ -31,6 +33,7 @@ static void approved_free(struct approved *t)
 {
     pl_policy_free(t->policy);
     pl_policy_free(t->next);
+    pl_hold_set_free(&t->holds);
     pl_cell_free(&t->cell);
     pl_register_close(&t->reg);
     pl_hsm_close(t->borrowed);
@@ -58,9 +61,11 @@ static pl_err load(struct approved *t, size_t i)
                             : PL_OK;
 }
 
+/* A key that gets a reference in place of its builds keeps them through the list. */
 static bool is_changing(const struct pl_update_seat *s)
 {
-    return s->next && (s->changed || pl_update_due(s));
+    return s->next && (s->changed || pl_update_due(s)) &&
+           !(pl_policy_reference(s->next) && s->act.op == PL_OP_UPDATE_POLICY);
 }
 
 static void find_templates(struct approved *t, const struct pl_api_roster *m,
@@ -77,7 +82,6 @@ static void find_templates(struct approved *t, const struct pl_api_roster *m,
 
 static pl_err find(struct approved *t, struct pl_admin *a)
 {
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_roster *roster = pl_anchor_roster(a->key.anchor);
     struct pl_origin origin;
     for (size_t i = 0; i < a->update.vaults; i++)
@@ -86,11 +90,9 @@ static pl_err find(struct approved *t, struct pl_admin *a)
         (!pl_policy_group(t->seat->was, PL_GROUP_APPS) && a->update.op != PL_OP_RETIRE) ||
         !pl_roster_has_annex(roster) || !pl_member_creates(pl_anchor_member(a->key.anchor, a->app)))
         return PL_OK;
-    PL_TRY(a->hsm ? PL_OK : pl_hsm_borrow(&t->borrowed, a->app, a->key.anchor, NULL, 0));
-    struct pl_hsm *hsm = a->hsm ? a->hsm : t->borrowed;
-    PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
-    PL_TRY(pl_origin_of(&origin, hsm, &d));
-    PL_TRY(pl_register_open(&t->reg, hsm, 0));
+    PL_TRY(pl_admin_origin(&origin, &t->borrowed, a));
+    t->hsm = a->hsm ? a->hsm : t->borrowed;
+    PL_TRY(pl_register_open(&t->reg, t->hsm, 0));
     if (!pl_policy_group(t->seat->was, PL_GROUP_APPS))
         return PL_OK;
     PL_REQUIRE(origin.described || origin.refused, RECOVER_FEW);
@@ -124,21 +126,29 @@ static const char *differing_build(const struct pl_policy *p, const struct pl_po
     return NULL;
 }
 
+static bool is_held(const struct approved *t, size_t build)
+{
+    struct pl_build_id id;
+    for (size_t i = 0; i < t->holds.n; i++)
+        if (pl_hold_retires(&id, t->holds.at[i]) &&
+            memcmp(id.sha256, pl_policy_profile_sha256(t->policy, build), sizeof(id.sha256)) == 0 &&
+            pl_retirement_concerns(id.application, t->policy, pl_span_str(t->name)))
+            return true;
+    return false;
+}
+
 /* Whether this change or an earlier one has retired a build of the template. A promotion undoes
  * that. */
 static bool is_retired(const struct approved *t, size_t build)
 {
-    char list[PL_TRACKED_LABEL_MAX + 3], name[PL_POLICY_NAME + 3];
     const struct pl_span profile = profile_of(t->policy, build);
     const bool admitted = admits(t->seat->was, profile);
+    if (pl_profile_is_reference(t->policy, build))
+        return false;
     if (profile.n && admitted != admits(t->seat->next, profile))
         return admitted;
-    if (!t->memo.retired.n)
-        return false;
-    (void)snprintf(list, sizeof(list), ",%.*s,", (int)t->memo.retired.n,
-                   (const char *)t->memo.retired.p);
-    (void)snprintf(name, sizeof(name), ",%s,", pl_policy_profile_name(t->policy, build));
-    return strstr(list, name) != NULL;
+    return is_held(t, build) ||
+           pl_template_memo_retires(&t->memo, pl_policy_profile_name(t->policy, build));
 }
 
 static pl_err set_retired(struct approved *t, struct pl_span build,
@@ -157,7 +167,7 @@ static pl_err set_each_retired(struct approved *t, const struct pl_policy *with,
                                const struct pl_policy *without, bool retired)
 {
     for (size_t i = 0; i < pl_policy_profiles(with); i++)
-        if (!admits(without, profile_of(with, i)))
+        if (!pl_profile_is_reference(with, i) && !admits(without, profile_of(with, i)))
             PL_TRY(set_retired(t, pl_span_str(pl_policy_profile_name(with, i)),
                                pl_policy_profile_sha256(with, i), retired));
     return PL_OK;
@@ -277,6 +287,7 @@ static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct
     PL_TRY(needs_change(&needed, &t));
     if (!needed || !t.name)
         return PL_OK;
+    PL_TRY(pl_hsm_holds(&t.holds, t.hsm, 0));
     const struct pl_span text = pl_policy_text(changed(&t, a));
     PL_TRY(pl_template_memo_keep(&t.reg, text));
     memcpy(out_name, t.name, strlen(t.name) + 1);

@@ -5,7 +5,9 @@
 #include "client/records/template.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
+#include "private/templates.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -67,7 +69,8 @@ bool pl_builds_knows_retired(const struct pl_health *h, const char *build)
     return false;
 }
 
-static bool is_retired(const struct pl_health *h, const char *application, const uint8_t *profile)
+static bool has_retirement(const struct pl_health *h, const char *application,
+                           const uint8_t *profile)
 {
     for (const struct pl_build_memo *m = h->memos; m; m = m->next)
         if (strcmp(m->retirement.application, application) == 0 &&
@@ -85,11 +88,78 @@ static struct pl_template_memo template_of(const struct pl_health *h,
     return m ? m->template : (struct pl_template_memo){0};
 }
 
+/* ---- Holds and lists ------------------------------------------------------------------------- */
+
+/* Whether a hold stops this literal build in a key or template with the policy `p`. */
+static bool is_held(const struct pl_health *h, const struct pl_policy *p, const char *template,
+                    const uint8_t *profile)
+{
+    struct pl_build_id id;
+    for (size_t i = 0; pl_policy_can_be_held(p, h->holds.roster) && i < h->holds.n; i++)
+        if (pl_hold_retires(&id, h->holds.at[i]) &&
+            memcmp(id.sha256, profile, sizeof(id.sha256)) == 0 &&
+            pl_retirement_concerns(id.application, p, pl_span_str(template)))
+            return true;
+    return false;
+}
+
+static bool is_same_build(const struct pl_hold *hold, const struct pl_build_id *build)
+{
+    struct pl_build_id id;
+    return pl_hold_retires(&id, hold) && strcmp(id.application, build->application) == 0 &&
+           memcmp(id.sha256, build->sha256, sizeof(id.sha256)) == 0;
+}
+
+/* The earliest hold on the build, or NULL. */
+static const struct pl_hold *hold_on(const struct pl_health *h, const struct pl_build_id *build)
+{
+    const struct pl_hold *first = NULL;
+    for (size_t i = 0; i < h->holds.n; i++)
+        if (is_same_build(h->holds.at[i], build) &&
+            (!first || h->holds.at[i]->m.date < first->m.date))
+            first = h->holds.at[i];
+    return first;
+}
+
+/* Whether the quorum admits the build through a list that concerns this policy. That outdates the
+ * records of an earlier retirement, which only a promotion for single keys removes. */
+static bool is_listed(const struct pl_health *h, const struct pl_policy *p, const char *template,
+                      const uint8_t *profile)
+{
+    const struct pl_roster *r = h->holds.roster;
+    for (size_t i = 0; r && i < r->listed.n; i++) {
+        const struct pl_build_id *id = &r->listed.at[i].id;
+        if (memcmp(id->sha256, profile, sizeof(id->sha256)) == 0 && !hold_on(h, id) &&
+            pl_retirement_concerns(id->application, p, pl_span_str(template)))
+            return true;
+    }
+    return false;
+}
+
+static void tell_retirements(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    char date[PL_TIME_LEN + 1];
+    struct pl_build_id id;
+    for (size_t i = 0; i < h->holds.n; i++) {
+        const struct pl_hold *hold = h->holds.at[i];
+        if (!pl_hold_retires(&id, hold) || hold_on(h, &id) != hold)
+            continue;
+        const struct pl_roster_member *signer = pl_hold_signer(hold, h->holds.roster);
+        pl_time_format(date, hold->m.date);
+        warn(arg, id.application,
+             pl_health_text(h, "the vaults refuse the build %s, which %s retired at %s", id.name,
+                            signer ? signer->name : "a former administrator", date));
+    }
+}
+
 /* ---- One policy ------------------------------------------------------------------------------ */
 
+/* Each member is NULL if there is no such build. */
 struct finding {
-    const char *retired; /* a retired build that the policy admits; NULL: none */
-    const char *missing; /* a build of the template that it lacks; NULL: none */
+    const char *retired; /* a retired build that can still use the key */
+    const char *missing; /* a build of its template or its application's list that cannot */
+    /* If that is a listed one and the key can refer to the list: the two names for the remedy. */
+    const char *application, *template;
 };
 
 static pl_err load_policy(struct pl_policy **out, const struct pl_health *h, struct pl_span text,
@@ -110,22 +180,76 @@ static bool admits(const struct pl_policy *p, const uint8_t *profile)
     return false;
 }
 
-static struct finding compare(struct pl_health *h, const struct pl_policy *p,
-                              const struct pl_api_team_policy *approved)
+/* The newest template of this name, if its text is known. */
+static void load_newest(struct pl_policy **out, const struct pl_health *h, const char *name)
+{
+    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
+    for (size_t i = roster->policies.n; i-- > 0;) {
+        const struct pl_api_team_policy *approved = &roster->policies.v[i];
+        if (strcmp(approved->name, name) != 0)
+            continue;
+        (void)!load_policy(out, h, template_of(h, approved->sha256).policy, approved->sha256);
+        return;
+    }
+}
+
+/* The application whose list the key ought to follow: the one to which its template refers, or else
+ * one that is named like the template or like one of its `apps`. NULL if none has a list. */
+static const char *find_application(const struct pl_health *h, const struct pl_policy *p,
+                                    const struct pl_policy *template, const char *name)
+{
+    const struct pl_roster *r = h->holds.roster;
+    const char *referred = template ? pl_policy_reference(template) : NULL;
+    for (size_t i = 0; r && i < r->listed.n; i++) {
+        const char *application = r->listed.at[i].id.application;
+        if (referred ? strcmp(application, referred) == 0
+                     : pl_retirement_concerns(application, p, pl_span_str(name)))
+            return application;
+    }
+    return NULL;
+}
+
+static void compare_with_list(struct finding *f, struct pl_health *h, const struct pl_policy *p,
+                              const char *application, const char *name)
+{
+    struct pl_policy *moved PL_CLEANUP(pl_policy_cleanup) = NULL;
+    const struct pl_listed_build *build;
+    const char *missing = NULL;
+    for (size_t i = pl_roster_builds(&build, h->holds.roster, application); i-- > 0;)
+        if (!missing && !admits(p, build[i].id.sha256) && !hold_on(h, &build[i].id))
+            missing = build[i].id.name;
+    if (!missing || pl_policy_refers_to(p, application))
+        return;
+    f->missing = missing;
+    if (pl_policy_with_reference(&moved, p, application) == PL_OK) {
+        f->application = application;
+        f->template = pl_health_text(h, "%s", name);
+    }
+    pl_hsm_enter();
+}
+
+/* `name` is that of the key's template. */
+static struct finding compare(struct pl_health *h, const struct pl_policy *p, const char *name)
 {
     struct pl_policy *template PL_CLEANUP(pl_policy_cleanup) = NULL;
-    const struct pl_template_memo memo = template_of(h, approved->sha256);
     struct finding f = {0};
-    for (size_t i = 0; i < pl_policy_profiles(p); i++)
-        if (is_retired(h, approved->name, pl_policy_profile_sha256(p, i)))
+    for (size_t i = 0; i < pl_policy_profiles(p); i++) {
+        const uint8_t *profile = pl_policy_profile_sha256(p, i);
+        if (has_retirement(h, name, profile) && !is_held(h, p, name, profile) &&
+            !is_listed(h, p, name, profile))
             f.retired = pl_health_text(h, "%s", pl_policy_profile_name(p, i));
-    if (load_policy(&template, h, memo.policy, approved->sha256) != PL_OK)
-        return f;
-    for (size_t i = 0; i < pl_policy_profiles(template); i++) {
+    }
+    load_newest(&template, h, name);
+    for (size_t i = 0; template && !pl_policy_reference(p) && i < pl_policy_profiles(template);
+         i++) {
         const uint8_t *profile = pl_policy_profile_sha256(template, i);
-        if (!admits(p, profile) && !is_retired(h, approved->name, profile))
+        if (!pl_profile_is_reference(template, i) && !admits(p, profile) &&
+            !has_retirement(h, name, profile) && !is_held(h, template, name, profile))
             f.missing = pl_health_text(h, "%s", pl_policy_profile_name(template, i));
     }
+    const char *application = find_application(h, p, template, name);
+    if (application && pl_policy_can_be_held(p, h->holds.roster))
+        compare_with_list(&f, h, p, application, name);
     return f;
 }
 
@@ -153,8 +277,10 @@ static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_
     PL_TRY(pl_origins_read(&origin, h->hsm, &copy, 1));
     PL_REQUIRE(origin.described, RECOVER_FEW);
     for (size_t i = 0; i < roster->policies.n; i++)
-        if (strcmp(roster->policies.v[i].name, origin.approved_policy) == 0)
-            *out = compare(h, p, &roster->policies.v[i]);
+        if (strcmp(roster->policies.v[i].name, origin.approved_policy) == 0) {
+            *out = compare(h, p, roster->policies.v[i].name);
+            break;
+        }
     return PL_OK;
 }
 
@@ -194,9 +320,28 @@ static bool is_shell_word(const char *name)
                         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./")];
 }
 
+/* The keys of one template share the text, and so appear together. */
+static void warn_of_list(struct warner *w, const char *name, const struct finding *f)
+{
+    char label[PL_POLICY_NAME + 2];
+    (void)snprintf(label, sizeof(label), "%s/", f->template);
+    const char *keys = strncmp(name, label, strlen(label)) == 0
+                           ? pl_health_text(w->report, "'%s*'", label)
+                       : is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name
+                                                                               : "NAME";
+    w->warn(w->arg, name,
+            pl_health_text(w->report,
+                           "the listed build %s cannot use it, because it has the builds of an "
+                           "older template; run `pleiad policy set --key %s --application %s`",
+                           f->missing, keys, f->application));
+}
+
 static void warn_of_key(struct warner *w, const char *name, const struct finding *f)
 {
-    if (!f->retired && !f->missing)
+    const bool needs_staging = f->missing && !f->application;
+    if (f->application)
+        warn_of_list(w, name, f);
+    if (!f->retired && !needs_staging)
         return;
     const char *key = is_shell_word(name) && w->singles++ < SINGLE_WARNINGS ? name : "NAME";
     if (f->retired)
@@ -206,12 +351,13 @@ static void warn_of_key(struct warner *w, const char *name, const struct finding
                 w->report,
                 "the retired build %s can still use it; run `pleiad profile retire --key %s %s`",
                 f->retired, key, f->retired));
-    if (f->missing)
+    if (needs_staging)
         w->warn(
             w->arg, name,
             pl_health_text(
                 w->report,
-                "the build %s of its template cannot use it; give that build's profile to `pleiad "
+                "the build %s of its application cannot use it; give that build's profile to "
+                "`pleiad "
                 "profile stage --key %s --app APP --name %s FILE`, and then review and promote it",
                 f->missing, key, f->missing));
 }
@@ -263,11 +409,13 @@ static bool has_had_another(const struct pl_chain *chain, const struct pl_api_te
     return false;
 }
 
-/* Whether the team has ever retired a build, or given a template's name another policy. */
+/* Whether the team has listed or retired a build, or given a template's name another policy. */
 static bool has_changed_a_build(const struct pl_health *h)
 {
     const struct pl_chain *chain = &h->hsm->anchor->list->chain;
     const struct pl_api_roster *now = &pl_chain_head(chain)->m;
+    if (h->holds.roster && h->holds.roster->listed.n)
+        return true;
     for (const struct pl_build_memo *m = h->memos; m; m = m->next)
         if (*m->retirement.build)
             return true;
@@ -278,20 +426,34 @@ static bool has_changed_a_build(const struct pl_health *h)
     return false;
 }
 
+static void warn_of_template(struct warner *w, const struct pl_api_team_policy *approved)
+{
+    struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
+    struct pl_health *h = w->report;
+    const struct pl_template_memo memo = template_of(h, approved->sha256);
+    if (!memo.retired.n || load_policy(&p, h, memo.policy, approved->sha256) != PL_OK)
+        return;
+    for (size_t i = 0; i < pl_policy_profiles(p); i++) {
+        const uint8_t *profile = pl_policy_profile_sha256(p, i);
+        if (pl_template_memo_retires(&memo, pl_policy_profile_name(p, i)) &&
+            !is_held(h, p, approved->name, profile) && !is_listed(h, p, approved->name, profile))
+            w->warn(w->arg, approved->name,
+                    pl_health_text(
+                        h,
+                        "its template admits the retired build %s, which can still get new keys; "
+                        "approve the template that `pleiad profile retire` drafted with `pleiad "
+                        "team add --policy FILE NAME`, and then retire the build again",
+                        pl_policy_profile_name(p, i)));
+    }
+}
+
 void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
-    for (size_t i = 0; i < roster->policies.n; i++) {
-        const struct pl_span retired = template_of(h, roster->policies.v[i].sha256).retired;
-        if (retired.n)
-            warn(arg, roster->policies.v[i].name,
-                 pl_health_text(
-                     h,
-                     "its template admits the retired build %.*s, which can still get new "
-                     "keys; approve the template that `pleiad profile retire` drafted "
-                     "with `pleiad team add --policy FILE NAME`, and then retire the build again",
-                     (int)retired.n, (const char *)retired.p));
-    }
+    struct warner w = {.report = h, .warn = warn, .arg = arg};
+    for (size_t i = 0; i < roster->policies.n; i++)
+        warn_of_template(&w, &roster->policies.v[i]);
     if (has_changed_a_build(h))
-        warn_of_keys(&(struct warner){.report = h, .warn = warn, .arg = arg});
+        warn_of_keys(&w);
+    tell_retirements(h, warn, arg);
 }

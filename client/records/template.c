@@ -23,6 +23,17 @@ bool pl_template_memo_parse(struct pl_template_memo *out, struct pl_span payload
            (!out->retired.n || pl_tracked_is_label(out->retired));
 }
 
+bool pl_template_memo_retires(const struct pl_template_memo *memo, const char *build)
+{
+    char list[PL_TRACKED_LABEL_MAX + 3], name[PL_POLICY_NAME + 3];
+    if (!memo->retired.n)
+        return false;
+    (void)snprintf(list, sizeof(list), ",%.*s,", (int)memo->retired.n,
+                   (const char *)memo->retired.p);
+    (void)snprintf(name, sizeof(name), ",%s,", build);
+    return strstr(list, name) != NULL;
+}
+
 bool pl_template_has_digest(struct pl_crypto *c, struct pl_span policy,
                             const uint8_t digest[static 32])
 {

@@ -16,6 +16,8 @@ struct pl_template_memo {
 void pl_template_memo_name(char out[static PL_HSM_NAME_MAX + 1], const uint8_t digest[static 32]);
 /* False if the payload is no such memo. Any creator can write one, so check the policy's digest. */
 bool pl_template_memo_parse(struct pl_template_memo *out, struct pl_span payload);
+/* Whether it lists this profile's name as retired. */
+bool pl_template_memo_retires(const struct pl_template_memo *memo, const char *build);
 /* Whether the text is a valid policy with this common digest. */
 bool pl_template_has_digest(struct pl_crypto *c, struct pl_span policy,
                             const uint8_t digest[static 32]);

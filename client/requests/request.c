@@ -98,6 +98,12 @@ bool pl_op_is_portable(enum pl_op op)
 
 static enum pl_op op_of(const struct pl_approval *item) { return item->content->file.statement.op; }
 
+/* No other change of policy comes with a roster. */
+bool pl_waiting_roster_is_first(const struct pl_waiting *w)
+{
+    return pl_waiting_roster(w) && count_keys(w) && op_of(w->item[0]) == PL_OP_UPDATE_POLICY;
+}
+
 bool pl_waiting_is_portable(const struct pl_waiting *w)
 {
     for (size_t i = 0; i < count_keys(w); i++)

@@ -78,6 +78,9 @@ const struct pl_waiting_info *pl_waiting_about(const struct pl_waiting *w);
 /* The items of a request that was made, loaded or opened; the array has *out_n of them. */
 struct pl_approval *const *pl_waiting_items(const struct pl_waiting *w, size_t *out_n);
 struct pl_approval *pl_waiting_roster(const struct pl_waiting *w); /* that item, or NULL */
+/* Whether that roster lists the builds to which the keys are to refer. It must then be in force
+ * before any key changes, and the request counts as overtaken from then on. */
+bool pl_waiting_roster_is_first(const struct pl_waiting *w);
 /* Tells each item who the team's members are; see pl_team_check(). */
 pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team);
 /* After that check: the most signatures that any item still needs. */

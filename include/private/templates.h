@@ -1,8 +1,16 @@
-/* The templates of a team's applications: the approved policies under which they create keys. */
+/* The templates of a team's applications, which are the approved policies under which they create
+ * keys, and the policies that name their builds literally. */
 #ifndef PL_PRIVATE_TEMPLATES_H
 #define PL_PRIVATE_TEMPLATES_H
 
+#include "pleiad/policy.h"
 #include "pleiad/team.h"
+
+struct pl_policy;
+
+enum { PL_TEMPLATES_MAX = 64, PL_TEMPLATE_NAME_SIZE = 32 };
+
+/* ---- In the next roster ---------------------------------------------------------------------- */
 
 /* Has the next roster approve a further policy under this name, and withdraws none. It is then that
  * name's newest. TEAM_CHANGE, POLICY_*. */
@@ -10,5 +18,50 @@ pl_err pl_team_add_template(struct pl_team *team, const char *name, struct pl_by
 /* Puts the templates that a request for a roster approves into the team's records. It does nothing
  * for a member who cannot write those, or before the team has vaults and an annex. RECORD_*. */
 pl_err pl_team_share_templates(const struct pl_team *team, const struct pl_approval *request);
+
+/* ---- In the present roster ------------------------------------------------------------------- */
+
+struct pl_template {
+    char name[PL_TEMPLATE_NAME_SIZE];
+    uint8_t sha256[32];
+    struct pl_policy *policy; /* NULL: it is not loaded, or its text is not known */
+};
+struct pl_templates {
+    struct pl_template at[PL_TEMPLATES_MAX]; /* of one name, the last is the newest */
+    size_t n;
+    bool may_retire; /* the caller is an administrator of a team that takes holds */
+};
+/* Lists them without their texts. Without a team there are none. */
+void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm);
+void pl_templates_free(struct pl_templates *all);
+/* Reads its text from the team's records, if they have it. RECORD_*. */
+pl_err pl_template_load(struct pl_template *template, struct pl_hsm *hsm);
+/* Gives a key's policy to the templates that have its digest, and no text yet. */
+pl_err pl_templates_offer(struct pl_templates *all, const struct pl_policy *policy);
+
+/* ---- Of a key -------------------------------------------------------------------------------- */
+
+/* After a plan: the policy that vault i has, and the one that it is to get. NULL if there is none.
+ */
+const struct pl_policy *pl_admin_policy_at(const struct pl_admin *admin, size_t i);
+const struct pl_policy *pl_admin_next_policy_at(const struct pl_admin *admin, size_t i);
+/* The name of the template under which the key was created, or "". Blocks. RECOVER_FEW. */
+pl_err pl_admin_application(struct pl_admin *admin, char out[PL_TEMPLATE_NAME_SIZE]);
+
+/* ---- From literal builds to a reference ------------------------------------------------------ */
+
+/* Whether one team is the policy's only owner, so that its holds and lists can apply. That is not
+ * so for a data owner's grant or its template. */
+bool pl_policy_follows_team(const struct pl_policy *p);
+/* The set of the policy's profiles with which the application is admitted. Those are the profiles
+ * of the principal in `apps` that has its name, or else of the only one. 0 if there is neither. */
+uint32_t pl_policy_builds_of(const struct pl_policy *p, const char *application);
+/* The same policy with a reference to the application's list in their place. POLICY_UNUSABLE, with
+ * the cause as a clause in the detail, if it cannot have one. Free *out with pl_policy_free(). */
+pl_err pl_policy_with_reference(struct pl_policy **out, const struct pl_policy *p,
+                                const char *application);
+/* Plans that change of a key. It takes no build away as long as the team lists each, which the
+ * caller must see to first. The errors are those of pl_admin_plan_policy(), and CHANGE_ALONE. */
+pl_err pl_admin_plan_reference(struct pl_admin *admin, const char *application);
 
 #endif

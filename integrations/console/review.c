@@ -300,16 +300,13 @@ static pl_err change_key(const struct review *v, size_t i)
     return done ? PL_OK : pl_waiting_apply(v->w, i, key.admin);
 }
 
-/* No key is changed if one was overtaken, and each is examined again just before its change. */
-static pl_err change_keys(const struct review *v)
+/* Nothing is changed if a key was overtaken, and each is examined again just before its change. */
+static pl_err check_keys(const struct review *v)
 {
     const size_t keys = pl_waiting_about(v->w)->keys;
     bool done = false;
     PL_TRY(keys ? check_own_vote(v) : PL_OK);
-    PL_TRY(keys > 1 ? review_check(&done, v) : PL_OK);
-    for (size_t i = 0; i < keys; i++)
-        PL_TRY(change_key(v, i));
-    return PL_OK;
+    return keys > 1 || pl_waiting_roster_is_first(v->w) ? review_check(&done, v) : PL_OK;
 }
 
 static pl_err change_roster(bool *out_finished, const struct review *v)
@@ -324,13 +321,21 @@ static pl_err change_roster(bool *out_finished, const struct review *v)
     return PL_OK;
 }
 
+static pl_err change_all(bool *out_finished, const struct review *v)
+{
+    const bool is_first = pl_waiting_roster_is_first(v->w);
+    PL_TRY(check_keys(v));
+    PL_TRY(is_first ? change_roster(out_finished, v) : PL_OK);
+    for (size_t i = 0; i < pl_waiting_about(v->w)->keys; i++)
+        PL_TRY(change_key(v, i));
+    return pl_waiting_roster(v->w) && !is_first ? change_roster(out_finished, v) : PL_OK;
+}
+
 pl_err review_complete(bool *out_finished, const struct review *v)
 {
     *out_finished = true;
     PL_ASSERT(review_is_ready(v));
-    pl_err e = change_keys(v);
-    if (e == PL_OK && pl_waiting_roster(v->w))
-        e = change_roster(out_finished, v);
+    const pl_err e = change_all(out_finished, v);
     overview_refresh(v->console);
     if (!pl_err_may_pass(e))
         review_forget(v->console, v->id);

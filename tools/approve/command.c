@@ -158,6 +158,13 @@ static void say_what_is_left(const struct review *v, const struct pl_waiting *w)
 
 /* ---- Completing ------------------------------------------------------------------------------ */
 
+static bool has_roster_in_force(const struct review *v)
+{
+    const struct pl_approval *roster = pl_waiting_roster(v->w);
+    return roster && memcmp(pl_team_about(v->r->team)->roster_sha256,
+                            pl_approval_about(roster)->challenge, PL_SHA256_BYTES) == 0;
+}
+
 /* The approvals of keys are not stored first, since a stored one could outlast a refusal. */
 static int complete_keys(const struct review *v)
 {
@@ -174,6 +181,14 @@ static int complete_keys(const struct review *v)
     const int code = approve_complete_keys(r, v->w);
     if (code < 0)
         return code;
+    if (has_roster_in_force(v)) {
+        tool_note(r->t,
+                  "the builds are listed, and the keys that have failed keep working with their "
+                  "own; follow `pleiad status`, or have %s repeat the command",
+                  pl_waiting_about(v->w)->requester);
+        discard(v);
+        return code;
+    }
     const bool denied = !r->keys.unreachable && !r->keys.incomplete;
     const pl_err why = tool_requests_examine(r, v->w);
     if (why == PL_OK && tool_requests_are_done(r) && !pl_waiting_roster(v->w)) {
@@ -196,7 +211,8 @@ static int complete_keys(const struct review *v)
 static int finish(const struct review *v)
 {
     const struct pl_waiting_info *info = pl_waiting_about(v->w);
-    const bool has_roster = pl_waiting_roster(v->w) != NULL;
+    const bool has_roster =
+        pl_waiting_roster(v->w) && !(pl_waiting_roster_is_first(v->w) && has_roster_in_force(v));
     int code = has_roster && !info->in_force ? store(v) : -1;
     if (code >= 0)
         return code;

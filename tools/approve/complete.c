@@ -47,6 +47,9 @@ int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w)
                                             "you have not signed it, so nothing was changed");
     if (why != PL_OK)
         return tool_request_fail(r->t, "the request", why);
+    const int failure = pl_waiting_roster_is_first(w) ? approve_complete_roster(r, w) : -1;
+    if (failure >= 0)
+        return failure;
     tool_each_run(&r->keys, "changing keys", TOOL_KEY_PLANNED, change_key, (void *)&w);
     const int code = tool_each_finish(&r->keys, "changed");
     if (code != TOOL_DONE)

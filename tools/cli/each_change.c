@@ -413,6 +413,8 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
     int code = check_files(t, change);
     if (code < 0)
         code = confirm(e, change);
+    if (code < 0 && change->begin)
+        code = change->begin(e, change->arg);
     if (code >= 0)
         return code;
     tool_each_run(e, only_requests(t, change) ? "writing requests" : "changing keys",
@@ -555,7 +557,8 @@ int tool_change_run(struct tool_each *e, struct tool *t, const struct tool_chang
     if (code >= 0)
         return code;
     e->name = tool_takes(t, "app") ? NULL : tool_use_option(t, "name"); /* not that of a profile */
-    e->alone = e->items.n && !tool_many_keys(t);
+    e->alone = e->items.n && !tool_many_keys(t) && (change->one.show || change->one.print);
+    e->selects_more = change->selects_more;
     const bool as_owner =
         tool_job_who(t, e->alone && change->caller ? change->caller : usual) == TOOL_OWNER;
     return e->alone ? change_one(e, change, as_owner) : change_list(e, change, as_owner);

@@ -52,7 +52,8 @@ struct tool_change {
     enum tool_who caller;
 
     /* The printer of one key. That key is opened in `seats`, which needs neither a folder nor an
-     * intact descriptor, or else through the list's hsm, unless the command `has_caller` itself. */
+     * intact descriptor, or else through the list's hsm, unless the command `has_caller` itself.
+     * Without this printer, one key is a list too. */
     struct {
         int (*show)(const struct tool_changing *k);  /* the plan or its error, and asks; or NULL */
         int (*print)(const struct tool_changing *k); /* the result of the call */
@@ -82,6 +83,9 @@ struct tool_change {
     /* Plans say who must approve. Other keys are changed at once, and --out has a default. */
     bool counts_approvals;
     pl_err (*answered)(struct tool_each *e); /* runs after a person has agreed; may be NULL */
+    /* Runs after any question about a list, and before its first key is changed; may be NULL. */
+    int (*begin)(struct tool_each *e, void *arg);
+    bool (*selects_more)(const struct tool_each *e, const char *pattern); /* see tool_each */
     /* Makes the request for a roster that goes with a waiting request, if one does; may be NULL. */
     pl_err (*request_roster)(struct pl_approval **out, struct tool *t, void *arg);
 };

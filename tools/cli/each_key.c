@@ -213,7 +213,7 @@ static int add_selected(struct tool_each *e, const char *pattern)
         (void)tool_use_fail(e->t, "the team's disks and KV keys are left out", failed);
         e->incomplete = true;
     }
-    if (matches)
+    if (matches || (e->selects_more && e->selects_more(e, pattern)))
         return -1;
     if (!may_be_gone(e->t))
         return tool_fail(e->t, pattern, PL_FAIL(NAME_UNKNOWN));

@@ -48,6 +48,8 @@ struct tool_each {
     const char *name; /* that the only key must have; NULL: any */
     struct pl_hsm *hsm;
     pl_give_up_callback *give_up; /* with this struct, for the hsm */
+    /* Whether a pattern that matches no key selects something else; may be NULL. */
+    bool (*selects_more)(const struct tool_each *e, const char *pattern);
     struct tool_finder finder;
     struct pl_health *health;
     struct tool_key_items items; /* of --key; none with --all */

@@ -1,1 +1,1 @@
-tool_sources += files('data_owner.c', 'new.c')
+tool_sources += files('data_owner.c', 'move.c', 'new.c')

@@ -3,9 +3,9 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
-#include "tools/cli/asking.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
+#include "tools/profile/literal_holds.h"
 #include "tools/team/templates.h"
 
 #include <fnmatch.h>
@@ -147,6 +147,8 @@ struct job {
     struct tool_each each;
     struct tool_profiles *one;
     struct tool_templates templates;
+    struct tool_holds holds;
+    int holds_failure; /* the exit code if one of them has failed; otherwise 0 */
     const struct pl_stage_spec *spec;
     size_t left_out;          /* keys that have failed because the review lacks them */
     bool templates_requested; /* together with the keys, in a waiting request */
@@ -158,6 +160,7 @@ static void job_end(struct job *j)
     tool_each_end(&j->each);
     tool_profiles_end(&j->one);
     tool_templates_free(&j->templates);
+    tool_holds_free(&j->holds);
 }
 
 static pl_err settle(const struct tool_changing *k)
@@ -169,13 +172,27 @@ static pl_err settle(const struct tool_changing *k)
     return tool_change_set(k, TOOL_KEY_ALREADY, "");
 }
 
+/* A hold stops the build in the templates too, so those then need no change. */
+static void draft_roster(const struct tool_changing *k, bool with_template)
+{
+    struct job *j = k->arg;
+    char label[PL_TEMPLATE_NAME_SIZE];
+    tool_application_label(label, k->key);
+    const bool is_held =
+        j->holds.n && !j->holds_failure && tool_selects_application(k->each, label);
+    if (with_template && !is_held)
+        tool_templates_add(&j->templates, k->each->t, k->admin);
+    if (j->templates.adds)
+        tool_templates_readmit(&j->templates, k->each->t, k->admin);
+}
+
 static pl_err apply(const struct tool_changing *k)
 {
     struct job *j = k->arg;
     struct pl_admin_options options = tool_change_options(k);
     options.retire_promoted = j->retire_promoted;
     PL_TRY(tool_note_unsearched(k->each->t, pl_admin_apply(k->admin, &options)));
-    tool_templates_add(&j->templates, k->each->t, k->admin);
+    draft_roster(k, true);
     return settle(k);
 }
 
@@ -192,20 +209,14 @@ static int print(const struct tool_changing *k)
 }
 
 /* Whoever names single keys may be trying a build out, so the template stays as it is. */
-static bool names_single_keys(const struct tool_each *e)
-{
-    return e->items.n && !e->items.has_pattern;
-}
-
 static pl_err draft_template(const struct tool_changing *k)
 {
-    if (!names_single_keys(k->each))
-        tool_templates_add(&((struct job *)k->arg)->templates, k->each->t, k->admin);
+    draft_roster(k, !tool_names_single_keys(k->each));
     return PL_OK;
 }
 
 /* The keys that a promotion has left out count as failed, but do not hold the template back. */
-static int change_templates(const struct job *j, int code)
+static int change_templates(struct job *j, int code)
 {
     const struct tool_each *e = &j->each;
     struct tool *t = e->t;
@@ -216,13 +227,15 @@ static int change_templates(const struct job *j, int code)
         return -1;
     if (tool_each_count(e, TOOL_KEY_REQUESTED) && tool_text(t, "out"))
         return tool_templates_request(&j->templates, t, tool_text(t, "out"));
-    if (is_done && tool_text(t, "approval"))
-        return tool_templates_apply(&j->templates, t, tool_text(t, "approval"));
-    if (!is_done || !j->templates.adds || names_single_keys(e) || !tool_may_ask(t))
-        return tool_templates_offer(&j->templates, t);
-    /* The keys needed no approval and have the build, so a request that waits is no failure. */
-    (void)tool_templates_commit(&j->templates, t);
-    return -1;
+    const int failure = is_done && tool_text(t, "approval")
+                            ? tool_templates_apply(&j->templates, t, tool_text(t, "approval"))
+                            : -1;
+    const bool commits = is_done && failure < 0 && j->templates.adds && !tool_text(t, "identity");
+    if (!commits || tool_names_single_keys(e))
+        tool_templates_offer(&j->templates, t);
+    if (commits) /* the keys have the build, so a roster that waits for others is no failure */
+        (void)tool_templates_commit(&j->templates, t);
+    return failure;
 }
 
 static pl_err request_templates(struct pl_approval **out, struct tool *t, void *job)
@@ -248,9 +261,10 @@ static int run(struct tool *t, const struct pl_stage_spec *spec, struct tool_cha
     change.request_roster = request_templates;
     change.one.seats = &j.one->s;
     const int code = tool_change_run(&j.each, t, &change);
-    const int failure =
-        change.request ? change_templates(&j, code) : tool_templates_offer(&j.templates, t);
-    return failure < 0 ? code : failure;
+    const int failure = change.request ? change_templates(&j, code) : -1;
+    if (!change.request)
+        tool_templates_offer(&j.templates, t);
+    return failure >= 0 ? failure : j.holds_failure ? j.holds_failure : code;
 }
 
 /* ---- stage ----------------------------------------------------------------------------------- */
@@ -531,6 +545,8 @@ static pl_err sort_retirement(const struct tool_changing *k)
     const struct tool *t = k->each->t;
     const struct pl_admin_vault *v;
     PL_TRY(k->error);
+    /* The key loses the profile in any case. */
+    (void)!tool_holds_search(&((struct job *)k->arg)->holds, k->each, k->key, k->admin);
     if (k->key->warning) {
         k->key->warning = t->json ? k->key->warning : NULL; /* JSON shows no plan */
         return tool_change_set(
@@ -565,15 +581,46 @@ static int check_retired(const struct tool *t, struct pl_admin *admin)
 static int survey_for_retirement(struct tool_each *e, const struct tool_change *change)
 {
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
+    struct tool_holds *holds = &((struct job *)change->arg)->holds;
+    const int code = tool_holds_begin(holds, e);
+    if (code >= 0)
+        return code;
     tool_change_plan(e, change);
-    if (tool_each_count(e, TOOL_KEY_SKIPPED) < e->keys)
+    tool_holds_show(holds, e);
+    if (holds->n || tool_each_count(e, TOOL_KEY_SKIPPED) < e->keys)
         return -1;
+    if (!e->keys && e->items.n) {
+        tool_fail_as(e->t, e->t->args[0], PL_FAIL(POLICY_NAME),
+                     "no key is selected, and no selected template has a profile of this name");
+        return TOOL_REFUSED;
+    }
     tool_note(e->t, "no key has a profile `%s`, so nothing is retired", e->t->args[0]);
     if (!e->keys || !pl_team_is_folder(tool_home_name(e->t)))
         return -1;
     const pl_err why = tool_each_admin(&admin, e, e->key);
     return why == PL_OK ? check_retired(e->t, admin)
                         : tool_use_fail(e->t, e->key->health->name, why);
+}
+
+/* The holds come first, since they stop the build everywhere at once. If one fails, the keys still
+ * lose the profile. */
+static int sign_holds(struct tool_each *e, void *job)
+{
+    struct job *j = job;
+    struct tool *t = e->t;
+    const bool is_due = tool_holds_are_due(&j->holds);
+    if (tool_text(t, "out") && !tool_text(t, "approval")) {
+        if (is_due)
+            tool_note(t, "with --out nothing is retired yet; the command without it does that");
+        return -1;
+    }
+    const bool asks = is_due && !tool_each_count(e, TOOL_KEY_PLANNED) && !tool_text(t, "approval");
+    const int code = asks ? tool_confirm(t, "Retire this build?") : -1;
+    if (code >= 0)
+        return code;
+    const int failure = tool_holds_sign(&j->holds, e);
+    j->holds_failure = failure < 0 ? TOOL_DONE : failure;
+    return -1;
 }
 
 /* The call is made even for an unknown profile, since it reaches the key's other generations. */
@@ -594,7 +641,9 @@ int tool_profile_retire(struct tool *t)
                    .apply = apply,
                    .one = {load, print_retired, NULL},
                    .list = {sort_retirement, "Retire the profile of these keys?", "retired"},
-                   .survey = survey_for_retirement});
+                   .survey = survey_for_retirement,
+                   .begin = sign_holds,
+                   .selects_more = tool_pattern_names_template});
 }
 
 /* ---- revoke ---------------------------------------------------------------------------------- */

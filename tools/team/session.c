@@ -21,6 +21,12 @@ pl_err tool_team_open(struct tool_team *out, const struct tool_home *h)
     return pl_team_open(&out->team, out->app, h->dir);
 }
 
+pl_err tool_member_hsm(struct pl_hsm **out, const struct tool *t)
+{
+    return pl_hsm_open(
+        out, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1));
+}
+
 int tool_not_for_team(struct tool *t, const char *instead)
 {
     return tool_usage(t, "%s is a team's folder: %s", tool_home_name(t), instead);

@@ -3,12 +3,6 @@
 #include "private/holds.h"
 #include "tools/team/commands.h"
 
-static pl_err open_as_member(struct pl_hsm **out, const struct tool *t)
-{
-    return pl_hsm_open(
-        out, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1));
-}
-
 static int print_suspended(struct tool *t)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(16384);
@@ -45,7 +39,7 @@ int tool_team_suspend(struct tool *t)
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
                               "it is not a team's folder; a sole owner stops keys with `pleiad key "
                               "freeze --key '*'`");
-    pl_err e = open_as_member(&hsm, t);
+    pl_err e = tool_member_hsm(&hsm, t);
     for (unsigned i = 0; e == PL_OK && i < n; i++)
         e = pl_hsm_check_suspension(hsm, i < t->n_args ? t->args[i] : NULL);
     if (e != PL_OK)
@@ -67,7 +61,7 @@ static int check_copies(struct tool *t)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_health *inventory PL_CLEANUP(pl_health_cleanup) = NULL;
-    pl_err e = open_as_member(&hsm, t);
+    pl_err e = tool_member_hsm(&hsm, t);
     if (e == PL_OK)
         e = pl_inventory_take(&inventory, hsm, NULL);
     if (e != PL_OK)

@@ -59,6 +59,8 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
 /* Says who must still sign a request for a roster, or how to apply it. */
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request);
 
+/* Connects as the member of the command's folder. */
+PL_CHECKED pl_err tool_member_hsm(struct pl_hsm **out, const struct tool *t);
 /* Refuses a sole owner's command in a team's folder, and returns the exit code. */
 int tool_not_for_team(struct tool *t, const char *instead);
 /* Warns if the members that the arguments name have written secrets, which only they can reshare.

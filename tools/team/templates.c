@@ -1,44 +1,126 @@
 #include "tools/team/templates.h"
 #include "platform/platform.h"
+#include "policy/builds.h"
 #include "private/cleanup.h"
 #include "private/explain.h"
-#include "private/templates.h"
 #include "tools/cli/keys.h"
 #include "tools/team/team.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+static void forget_drafts(struct tool_templates *all)
+{
+    while (all->n)
+        free(all->draft[--all->n].policy);
+}
 
 void tool_templates_free(struct tool_templates *all)
 {
+    forget_drafts(all);
+    pl_builds_free(all->builds);
+}
+
+/* ---- Collecting the change ------------------------------------------------------------------- */
+
+pl_err tool_templates_put(struct tool_templates *all, const char *name, struct pl_span policy)
+{
     for (size_t i = 0; i < all->n; i++)
-        pl_hsm_result_free(all->draft[i].policy);
+        if (strcmp(all->draft[i].name, name) == 0)
+            return PL_OK;
+    PL_REQUIRE(all->n < PL_TEMPLATES_MAX, LIST_LONG);
+    struct tool_template *draft = &all->draft[all->n];
+    (void)snprintf(draft->name, sizeof(draft->name), "%s", name);
+    draft->policy = strndup((const char *)policy.p, policy.n);
+    PL_REQUIRE(draft->policy, NO_MEMORY);
+    all->n++;
+    return PL_OK;
 }
 
 void tool_templates_add(struct tool_templates *all, const struct tool *t, struct pl_admin *admin)
 {
-    struct tool_template draft;
-    const pl_err e = pl_admin_next_template(admin, draft.name, &draft.policy);
-    bool is_new = draft.policy && all->n < sizeof(all->draft) / sizeof(*all->draft);
+    struct pl_hsm_result *policy PL_CLEANUP(pl_result_cleanup) = NULL;
+    char name[PL_TEMPLATE_NAME_SIZE];
+    pl_err e = pl_admin_next_template(admin, name, &policy);
+    if (e == PL_OK && policy)
+        e = tool_templates_put(all, name, pl_span_str(pl_hsm_result_bytes(policy, NULL)));
     if (e != PL_OK)
         tool_note(t, "warning: its application's template may need the same change: %s",
                   pl_error_message(e, pl_hsm_detail()));
-    for (size_t i = 0; i < all->n; i++)
-        is_new &= strcmp(all->draft[i].name, draft.name) != 0;
-    if (is_new)
-        all->draft[all->n++] = draft;
-    else
-        pl_hsm_result_free(draft.policy);
 }
+
+/* all->builds stays NULL for a team that takes no holds. */
+static pl_err read_builds(struct tool_templates *all, const struct tool *t)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    all->has_read_builds = true;
+    if (!pl_team_is_folder(tool_home_name(t)) || tool_text(t, "identity"))
+        return PL_OK;
+    PL_TRY(tool_member_hsm(&hsm, t));
+    const pl_err e = pl_builds_read(&all->builds, hsm, NULL, PL_BUILDS_IN_FORCE);
+    if (e == PL_OK)
+        return PL_OK;
+    pl_builds_free(all->builds);
+    all->builds = NULL;
+    return pl_err_code(e) == PL_E_TEAM_CHANGE ? PL_OK : e;
+}
+
+static pl_err readmit_profile(struct tool_templates *all, struct pl_admin *admin,
+                              const struct pl_policy *p, size_t profile)
+{
+    const struct pl_build *retired;
+    for (size_t at = 0;;) {
+        size_t i = 0;
+        PL_TRY(tool_next_retirement(&retired, &at, all->builds, admin, p, profile));
+        if (!retired)
+            return PL_OK;
+        while (i < all->readmissions && all->readmitted[i] != retired)
+            i++;
+        PL_REQUIRE(i < PL_TEMPLATES_MAX, LIST_LONG);
+        all->readmitted[i] = retired;
+        all->readmissions += i == all->readmissions;
+    }
+}
+
+static pl_err readmit(struct tool_templates *all, const struct tool *t, struct pl_admin *admin)
+{
+    const struct pl_policy *was = NULL, *next = NULL;
+    PL_TRY(all->has_read_builds ? PL_OK : read_builds(all, t));
+    for (size_t v = 0; all->builds && v < pl_admin_key(admin)->vaults; v++) {
+        const struct pl_policy *from = pl_admin_policy_at(admin, v);
+        const struct pl_policy *to = pl_admin_next_policy_at(admin, v);
+        if (from && to && pl_policy_profiles(to) > pl_policy_profiles(from)) {
+            was = from;
+            next = to;
+        }
+    }
+    for (size_t i = 0; next && pl_policy_follows_team(next) && i < pl_policy_profiles(next); i++) {
+        const struct pl_span old = pl_json_member(pl_policy_text(was), "profiles");
+        if (!old.n || !pl_json_member(old, pl_policy_profile_name(next, i)).n)
+            PL_TRY(readmit_profile(all, admin, next, i));
+    }
+    return PL_OK;
+}
+
+void tool_templates_readmit(struct tool_templates *all, const struct tool *t,
+                            struct pl_admin *admin)
+{
+    const pl_err e = readmit(all, t, admin);
+    if (e != PL_OK)
+        tool_note(t, "warning: if this build was retired, it stays retired: %s",
+                  pl_error_message(e, pl_hsm_detail()));
+}
+
+/* ---- Making it ------------------------------------------------------------------------------- */
 
 static pl_err save(char path[static PATH_MAX], const char *folder,
                    const struct tool_template *draft)
 {
     (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
-    return pl_file_write(path, pl_span_str(pl_hsm_result_bytes(draft->policy, NULL)), 0644,
-                         PL_FILE_REPLACE);
+    return pl_file_write(path, pl_span_str(draft->policy), 0644, PL_FILE_REPLACE);
 }
 
-int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
+void tool_templates_offer(struct tool_templates *all, const struct tool *t)
 {
     char path[PATH_MAX];
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
@@ -52,16 +134,36 @@ int tool_templates_offer(const struct tool_templates *all, const struct tool *t)
                       "create keys; then repeat this for the keys that were created meanwhile",
                       d->name, path, d->name);
     }
-    return -1;
+    forget_drafts(all);
+}
+
+static bool is_empty(const struct tool_templates *all)
+{
+    return !all->n && !all->readmissions && !all->list.policy;
+}
+
+static pl_err list_builds(struct pl_team *team, const struct tool_new_list *list)
+{
+    for (uint32_t left = list->policy ? list->profiles : 0; left; left &= left - 1) {
+        const char *name = pl_policy_profile_name(list->policy, (size_t)__builtin_ctz(left));
+        const struct pl_span profile =
+            pl_json_member(pl_json_member(pl_policy_text(list->policy), "profiles"), name);
+        PL_TRY(pl_team_admit(team, list->application, name, (struct pl_bytes){profile.p, profile.n},
+                             NULL));
+    }
+    return PL_OK;
 }
 
 static pl_err change_roster(struct pl_team *team, const struct tool_templates *all)
 {
+    for (size_t i = 0; i < all->readmissions; i++)
+        PL_TRY(pl_team_readmit(team, all->readmitted[i]->application, all->readmitted[i]->sha256));
+    PL_TRY(list_builds(team, &all->list));
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
-        struct pl_team_change change = PL_TEAM_CHANGE(.policy_name = d->name);
-        change.policy.p = pl_hsm_result_bytes(d->policy, &change.policy.n);
-        PL_TRY(all->adds ? pl_team_add_template(team, d->name, change.policy)
-                         : pl_team_change(team, &change));
+        const struct pl_bytes policy = {d->policy, strlen(d->policy)};
+        PL_TRY(all->adds ? pl_team_add_template(team, d->name, policy)
+                         : pl_team_change(
+                               team, &PL_TEAM_CHANGE(.policy_name = d->name, .policy = policy)));
     }
     return PL_OK;
 }
@@ -87,7 +189,7 @@ pl_err tool_templates_draft(struct pl_approval **out, const struct tool_template
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct tool_home home;
     *out = NULL;
-    if (!all->n)
+    if (is_empty(all))
         return PL_OK;
     PL_TRY(tool_home(&home, t, false));
     PL_TRY(tool_team_open(&team, &home));
@@ -96,10 +198,17 @@ pl_err tool_templates_draft(struct pl_approval **out, const struct tool_template
     return save_all(all, t, folder);
 }
 
+int tool_templates_enact(struct tool *t, const struct pl_approval *request)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    const int code = tool_team_begin(t, &team);
+    return code < 0 ? tool_team_apply_approved(t, &team, request) : code;
+}
+
 int tool_templates_commit(const struct tool_templates *all, struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    if (!all->n)
+    if (is_empty(all))
         return -1;
     const int code = tool_team_begin(t, &team);
     if (code >= 0)
@@ -121,24 +230,22 @@ int tool_templates_request(const struct tool_templates *all, struct tool *t, con
     return e == PL_OK ? -1 : tool_use_fail(t, path, e);
 }
 
-int tool_templates_apply(const struct tool_templates *all, struct tool *t, const char *folder)
+int tool_templates_apply(struct tool_templates *all, struct tool *t, const char *folder)
 {
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/" TOOL_ROSTER_REQUEST, folder);
     if (!tool_exists(path))
-        return tool_templates_offer(all, t);
+        return -1;
     pl_err e = tool_read(&text, path, PL_APPROVAL_BYTES_MAX);
     if (e == PL_OK)
         e = pl_approval_open(&request, text.p, text.n);
-    int code = e == PL_OK ? tool_team_begin(t, &team) : tool_use_fail(t, path, e);
-    if (code < 0)
-        code = tool_team_apply_approved(t, &team, request);
-    if (code < 0)
-        tool_note(t, "the new template is in force");
-    else
-        (void)tool_templates_offer(all, t);
-    return code;
+    const int code = e == PL_OK ? tool_templates_enact(t, request) : tool_use_fail(t, path, e);
+    if (code >= 0)
+        return code;
+    tool_note(t, "the team's new roster is in force");
+    forget_drafts(all);
+    all->readmissions = 0;
+    return -1;
 }

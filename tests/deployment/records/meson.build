@@ -51,3 +51,8 @@ foreach name : ['intrusion', 'reshares', 'lists']
     env: reference_env + {'INTRUDER': intruder.full_path(), 'LYING_VAULT': vaultd_lying.full_path()},
     suite: ['e2e', 'plain', 'long'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
 endforeach
+foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'move', 'move_guards', 'move_after_retirement',
+                'sole_administrator']
+  test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
+endforeach

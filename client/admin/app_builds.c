@@ -1,0 +1,146 @@
+/* Finding an application's literal builds in its templates and keys, and planning to replace those
+ * of a key by a reference. */
+#include "client/admin/admin.h"
+#include "client/holds/holds.h"
+#include "client/inventory/origin.h"
+#include "client/records/template.h"
+#include "client/vault_list/team.h"
+#include "private/agent_policies.h"
+#include "private/templates.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- Templates ------------------------------------------------------------------------------- */
+
+static bool is_of_application(const char *name)
+{
+    return strcmp(name, PL_ANNEX_POLICY) != 0 && strcmp(name, PL_POLICY_TRANSIT) != 0 &&
+           strcmp(name, PL_POLICY_KV) != 0;
+}
+
+void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm)
+{
+    *out = (struct pl_templates){0};
+    pl_hsm_lock(hsm);
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    for (size_t i = 0; roster && i < roster->m.policies.n; i++) {
+        const struct pl_api_team_policy *approved = &roster->m.policies.v[i];
+        if (!is_of_application(approved->name))
+            continue;
+        struct pl_template *template = &out->at[out->n++];
+        (void)snprintf(template->name, sizeof(template->name), "%s", approved->name);
+        memcpy(template->sha256, approved->sha256, sizeof(template->sha256));
+    }
+    out->may_retire = roster && pl_hsm_may_hold(hsm);
+    (void)pl_hsm_unlock(hsm, PL_OK);
+}
+
+void pl_templates_free(struct pl_templates *all)
+{
+    for (size_t i = 0; i < all->n; i++)
+        pl_policy_free(all->at[i].policy);
+    all->n = 0;
+}
+
+pl_err pl_template_load(struct pl_template *template, struct pl_hsm *hsm)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_template_memo memo;
+    pl_hsm_enter();
+    if (template->policy)
+        return PL_OK;
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_template_memo_read(&memo, &reg, &cell, template->sha256));
+    return memo.policy.n ? pl_policy_load(&template->policy, reg.crypto, memo.policy, NULL) : PL_OK;
+}
+
+pl_err pl_templates_offer(struct pl_templates *all, const struct pl_policy *policy)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    const struct pl_span text = pl_policy_text(policy);
+    PL_TRY(pl_crypto_new(&c));
+    for (struct pl_template *template = all->at; template <all->at + all->n; template ++)
+        if (!template->policy && pl_template_has_digest(c, text, template->sha256))
+            PL_TRY(pl_policy_load(&template->policy, c, text, NULL));
+    return PL_OK;
+}
+
+/* ---- Keys ------------------------------------------------------------------------------------ */
+
+const struct pl_policy *pl_admin_policy_at(const struct pl_admin *admin, size_t i)
+{
+    return i < admin->update.vaults ? admin->update.at[i].was : NULL;
+}
+
+const struct pl_policy *pl_admin_next_policy_at(const struct pl_admin *admin, size_t i)
+{
+    return i < admin->update.vaults ? admin->update.at[i].next : NULL;
+}
+
+pl_err pl_admin_origin(struct pl_origin *out, struct pl_hsm **borrowed, struct pl_admin *a)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    PL_TRY(a->hsm ? PL_OK : pl_hsm_borrow(borrowed, a->app, a->key.anchor, NULL, 0));
+    PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
+    return pl_origin_of(out, a->hsm ? a->hsm : *borrowed, &d);
+}
+
+pl_err pl_admin_application(struct pl_admin *admin, char out[PL_TEMPLATE_NAME_SIZE])
+{
+    struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_origin origin;
+    *out = '\0';
+    pl_hsm_enter();
+    PL_TRY(pl_admin_origin(&origin, &borrowed, admin));
+    PL_REQUIRE(origin.described, RECOVER_FEW);
+    if (pl_is_policy_name(pl_span_str(origin.approved_policy)) &&
+        strcmp(origin.approved_policy, PL_UNNAMED_APPLICATION) != 0)
+        memcpy(out, origin.approved_policy, PL_TEMPLATE_NAME_SIZE);
+    return PL_OK;
+}
+
+/* ---- A reference in place of a key's builds -------------------------------------------------- */
+
+static pl_err edit(struct pl_policy **out, struct pl_admin *a, const struct pl_policy *was,
+                   const char *application)
+{
+    const pl_err e = pl_policy_with_reference(out, was, application);
+    if (pl_err_code(e) == PL_E_POLICY_UNUSABLE)
+        pl_app_say(a->app, pl_hsm_detail(), "");
+    return e;
+}
+
+/* The policy is replaced whole, so every vault's must lead to the same result. */
+static pl_err plan_reference(struct pl_admin *a, const char *application)
+{
+    struct pl_policy *result PL_CLEANUP(pl_policy_cleanup) = NULL;
+    char first[65], other[65];
+    const char *owner;
+    unsigned answered = 0;
+    PL_TRY(a->path ? pl_update_lock(&a->lock, a->path) : PL_OK);
+    PL_TRY(pl_admin_read(a));
+    for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++) {
+        struct pl_policy *next PL_CLEANUP(pl_policy_cleanup) = NULL;
+        if (!s->was)
+            continue;
+        PL_TRY(edit(answered ? &next : &result, a, s->was, application));
+        PL_TRY(pl_admin_digest(answered ? other : first, a->app->crypto, answered ? next : result));
+        if (answered++ && strcmp(first, other) != 0) {
+            pl_app_say(a->app, "", "the vaults have different policies; run `pleiad repair`");
+            return PL_FAIL(CHANGE_ALONE);
+        }
+    }
+    PL_REQUIRE(answered > 0 && answered >= a->update.k, RECOVER_FEW);
+    PL_TRY(pl_update_owner(&owner, &a->update, a->app, result));
+    PL_TRY(pl_admin_plan_derived(a, owner, pl_policy_text(result)));
+    a->widens = true; /* so that a copy which misses it goes on serving the application */
+    return PL_OK;
+}
+
+pl_err pl_admin_plan_reference(struct pl_admin *admin, const char *application)
+{
+    PL_TRY(pl_admin_begin(admin));
+    return pl_admin_leave(admin, plan_reference(admin, application));
+}
