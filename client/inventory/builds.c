@@ -146,7 +146,7 @@ static void tell_retirements(struct pl_health *h, pl_health_warning *warn, void 
             continue;
         const struct pl_roster_member *signer = pl_hold_signer(hold, h->holds.roster);
         pl_time_format(date, hold->m.date);
-        warn(arg, id.application,
+        warn(arg, pl_health_text(h, "%s", id.application),
              pl_health_text(h, "the vaults refuse the build %s, which %s retired at %s", id.name,
                             signer ? signer->name : "a former administrator", date));
     }

@@ -104,6 +104,8 @@ static pl_err store(const struct pl_team *team, struct pl_span text)
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = team->folder, .as_owner = true)));
+    if (!pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app)))
+        return PL_OK;
     PL_TRY(pl_register_open(&reg, hsm, 0));
     return reg.by.creator ? pl_template_memo_keep(&reg, text) : PL_OK;
 }

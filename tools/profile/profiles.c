@@ -360,8 +360,10 @@ static pl_err sort_promotion(const struct tool_changing *k)
     if (pl_err_code(k->error) == PL_E_STAGED_NONE)
         return not_staged(k);
     PL_TRY(k->error);
-    if (*k->key->id && is_pinned(k->key, k->admin))
+    if (*k->key->id && is_pinned(k->key, k->admin)) {
+        k->key->outcome = TOOL_KEY_PLANNED; /* a single key is planned again for its request */
         return PL_OK;
+    }
     if (*k->key->id)
         return tool_change_set(k, TOOL_KEY_FAILED,
                                "the proposal or the policy has changed; review it again");

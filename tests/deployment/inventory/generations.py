@@ -104,15 +104,12 @@ def templates(team):
     fails('a retirement through a snapshot names the later shares',
           team.at('ann', 'profile', 'retire', '--key', 'd.old', 'billing-v1'), 'generation 1, which is disk/d-')
     succeeds('--all includes disks', team.at('ann', 'profile', 'retire', '--all', '--yes', 'billing-v1'),
-             not team.opens('d.img'), not team.opens('twin.img'), team.advises('retired build'))
+             not team.opens('d.img'), not team.opens('twin.img'), not team.advises('retired build'))
     fails('the retired build cannot reshare', team.at(APP, 'luks', 'reshare', 'd.img'), 'denied')
-    done = team.at('ann', 'team', 'add', '--policy', HOME + '/disk.template', 'disk', *team.quorum())
-    succeeds('a new template calls for another retirement', done, "profile retire --key 'disk/*'" in done.stderr,
-             team.at('ann', 'profile', 'retire', '--key', 'disk/*', '--yes', 'billing-v1').returncode == 0)
-    fails('the earlier template is refused as replaced',
-          team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'x.img'), 'present template')
-    team.format('e', V2, HOME + '/disk.template')
-    ok('the drafted template admits only the new build', not team.opens('e.img') and not team.advises('retired build'))
+    fails('nor create a disk under the first template',
+          team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'x.img'), 'retired')
+    team.format('e', V2, glob.glob('*/disk.template')[0])
+    ok("only the new build opens a disk of the promotion's template", team.opens('e.img', V2) and not team.opens('e.img'))
 
 
 def compromised(team):
@@ -154,7 +151,7 @@ def during_upgrade(team):
     succeeds('until it is promoted', team.promote('signing/missed'), not team.advises('cannot use it'))
     ok('its access lists both builds', 'builds billing-v1, v2' in team.does('ann', 'key', 'access', *keys))
 
-    team.does('ann', 'profile', 'retire', *keys, '--yes', 'billing-v1')
+    team.does('ann', 'profile', 'retire', '--key', 'signing/early,signing/missed', '--yes', 'billing-v1')
     create('kept', signed[1].removesuffix('.signed') + '/signing.template')
     team.does('ann', 'team', 'add', '--policy', HOME + '/signing.template', 'signing', *team.quorum())
     remedy = re.search('`pleiad (profile retire .*?)`', team.advice_on('signing/kept:'))

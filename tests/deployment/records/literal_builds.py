@@ -122,10 +122,11 @@ def promotion():
     works('version 2 creates one with the new file', shop.create(2, 'newest', new_template()))
     ok("the status names the key of the old template's builds",
        [note.split(':')[0] for note in shop.notes()] == ['shop/later'], shop.notes())
+    first = shutil.copy('shop.json', 'first.json')
     done = shop.approve('shop', read(new_template()))
     ok('`team add` withdraws the other template', re.search('Withdraw the approval of version [0-9a-f]{8} of the policy '
        'shop; another version stays', done.stderr) and shop.versions() == 1, said(done))
-    refused('so that its file no longer serves', shop.create(1, 'refused'), 'present template')
+    refused('so that its file no longer serves', shop.create(1, 'refused', first), 'present template')
     team.does('ann', 'team', 'remove', '--policy', 'shop-secrets', *team.quorum())
     ok('`team remove` withdraws all of a name', shop.versions('shop-secrets') == 0)
 
@@ -147,9 +148,9 @@ def retirement():
     works('version 2 keeps its file', shop.store(2, 'after', both))
     ok('the retired build does not read the new secret', shop.reads(2, 'after') and not shop.reads(1, 'after'))
     refused('nor create one', shop.store(1, 'planted', both))
-    notes = [note for note in shop.notes() if 'shop/spared' not in note]
-    ok('the status only names the retirement', notes and all('the vaults refuse the build shop-v1, which cy retired'
-       in note for note in notes), notes)
+    notes = [note for note in shop.notes() if 'cannot use it' not in note]
+    ok('the status only names the retirement', notes and all(re.match(
+        'shop.*: the vaults refuse the build shop-v1, which cy retired', note) for note in notes), notes)
     ok('it can be repeated', 'retired already' in works('without an error', shop.retire(1)))
     refused('a mistyped name is refused', shop.retire(9), 'no record of retiring')
     shop.promote(3)
@@ -292,8 +293,9 @@ def move_after_retirement():
     os.kill(pid, signal.SIGCONT)
     ok('a move that misses a vault says what is left', done.returncode and 'keep working' in done.stderr, said(done))
     ok('the application goes on', shop.signs(2) and shop.reads(2) and shop.signs(2, 'after'))
-    team.at('ann', 'repair', '--all')
-    ok('a repair finishes it', '3 already done' in said(team.at('ann', *MOVE)))
+    repaired = said(team.at('ann', 'repair', '--all'))
+    again = said(team.at('ann', *MOVE))
+    ok('a repair finishes it', '3 already done' in again, said(done), repaired, again)
     ok('the retired build is not listed', shop.listed() == ['shop-v2'] and not shop.signs(1, 'after'))
 
 
