@@ -56,9 +56,10 @@ TOOL_SEES = {
     'luks/': 'integrations/luks/',
     'move/': 'daemons/agent/',
     'policy/': 'core/policy/',
+    'profile/': 'core/policy/builds.h',
     'secret/': 'core/api/ core/attest/ core/policy/ integrations/locksmith/',
     'sim/': 'daemons/simd/',
-    'team/': 'core/policy/annex.h',
+    'team/': 'core/policy/annex.h core/policy/builds.h',
     'tee/': 'core/attest/ core/crypto/ core/policy/',
 }
 
