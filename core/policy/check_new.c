@@ -172,12 +172,24 @@ static uint64_t every_use(void)
     return ops;
 }
 
+/* A key whose only use is export is a stored secret. Its creator may discard the original at once,
+ * so it is not enough that the rules could be changed. */
+static pl_err check_readable(const struct pl_policy *p, uint64_t usage, struct pl_refusal *why)
+{
+    if (usage != PL_OP_BIT(PL_OP_EXPORT) || (allowed_to(p, UINT64_MAX) & usage))
+        return PL_OK;
+    return pl_load_refuse_at(why, PL_FAIL(POLICY_UNUSABLE), "/operations",
+                             "this policy lets nobody read the secret: use one that allows "
+                             "`export`, as `pleiad policy new secret` writes");
+}
+
 pl_err pl_policy_check_new(const struct pl_policy *p, const struct pl_policy *was, uint64_t ops,
                            struct pl_refusal *why)
 {
     const uint64_t usage = ops & every_use();
     PL_TRY(check_profiles(p, was, why));
     PL_TRY(pl_policy_check_references(p, why));
+    PL_TRY(was ? PL_OK : check_readable(p, usage, why));
     if (is_usable(p, usage) || (was && !is_usable(was, usage)))
         return PL_OK;
     if (allowed_to(p, UINT64_MAX) & usage)

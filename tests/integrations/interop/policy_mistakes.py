@@ -36,6 +36,10 @@ def at_creation():
             run("key", "create", "--name", "signer", "--type", "ed25519", "--policy", "disk.json"),
             "POLICY_PLACEHOLDER")
     refused("a share that may only sign", split(owner_policy("sign")), "POLICY_UNUSABLE", "/operations")
+    policy = owner_policy("sign")
+    policy["mutability"] = {"operations": {"by": ["owner/*"]}}
+    policy.pop("lifecycle", None)
+    refused("even if its rules could be changed later", split(policy), "POLICY_UNUSABLE", "nobody read the secret")
     refused("a signing key that may only wrap",
             run("key", "create", "--name", "signer", "--type", "ed25519", "--policy",
                 save("wrap.json", owner_policy("wrap"))),
