@@ -141,7 +141,8 @@ static bool replaced(const struct tool *t, const struct tool_opt *o)
 {
     if (strcmp(o->name, "key") == 0 && tool_takes(t, "all") && tool_flag(t, "all"))
         return true;
-    if (strcmp(o->name, "key") == 0 && tool_takes(t, "app") && tool_text(t, "app"))
+    if (strcmp(o->name, "key") == 0 &&
+        (tool_nth_if_taken(t, "app", 0) || tool_nth_if_taken(t, "application", 0)))
         return true;
     return o->unless && tool_takes(t, o->unless) && tool_text(t, o->unless);
 }

@@ -4,6 +4,7 @@
 #include "tools/cli/tracking.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
+#include "tools/key/given.h"
 #include "tools/import/import.h"
 #include "tools/registry.h"
 #include "tools/status/status.h"
@@ -14,25 +15,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { SECRET_MAX = 64 * 1024 };
-
 static int ended(struct tool *t, const struct tool_seats *j, pl_err e)
 {
     return tool_job_done(t, &j->j, tool_text(t, "descriptor"), e);
 }
 
 /* ---- split ---- */
-
-static pl_err read_secret(struct tool *t, struct pl_secret *out)
-{
-    uint64_t n = tool_number(t, "generate", 0);
-    if (n) {
-        PL_TRY(pl_secret_new(out, n));
-        return pl_random(out->p, out->n);
-    }
-    PL_TRY(pl_secret_new(out, SECRET_MAX));
-    return tool_secret(out->p, SECRET_MAX, &out->n, isatty(STDIN_FILENO));
-}
 
 static pl_err default_policy(struct pl_wr *out)
 {
@@ -113,7 +101,7 @@ static pl_err do_split(struct tool *t, struct tool_seats *j, enum pl_resumed *ho
         return PL_FAIL(SPLIT_EARLIER);
     if (*how == PL_RESUMED_UNDONE)
         tool_note(t, "an interrupted split was discarded, and the secret was split again");
-    PL_TRY(read_secret(t, &secret));
+    PL_TRY(tool_split_secret(t, &secret));
     if (*how == PL_RESUMED_DONE)
         return check_same(j, &o, &secret);
     o.secret = &secret;
@@ -174,6 +162,8 @@ static int split(struct tool *t)
         return tool_usage(t, "give either --grant, as an app, or --policy, as the owner");
     if (!tool_diversity(t, &(unsigned){0}))
         return TOOL_USAGE;
+    if (tool_text(t, "application"))
+        return tool_key_give(t);
     int code = tool_job_begin(t, &j.j, tool_text(t, "grant") ? TOOL_APP : TOOL_OWNER);
     if (code < 0)
         code = default_descriptor(t);
@@ -217,6 +207,8 @@ static int recover(struct tool *t)
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
     if (isatty(STDOUT_FILENO))
         return tool_usage(t, "standard output is a terminal: send the secret to a file or program");
+    if (tool_text(t, "application"))
+        return tool_key_recover_given(t);
     unsigned vendors;
     if (!tool_diversity(t, &vendors))
         return TOOL_USAGE;
@@ -263,6 +255,10 @@ static const struct tool_opt split_opts[] = {
      .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"},
     TOOL_OWN_ANCHOR_OPT,
     TOOL_GRANT_OPT(false),
+    {.name = "application",
+     .arg = TOOL_TEXT,
+     .meta = "APP",
+     .help = "give the secret to this application's builds, once a colleague approves"},
     {.name = "policy",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -292,7 +288,7 @@ static const struct tool_opt split_opts[] = {
      .arg = TOOL_NUMBER,
      .meta = "BYTES",
      .min = 16,
-     .max = SECRET_MAX,
+     .max = TOOL_SECRET_MAX,
      .help = "generate a random secret instead of reading standard input"},
     TOOL_REGISTRY_OPT,
     TOOL_REPORT_OPT,
@@ -300,6 +296,10 @@ static const struct tool_opt split_opts[] = {
     {0},
 };
 static const struct tool_opt recover_opts[] = {
+    {.name = "application",
+     .arg = TOOL_TEXT,
+     .meta = "APP",
+     .help = "instead of --key: read the secret --name that the team gave to this application"},
     TOOL_KEY_OPT(true),   TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT,
     TOOL_PINNED_NAME_OPT, TOOL_DEADLINE_OPT,   TOOL_LINGER_OPT,
     TOOL_DIVERSITY_OPT,   TOOL_REGISTRY_OPT,   TOOL_AS_OPT(TOOL_AS_DEFAULT),

@@ -4,6 +4,7 @@
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_display.h"
 #include "client/approvals/summary_policy.h"
+#include "client/shares/given.h"
 #include "platform/name.h"
 #include "policy/params.h"
 
@@ -60,6 +61,30 @@ static const struct {
     [PL_OP_RESTORE] = {"restore", "A restored key is frozen, and can then be unfrozen."},
     [PL_OP_DESTROY] = {"destroy", "This CANNOT BE UNDONE."},
 };
+
+/* The mark that the request adds at any vault. The statement signs it, so it confirms the name. */
+static enum pl_given_mark added_mark(const struct pl_approval *a)
+{
+    const struct pl_approval_file *f = &a->content->file;
+    enum pl_given_mark worst = PL_GIVEN_UNMARKED;
+    for (size_t i = 0; i < f->vaults; i++) {
+        const enum pl_given_mark mark =
+            pl_given_mark_added(a->crypto, f->at[i].policy, f->at[i].next, a->content->info.key);
+        worst = mark > worst ? mark : worst;
+    }
+    return worst;
+}
+
+static void put_gift(struct pl_wr *w, const struct pl_approval *a)
+{
+    const enum pl_given_mark mark = added_mark(a);
+    if (mark == PL_GIVEN_THIS)
+        pl_display_line(w, "  The application would then trust it. Whoever stored it knows its "
+                           "value, which you cannot check.");
+    if (mark == PL_GIVEN_OTHER)
+        pl_display_line(w, "  WARNING: an application would then take it for a secret of ANOTHER "
+                           "NAME, which this request does not show.");
+}
 
 static void put_effect_at(struct pl_wr *w, const struct pl_approval *a, size_t vault)
 {
@@ -221,6 +246,11 @@ static void put_roster(struct pl_wr *w, const struct pl_approval *a, const uint8
 
 /* ---- Paragraphs ------------------------------------------------------------------------------ */
 
+static bool is_gift(struct group g)
+{
+    return g.n == 1 && added_mark(g.row->request) == PL_GIVEN_THIS;
+}
+
 static void put_heading(struct pl_wr *w, struct group g)
 {
     char text[PL_HSM_NAME_MAX + 64], name[PL_HSM_NAME_MAX + 1];
@@ -231,6 +261,13 @@ static void put_heading(struct pl_wr *w, struct group g)
         return;
     }
     put_requester(w, a);
+    if (is_gift(g)) {
+        const char *full = pl_team_key_name(name, info_of(g.row)->key), *slash = strchr(full, '/');
+        (void)snprintf(text, sizeof(text), " asks to give the application %.*s the secret %s.",
+                       (int)(slash - full), full, slash + 1);
+        pl_put_safe_text(w, text);
+        return;
+    }
     pl_wr_str(w, verb ? " asks to " : " asks for `");
     pl_wr_str(w, verb ? verb : info_of(g.row)->op);
     pl_wr_str(w, verb ? " " : "` on ");
@@ -284,6 +321,7 @@ static void put_body(struct pl_wr *w, const struct pl_approval *a)
         pl_display_line(w, "  %s", a->content->info.display);
     if (acts[op].effect)
         pl_display_line(w, "  %s", acts[op].effect);
+    put_gift(w, a);
     put_effects(w, a);
     put_parameters(w, a->content);
     put_claims_and_signatures(w, a->content);
@@ -298,7 +336,8 @@ static void put_paragraph(struct pl_wr *w, struct group g, const struct pl_summa
         put_roster(w, g.row->request, spec->reader);
         return;
     }
-    put_names(w, g);
+    if (!is_gift(g))
+        put_names(w, g);
     put_body(w, g.row->request);
     for (const struct row *row = g.row; row < g.row + g.n; row++)
         expires_s = info_of(row)->expires_s > expires_s ? info_of(row)->expires_s : expires_s;

@@ -119,8 +119,10 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
     PL_TRY(holders ? ask(q, &holders, "/policy", judge_policy) : PL_OK);
     if (q->foreign)
         return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
-                              "the recorded key %s/%s was not created under the policy %s; the "
-                              "quorum frees the name with `pleiad key destroy`",
+                              "the recorded key %s/%s was not created under the policy %s; if the "
+                              "team has given it, read it as a given secret or with `pleiad key "
+                              "recover --application`, and otherwise the quorum frees the name "
+                              "with `pleiad key destroy`",
                               q->application, key, q->application);
     /* A typed key has one handle. Shares have their own, so the rest must not make up a secret. */
     const size_t rest = d->m.vaults.n - (size_t)__builtin_popcountll(q->confirmed);

@@ -105,6 +105,8 @@ struct pl_sync_order {
 PL_CHECKED pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order);
 /* Appends the descriptor in the record of this name, without using a folder. NAME_UNKNOWN. */
 PL_CHECKED pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name);
+/* The same for a stored name, and for a caller that checks itself where the key comes from. */
+PL_CHECKED pl_err pl_sync_fetch_unchecked(struct pl_wr *out, struct pl_hsm *hsm, const char *name);
 /* Gives an unused name a record with this descriptor, without using a folder. DESCRIPTOR_BUSY. */
 PL_CHECKED pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor);
 

@@ -333,21 +333,29 @@ static pl_err read_pinned(const struct pl_value **out, struct pl_register *reg,
     return e;
 }
 
-pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
+pl_err pl_sync_fetch_unchecked(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     const struct pl_value *value = &cell.value;
-    char stored[PL_HSM_NAME_MAX + 1];
-    name = pl_app_name_stored(stored, name);
     PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);
     snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(read_pinned(&value, &reg, &cell));
     const struct pl_span descriptor = pl_payload_file(value->payload, PL_STORE_KEY);
     PL_REQUIRE(descriptor.n, NAME_UNKNOWN);
-    PL_TRY(pl_application_check_key(hsm, name, descriptor));
     pl_wr_bytes(out, descriptor);
+    return pl_wr_end(out);
+}
+
+pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
+{
+    struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    char stored[PL_HSM_NAME_MAX + 1];
+    name = pl_app_name_stored(stored, name);
+    PL_TRY(pl_sync_fetch_unchecked(&descriptor, hsm, name));
+    PL_TRY(pl_application_check_key(hsm, name, pl_wr_span(&descriptor)));
+    pl_wr_bytes(out, pl_wr_span(&descriptor));
     return pl_wr_end(out);
 }
 

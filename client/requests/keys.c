@@ -232,17 +232,28 @@ static pl_err name_key(pl_err e, const struct pl_admin *key)
                           pl_hsm_detail());
 }
 
+/* A given secret also needs its name. */
+static pl_err find_item_progress(bool *out_done, struct findings *f, const struct pl_waiting *w,
+                                 size_t i, struct pl_admin *key)
+{
+    bool named = true;
+    PL_TRY(find_progress(out_done, f, w->item[i], key));
+    PL_TRY(i == 0 && pl_waiting_is_gift(w) ? pl_gift_examine(&named, w, key) : PL_OK);
+    *out_done = *out_done && named;
+    return PL_OK;
+}
+
 pl_err pl_waiting_progress(bool *out_done, const struct pl_waiting *w, size_t i,
                            struct pl_admin *key)
 {
-    return name_key(find_progress(out_done, &(struct findings){0}, w->item[i], key), key);
+    return name_key(find_item_progress(out_done, &(struct findings){0}, w, i, key), key);
 }
 
 pl_err pl_waiting_examine(bool *out_done, const struct pl_waiting *w, size_t i,
                           struct pl_admin *key)
 {
     struct findings f = {0};
-    pl_err e = find_progress(out_done, &f, w->item[i], key);
+    pl_err e = find_item_progress(out_done, &f, w, i, key);
     if (e == PL_OK && !*out_done && f.inactive && !pl_op_row(op_of(w->item[i]))->narrows)
         e = check_unrestricted(&f, w, key);
     return name_key(e, key);
@@ -272,7 +283,7 @@ static pl_err plan(const struct pl_waiting *w, size_t i, struct pl_admin *key)
                                : pl_admin_plan_drop(key, name);
 }
 
-pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
+static pl_err apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
 {
     const struct pl_bytes file = pl_approval_bytes(w->item[i]);
     const struct pl_admin_options options =
@@ -285,4 +296,9 @@ pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *k
     if (op_of(w->item[i]) == PL_OP_REVOKE && pl_err_code(e) == PL_E_STAGED_NONE)
         return pl_admin_all_done(key);
     return e == PL_OK ? pl_admin_apply(key, &options) : e;
+}
+
+pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
+{
+    return pl_waiting_is_gift(w) ? pl_gift_apply(w, i, key, apply) : apply(w, i, key);
 }

@@ -32,6 +32,20 @@ PL_CHECKED pl_err pl_waiting_describe(struct pl_waiting_info *out, const struct 
 /* Whether a colleague can present this operation, with the requester's signed statement. */
 bool pl_op_is_portable(enum pl_op op);
 
+/* ---- gift.c: requests of pl_waiting_give() --------------------------------------------------- */
+
+/* Whether the first item gives an application a secret. The others then delete earlier values. */
+bool pl_waiting_is_gift(const struct pl_waiting *w);
+/* For the first item: *out_named says whether `key` has the secret's name. CHANGE_OVERTAKEN if
+ * another key has it, which the request does not delete. */
+PL_CHECKED pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w,
+                                  const struct pl_admin *key);
+/* Makes the change of item i with `change`, and then gives the new value its name if that is free.
+ * It deletes nothing before the application can read the new value. */
+PL_CHECKED pl_err pl_gift_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key,
+                                pl_err (*change)(const struct pl_waiting *w, size_t i,
+                                                 struct pl_admin *key));
+
 /* ---- encoding.c ------------------------------------------------------------------------------ */
 
 /* Copies and verifies the manifest, and copies the proofs. A refusal is in w->info.error. */

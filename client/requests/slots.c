@@ -324,3 +324,19 @@ pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm)
                           "%d requests wait already; approve or decline some with `pleiad approve`",
                           PL_WAITING_SLOTS);
 }
+
+pl_err pl_waiting_find_same(struct pl_waiting **out, const struct pl_waiting *w, struct pl_hsm *hsm,
+                            const struct pl_team *team)
+{
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    *out = NULL;
+    PL_TRY(pl_waiting_list(&all, hsm));
+    for (size_t i = 0; !*out && i < all.n; i++) {
+        if (strcmp(all.at[i]->info.requester, w->info.requester) != 0 ||
+            pl_waiting_load(all.at[i], hsm, team) != PL_OK || !pl_waiting_is_same(all.at[i], w))
+            continue;
+        *out = all.at[i];
+        all.at[i] = NULL;
+    }
+    return PL_OK;
+}

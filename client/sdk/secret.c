@@ -4,7 +4,9 @@
 #include "client/keys/shares.h"
 #include "client/owner_grant.h"
 #include "client/records/application.h"
+#include "client/records/sync.h"
 #include "client/sdk/names.h"
+#include "client/shares/given.h"
 #include "pleiad/sdk.h"
 
 #include <stdio.h>
@@ -151,4 +153,57 @@ pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
     }
     return pl_lost_explain_secret(recover(out, hsm, name, again, &o), hsm,
                                   pl_span(again->bytes, again->n), name);
+}
+
+/* ---- Secrets that the quorum has given to an application ------------------------------------- */
+
+static pl_err fetch_given(struct pl_wr *out, struct pl_hsm *hsm, const char *stored)
+{
+    const pl_err e = pl_sync_fetch_unchecked(out, hsm, stored);
+    if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+        return e;
+    return pl_hsm_explain(e, "the team has given the application no such secret, or the request of "
+                             "`pleiad key split --application` still waits for `pleiad approve`");
+}
+
+static pl_err recover_given(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *stored,
+                            struct pl_span descriptor, unsigned deadline_ms)
+{
+    struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SECRET_MAX);
+    const struct pl_recover_order order = {.descriptor = descriptor.p,
+                                           .descriptor_bytes = descriptor.n,
+                                           .name = stored,
+                                           .deadline_ms = deadline_ms};
+    PL_TRY(pl_given_check(hsm, stored, descriptor));
+    PL_TRY(pl_shares_recover(&secret, hsm, order));
+    return pl_result_of(out, &secret, 0);
+}
+
+pl_err pl_hsm_secret_given(struct pl_hsm *hsm, const char *name, unsigned deadline_ms,
+                           struct pl_hsm_result **out)
+{
+    struct pl_wr first PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_wr again PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char stored[PL_HSM_NAME_MAX + 1];
+    struct pl_failure failure;
+    pl_hsm_enter();
+    PL_REQUIRE(out, CALL_ARGUMENT);
+    *out = NULL;
+    PL_REQUIRE(hsm && name, CALL_ARGUMENT);
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    if (pl_app_name_stored(stored, name) != stored)
+        return pl_hsm_explain(PL_FAIL(NAME_FORM), "call a given secret APPLICATION/NAME");
+    PL_TRY(fetch_given(&first, hsm, stored));
+    const struct pl_anchor *anchor = hsm->anchor;
+    const pl_err e = recover_given(out, hsm, stored, pl_wr_span(&first), deadline_ms);
+    if (e == PL_OK)
+        return PL_OK;
+    /* The quorum may have replaced the value meanwhile, or the vaults. */
+    pl_failure_keep(&failure, e);
+    pl_hsm_refresh_urgently(hsm);
+    if (fetch_given(&again, hsm, stored) != PL_OK ||
+        (anchor == hsm->anchor && pl_span_eq(pl_wr_span(&first), pl_wr_span(&again))))
+        return pl_lost_explain_secret(pl_failure_restore(&failure), hsm, pl_wr_span(&first), name);
+    pl_hsm_enter();
+    return recover_given(out, hsm, stored, pl_wr_span(&again), deadline_ms);
 }

@@ -1,5 +1,6 @@
 /* The policies of a team's new keys. */
 #include "client/vault_list/team.h"
+#include "policy/builds.h"
 
 #include <string.h>
 
@@ -40,25 +41,43 @@ static void put_operations(struct pl_wr *w, uint64_t ops)
         }
 }
 
-/* The creator uses the key. Any administrator looks after it, and only the quorum widens it. A
- * creator who is no administrator makes its first replicas. The group of auditors reads its
- * metadata, if the team has one. Names need no escapes. */
-static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creator, uint64_t ops,
-                          bool has_auditors)
+/* The one principal that uses a key. Names need no escapes. */
+struct user {
+    const char *group, *name;
+    const char *application; /* whose list of builds it admits; NULL: it is the member `name` */
+    struct pl_span reference;
+    bool replicates;
+};
+
+static void put_user(struct pl_wr *w, const struct user *u)
+{
+    PUT(w, "\"", u->group, "\":{\"", u->name, "\":{\"kind\":");
+    if (!u->application) {
+        PUT(w, "\"team\",\"member\":\"", u->name, "\",\"team\":\"" ZEROS "\"}}}");
+        return;
+    }
+    PUT(w, "\"tee\",\"profiles\":[\"", u->application, "\"]}}},\"profiles\":{\"", u->application,
+        "\":");
+    pl_wr_bytes(w, u->reference);
+    PUT(w, "}");
+}
+
+/* Any administrator looks after the key, and only the quorum widens it. The group of auditors reads
+ * its metadata, if the team has one. */
+static pl_err put_default(struct pl_wr *w, const struct user *u, uint64_t ops, bool has_auditors)
 {
     const uint64_t looks = PL_OP_BIT(PL_OP_DESCRIBE) | PL_OP_BIT(PL_OP_LIST) |
                            PL_OP_BIT(PL_OP_READ_POLICY) | PL_OP_BIT(PL_OP_AUDIT);
     static const char auditors[] = "\"auditors\":{\"auditors\":{\"kind\":\"team\","
                                    "\"group\":\"auditors\",\"team\":\"" ZEROS "\"}},";
-    const char *name = creator->name;
     PUT(w, "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"principals\":{",
         "\"owner\":{\"team\":{\"kind\":\"team\",\"team\":\"" ZEROS "\"}},",
         "\"managers\":{\"admins\":{\"kind\":\"team\",\"group\":\"admins\",\"team\":\"" ZEROS
         "\"}},",
-        has_auditors ? auditors : "", "\"clients\":{\"", name,
-        "\":{\"kind\":\"team\",\"member\":\"", name,
-        "\",\"team\":\"" ZEROS "\"}}},\"vault_profiles\":{\"team\":{\"team\":\"" ZEROS "\"}},",
-        "\"operations\":[{\"id\":\"use\",\"to\":[\"clients/", name, "\"],\"allow\":[");
+        has_auditors ? auditors : "");
+    put_user(w, u);
+    PUT(w, ",\"vault_profiles\":{\"team\":{\"team\":\"" ZEROS "\"}},",
+        "\"operations\":[{\"id\":\"use\",\"to\":[\"", u->group, "/", u->name, "\"],\"allow\":[");
     put_operations(w, ops | looks);
     PUT(w, "]},{\"id\":\"maintain\",\"to\":[\"managers/admins\"],\"allow\":[");
     put_operations(w, looks | (ops & PL_OP_BIT(PL_OP_ROTATE)));
@@ -71,8 +90,8 @@ static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creato
     for (size_t i = 0; i < sizeof(quorum_guards) / sizeof(*quorum_guards); i++)
         PUT(w, "\"", quorum_guards[i], "\":{\"by\":[\"owner/*\"]},");
     PUT(w, "\"narrow\":{\"by\":[\"managers/admins\"]},\"transfer\":{\"by\":[\"managers/admins\"");
-    if (!creator->admin_bit)
-        PUT(w, ",\"clients/", name, "\"");
+    if (u->replicates)
+        PUT(w, ",\"", u->group, "/", u->name, "\"");
     PUT(w, "]}}}");
     return pl_wr_end(w);
 }
@@ -124,15 +143,36 @@ static pl_err explain_caller(const struct pl_anchor *a, const struct pl_app *app
                           member->name, member->maintains ? PL_ROLE_MAINTAINER : "user");
 }
 
+static pl_err write_default(struct pl_wr *out, const struct pl_anchor *a, const struct user *u,
+                            uint64_t ops)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    PL_TRY(put_default(&w, u, ops, pl_roster_has_group(pl_anchor_roster(a), PL_LIT("auditors"))));
+    return pl_team_fill(out, pl_wr_span(&w), a->owner_sha256);
+}
+
+/* A creator who is no administrator makes the key's first replicas. */
 pl_err pl_team_policy_allowing(struct pl_wr *out, const struct pl_anchor *a,
                                const struct pl_app *app, uint64_t ops)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
-    if (!pl_member_creates(pl_anchor_member(a, app)))
+    const struct pl_roster_member *creator = pl_anchor_member(a, app);
+    if (!pl_member_creates(creator))
         return explain_caller(a, app);
-    PL_TRY(put_default(&w, pl_anchor_member(a, app), ops,
-                       pl_roster_has_group(pl_anchor_roster(a), PL_LIT("auditors"))));
-    return pl_team_fill(out, pl_wr_span(&w), a->owner_sha256);
+    const struct user u = {
+        .group = "clients", .name = creator->name, .replicates = !creator->admin_bit};
+    return write_default(out, a, &u, ops);
+}
+
+pl_err pl_team_policy_for_builds(struct pl_wr *out, struct pl_crypto *c, const struct pl_anchor *a,
+                                 const char *application, const char *principal)
+{
+    struct pl_wr reference PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_REFERENCE_BYTES);
+    PL_TRY(pl_reference_write(&reference, c, application));
+    const struct user u = {.group = "apps",
+                           .name = principal,
+                           .application = application,
+                           .reference = pl_wr_span(&reference)};
+    return write_default(out, a, &u, PL_OP_BIT(PL_OP_EXPORT));
 }
 
 pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct pl_app *app,

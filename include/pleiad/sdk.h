@@ -1,5 +1,5 @@
 /* libpleiad for applications. These functions are all that an application needs, and the Go, Rust
- * and Python bindings call no others. Six of them are declared here. The rest come from
+ * and Python bindings call no others. Seven of them are declared here. The rest come from
  * pleiad/key.h and pleiad/pleiad.h, where their contracts are; libpleiad-sdk(3) describes them all.
  *
  *     Connecting    pl_hsm_open, pl_hsm_close
@@ -10,7 +10,7 @@
  *     Results       pl_hsm_result_bytes, pl_hsm_result_version, pl_hsm_result_free, and after
  *                   pl_hsm_start also pl_hsm_result_error and pl_hsm_result_detail
  *     Errors        pl_ok, pl_error_name, pl_error_class, pl_error_message, pl_hsm_detail
- *     Secrets       pl_hsm_secret_create, pl_hsm_secret_recover
+ *     Secrets       pl_hsm_secret_create, pl_hsm_secret_recover, pl_hsm_secret_given
  *     Management    pl_hsm_manage
  *
  * The conventions of pleiad/key.h apply. The functions below block, and any number of threads
@@ -96,6 +96,16 @@ struct pl_hsm_secret_options {
 PL_API_CHECKED pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
                                             const struct pl_hsm_secret_options *options,
                                             struct pl_hsm_result **out);
+
+/* Reads a secret that the team's quorum has given to an application with `pleiad key split
+ * --application`. `name` is APPLICATION/NAME. It needs only the anchor, keeps no file, and returns
+ * the present value each time, as pl_hsm_secret_recover() returns its result. `deadline_ms` is that
+ * of the requests for shares, or 0.
+ *
+ * Errors: NAME_FORM, NAME_UNKNOWN, RECORD_FEW, RECOVER_FEW, a vault's refusal, and RECORD_OTHER_KEY
+ * for a secret that the quorum has not given, such as one that the application has created. */
+PL_API_CHECKED pl_err pl_hsm_secret_given(struct pl_hsm *hsm, const char *name,
+                                          unsigned deadline_ms, struct pl_hsm_result **out);
 
 /* ---- Management ------------------------------------------------------------------------------ */
 

@@ -61,6 +61,21 @@ void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info);
  * LIST_LONG. */
 pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
                       const struct pl_admin *planned, bool reserved);
+struct pl_gift_spec {
+    const char *application, *name;
+    const struct pl_secret *secret;
+    struct pl_app *app; /* of the same member; it splits, while the pl_hsm writes the record */
+    unsigned k, n, min_vaults, vendors, deadline_ms; /* as in struct pl_split_order */
+};
+/* Whether the caller can ask to give this secret, of which it reads only the names. It needs an
+ * administrator, an application with a listed build, and a name that none of that application's own
+ * keys has. TEAM_FOLDER, TEAM_ROLE, NAME_FORM, NAME_UNKNOWN, NAME_TAKEN. */
+pl_err pl_waiting_check_gift(struct pl_hsm *hsm, const struct pl_gift_spec *spec);
+/* After that check: splits the secret so that only the caller can read it, and makes the request
+ * that gives it to the application and deletes its earlier values. It withdraws earlier requests
+ * for that name. Close *out in any case. The errors are those of pl_split(). */
+pl_err pl_waiting_give(struct pl_waiting **out, struct pl_hsm *hsm, const struct pl_team *team,
+                       const struct pl_gift_spec *spec);
 /* Signs the list with a member's key, and also each item that a colleague can complete. */
 pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_signing_key *key);
 /* A request for the same changes of keys and the same prior policies, with new dates and with the
@@ -114,6 +129,10 @@ void pl_waiting_list_free(struct pl_waiting_list *list);
 pl_err pl_waiting_list(struct pl_waiting_list *out, struct pl_hsm *hsm);
 /* Reads and checks the items of a listed request. A refusal is also kept in its `error`. */
 pl_err pl_waiting_load(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team);
+/* Loads the request for the same change that the requester of the sealed `w` has left earlier. *out
+ * is NULL if there is none. */
+pl_err pl_waiting_find_same(struct pl_waiting **out, const struct pl_waiting *w, struct pl_hsm *hsm,
+                            const struct pl_team *team);
 /* Writes a sealed request. RECORDS_FULL if no slot is free, RECORD_SIZE, RECORD_DENIED. */
 pl_err pl_waiting_post(struct pl_waiting *w, struct pl_hsm *hsm);
 /* Adds the signatures that others have stored. *out_gone: it is no longer in the records. */

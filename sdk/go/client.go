@@ -217,6 +217,15 @@ func (c *Client) RecoverSecret(ctx context.Context, name string, options *Secret
 	}))
 }
 
+// GivenSecret reads the secret "APPLICATION/NAME", which the team's quorum has given to that application.
+func (c *Client) GivenSecret(ctx context.Context, name string) ([]byte, error) {
+	a := c.begin()
+	text, deadline := a.text(name), a.deadline(ctx)
+	return data(blockForResult(ctx, a, func(out **C.struct_pl_hsm_result) C.pl_err {
+		return C.pl_hsm_secret_given(c.hsm, text, deadline, out)
+	}))
+}
+
 // Args are the arguments of an action. They are encoded as JSON, so pass a file's text as a string.
 type Args map[string]any
 

@@ -55,24 +55,6 @@ static bool is_worth_keeping(struct tool_requests *r, const struct pl_waiting *e
             tool_requests_examine(r, earlier) == PL_OK);
 }
 
-/* Takes the member's request for the same change out of the records' list; NULL if there is none.
- */
-static pl_err find_earlier(struct pl_waiting **out, struct tool_asking *a)
-{
-    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
-    struct tool_requests *r = &a->session;
-    PL_TRY(pl_waiting_list(&all, r->keys.hsm));
-    for (size_t i = 0; !*out && i < all.n; i++) {
-        if (strcmp(pl_waiting_about(all.at[i])->requester, tool_requests_member(r)) != 0 ||
-            pl_waiting_load(all.at[i], r->keys.hsm, r->team) != PL_OK ||
-            !pl_waiting_is_same(all.at[i], a->request))
-            continue;
-        *out = all.at[i];
-        all.at[i] = NULL;
-    }
-    return PL_OK;
-}
-
 static pl_err post(struct tool_asking *a, struct tool *t)
 {
     struct pl_waiting *earlier PL_CLEANUP(pl_waiting_cleanup) = NULL;
@@ -85,7 +67,7 @@ static pl_err post(struct tool_asking *a, struct tool *t)
     PL_TRY(pl_waiting_seal(a->request, r->keys.hsm, r->key));
     if (pl_hsm_awaits_restore(r->keys.hsm))
         return pl_hsm_explain(PL_FAIL(RESTORE_AWAITED), "the team awaits a restore");
-    PL_TRY(find_earlier(&earlier, a));
+    PL_TRY(pl_waiting_find_same(&earlier, a->request, r->keys.hsm, r->team));
     if (earlier && is_worth_keeping(r, earlier)) {
         struct pl_waiting *unused = a->request;
         a->request = earlier;

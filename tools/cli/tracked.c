@@ -80,7 +80,10 @@ pl_err tool_copy_store(char out[static PATH_MAX], const struct tool *t, const ch
     tool_path(out, &home, "disks");
     if (mkdir(out, 0700) != 0 && errno != EEXIST)
         return pl_file_err(errno);
+    const size_t folder = strlen(out);
     tool_path(out, &home, "disks/%s", file);
+    for (char *slash; (slash = strchr(out + folder + 1, '/'));) /* as in APPLICATION/KEY */
+        *slash = '+';
     if (pl_file_read(&old, out, text.n) == PL_OK && pl_span_eq(pl_wr_span(&old), text))
         return PL_OK;
     return pl_file_write(out, text, 0600, PL_FILE_REPLACE);

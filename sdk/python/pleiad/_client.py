@@ -118,6 +118,11 @@ class Client(Management):
                                           **native.approvals(approvals))
         return self._handles.result(None, self._library.pl_hsm_secret_recover, text(name), options)[0]
 
+    def given_secret(self, name: str, *, timeout: float | None = None) -> bytes:
+        """Reads the secret 'APPLICATION/NAME', which the team's quorum has given to that application."""
+        return self._handles.result(None, self._library.pl_hsm_secret_given, text(name),
+                                    native.milliseconds(timeout))[0]
+
     def manage(self, action: str, /, **arguments: object) -> dict[str, Any]:
         request = document(json.dumps(arguments, default=os.fsdecode))
         answer, _ = self._handles.result(None, self._library.pl_hsm_manage, text(action), request)

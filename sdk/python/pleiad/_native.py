@@ -88,6 +88,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {  # the type of the result, then those 
     'pl_hsm_signature_encode': (ERROR, HANDLE, c_int, Bytes, OUT),
     'pl_hsm_secret_create': (ERROR, HANDLE, POINTER(HsmSecretSpec), Bytes),
     'pl_hsm_secret_recover': (ERROR, HANDLE, c_char_p, POINTER(HsmSecretOptions), OUT),
+    'pl_hsm_secret_given': (ERROR, HANDLE, c_char_p, c_uint, OUT),
     'pl_hsm_manage': (ERROR, HANDLE, c_char_p, Bytes, OUT),
 }
 # These never wait, so they keep the interpreter's lock: handing it over would cost more than they do.

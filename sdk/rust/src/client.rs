@@ -5,6 +5,7 @@ use std::ffi::OsStr;
 use std::mem::size_of;
 use std::ptr::{null, null_mut};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Attested connections to a constellation's vaults. They close when the last clone and the last key are dropped.
 #[derive(Clone, Debug)]
@@ -138,6 +139,13 @@ impl Client {
             approvals: approvals.len(),
         };
         Ok(unsafe { native::output(|out| ffi::pl_hsm_secret_recover(hsm, name, &options, out)) }?.data)
+    }
+
+    /// Reads the secret `APPLICATION/NAME`, which the team's quorum has given to that application.
+    pub fn given_secret(&self, name: &str, timeout: Option<Duration>) -> Result<Secret> {
+        let (hsm, mut strings) = (self.0.get()?, Strings::default());
+        let (name, deadline_ms) = (strings.add(name)?, milliseconds(timeout));
+        Ok(unsafe { native::output(|out| ffi::pl_hsm_secret_given(hsm, name, deadline_ms, out)) }?.data)
     }
 
     /// Performs any action of libpleiad-sdk(3), such as `manage("key.freeze", json!({"key": "orders"}))`.

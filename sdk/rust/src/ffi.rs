@@ -137,6 +137,7 @@ extern "C" {
     pub fn pl_hsm_signature_encode(key: Handle, format: c_int, signature: Bytes, out: &mut Handle) -> Status;
     pub fn pl_hsm_secret_create(hsm: Handle, spec: &HsmSecretSpec, secret: Bytes) -> Status;
     pub fn pl_hsm_secret_recover(hsm: Handle, name: Text, options: &HsmSecretOptions, out: &mut Handle) -> Status;
+    pub fn pl_hsm_secret_given(hsm: Handle, name: Text, deadline_ms: u32, out: &mut Handle) -> Status;
     pub fn pl_hsm_manage(hsm: Handle, action: Text, arguments: Bytes, out: &mut Handle) -> Status;
     pub fn pl_hsm_result_bytes(result: Handle, n: &mut usize) -> *const u8;
     pub fn pl_hsm_result_version(result: Handle) -> u32;

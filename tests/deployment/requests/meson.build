@@ -7,3 +7,10 @@ foreach name, suites : {'scripts': [], 'two_commands': ['long'], 'three': ['long
   test('approving_' + name, simulated, args: [files('approving.py'), name], env: reference_env,
     depends: reference_programs + [request_records], suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
 endforeach
+
+# Secrets that the quorum gives to an application.
+foreach name, suites : {'giving': [], 'refusals': ['long'], 'planting': ['long'], 'replacing': ['long'],
+    'outage': ['long'], 'losses': ['long']}
+  test('given_' + name, simulated, args: [files('giving.py'), name], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
+endforeach
