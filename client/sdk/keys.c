@@ -113,12 +113,15 @@ pl_err pl_manage_profile_list(struct pl_manage_call *c)
     return described(c, pl_admin_read_staged(c->admin));
 }
 
+struct pl_stage_spec pl_manage_stage_spec(const struct pl_manage_arguments *in)
+{
+    return PL_STAGE_SPEC(.app = in->app, .name = in->name, .profile = in->profile,
+                         .claim = in->claims.text, .claims = in->claims.n, .note = in->note);
+}
+
 pl_err pl_manage_profile_stage(struct pl_manage_call *c)
 {
-    const struct pl_manage_arguments *in = &c->in;
-    const struct pl_stage_spec spec =
-        PL_STAGE_SPEC(.app = in->app, .name = in->name, .profile = in->profile,
-                      .claim = in->claims.text, .claims = in->claims.n, .note = in->note);
+    const struct pl_stage_spec spec = pl_manage_stage_spec(&c->in);
     return described(c, pl_admin_stage(c->admin, &spec, NULL));
 }
 

@@ -50,6 +50,10 @@ pl_manage_action pl_manage_key_list, pl_manage_key_descriptor, pl_manage_key_sta
 /* Plans the operation with the call's arguments, if it is one that changes the policy or the staged
  * profiles. POLICY_VERSION if in.seen is given and outdated. */
 PL_CHECKED pl_err pl_manage_plan(struct pl_manage_call *c, const char *op);
+struct pl_stage_spec pl_manage_stage_spec(const struct pl_manage_arguments *in);
+/* builds.c */
+pl_manage_action pl_manage_build_list, pl_manage_build_stage, pl_manage_build_promote,
+    pl_manage_build_retire;
 /* audit.c */
 pl_manage_action pl_manage_audit_read;
 /* approvals.c */

@@ -44,6 +44,28 @@ class Case(unittest.TestCase):
 
 
 class Story(Case):
+    def test_list_of_builds(self):
+        def states():
+            return {build['name']: build['state'] for build in ben.manage('build.list', app='mailer')['builds']}
+        build = {'app': 'mailer', 'name': 'mailer-v2'}
+        with connect('.pleiad/agent1') as deployer:
+            seen = deployer.manage('build.stage', **build, profile=Path('mailer-v2.profile').read_text())['sha256']
+            self.refused('TEAM_ROLE', deployer.manage, 'build.promote', **build, seen=seen)
+            self.refused('TEAM_ROLE', deployer.manage, 'build.retire', app='mailer', name='mailer-v1')
+        self.refused('POLICY_VERSION', ann.manage, 'build.promote', **build, seen='0' * 64)
+        self.refused('POLICY_NAME', ann.manage, 'build.retire', app='mailer', name='mailer-v0')
+        asked = ann.manage('build.promote', **build, seen=seen)
+        self.assertEqual(asked['state'], 'requested')
+        self.assertEqual(ann.manage('build.promote', **build, seen=seen), asked)
+        self.assertEqual(states(), {'mailer-v1': 'listed', 'mailer-v2': 'staged'})
+        command('approve', asked['request']['id'], '--yes', '--dir', '.pleiad/ben')
+        self.assertEqual(ann.manage('build.promote', **build, seen=seen), {'state': 'listed'})
+        ben.manage('build.retire', app='mailer', name='mailer-v1')
+        self.assertEqual(states(), {'mailer-v1': 'retired', 'mailer-v2': 'listed'})
+        self.refused('DENIED', ann.recover_secret, 'mailer/api-token')
+        self.refused('NAME_FORM', ann.given_secret, 'api-token')
+        self.refused('NAME_UNKNOWN', ann.given_secret, 'mailer/other')
+
     def test_data_owner(self):
         first, template = Path('alice.grant').read_text(), Path('notes-v2.json').read_text()
         descriptor = Path('alice.key').read_bytes()

@@ -3,7 +3,7 @@
 
 The example of its README creates a key in a simulated enclave, and its next build is refused. The binding's own tests
 then act as the administrators, and one of them promotes that build. Another agrees, as a data owner, to the next build
-of the example `notes`. TEST selects among those of Python.
+of the example `notes`. The example `mailer` reads a secret that the team gives it. TEST selects among those of Python.
 """
 import json
 import os
@@ -13,6 +13,7 @@ import sys
 
 from harness.outside import load
 from harness.reference import ANCHOR, HANG_S, Reference, constellation, end, ok, play, read, run, said, write
+from harness.waiting import approve, ask
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 Toolchains = load('ci/rules/bindings.py').Toolchains
@@ -63,8 +64,17 @@ def approve_notes(team, build, template):
     team.does('ann', 'team', 'add', '--policy', template, 'notes', *team.quorum())
 
 
+def give_token(team, build):
+    """Lists the first build of the example `mailer`, and gives that application its token."""
+    write('mailer-v1.profile', team.does('ann', 'sim', 'measure', '--run', *build))
+    for command in (('profile', 'promote', '--app=mailer', '--name=mailer-v1', 'mailer-v1.profile'),
+                    ('key', 'split', '--application=mailer', '--name=api-token')):
+        approve(team, 'ben', ask(team, 'ann', *command, input='a\0b'))
+
+
 def test():
     (v1, v2), (notes1, notes2), tests = builds('billing'), builds('notes'), own_tests()
+    mailer1, mailer2 = builds('mailer')
     os.environ.update(TOOLS.run_env)
     team = Reference()
     write('billing.profile', team.does('ann', 'sim', 'measure', '--run', *v1))
@@ -88,11 +98,18 @@ def test():
     enclave('an application keeps a note under a key that Alice owns', [*notes1, 'enrol'], 'dear diary', True)
     approve_notes(team, notes2, 'notes-v2.json')
     enclave("the quorum's approval does not let its next build read that", notes2, 'DENIED', False)
+    give_token(team, mailer1)
+    enclave('an application reads the secret that the team has given it', mailer1, 'has 3 bytes', True)
+    enclave('which its next build cannot', mailer2, 'DENIED', False)
+    write('mailer-v2.profile', team.does('ann', 'sim', 'measure', '--run', *mailer2))
     prepare(team)
     done = subprocess.run(tests, capture_output=True, text=True, timeout=HANG_S)
     ok("the binding's tests pass", done.returncode == 0, said(done))
     enclave('the next build works after the quorum has promoted it', v2, 'two coffees', True)
     enclave('the note opens for the build that Alice has agreed to', notes2, 'dear diary', True)
+    if LANGUAGE == 'python':
+        enclave('the build that the binding has listed reads the given secret', mailer2, 'has 3 bytes', True)
+        enclave('and the one that it has retired does not', mailer1, 'DENIED', False)
     if LANGUAGE == 'go':
         https(team)
 
