@@ -68,7 +68,7 @@ static bool name_is_taken(const struct name *n)
 }
 
 /* A vault that has missed the deletion of an earlier value would keep its pin, and so dispute the
- * name when it returns. */
+ * name when it returns. One that has missed the new policy would need the quorum again. */
 static pl_err check_holders_answer(struct pl_hsm *hsm, struct pl_span descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
@@ -84,10 +84,11 @@ static pl_err check_holders_answer(struct pl_hsm *hsm, struct pl_span descriptor
     PL_TRY(n ? pl_origins_read(origin, hsm, copy, n) : PL_OK);
     for (size_t i = 0; i < n; i++)
         if (!origin[i].described && !origin[i].refused)
-            return pl_hsm_explain(PL_FAIL_FOR_NOW(NET_CONNECT),
-                                  "the vault at %s has a share of the earlier value, and must "
-                                  "delete it; start or replace that vault",
-                                  copy[i].place.endpoint);
+            return pl_hsm_explain(
+                PL_FAIL_FOR_NOW(NET_CONNECT),
+                "the vault at %s has a share of this secret, and must take part in its change; "
+                "start or replace that vault",
+                copy[i].place.endpoint);
     return PL_OK;
 }
 
@@ -309,6 +310,17 @@ static pl_err find_new_value(struct pl_wr *out, const struct pl_waiting *w, stru
     return PL_OK;
 }
 
+static pl_err prepare_deletion(struct pl_wr *out_new_value, const struct pl_waiting *w,
+                               const struct pl_admin *key)
+{
+    PL_TRY(find_new_value(out_new_value, w, key->hsm));
+    const pl_err e = pl_given_check(key->hsm, stored_name(w), pl_wr_span(out_new_value));
+    if (pl_err_code(e) == PL_E_RECORD_OTHER_KEY)
+        return pl_hsm_explain(PL_FAIL_FOR_NOW(STATE),
+                              "the earlier value stays until the application can read the new one");
+    return e == PL_OK ? pl_deleted_keep(key->hsm, descriptor_of(key)) : e;
+}
+
 /* A later item may still have to delete the key that has the name. */
 static pl_err conclude(const struct pl_waiting *w, size_t i, struct pl_hsm *hsm,
                        struct pl_span value)
@@ -325,12 +337,8 @@ pl_err pl_gift_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key,
 {
     struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_REQUIRE(key->hsm, TEAM_FOLDER);
-    if (i > 0) {
-        PL_TRY(find_new_value(&found, w, key->hsm));
-        PL_TRY(pl_given_check(key->hsm, stored_name(w), pl_wr_span(&found)));
-        PL_TRY(check_holders_answer(key->hsm, descriptor_of(key)));
-        PL_TRY(pl_deleted_keep(key->hsm, descriptor_of(key)));
-    }
+    PL_TRY(check_holders_answer(key->hsm, descriptor_of(key)));
+    PL_TRY(i > 0 ? prepare_deletion(&found, w, key) : PL_OK);
     const struct pl_span value = i > 0 ? pl_wr_span(&found) : descriptor_of(key);
     const pl_err e = change(w, i, key);
     const struct pl_failure changed = *pl_failure_last(); /* or the caveat of a success */

@@ -206,13 +206,13 @@ def outage():
     code = team.offer('second')
     team.hosts[1].kill()
     done = approve(team, 'ben', code)
-    ok('a replacement waits for a holder of the old value', done.returncode == 3 and waiting(team) == [code] and
+    ok('an approval waits for every holder', done.returncode == 3 and waiting(team) == [code] and
        'start or replace that vault' in said(done), done.returncode, said(done))
     team.reads('which still serves', 'first')
     done = team.at('cy', 'key', 'split', '--application', 'shop', '--name', 'api-token', input='third')
     ok('a new request names that vault', done.returncode == 3 and team.hosts[1].endpoint in done.stderr, said(done))
     restart(team.hosts[1])
-    works('the same approval then does what is left', approve(team, 'ben', code))
+    works('the same approval then succeeds', approve(team, 'ben', code))
     team.reads('and the application gets the new value', 'second')
     team.is_well('the status is well')
 
