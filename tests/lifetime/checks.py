@@ -14,7 +14,7 @@ import judge
 import keepsakes
 import logs
 import smuggling
-from listed_things import APPLICATION, LISTED_THINGS, OLD
+from listed_things import APPLICATION, LISTED_THINGS
 from user_model import ACTIVE, DELETED, EVERYTHING, FROZEN, LOST, Violation
 from operators import node_of
 from harness.reference import AGENTS, Failed
@@ -217,10 +217,13 @@ def replica_obeys_the_list(life, thing, host, build, is_listed):
 
 
 def sample_builds(life, listed):
-    """OLD, and one other build with the opposite verdict, or with each if that of OLD is unknown."""
-    others = [[build for build, verdict in listed.items() if verdict is wanted and build != OLD]
-              for wanted in (True, False) if listed.get(OLD) is not wanted]
-    return [OLD] * (OLD in listed) + [life.dice.choice(builds) for builds in others if builds]
+    """Every build that somebody has tried to retire, and others until there is a listed and an unlisted one."""
+    chosen = [build for build in listed if life.model.builds[build].changes > 1]
+    for wanted in True, False:
+        builds = [build for build in listed if listed[build] is wanted]
+        if builds and not set(builds) & set(chosen):
+            chosen.append(life.dice.choice(builds))
+    return chosen
 
 
 def exactly_the_listed_builds_work(life):
