@@ -261,9 +261,9 @@ def move_guards():
     shop.create(1, 'old')
     shop.promote(2, ('--key', 'shop/old'))
     guarded = json.loads(read('shop.json'))
-    guarded['principals']['managers'] = {'cy': {'team': guarded['principals']['owner']['me']['team'], 'member': 'cy'}}
+    guarded['principals']['managers'] = {'cy': {**guarded['principals']['owner']['team'], 'member': 'cy'}}
     for guard in guarded['mutability'].keys() - {'narrow', 'transfer'}:
-        guarded['mutability'][guard] = {'by': ['owner/*'], 'when': {'approvals': {'from': ['managers/*'], 'count': 1}}}
+        guarded['mutability'][guard]['approvals'] = {'of': ['managers/*'], 'at_least': 1, 'fresh_for': '15m'}
     works('a template has a manager', shop.approve('shop-guarded', json.dumps(guarded)))
     works('and a key', shop.create(1, 'guarded', 'shop-guarded.json'))
     signed = team.approval('ann', *MOVE)
@@ -293,9 +293,9 @@ def move_after_retirement():
     os.kill(pid, signal.SIGCONT)
     ok('a move that misses a vault says what is left', done.returncode and 'keep working' in done.stderr, said(done))
     ok('the application goes on', shop.signs(2) and shop.reads(2) and shop.signs(2, 'after'))
-    repaired = said(team.at('ann', 'repair', '--all'))
-    again = said(team.at('ann', *MOVE))
-    ok('a repair finishes it', '3 already done' in again, said(done), repaired, again)
+    refused('the repeated command asks for the rest', team.at('ann', *MOVE), '3 waiting for approval')
+    works('which one approval completes', shop.approve_waiting())
+    ok('so that nothing is left', '3 already done' in said(team.at('ann', *MOVE)))
     ok('the retired build is not listed', shop.listed() == ['shop-v2'] and not shop.signs(1, 'after'))
 
 
