@@ -284,8 +284,10 @@ static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct
     struct approved t PL_CLEANUP(approved_free) = {0};
     bool needed;
     PL_TRY(find(&t, a));
+    if (!t.name)
+        return PL_OK;
     PL_TRY(needs_change(&needed, &t));
-    if (!needed || !t.name)
+    if (!needed)
         return PL_OK;
     PL_TRY(pl_hsm_holds(&t.holds, t.hsm, 0));
     const struct pl_span text = pl_policy_text(changed(&t, a));
