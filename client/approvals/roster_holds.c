@@ -55,12 +55,29 @@ static bool stays(const struct telling *t, const struct pl_roster_member *admin)
     return false;
 }
 
+/* Whether the item's signer surely stays. A list does not say whether a key or a passkey has signed
+ * a hold on a build. */
+static bool keeps_signer(const struct telling *t, const struct pl_hold_item *item)
+{
+    if (!item->signer)
+        return false;
+    const struct pl_roster_member *there =
+        pl_roster_named(t->next, pl_span_str(item->signer->name));
+    for (size_t i = 0; item->subject == PL_API_HOLD_BUILD && i < t->now->m.passkeys.n; i++) {
+        const struct pl_api_team_passkey *passkey = &t->now->m.passkeys.v[i];
+        if (strcmp(passkey->member, item->signer->name) == 0 &&
+            !(there && there->admin_bit && pl_roster_has_passkey(t->next, passkey)))
+            return false;
+    }
+    return stays(t, item->signer);
+}
+
 static void note_item(struct telling *t, const struct pl_hold_item *item)
 {
     /* With too few lists, a faulty vault's description may be the only one. */
     if (2 * t->lists > t->now->m.vaults.n)
         pl_wr_bytes(&t->listed, PL_ARR(item->id));
-    if (pl_manifest_allows(t->next, item->id, item->serial, item->signer && stays(t, item->signer)))
+    if (pl_manifest_allows(t->next, item->id, item->serial, keeps_signer(t, item)))
         return;
     if (item->subject == PL_API_HOLD_EVERYTHING)
         t->resumes_all = true;

@@ -55,6 +55,15 @@ bool pl_hsm_may_hold(struct pl_hsm *hsm);
 /* Signs a hold with this subject, and has enough vaults acknowledge it. If one has not, `out_away`
  * is the start of its id, and otherwise "". HOLD_FEW, HOLD_LIMIT. */
 PL_CHECKED pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m);
+/* Its two steps, for a hold that a passkey signs. The first appends the statement for `m`, which
+ * has its subject and signer. The second makes one attempt, under the lock. */
+PL_CHECKED pl_err pl_hold_write(struct pl_wr *out, const struct pl_roster *roster,
+                                struct pl_api_hold m);
+PL_CHECKED pl_err pl_hold_send(char out_away[static 9], struct pl_hsm *hsm,
+                               const struct pl_hold *hold);
+/* The subject of a hold on this build. It borrows the names. */
+struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
+                                    const uint8_t sha256[static 32]);
 /* pl_hsm_retire_build(), which leaves the detail to its caller. */
 PL_CHECKED pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm,
                                    const char *application, const char *name,

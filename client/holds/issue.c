@@ -37,17 +37,22 @@ bool pl_hsm_may_hold(struct pl_hsm *hsm)
     return may;
 }
 
+pl_err pl_hold_write(struct pl_wr *out, const struct pl_roster *roster, struct pl_api_hold m)
+{
+    m.serial = roster->m.serial;
+    memcpy(m.team, roster->team, sizeof(m.team));
+    PL_TRY(pl_clock_wall(&m.date));
+    PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
+    return pl_api_write_hold(out, &m);
+}
+
 static pl_err sign(struct pl_hold **out, struct pl_app *app, const struct pl_roster *roster,
                    struct pl_api_hold m)
 {
     struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_HOLD_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_HOLD_BYTES);
-    m.serial = roster->m.serial;
-    memcpy(m.team, roster->team, sizeof(m.team));
     memcpy(m.signer, app->spki_sha256, sizeof(m.signer));
-    PL_TRY(pl_clock_wall(&m.date));
-    PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
-    PL_TRY(pl_api_write_hold(&statement, &m));
+    PL_TRY(pl_hold_write(&statement, roster, m));
     PL_TRY(pl_any_signed_make(app->crypto, &text, app->key, PL_HOLD_TYP, pl_wr_span(&statement)));
     pl_hold_free(*out);
     return pl_hold_load(out, app->crypto, pl_wr_span(&text));
@@ -85,24 +90,19 @@ static struct tally count_receipts(char out_away[static 9], const struct pl_rost
     return t;
 }
 
-/* Under the lock. It signs again only if the roster has changed. */
-static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, struct pl_hold **hold,
-                      const struct pl_api_hold *m)
+pl_err pl_hold_send(char out_away[static 9], struct pl_hsm *hsm, const struct pl_hold *hold)
 {
     struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
     const struct pl_document_sources from = pl_hsm_sources(hsm);
     const struct pl_roster *roster = pl_anchor_roster(from.anchor);
-    PL_REQUIRE(is_administrator(hsm), TEAM_ROLE);
-    if (!*hold || (*hold)->m.serial != roster->m.serial)
-        PL_TRY(sign(hold, hsm->app, roster, *m));
     PL_TRY(pl_roster_round_new(&r, from, PL_HOLDS_ROUTE));
     r->round.method = "PUT";
-    r->round.body = (*hold)->text;
+    r->round.body = hold->text;
     r->round.idempotent = true;
     PL_TRY(pl_roster_round_run(r, from));
     const struct tally t = count_receipts(out_away, r, roster->m.vaults.n);
     if (t.reached)
-        pl_hold_keep(from.folder, *hold);
+        pl_hold_keep(from.folder, hold);
     if (t.acknowledged >= t.enough)
         return PL_OK;
     PL_REQUIRE(t.full + t.enough <= roster->m.vaults.n, HOLD_LIMIT);
@@ -111,6 +111,17 @@ static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, struct pl_hol
         "%zu of %zu have; start vault %s and any other that is down, and run the command again%s",
         t.acknowledged, roster->m.vaults.n, out_away,
         t.reached ? "; those that have received it obey it already" : "");
+}
+
+/* Under the lock. It signs again only if the roster has changed. */
+static pl_err deliver(char out_away[static 9], struct pl_hsm *hsm, struct pl_hold **hold,
+                      const struct pl_api_hold *m)
+{
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    PL_REQUIRE(is_administrator(hsm), TEAM_ROLE);
+    if (!*hold || (*hold)->m.serial != roster->m.serial)
+        PL_TRY(sign(hold, hsm->app, roster, *m));
+    return pl_hold_send(out_away, hsm, *hold);
 }
 
 pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m)
@@ -200,10 +211,8 @@ pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
 
 /* ---- Retirements ----------------------------------------------------------------------------- */
 
-/* It signs again even if the build is retired, because a waiting request may undo the first hold.
- */
-pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char *application,
-                        const char *name, const uint8_t sha256[static 32])
+struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
+                                    const uint8_t sha256[static 32])
 {
     struct pl_api_hold m = {.subject = PL_API_HOLD_BUILD,
                             .has_application = true,
@@ -211,6 +220,15 @@ pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char 
                             .has_build = true,
                             .build = name,
                             .has_profile = true};
+    memcpy(m.profile, sha256, sizeof(m.profile));
+    return m;
+}
+
+/* It signs again even if the build is retired, because a waiting request may undo the first hold.
+ */
+pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char *application,
+                        const char *name, const uint8_t sha256[static 32])
+{
     pl_hsm_enter();
     PL_REQUIRE(pl_anchor_roster(hsm->anchor), TEAM_FOLDER);
     PL_REQUIRE(pl_is_policy_name(pl_span_str(application)) && pl_is_policy_name(pl_span_str(name)),
@@ -221,8 +239,7 @@ pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char 
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "no vault shows that this team takes retirements; name the keys with "
                               "--key, or run `pleiad team upgrade`");
-    memcpy(m.profile, sha256, sizeof(m.profile));
-    return pl_hold_issue(out_away, hsm, m);
+    return pl_hold_issue(out_away, hsm, pl_hold_retiring(application, name, sha256));
 }
 
 pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,

@@ -1,5 +1,6 @@
 #include "policy/hold.h"
 #include "policy/data_owner.h"
+#include "policy/statement.h"
 #include "attest/carrier.h"
 
 #include <stdlib.h>
@@ -76,6 +77,24 @@ static bool fits_subject(const struct pl_api_hold *m)
            pl_is_ascending(m->keys, PL_HOLD_TAG);
 }
 
+struct pl_hold_passkey {
+    struct pl_signer signer; /* borrows from `proof` */
+    uint8_t proof[PL_PROOF_BYTES];
+};
+
+/* A passkey cannot show what it signs, so a hostile page must not get a wider hold from one tap. */
+static pl_err verify_passkey(struct pl_hold *h, struct pl_crypto *c,
+                             const struct pl_carrier *carrier, const uint8_t digest[static 32])
+{
+    PL_REQUIRE(h->m.subject == PL_API_HOLD_BUILD, HOLD_FORGED);
+    struct pl_hold_passkey *p = h->passkey = calloc(1, sizeof(*p));
+    PL_REQUIRE(p, NO_MEMORY);
+    PL_REQUIRE(pl_proof_verify(c, &p->signer, carrier, PL_HOLD_TYP, digest, p->proof) == PL_OK &&
+                   memcmp(p->signer.authenticator, h->m.signer, sizeof(h->m.signer)) == 0,
+               HOLD_FORGED);
+    return PL_OK;
+}
+
 static pl_err read_hold(struct pl_hold *h, struct pl_crypto *c, struct pl_arena *scratch)
 {
     struct pl_carrier carrier;
@@ -83,11 +102,13 @@ static pl_err read_hold(struct pl_hold *h, struct pl_crypto *c, struct pl_arena 
     PL_REQUIRE(pl_carrier_read(c, &carrier, h->text) == PL_OK, HOLD_FORM);
     struct pl_api_in in = {.body = carrier.statement, .scratch = scratch};
     PL_REQUIRE(pl_api_read_hold(&h->m, &in) == PL_OK && fits_subject(&h->m), HOLD_FORM);
+    PL_TRY(pl_sha256_one(c, digest, carrier.statement));
+    memcpy(h->id, digest, sizeof(h->id));
+    if (carrier.form == PL_CARRIER_PASSKEY)
+        return verify_passkey(h, c, &carrier, digest);
     PL_REQUIRE(pl_carrier_verify(c, &carrier, PL_HOLD_TYP) == PL_OK &&
                    memcmp(carrier.signer_sha256, h->m.signer, sizeof(h->m.signer)) == 0,
                HOLD_FORGED);
-    PL_TRY(pl_sha256_one(c, digest, carrier.statement));
-    memcpy(h->id, digest, sizeof(h->id));
     return PL_OK;
 }
 
@@ -107,11 +128,16 @@ pl_err pl_hold_load(struct pl_hold **out, struct pl_crypto *c, struct pl_span te
     if (e == PL_OK)
         *out = h;
     else
-        free(h);
+        pl_hold_free(h);
     return e;
 }
 
-void pl_hold_free(struct pl_hold *h) { free(h); }
+void pl_hold_free(struct pl_hold *h)
+{
+    if (h)
+        free(h->passkey);
+    free(h);
+}
 
 void pl_hold_cleanup(struct pl_hold **h) { pl_hold_free(*h); }
 
@@ -153,7 +179,8 @@ const struct pl_roster_member *pl_hold_member(const struct pl_hold *h, const str
 
 const struct pl_roster_member *pl_hold_signer(const struct pl_hold *h, const struct pl_roster *r)
 {
-    const struct pl_roster_member *who = pl_roster_by_key(r, h->m.signer);
+    const struct pl_roster_member *who =
+        h->passkey ? pl_roster_by_signer(r, &h->passkey->signer) : pl_roster_by_key(r, h->m.signer);
     return who && who->admin_bit ? who : NULL;
 }
 

@@ -3,7 +3,8 @@
  *
  * A hold is a signed envelope (attest/carrier.h) with the message `hold` of api.def. Its id is the
  * start of the statement's SHA-256, so another signature does not make another hold. It names keys
- * by *tags*, which are the starts of their handles, because it is public. */
+ * by *tags*, which are the starts of their handles, because it is public. A passkey may sign only a
+ * hold on a build. */
 #ifndef PL_POLICY_HOLD_H
 #define PL_POLICY_HOLD_H
 
@@ -41,6 +42,7 @@ struct pl_hold {
     struct pl_api_hold m;
     struct pl_span text; /* the envelope */
     uint8_t id[PL_HOLD_ID];
+    struct pl_hold_passkey *passkey; /* private; NULL if a key has signed it */
 };
 
 /* Reads a hold and verifies its signature, whoever made it. HOLD_FORM, HOLD_FORGED, NO_MEMORY. */

@@ -70,4 +70,15 @@ pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const ch
 /* The same for a build of a list. It also discards that build's proposals, if it can. */
 pl_err pl_build_retire(struct pl_hsm *hsm, const struct pl_build *build);
 
+/* For a caller who is no administrator: the holds with which a passkey can retire the build, as a
+ * JSON array. It has an object for each passkey of an administrator, with `member`, `statement`,
+ * `challenge`, `credential_id`, `rp_id` and `origins`. */
+pl_err pl_build_draft_retirements(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                  const struct pl_build *build);
+/* Delivers such a statement with its passkey's assertion. It leaves the build's proposals, and
+ * succeeds like pl_hsm_retire_build(). HOLD_FORGED, HOLD_STALE, HOLD_FEW, HOLD_LIMIT. */
+pl_err pl_build_retire_by_passkey(struct pl_hsm *hsm, const struct pl_build *build,
+                                  struct pl_bytes statement,
+                                  const struct pl_passkey_assertion *assertion);
+
 #endif
