@@ -21,9 +21,10 @@ static json_t *change_of(const struct call *call)
                      json_object_get(passkey, "principal"));
 }
 
-static pl_err open_and_plan(struct key *key, struct console *c, const json_t *change)
+static pl_err open_and_plan(struct key *key, struct console *c, json_t *change)
 {
     PL_TRY(key_open_with(key, c, text_of(change, "key"), change_lock(c, change)));
+    json_object_set_new(change, "label", json_deep_copy(key->label));
     return change_plan(key, change);
 }
 

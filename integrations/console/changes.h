@@ -1,6 +1,7 @@
 /* Changes of a key. A change is a JSON object:
  *
  *   key, action                  promote, drop, retire, freeze, unfreeze or add_passkey
+ *   label                        what people call the key; changes of release 0.3.0 lack it
  *   profile                      the staged build's id, or the name of the build to retire
  *   group, passkey, principal    where in the policy a principal is added, and its definition
  *   only, document               when a change is finished later: the vaults that lack it, by id,
@@ -46,6 +47,8 @@ struct outcome change_apply(struct key *key, const json_t *change, pl_err planne
 /* Plans the change, and puts a request for its approval into the inbox. */
 struct reply change_ask(struct key *key, json_t *change);
 struct reply change_error(const struct key *key, const json_t *change, pl_err e);
+const char *change_label(const json_t *change);
+json_t *change_key_word(const json_t *change); /* that label as one word for a shell */
 /* What the owner runs to make or finish the change, as a JSON string; NULL if there is nothing. */
 json_t *change_command(const json_t *change, bool begun);
 

@@ -1,4 +1,5 @@
 /* The HTTP server: guards, routes and headers. A request is checked before its body is read. */
+#include "integrations/console/builds.h"
 #include "integrations/console/owners.h"
 #include "integrations/console/waiting.h"
 #include "platform/input/input.h"
@@ -60,6 +61,11 @@ static const struct route {
     {"POST", "/api/passkeys/*/remove", ROLE_ADMINISTRATOR, passkey_remove},
     {"POST", "/api/keys/*/review", ROLE_ADMINISTRATOR, change_review},
     {"POST", "/api/keys/*/change", ROLE_ADMINISTRATOR, change_make},
+    {"GET", "/api/builds", ROLE_APPROVER, build_list},
+    {"POST", "/api/builds/promote", ROLE_ADMINISTRATOR, build_promote},
+    {"POST", "/api/builds/discard", ROLE_ADMINISTRATOR, build_discard},
+    {"POST", "/api/builds/draft-retirement", ROLE_ADMINISTRATOR, build_draft_retirement},
+    {"POST", "/api/builds/retire", ROLE_ADMINISTRATOR, build_retire},
     {"GET", "/api/trouble", ROLE_APPROVER, trouble_show},
     {"POST", "/api/unfinished/*/retry", ROLE_ADMINISTRATOR, unfinished_retry},
     {"POST", "/api/unfinished/*/dismiss", ROLE_ADMINISTRATOR, unfinished_dismiss},

@@ -85,11 +85,13 @@ static struct reply update(struct console *c, json_t *record, json_t *news)
     return reply_ok(json_pack("{ss,ss}", "id", id, "link", link));
 }
 
-static struct reply store_file(struct console *c, json_t *record, const struct pl_approval *a)
+/* The text of a request for a roster names its first signer as the one who asks. */
+static struct reply store_file(struct console *c, json_t *record, struct pl_approval *a)
 {
-    return update(
-        c, record,
-        json_pack("{ss,so}", "file", pl_approval_bytes(a).p, "summary", request_summary(c, a)));
+    return update(c, record,
+                  json_pack("{ss,so,so*}", "file", pl_approval_bytes(a).p, "summary",
+                            request_summary(c, a), "text",
+                            is_roster_request(a) ? request_text(&a, 1) : NULL));
 }
 
 static pl_err open_file(struct pl_approval **out, const struct console *c, const json_t *record)
@@ -266,6 +268,20 @@ json_t *inbox_get(struct console *c, const char *id)
     json_t *copy = json_deep_copy(record);
     json_object_set_new(copy, "state", json_string(state_of(record)));
     return copy;
+}
+
+json_t *inbox_find_own(struct console *c, const char *member, const char *value)
+{
+    const char *id;
+    json_t *record;
+    LOCK_INBOX(c);
+    json_object_foreach(c->inbox, id, record)
+    {
+        if (is_waiting(record) &&
+            strcmp(text_of(json_object_get(record, "change"), member), value) == 0)
+            return json_string(id);
+    }
+    return NULL;
 }
 
 json_t *inbox_list(struct console *c)

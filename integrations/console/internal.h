@@ -45,6 +45,7 @@ struct console {
 int64_t console_now(void);
 void console_digest(char out[static ID_SIZE], struct pl_span bytes);
 bool console_is_name(const char *text, size_t max); /* of a key, a principal or a request */
+void console_shell_word(struct pl_wr *out, const char *text); /* quotes it if a shell needs that */
 /* A string member, or "". */
 const char *text_of(const json_t *object, const char *name);
 /* Parses and frees a result of the SDK. NULL is allowed, and returned. */
@@ -134,6 +135,8 @@ void inbox_follow_roster(struct console *c);
 json_t *inbox_get(struct console *c, const char *id);
 /* Takes over `check`, and borrows `key_known` and `text` from `checked`, a copy of the record. */
 void inbox_set_check(struct console *c, const char *id, json_t *check, const json_t *checked);
+/* The id of a waiting request whose `change` has this string member, as a JSON string; or NULL. */
+json_t *inbox_find_own(struct console *c, const char *member, const char *value);
 json_t *inbox_list(struct console *c); /* a few members of each */
 struct reply inbox_add_passkey(struct console *c, const char *id,
                                const struct pl_passkey_assertion *assertion);

@@ -2,10 +2,18 @@
 #include "integrations/console/vaults.h"
 #include "pleiad/audit.h"
 #include "pleiad/policy.h"
+#include "pleiad/team.h"
+#include "private/cleanup.h"
 
 #include <string.h>
 
 enum { HISTORY_MAX = 1000 }; /* entries of each vault */
+
+static json_t *label_of(const char *name)
+{
+    char buffer[PL_HSM_NAME_MAX + 1];
+    return json_string(pl_team_key_name(buffer, name));
+}
 
 pl_err key_open_with(struct key *out, struct console *c, const char *name, pthread_mutex_t *lock)
 {
@@ -15,8 +23,13 @@ pl_err key_open_with(struct key *out, struct console *c, const char *name, pthre
         pthread_mutex_lock(lock);
     *out = (struct key){.console = c, .handle = handle_take(c), .lock = lock};
     PL_REQUIRE(console_is_name(name, PL_HSM_NAME_MAX), NAME_UNKNOWN);
-    PL_TRY(pl_hsm_folder_find(path, &named, c->config->hsm.folder, name));
+    const pl_err e =
+        tracked_is_name(c, name) ? tracked_find(path, out, name) : PL_FAIL(NAME_UNKNOWN);
+    if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+        return e == PL_OK ? pl_admin_open(&out->admin, out->handle->hsm, path) : e;
+    PL_TRY(pl_hsm_key_find(path, &named, out->handle->hsm, name));
     PL_REQUIRE(named, NAME_UNKNOWN);
+    out->label = label_of(name);
     return pl_admin_open(&out->admin, out->handle->hsm, name);
 }
 
@@ -28,6 +41,7 @@ pl_err key_open(struct key *out, struct console *c, const char *name)
 void key_close(struct key *key)
 {
     pl_admin_close(key->admin);
+    json_decref(key->label);
     handle_release(&key->handle);
     if (key->lock)
         pthread_mutex_unlock(key->lock);
@@ -64,18 +78,29 @@ struct reply key_error(const struct pl_admin *admin, pl_err e)
     return reply_error(e, detail ? json_string_value(detail) : "");
 }
 
+/* `keys` has the names in routes, and `labels` what people call each. With an `error`, the team's
+ * records were not read, so both may be incomplete. */
 struct reply key_list(const struct call *call)
 {
-    struct pl_hsm_result *list = NULL;
-    const pl_err e = pl_hsm_folder_list(&list, call->console->config->hsm.folder);
+    struct handle *handle PL_CLEANUP(handle_release) = handle_take(call->console);
+    struct pl_hsm_result *list PL_CLEANUP(pl_result_cleanup) = NULL;
+    json_auto_t *tracked = json_object(), *labels = json_object(), *names = json_array();
+    pl_err e = tracked_list(tracked, call->console, handle->hsm);
+    if (e == PL_OK && call->console->roster)
+        e = pl_hsm_sync(handle->hsm, NULL);
+    json_auto_t *error = e == PL_OK ? NULL : json_string(pl_error_message(e, pl_hsm_detail()));
+    e = pl_hsm_folder_list(&list, call->console->config->hsm.folder);
     if (e != PL_OK)
         return reply_error(e, pl_hsm_detail());
-    json_t *names = json_array();
-    for (size_t i = 0; i < pl_hsm_result_count(list); i++)
-        json_array_append_new(names,
-                              json_string(pl_hsm_result_bytes(pl_hsm_result_item(list, i), NULL)));
-    pl_hsm_result_free(list);
-    return reply_ok(json_pack("{so}", "keys", names));
+    const char *name;
+    json_t *label;
+    for (size_t i = 0; i < pl_hsm_result_count(list); i++) {
+        name = pl_hsm_result_bytes(pl_hsm_result_item(list, i), NULL);
+        json_object_set_new(labels, name, label_of(name));
+    }
+    json_object_update(labels, tracked);
+    json_object_foreach(labels, name, label) { json_array_append_new(names, json_string(name)); }
+    return reply_ok(json_pack("{sO,sO,sO*}", "keys", names, "labels", labels, "error", error));
 }
 
 struct reply key_show(const struct call *call)

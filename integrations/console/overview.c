@@ -222,8 +222,9 @@ static json_t *cut_page(json_t *snapshot, const json_t *query)
     json_array_foreach(json_object_get(snapshot, "keys"), i, key)
     {
         const char *own = text_of(key, "name");
+        const char *label = *text_of(key, "label") ? text_of(key, "label") : own;
         const bool named = json_is_true(json_object_get(key, "named"));
-        if ((*name ? named && strcmp(own, name) == 0 : strcasestr(own, search) != NULL) &&
+        if ((*name ? named && strcmp(own, name) == 0 : strcasestr(label, search) != NULL) &&
             matches++ / PAGE_KEYS == number)
             json_array_append(keys, key);
     }

@@ -292,9 +292,22 @@ struct reply change_ask(struct key *key, json_t *change)
     return e == PL_OK ? inbox_add(key->console, request, "", change) : change_error(key, change, e);
 }
 
+const char *change_label(const json_t *change)
+{
+    return text_of(change, *text_of(change, "label") ? "label" : "key");
+}
+
+json_t *change_key_word(const json_t *change)
+{
+    struct pl_wr word PL_CLEANUP(pl_wr_free) = pl_wr_heap(PATH_MAX);
+    console_shell_word(&word, change_label(change));
+    return json_stringn((const char *)word.p, word.n);
+}
+
 json_t *change_command(const json_t *change, bool begun)
 {
-    const char *key = text_of(change, "key"), *profile = text_of(change, "profile");
+    json_auto_t *word = change_key_word(change);
+    const char *key = word ? json_string_value(word) : "KEY", *profile = text_of(change, "profile");
     const char *verb = change_is(change, "drop") ? "revoke" : text_of(change, "action");
     if (changes_state(change))
         return json_sprintf("pleiad key %s --key %s", verb, key);

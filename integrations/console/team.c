@@ -14,15 +14,9 @@ static const char group[] = "auditors", name[] = "console", reference[] = "audit
 /* Prints a path so that a shell reads it as one word. */
 static void print_word(const char *before, const char *word, const char *after)
 {
-    const bool plain = word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-                                         "0123456789._-/")] == '\0';
-    printf("%s%s", before, plain ? "" : "'");
-    for (; *word; word++)
-        if (*word == '\'')
-            printf("'\\''");
-        else
-            putchar(*word);
-    printf("%s%s", plain ? "" : "'", after);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * strlen(word) + 2);
+    console_shell_word(&text, word);
+    printf("%s%.*s%s", before, (int)text.n, text.n ? (const char *)text.p : "", after);
 }
 
 static pl_err print_json(json_t *json)

@@ -271,17 +271,18 @@ static json_t *remedy_of(const json_t *record)
     const json_t *first = json_object_iter_value(json_object_iter(lagging_of(record)));
     if (strncmp(text_of(first, "error"), "CHANGE_", 7) != 0)
         return change_command(change, true);
+    json_auto_t *word = change_key_word(change);
     return json_sprintf("pleiad %s --key %s", changes_state(change) ? "key status" : "policy show",
-                        text_of(change, "key"));
+                        word ? json_string_value(word) : "KEY");
 }
 
 static json_t *describe(const struct console *c, const char *id, const json_t *record)
 {
     const json_t *change = json_object_get(record, "change");
-    return json_pack("{ss,ss,ss,ss,ss,so?,so?}", "id", id, "key", text_of(change, "key"), "action",
-                     text_of(change, "action"), "state", text_of(record, "state"), "asked",
-                     text_of(record, "asked"), "note", note_of(c, record), "command",
-                     remedy_of(record));
+    return json_pack("{ss,ss,ss,ss,ss,ss,so?,so?}", "id", id, "key", text_of(change, "key"),
+                     "label", change_label(change), "action", text_of(change, "action"), "state",
+                     text_of(record, "state"), "asked", text_of(record, "asked"), "note",
+                     note_of(c, record), "command", remedy_of(record));
 }
 
 struct reply trouble_show(const struct call *call)

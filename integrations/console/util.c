@@ -31,6 +31,19 @@ bool console_is_name(const char *text, size_t max)
     return n > 0 && n <= max && strspn(text, allowed) == n && !strchr("._-", text[0]);
 }
 
+void console_shell_word(struct pl_wr *out, const char *text)
+{
+    const bool plain = text[strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+                                         "0123456789._-/")] == '\0';
+    pl_wr_str(out, plain ? "" : "'");
+    for (; *text; text++)
+        if (*text == '\'')
+            pl_wr_str(out, "'\\''");
+        else
+            pl_wr_u8(out, (uint8_t)*text);
+    pl_wr_str(out, plain ? "" : "'");
+}
+
 const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));

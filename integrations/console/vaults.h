@@ -35,13 +35,24 @@ struct key {
     struct handle *handle;
     struct pl_admin *admin;
     pthread_mutex_t *lock; /* held until the key is closed; NULL: none */
+    json_t *label;         /* with a lock: what people and commands call it */
 };
-/* Takes the lock, and opens a key of the folder, never a path. Close it also on error.
+/* Takes the lock, and opens a named or tracked key, never a path. Close it also on error.
  * NAME_UNKNOWN. */
 PL_CHECKED pl_err key_open_with(struct key *out, struct console *c, const char *name,
                                 pthread_mutex_t *lock);
 PL_CHECKED pl_err key_open(struct key *out, struct console *c, const char *name); /* for reading */
 void key_close(struct key *key);
+
+/* ---- tracked.c ------------------------------------------------------------------------------- */
+
+bool tracked_is_name(const struct console *c, const char *name);
+/* Adds the label of each tracked disk and secret to the object, under its name in routes. */
+PL_CHECKED pl_err tracked_list(json_t *labels, const struct console *c, struct pl_hsm *hsm);
+/* Finds the descriptor for such a name. A key with a lock is to be changed, so the team's records
+ * must confirm that its shares are the present ones. NAME_UNKNOWN, RECORD_FEW. */
+PL_CHECKED pl_err tracked_find(char out_path[static PL_HSM_PATH_SIZE], struct key *key,
+                               const char *name);
 
 /* overview.c: a JSON string such as "Vault 2 (host:8443)". */
 json_t *vault_name(const struct console *c, const char *endpoint);

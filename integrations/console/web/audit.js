@@ -1,5 +1,6 @@
 // A key's history across its vaults.
 import { api } from './api.js';
+import { unreadKeys } from './change.js';
 import { badge, button, date, el, empty, field, fill, heading, loading, notice, problem, select, table } from './dom.js';
 import { count, failure, short } from './words.js';
 
@@ -35,11 +36,15 @@ const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 /** @param {string} list */
 const spaced = (list) => list.replace(/,\s*/g, ', ');
 
+/** @param {string} build its name, "@", and the start of its digest */
+const buildOf = (build) => el('p', 'faint', `build ${build.split('@')[0]} `, el('code', 'nowrap', build.split('@')[1]));
+
 /** @param {Row} entry */
 const cells = (entry) => [
   [el('span', entry.error ? 'text-bad' : '', sentence(entry.text)),
     entry.reason && el('p', 'faint', sentence(entry.reason)), entry.rule && el('p', 'faint', `Rule: ${entry.rule}`)],
-  [spaced(entry.member || entry.principals || '\u2013'), entry.approvers && el('p', 'faint', `approved by ${spaced(entry.approvers)}`)],
+  [spaced(entry.member || entry.principals || '\u2013'), entry.build && buildOf(entry.build),
+    entry.approvers && el('p', 'faint', `approved by ${spaced(entry.approvers)}`)],
   el('span', 'nowrap', entry.when ? date(entry.when) : '\u2013'),
   el('code', 'faint nowrap', `${short(entry.vault)} #${entry.index}`),
   entry.proved ? badge('good', 'Verified') : badge('plain', 'Pending')];
@@ -51,12 +56,12 @@ function drawHistory(root, logs) {
   rows.sort((a, b) => (b.when || '').localeCompare(a.when || ''));
   const kind = select(KINDS.map(([value, label]) => [value, label]));
   const vault = select([['', 'All vaults'], ...logs.map((log) => /** @type {[string, string]} */ ([log.vault_id, short(log.vault_id)]))]);
-  const search = el('input', { type: 'search', placeholder: 'Person, operation, reason or rule' }), list = el('div', 'stack');
+  const search = el('input', { type: 'search', placeholder: 'Person, build, operation, reason or rule' }), list = el('div', 'stack');
   /** @param {number} limit */
   const draw = (limit) => {
     const words = search.value.trim().toLowerCase();
     const matches = rows.filter(KINDS[kind.selectedIndex][2]).filter((entry) => entry.vault.startsWith(vault.value)
-      && [entry.text, entry.reason, entry.op, entry.error, entry.member, entry.principals, entry.approvers, entry.rule]
+      && [entry.text, entry.reason, entry.op, entry.error, entry.member, entry.principals, entry.build, entry.approvers, entry.rule]
         .join(' ').toLowerCase().includes(words));
     fill(list, matches.length
       ? el('section', 'card flush', table(['Event', 'By', 'When', 'Vault', 'Proof'], matches.slice(0, limit).map(cells), 'log'))
@@ -71,9 +76,9 @@ function drawHistory(root, logs) {
 
 /** @param {View} view @param {string} name */
 export async function auditPage(view, name) {
-  /** @type {{keys: string[]}} */
-  const { keys } = await api('keys');
-  const key = select([['', 'Choose a key'], ...keys.map((each) => /** @type {[string, string]} */ ([each, each]))]);
+  /** @type {KeyList} */
+  const { keys, labels, error: unread } = await api('keys');
+  const key = select([['', 'Choose a key'], ...keys.map((each) => /** @type {[string, string]} */ ([each, labels[each]]))]);
   const body = el('div', 'stack');
   const load = async () => {
     const target = el('div', 'stack', key.value ? loading('Reading and verifying the logs\u2026')
@@ -90,6 +95,7 @@ export async function auditPage(view, name) {
   key.value = keys.includes(name) ? name : '';
   key.setAttribute('aria-label', 'Key');
   key.addEventListener('change', load);
-  fill(view.root, heading('Audit', 'A key\u2019s history, from the logs of its vaults', keys.length > 0 && key), body);
+  fill(view.root, heading('Audit', 'A key\u2019s history, from the logs of its vaults', keys.length > 0 && key),
+    unreadKeys(unread), body);
   await load();
 }

@@ -1,7 +1,7 @@
 // Showing a change of a key, and the dialog in which an administrator reviews and makes one.
 import { api } from './api.js';
 import { badge, button, card, dialog, el, facts, fill, loading, notice, problem, table } from './dom.js';
-import { count } from './words.js';
+import { count, isTracked, sentence } from './words.js';
 
 /** @param {unknown} value @returns {string} */
 function show(value) {
@@ -18,6 +18,10 @@ function show(value) {
 function conditions({ measurements, ...others }) {
   return new Map([...Object.entries(measurements || {}), ...Object.entries(others)].map(([name, value]) => [name, show(value)]));
 }
+
+/** @param {Profile} profile */
+export const measurements = (profile) => Object.entries(profile.measurements || {}).map(([register, values]) =>
+  el('p', 'faint', `${register} `, el('code', '', show(values))));
 
 /**
  * The builds that have access now, beside a proposed one.
@@ -38,7 +42,7 @@ export function comparison(proposal, current) {
       same.map((name) => el('p', '', `${name} `, el('code', '', proposed.get(name)))))];
 }
 
-/** @param {Proposal} proposal */
+/** @param {Pick<Proposal, 'claims' | 'note'>} proposal */
 export function provenance({ claims = [], note }) {
   if (!claims.length && !note) return el('p', 'faint', 'The proposal gives no provenance.');
   /** @type {[string, Child][]} */
@@ -107,6 +111,12 @@ export async function reviewChange(view, key, change, subject) {
     fill(body, problem(error), el('div', 'actions', button('Close', '', close)));
   }
 }
+
+/** @param {string} name @param {string} label */
+export const keyLink = (name, label) => (isTracked(name) ? label : el('a', { href: `#/key/${name}` }, label));
+
+/** @param {string | undefined} error of a KeyList */
+export const unreadKeys = (error) => error && notice('warn', 'Keys, disks and secrets may be missing here. ', sentence(error));
 
 /** @param {View} view */
 export const mayChange = (view) => view.session !== null && view.session.role === 'administrator';

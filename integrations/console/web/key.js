@@ -1,23 +1,23 @@
 // One key: its vaults, its builds and the people in its policy.
 import { api } from './api.js';
-import { mayChange, reviewChange } from './change.js';
+import { mayChange, measurements, reviewChange } from './change.js';
 import { back, badge, button, card, el, facts, fill, follow, heading, loading, notice, problem, table } from './dom.js';
 import { policyOf, stagedCards } from './upgrades.js';
-import { custody, failure, isFrozen, keyState, margin, short } from './words.js';
+import { custody, failure, isFrozen, keyLabel, keyState, margin, short } from './words.js';
 
 /** @param {View} view @param {KeyHealth} key @param {Vault[]} vaults */
 function health(view, key, vaults) {
-  const action = isFrozen(key) ? 'unfreeze' : 'freeze';
+  const action = isFrozen(key) ? 'unfreeze' : 'freeze', label = keyLabel(key.name);
   /** @param {string} what */
   const change = (what) => button(what === 'freeze' ? 'Freeze' : 'Unfreeze', what === 'freeze' ? 'danger' : '',
-    () => reviewChange(view, key.name, { action: what }, `\u201c${key.name}\u201d`));
+    () => reviewChange(view, key.name, { action: what }, `\u201c${label}\u201d`));
   /** @param {Holder} holder */
   const number = (holder) => vaults.findIndex((vault) => vault.vault_id === holder.vault_id) + 1;
   /** @param {Holder} holder */
   const name = (holder) => [number(holder) > 0 && `Vault ${number(holder)} `, el('code', 'faint', short(holder.vault_id))];
   const holders = [...key.vaults].sort((a, b) => number(a) - number(b));
   return [
-    heading([key.name, ' ', badge(...keyState(key))],
+    heading([label, ' ', badge(...keyState(key))],
       [custody(key), key.margin >= 0 && ` \u00b7 can still lose ${margin(key).toLowerCase()}`],
       [el('a', { class: 'button', href: `#/audit/${key.name}` }, 'History'),
         mayChange(view) && [isFrozen(key) && key.ready > 0 && change('freeze'), change(action)]]),
@@ -26,7 +26,7 @@ function health(view, key, vaults) {
     key.vendors && el('p', 'faint', `Vendors: ${key.vendors}.`),
     key.whole && el('p', 'faint', 'This key is whole in each vault that holds it.'),
     key.warning && notice('warn', key.warning),
-    key.repairable && notice('warn', el('code', '', `pleiad repair --key ${key.name}`), ' restores what is missing.'),
+    key.repairable && notice('warn', el('code', '', `pleiad repair --key ${label}`), ' restores what is missing.'),
     key.at_risk && key.vaults.length === 1 && notice('warn', 'This key has one copy, and is lost with its vault. Add more with ',
       el('code', '', 'pleiad key replicate'), '.'),
     el('section', 'card flush', table(['Vault', 'Address', 'State'], holders.map((holder) => [name(holder), holder.endpoint,
@@ -35,15 +35,24 @@ function health(view, key, vaults) {
           : [badge('bad', 'Not ready'), ' ', holder.detail || failure(holder.error)]])))];
 }
 
+/**
+ * A profile with the TEE custom-app refers to the list of the application of that name.
+ * @param {View} view @param {KeyDetail} key @param {string} name @param {Profile} profile
+ */
+function profileRow(view, key, name, profile) {
+  if (profile.tee === 'custom-app') {
+    return el('div', 'row', el('strong', 'grow', `The listed builds of ${name}`), el('a', { class: 'button', href: '#/upgrades' }, 'Show the list'));
+  }
+  return el('div', 'row', el('div', 'grow', el('strong', '', name), measurements(profile)),
+    mayChange(view) && button('Retire', '', () => reviewChange(view, key.name, { action: 'retire', profile: name }, `\u201c${name}\u201d`)));
+}
+
 /** @param {View} view @param {KeyDetail} key */
 function policyCards(view, key) {
   const policy = policyOf(key), profiles = Object.entries(policy.profiles || {});
   return [
     stagedCards(view, key),
-    profiles.length > 0 && card('Builds with access', profiles.map(([name, profile]) => el('div', 'row',
-      el('div', 'grow', el('strong', '', name), Object.entries(profile.measurements || {}).map(([register, values]) =>
-        el('p', 'faint', `${register} `, el('code', '', values.join(', '))))),
-      mayChange(view) && button('Retire', '', () => reviewChange(view, key.name, { action: 'retire', profile: name }, `\u201c${name}\u201d`))))),
+    profiles.length > 0 && card('Builds with access', profiles.map(([name, profile]) => profileRow(view, key, name, profile))),
     card('Named in the policy', facts(Object.entries(policy.principals).map(([group, members]) =>
       [group, Object.entries(members).map(([name, { kind }]) => `${name} (${kind})`).join(', ')])),
     el('details', '', el('summary', '', 'The whole policy'), el('pre', '', JSON.stringify(policy, null, 2))))];
@@ -51,7 +60,7 @@ function policyCards(view, key) {
 
 /** @param {View} view @param {string} name */
 export async function keyPage(view, name) {
-  const top = el('div', 'stack', heading(name)), rest = el('div', 'stack', loading('Reading the policy\u2026'));
+  const top = el('div', 'stack', heading(keyLabel(name))), rest = el('div', 'stack', loading('Reading the policy\u2026'));
   let shown = '';
   fill(view.root, back('#/overview', 'Overview'), top, rest);
   await follow(view, () => api(`overview?name=${name}`), (/** @type {Snapshot} */ { keys, vaults }) => {
@@ -59,7 +68,7 @@ export async function keyPage(view, name) {
     shown = JSON.stringify(keys);
   }, (snapshot) => (snapshot.refreshing ? 300 : 2000));
   try {
-    fill(rest, policyCards(view, await api(`keys/${name}`)));
+    fill(rest, policyCards(view, { ...await api(`keys/${name}`), name, label: keyLabel(name) }));
   } catch (error) {
     fill(rest, problem(error));
   }

@@ -46,14 +46,14 @@ function standing(name, passkey, roster) {
 
 /** @param {View} view @param {string} name */
 async function addToKey(view, name) {
-  /** @type {{keys: string[]}} */
-  const { keys } = await api('keys');
+  /** @type {KeyList} */
+  const { keys, labels } = await api('keys');
   const { body, close } = dialog(`Add ${name} to a key`);
-  const key = select(keys.map((each) => [each, each]));
+  const key = select(keys.map((each) => [each, labels[each]]));
   const group = select([['managers', 'Manager'], ['auditors', 'Auditor'], ['owner', 'Owner']]);
   const review = () => {
     close();
-    return reviewChange(view, key.value, { action: 'add_passkey', passkey: name, group: group.value }, `${name} to \u201c${key.value}\u201d`);
+    return reviewChange(view, key.value, { action: 'add_passkey', passkey: name, group: group.value }, `${name} to \u201c${labels[key.value]}\u201d`);
   };
   fill(body, keys.length ? el('div', 'fields', field('Key', key), field('As', group)) : el('p', '', 'There are no keys yet.'),
     el('div', 'actions', button('Cancel', '', close), keys.length > 0 && button('Review', 'primary', review)));

@@ -185,7 +185,7 @@ export async function requestPage(view, id) {
       el('div', 'columns', el('div', 'stack', summaryCard(record.text), details(record), batch(summary), change(record)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
-            waiting && !record.own && el('p', 'faint', 'Approve only if the requester sees the same code.')),
+            waiting && (!record.own || isRoster(summary)) && el('p', 'faint', 'Approve only if the requester sees the same code.')),
           el('div', '', el('h2', '', progress(summary)), signers(summary),
             waiting && summary.requester_member && el('p', 'faint', `Others must approve this for ${summary.requester_member}.`)),
           errors, waiting && buttons(view, record, errors, () => refresh()))));

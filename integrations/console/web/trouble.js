@@ -1,6 +1,6 @@
 // The notices above every page: vaults that do not answer, and changes that some vault lacks.
 import { api } from './api.js';
-import { mayChange } from './change.js';
+import { keyLink, mayChange } from './change.js';
 import { button, el, fill, notice } from './dom.js';
 
 const UNFOLDED_MAX = 2;
@@ -12,12 +12,12 @@ const NOUNS = {
 };
 
 /** @param {View} view @param {Unfinished} change @param {() => unknown} refresh */
-function unfinishedCard(view, { id, key, action, state, asked, note, command }, refresh) {
+function unfinishedCard(view, { id, key, label, action, state, asked, note, command }, refresh) {
   const errors = el('div', '');
   /** @param {string} what */
   const act = (what) => () => api(`unfinished/${id}/${what}`, {}).then(refresh);
   return el('section', 'card stack unfinished',
-    el('div', '', el('h2', '', `${NOUNS[action] || action} `, el('a', { href: `#/key/${key}` }, key), ' is unfinished'),
+    el('div', '', el('h2', '', `${NOUNS[action] || action} `, keyLink(key, label), ' is unfinished'),
       el('p', '', note), state === 'stopped' && command && el('p', '', 'The owner can run ', el('code', '', command))),
     errors,
     el('div', 'actions', state === 'approval' && el('a', { class: 'button', href: `#/request/${asked}` }, 'Open the request'),

@@ -60,7 +60,18 @@ interface Policy {
   mutability?: Record<string, { approvals?: { of: string[]; at_least: number } }>;
   lifecycle?: Record<string, unknown>;
 }
-interface KeyDetail { name: string; vaults: { error: string; policy?: Policy; staged?: Staged[] }[] }
+/** The names in routes, and what people call each. */
+interface KeyList { keys: string[]; labels: Record<string, string>; error?: string }
+interface KeyDetail { name: string; label: string; vaults: { error: string; policy?: Policy; staged?: Staged[] }[] }
+
+/** A build of an application's list; see private/builds.h. `request` is its promotion in the inbox. */
+interface Build {
+  application: string; name: string; sha256: string; state: 'staged' | 'listed' | 'retired'; profile?: Profile;
+  by?: string; date?: string; note?: string; claims?: string[]; was_retired?: boolean; request?: string;
+}
+/** `administrator`: the console acts with the key of one. */
+interface Builds { builds: Build[]; administrator?: boolean; error?: string }
+interface RetirementDraft { member: string; statement: string; challenge: string; credential_id: string; rp_id: string; origins: string[] }
 
 type Verdict = 'ok' | 'suspended' | 'degraded' | 'unavailable' | 'lost' | 'unknown';
 interface Holder { vault_id: string; endpoint: string; ready: boolean; state: string; error: string; detail: string }
@@ -91,11 +102,11 @@ interface Snapshot {
 
 interface LogEntry {
   index: number; op?: string; text: string; proved: boolean;
-  when?: string; error?: string; reason?: string; member?: string; principals?: string; approvers?: string; rule?: string;
+  when?: string; error?: string; reason?: string; member?: string; principals?: string; build?: string; approvers?: string; rule?: string;
 }
 interface VaultLog { vault_id: string; endpoint: string; error: string; omitted: number; entries: LogEntry[] }
 
-interface Unfinished { id: string; key: string; action: string; state: string; asked: string; note: string; command: string | null }
+interface Unfinished { id: string; key: string; label: string; action: string; state: string; asked: string; note: string; command: string | null }
 interface Trouble { down: string[]; unfinished: Unfinished[] }
 
 interface Passkey { registered: number; by?: string; invited_by?: string; principal: { credential_id: string; origins: string[] } }

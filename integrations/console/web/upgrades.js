@@ -1,7 +1,9 @@
-// Staged builds. Each key has to be asked, so the page works through them in batches.
+// The applications' lists, and the builds that are staged for single keys. Each key has to be asked
+// for those, so the page works through them in batches.
 import { api } from './api.js';
-import { comparison, mayChange, provenance, reviewChange } from './change.js';
-import { button, el, empty, fill, heading, loading, relative } from './dom.js';
+import { applicationCards } from './builds.js';
+import { comparison, keyLink, mayChange, provenance, reviewChange, unreadKeys } from './change.js';
+import { button, el, empty, fill, heading, loading, problem, relative } from './dom.js';
 import { hex } from './webauthn.js';
 import { count } from './words.js';
 
@@ -42,7 +44,7 @@ export function stagedCards(view, key) {
     const review = (action) => () => reviewChange(view, key.name, { action, profile: hex(id) }, `\u201c${document.name}\u201d`);
     const holders = all.filter((staged) => staged.id === id).length;
     const title = el('div', '',
-      el('h2', 'title', document.name, el('span', 'faint', ' for '), el('a', { href: `#/key/${key.name}` }, key.name)),
+      el('h2', 'title', document.name, el('span', 'faint', ' for '), keyLink(key.name, key.label)),
       el('p', 'faint', `Staged${by ? ` by ${by}` : ''} at ${holders} of ${count(key.vaults.length, 'vault')}`,
         ' \u00b7 expires ', relative(expires)));
     return el('section', 'card stack',
@@ -54,9 +56,11 @@ export function stagedCards(view, key) {
 
 /** @param {View} view */
 export async function upgradesPage(view) {
-  /** @type {{keys: string[]}} */
-  const { keys } = await api('keys');
-  const found = el('div', 'stack'), status = el('div', 'stack');
+  const lists = el('div', 'stack'), found = el('div', 'stack'), status = el('div', 'stack', loading('Asking the vaults\u2026'));
+  fill(view.root, heading('Upgrades', 'The builds that may use keys, disks and secrets, and those that ask to'), lists, found, status);
+  fill(lists, await applicationCards(view).catch(problem));
+  /** @type {KeyList} */
+  const { keys, labels, error: incomplete } = await api('keys');
   /** @type {string[]} */
   const unread = [];
   let next = 0;
@@ -67,7 +71,7 @@ export async function upgradesPage(view) {
         const name = keys[next++], place = found.appendChild(el('div', ''));
         fill(status, loading(`Checking key ${next} of ${keys.length}\u2026`));
         try {
-          place.replaceWith(...stagedCards(view, await api(`keys/${name}`)));
+          place.replaceWith(...stagedCards(view, { ...await api(`keys/${name}`), name, label: labels[name] }));
         } catch (error) {
           place.remove();
           unread.push(name);
@@ -75,14 +79,15 @@ export async function upgradesPage(view) {
       }
     };
     await Promise.all(Array.from({ length: READERS }, read));
-    fill(status,
-      !found.firstChild && empty('upgrades', unread.length || next < keys.length ? 'No build was found so far' : 'No build is waiting',
+    fill(status, unreadKeys(incomplete),
+      !found.firstChild && !lists.firstChild && empty('upgrades',
+        unread.length || next < keys.length ? 'No build was found so far' : 'No build is waiting',
         'A build that is proposed with ', el('code', '', 'pleiad profile stage'),
         ' appears here. To retire an old one, open its key in the overview.'),
-      keys.length > 0 && el('p', 'faint', `Checked ${next} of ${count(keys.length, 'key')}. `,
-        unread.length > 0 && ['Could not read: ', unread.map((name) => [el('a', { href: `#/key/${name}` }, name), ' '])]),
+      keys.length > 0 && el('p', 'faint', `Checked ${next} of ${count(keys.length, 'key')}`,
+        lists.firstChild && ' for builds outside these lists', '. ',
+        unread.length > 0 && ['Could not read: ', unread.map((name) => [keyLink(name, labels[name]), ' '])]),
       next < keys.length && el('div', 'actions', button('Check more keys', '', scan)));
   };
-  fill(view.root, heading('Upgrades', 'New builds that ask for access to a key'), found, status);
   await scan();
 }

@@ -20,10 +20,22 @@ export const STATES = {
 };
 
 /**
+ * An application's key is stored as app.NAME..KEY, and people call it NAME/KEY.
+ * @param {string} name
+ */
+export const keyLabel = (name) => name.replace(/^app\.(.+?)\.\.(?=[A-Za-z0-9])/, '$1/');
+
+/**
+ * A tracked disk or secret has no page of its own; see tracked.c.
+ * @param {string} name
+ */
+export const isTracked = (name) => /^tracked-[0-9a-f]{32}$/.test(name);
+
+/**
  * The name in the console's folder, or else the requester's.
  * @param {InboxRecord} record
  */
-export const keyName = ({ summary, key_known: known }) => (typeof known === 'string' ? known : summary.name);
+export const keyName = ({ summary, key_known: known }) => keyLabel(typeof known === 'string' ? known : summary.name);
 
 /**
  * The policy decides the reshare of a threshold key as a hand-over, and only that kind has a sentence.
@@ -49,8 +61,8 @@ export const requestTitle = (record) =>
  * @param {InboxRecord} record
  */
 export function beneficiary({ own, check, summary }) {
-  if (own) return 'This console';
   if (summary.op === 'roster') return 'The team';
+  if (own) return 'This console';
   if (summary.requester_member) return `team/${summary.requester_member}`;
   if (check && check.state !== 'unknown') return check.requester_name || 'An unnamed client';
   return summary.requester_name ? `${summary.requester_name} (claimed)` : 'An unnamed client';

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The console in Chromium, and the terminal's QR code. playwright-core comes from npm, as
-# package-lock.json pins it. Arguments select among browser, grants, owners, qr, roster, sealed, team and waiting.
+# package-lock.json pins it. Arguments select among browser, grants, owners, qr, roster, sealed, team, upgrade and waiting.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 if [[ -z ${PLEIAD-} ]]; then
@@ -14,7 +14,7 @@ cd "$work"
 cp "$here"/package*.json "$here"/*.mjs "$here/forge.py" \
     "$here/../../../examples/notes/policy-passkey.json" "$here/../../../docs/guides/consent-with-a-passkey.md" .
 npm ci --cache cache --no-audit --no-fund --ignore-scripts >/dev/null
-(($#)) || set -- browser grants owners qr roster sealed team waiting
+(($#)) || set -- browser grants owners qr roster sealed team upgrade waiting
 for name; do
     if [[ $name == grants || $name == sealed ]]; then # the guide starts the deployment
         export PLEIAD_HOME=$work/$name/.pleiad
@@ -23,7 +23,7 @@ for name; do
     else
         export PLEIAD_HOME=$work/home-$name
         deployment=(--vaults 4)
-        [[ $name != waiting ]] || deployment=(--team)
+        [[ $name != waiting && $name != upgrade ]] || deployment=(--team)
         "$PLEIAD" dev up "${deployment[@]}" >/dev/null
         node "$name.mjs"
     fi

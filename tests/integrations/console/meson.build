@@ -19,3 +19,7 @@ foreach name : ['shared', 'votes', 'refusals', 'tpms']
     depends: reference_programs + [pleiad_console, request_records], suite: ['e2e', 'plain', 'long'], protocol: 'tap',
     timeout: 600)
 endforeach
+foreach name : ['promotion', 'retirement', 'own_key', 'literal']
+  test('console_builds_' + name, simulated, args: [files('application_builds.py'), name], env: reference_env,
+    depends: reference_programs + [pleiad_console], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+endforeach

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 sys.dont_write_bytecode = True
@@ -34,6 +34,10 @@ class Passkey:
         signature = self.private.sign(data + hashlib.sha256(client).digest(), ec.ECDSA(hashes.SHA256()))
         return {'credential_id': self.id, 'authenticator_data': encode(data), 'client_data': encode(client),
                 'signature': encode(signature)}
+
+    def spki_sha256(self):
+        return hashlib.sha256(self.private.public_key().public_bytes(
+            serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)).hexdigest()
 
     def tap(self, request, origin=None):
         return self.a.api(f'requests/{request}/approve', self.sign(encode(bytes.fromhex(request)), origin))

@@ -1,0 +1,283 @@
+/* The applications' lists of builds. A route that acts on a build gets its `application`, `name`
+ * and `sha256` as the page has shown them, so that it never acts on another one.
+ *
+ * A promotion is a request for a roster in the console's inbox, which the console's own key never
+ * signs. Without an administrator's key, the console has a passkey sign a retirement. It then
+ * cannot remove a proposal from the team's records either, and so notes in STATE/discarded up to
+ * which `date` it hides the proposals of that build. */
+#include "integrations/console/builds.h"
+#include "integrations/console/roster.h"
+#include "integrations/console/vaults.h"
+#include "private/builds.h"
+#include "private/cleanup.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { DISCARDED_S = 31 * 24 * 3600 }; /* longer than a proposal lasts */
+
+static const char kind[] = "discarded";
+
+struct lists {
+    struct console *console;
+    struct reading reading;
+    struct handle *handle;
+    struct pl_builds *builds;
+};
+
+static void lists_close(struct lists *l)
+{
+    pl_builds_free(l->builds);
+    handle_release(&l->handle);
+    reading_close(&l->reading);
+}
+
+/* The reading brings the newest roster into the folder, from which the handle takes it. */
+static pl_err lists_open(struct lists *l, struct console *c, enum pl_builds_scope scope)
+{
+    l->console = c;
+    PL_REQUIRE(c->roster, TEAM_FOLDER);
+    PL_TRY(reading_open(&l->reading, c));
+    l->handle = handle_take(c);
+    return pl_builds_read(&l->builds, l->handle->hsm, NULL, scope);
+}
+
+static bool acts_as_administrator(const struct lists *l)
+{
+    const struct pl_hsm_config *config = &l->console->config->hsm;
+    json_auto_t *own = roster_own(l->console, &l->reading);
+    return config->as_owner && !config->app->client_key &&
+           strcmp(text_of(own, "role"), "admin") == 0;
+}
+
+/* Identifies a build of an application, whatever its name. */
+static void id_of(char out[static ID_SIZE], const struct pl_build *b)
+{
+    char text[ID_SIZE + PL_BUILD_NAME_SIZE];
+    pl_hex(text, PL_ARR(b->sha256));
+    memcpy(text + ID_SIZE - 1, b->application, strlen(b->application) + 1);
+    console_digest(out, pl_span_str(text));
+}
+
+/* ---- Hidden proposals and waiting promotions ------------------------------------------------- */
+
+static int64_t date_of(const json_t *record)
+{
+    return json_integer_value(json_object_get(record, "date"));
+}
+
+static bool is_hidden(const struct console *c, const struct pl_build *b)
+{
+    char id[ID_SIZE];
+    id_of(id, b);
+    json_auto_t *record = b->state == PL_BUILD_STAGED ? record_read(c, kind, id) : NULL;
+    return record && b->date_s <= date_of(record);
+}
+
+static pl_err hide(const struct console *c, const struct pl_build *b, int64_t date_s)
+{
+    json_auto_t *all = record_list(c, kind),
+                *record = json_pack("{sI}", "date", (json_int_t)date_s);
+    const char *name;
+    json_t *old;
+    char id[ID_SIZE];
+    json_object_foreach(all, name, old)
+    {
+        if (date_of(old) < console_now() - DISCARDED_S)
+            (void)record_remove(c, kind, name);
+    }
+    id_of(id, b);
+    return record_write(c, kind, id, record);
+}
+
+/* The id of the inbox's request for this build's promotion, as a JSON string; NULL if none waits.
+ */
+static json_t *find_promotion(struct console *c, const struct pl_build *b)
+{
+    char id[ID_SIZE];
+    id_of(id, b);
+    return inbox_find_own(c, "build", id);
+}
+
+static void withdraw_promotion(struct console *c, const struct pl_build *b)
+{
+    json_auto_t *request = find_promotion(c, b);
+    if (request)
+        json_decref(inbox_settle(c, json_string_value(request), "withdrawn", "").body);
+}
+
+/* ---- The list -------------------------------------------------------------------------------- */
+
+static json_t *describe(const struct lists *l)
+{
+    struct pl_hsm_result *text = NULL;
+    json_auto_t *all = pl_builds_json(&text, l->builds) == PL_OK ? json_of(text) : NULL;
+    json_t *shown = all ? json_array() : NULL;
+    const struct pl_build *b;
+    for (size_t i = 0; shown && (b = pl_builds_at(l->builds, i)); i++) {
+        if (is_hidden(l->console, b))
+            continue;
+        if (b->state != PL_BUILD_LISTED)
+            json_object_set_new(json_array_get(all, i), "request", find_promotion(l->console, b));
+        json_array_append(shown, json_array_get(all, i));
+    }
+    return shown;
+}
+
+/* A build can be retired while the proposals cannot be read. */
+struct reply build_list(const struct call *call)
+{
+    struct lists l PL_CLEANUP(lists_close) = {0};
+    pl_err e = lists_open(&l, call->console, PL_BUILDS_AND_PROPOSALS);
+    if (!call->console->roster || pl_err_code(e) == PL_E_TEAM_CHANGE)
+        return reply_ok(json_pack("{s[]}", "builds"));
+    json_auto_t *error = e == PL_OK ? NULL : json_string(pl_error_message(e, pl_hsm_detail()));
+    if (e != PL_OK && l.handle) {
+        pl_builds_free(l.builds);
+        e = pl_builds_read(&l.builds, l.handle->hsm, NULL, PL_BUILDS_IN_FORCE);
+    }
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    return reply_ok(json_pack("{so,sb,sO*}", "builds", describe(&l), "administrator",
+                              acts_as_administrator(&l), "error", error));
+}
+
+/* ---- Acting on one build --------------------------------------------------------------------- */
+
+static const struct pl_build *find_shown(const struct lists *l, const struct call *call,
+                                         enum pl_build_state state)
+{
+    const struct pl_build *b;
+    char digest[ID_SIZE];
+    for (size_t i = 0; (b = pl_builds_at(l->builds, i)); i++) {
+        pl_hex(digest, PL_ARR(b->sha256));
+        if (b->state == state && strcmp(digest, text_of(call->json, "sha256")) == 0 &&
+            strcmp(b->application, text_of(call->json, "application")) == 0 &&
+            strcmp(b->name, text_of(call->json, "name")) == 0 && !is_hidden(l->console, b))
+            return b;
+    }
+    return NULL;
+}
+
+static struct reply refuse_changed(void)
+{
+    return reply_refuse(409, "REVIEW",
+                        "This build has changed since it was shown. Load the page again.");
+}
+
+static void log_change(const struct call *call, const struct pl_build *b, const char *action)
+{
+    pl_event(PL_LOG_INFO, "build", "application", b->application, "name", b->name, "action", action,
+             "by", call->person, NULL);
+}
+
+static bool is_retired(const struct pl_build *b)
+{
+    return b->state == PL_BUILD_RETIRED || b->was_retired;
+}
+
+static pl_err draft_promotion(struct pl_approval **out, struct pl_team *team,
+                              const struct pl_build *b)
+{
+    PL_TRY(pl_team_admit(team, b->application, b->name, b->profile, NULL));
+    PL_TRY(is_retired(b) ? pl_team_readmit(team, b->application, b->sha256) : PL_OK);
+    return pl_team_request(team, b->note, out);
+}
+
+/* It undoes a retirement only with `retired`, by which the page says that it has shown one. */
+struct reply build_promote(const struct call *call)
+{
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    struct lists l PL_CLEANUP(lists_close) = {0};
+    char id[ID_SIZE];
+    pl_err e = lists_open(&l, call->console, PL_BUILDS_AND_PROPOSALS);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    const struct pl_build *b = find_shown(&l, call, PL_BUILD_STAGED);
+    b = b ? b : find_shown(&l, call, PL_BUILD_RETIRED);
+    if (!b || !b->profile.n ||
+        is_retired(b) != json_is_true(json_object_get(call->json, "retired")))
+        return refuse_changed();
+    e = draft_promotion(&request, l.reading.team, b);
+    if (e != PL_OK || !request)
+        return e == PL_OK ? refuse_changed() : reply_error(e, pl_hsm_detail());
+    withdraw_promotion(call->console, b);
+    id_of(id, b);
+    json_auto_t *change = json_pack("{ss}", "build", id);
+    log_change(call, b, "promote");
+    return inbox_add(call->console, request, "", change);
+}
+
+struct reply build_discard(const struct call *call)
+{
+    struct lists l PL_CLEANUP(lists_close) = {0};
+    pl_err e = lists_open(&l, call->console, PL_BUILDS_AND_PROPOSALS);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    const struct pl_build *b = find_shown(&l, call, PL_BUILD_STAGED);
+    if (!b)
+        return refuse_changed();
+    e = acts_as_administrator(&l) ? pl_build_revoke(l.handle->hsm, b->application, b->sha256)
+                                  : hide(call->console, b, b->date_s);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    withdraw_promotion(call->console, b);
+    log_change(call, b, "discard");
+    return reply_ok(json_object());
+}
+
+/* An earlier retirement may have reached too few vaults, so a retired build counts too. */
+static const struct pl_build *find_promoted(const struct lists *l, const struct call *call)
+{
+    const struct pl_build *listed = find_shown(l, call, PL_BUILD_LISTED);
+    return listed ? listed : find_shown(l, call, PL_BUILD_RETIRED);
+}
+
+struct reply build_draft_retirement(const struct call *call)
+{
+    struct lists l PL_CLEANUP(lists_close) = {0};
+    struct pl_hsm_result *drafts = NULL;
+    pl_err e = lists_open(&l, call->console, PL_BUILDS_IN_FORCE);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    const struct pl_build *b = find_promoted(&l, call);
+    if (!b)
+        return refuse_changed();
+    e = pl_build_draft_retirements(&drafts, l.handle->hsm, b);
+    return e == PL_OK ? reply_ok(json_pack("{so}", "drafts", json_of(drafts)))
+                      : reply_error(e, pl_hsm_detail());
+}
+
+static pl_err retire(const struct lists *l, const struct pl_build *b, const json_t *body)
+{
+    const char *statement = text_of(body, "statement");
+    struct assertion a;
+    if (acts_as_administrator(l))
+        return pl_build_retire(l->handle->hsm, b);
+    if (!*statement || !assertion_read(&a, body))
+        return pl_hsm_explain(PL_FAIL(HOLD_FORGED),
+                              "this console needs an administrator's passkey");
+    return pl_build_retire_by_passkey(l->handle->hsm, b,
+                                      (struct pl_bytes){statement, strlen(statement)}, &a.parts);
+}
+
+/* The reply's `note` names a vault that has not confirmed it. The build's promoted proposal is
+ * hidden, because it would be pending again once a roster has forgotten the retirement. */
+struct reply build_retire(const struct call *call)
+{
+    struct lists l PL_CLEANUP(lists_close) = {0};
+    pl_err e = lists_open(&l, call->console, PL_BUILDS_IN_FORCE);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    const struct pl_build *b = find_promoted(&l, call);
+    if (!b)
+        return refuse_changed();
+    e = retire(&l, b, call->json);
+    if (e != PL_OK)
+        return reply_error(e, pl_hsm_detail());
+    json_t *answer = json_pack("{ss}", "note", pl_hsm_detail());
+    if (!acts_as_administrator(&l))
+        (void)!hide(call->console, b, console_now());
+    log_change(call, b, "retire");
+    return reply_ok(answer);
+}
