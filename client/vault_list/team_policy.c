@@ -76,7 +76,7 @@ static pl_err put_default(struct pl_wr *w, const struct user *u, uint64_t ops, b
         "\"}},",
         has_auditors ? auditors : "");
     put_user(w, u);
-    PUT(w, ",\"vault_profiles\":{\"team\":{\"team\":\"" ZEROS "\"}},",
+    PUT(w, ",\"vault_profiles\":{\"team\":{\"team\":\"", ZEROS, "\"}},",
         "\"operations\":[{\"id\":\"use\",\"to\":[\"", u->group, "/", u->name, "\"],\"allow\":[");
     put_operations(w, ops | looks);
     PUT(w, "]},{\"id\":\"maintain\",\"to\":[\"managers/admins\"],\"allow\":[");

@@ -136,9 +136,8 @@ def planting():
     team.give('genuine')
     given = team.policy_of(TOKEN)
     ok('the mark has its documented form', json.loads(read(marked(given, 'api-token'))) == given, given)
-    refused('nobody creates a secret under that policy alone',
-            team.at('cy', 'key', 'split', '--name', 'app.shop..planted', '--policy', marked(given, 'planted'), input='x'),
-            'TEAM_CONSENT')
+    done = team.at('cy', 'key', 'split', '--name', 'app.shop..planted', '--policy', marked(given, 'planted'), input='x')
+    refused('nobody creates a secret under that policy alone', done, 'TEAM_CONSENT')
     team.does('cy', 'key', 'split', '--name', 'app.shop..planted', input='planted')
     ok('nor sets it alone', team.at('cy', 'policy', 'set', '--key', 'shop/planted', '--yes', '--out', 'unsigned',
                                     'planted.policy').returncode == 0 and
