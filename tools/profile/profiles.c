@@ -216,13 +216,19 @@ static pl_err draft_template(const struct tool_changing *k)
 }
 
 /* The keys that a promotion has left out count as failed, but do not hold the template back. */
+static bool are_keys_done(const struct job *j, int code)
+{
+    const struct tool_each *e = &j->each;
+    return code == TOOL_DONE ||
+           (j->left_out && !e->incomplete && !tool_each_count(e, TOOL_KEY_PLANNED) &&
+            tool_each_count(e, TOOL_KEY_FAILED) == j->left_out);
+}
+
 static int change_templates(struct job *j, int code)
 {
     const struct tool_each *e = &j->each;
     struct tool *t = e->t;
-    const bool is_done = code == TOOL_DONE ||
-                         (j->left_out && !e->incomplete && !tool_each_count(e, TOOL_KEY_PLANNED) &&
-                          tool_each_count(e, TOOL_KEY_FAILED) == j->left_out);
+    const bool is_done = are_keys_done(j, code);
     if (j->templates_requested)
         return -1;
     if (tool_each_count(e, TOOL_KEY_REQUESTED) && tool_text(t, "out"))
