@@ -141,8 +141,8 @@ static void tell_retirements(struct pl_health *h, pl_health_warning *warn, void 
     char date[PL_TIME_LEN + 1];
     struct pl_build_id id;
     for (size_t i = 0; i < h->holds.n; i++) {
-        const struct pl_hold *hold = h->holds.at[i];
-        if (!pl_hold_retires(&id, hold) || hold_on(h, &id) != hold)
+        const struct pl_hold *hold = pl_hold_retires(&id, h->holds.at[i]) ? hold_on(h, &id) : NULL;
+        if (!hold || hold != h->holds.at[i])
             continue;
         const struct pl_roster_member *signer = pl_hold_signer(hold, h->holds.roster);
         pl_time_format(date, hold->m.date);

@@ -109,7 +109,7 @@ def templates(team):
     fails('nor create a disk under the first template',
           team.at(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'x.img'), 'retired')
     team.format('e', V2, glob.glob('*/disk.template')[0])
-    ok("only the new build opens a disk of the promotion's template", team.opens('e.img', V2) and not team.opens('e.img'))
+    ok("only the new build opens a disk of the next template", team.opens('e.img', V2) and not team.opens('e.img'))
 
 
 def compromised(team):

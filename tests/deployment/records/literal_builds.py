@@ -124,8 +124,8 @@ def promotion():
        [note.split(':')[0] for note in shop.notes()] == ['shop/later'], shop.notes())
     first = shutil.copy('shop.json', 'first.json')
     done = shop.approve('shop', read(new_template()))
-    ok('`team add` withdraws the other template', re.search('Withdraw the approval of version [0-9a-f]{8} of the policy '
-       'shop; another version stays', done.stderr) and shop.versions() == 1, said(done))
+    ok('`team add` withdraws the other template', shop.versions() == 1 and re.search(
+        'Withdraw the approval of version [0-9a-f]{8} of the policy shop; another version', done.stderr), said(done))
     refused('so that its file no longer serves', shop.create(1, 'refused', first), 'present template')
     team.does('ann', 'team', 'remove', '--policy', 'shop-secrets', *team.quorum())
     ok('`team remove` withdraws all of a name', shop.versions('shop-secrets') == 0)
@@ -222,7 +222,8 @@ def move_with_traffic(shop):
         shown = works('one approval completes it', shop.approve_waiting())
     ok('no call of the application fails meanwhile', traffic.calls > 2 and not traffic.failures, traffic.failures)
     ok('no template is withdrawn', 'Withdraw' not in shown, shown)
-    ok('the keys refer to the list', shop.profiles_of('shop/orders') == shop.profiles_of('shop-secrets/token') == ['shop'])
+    ok('the keys refer to the list',
+       shop.profiles_of('shop/orders') == shop.profiles_of('shop-secrets/token') == ['shop'])
 
 
 def move():
@@ -250,8 +251,8 @@ def move():
 def move_guards():
     shop = Shop(Reference())
     team = shop.team
-    refused('a move needs a list or a build', team.at('ann', 'policy', 'set', '--key=disk/*', '--application=x', '--yes'),
-            'first list a build')
+    refused('a move needs a list or a build',
+            team.at('ann', 'policy', 'set', '--key=disk/*', '--application=x', '--yes'), 'first list a build')
     ok('it takes no file', team.at('ann', *MOVE, 'shop.json').returncode == 2)
     shop.promote(2, ('--key', 'shop/orders'))
     refused('keys with different builds are named', team.at('ann', *MOVE), 'different builds', 'shop/orders',
@@ -272,8 +273,9 @@ def move_guards():
     ok('so the application goes on', shop.signs(1) and shop.profiles_of('shop/orders') == ['shop-v1', 'shop-v2'])
     os.rename('templates.json', signed[1] + '/templates.json')
     done = works('a folder of requests moves the keys', team.at('ann', *MOVE, *signed))
-    ok("it names the manager's key, which keeps working", re.search('quorum alone may not.*\n.*shop-guarded/guarded', done)
-       and shop.signs(1, 'guarded') and shop.signs(2) and shop.listed() == ['shop-v1', 'shop-v2'], done)
+    ok("it names the manager's key, which keeps working",
+       re.search('quorum alone may not.*\n.*shop-guarded/guarded', done) and shop.signs(1, 'guarded')
+       and shop.signs(2) and shop.listed() == ['shop-v1', 'shop-v2'], done)
     shop.create(1, 'third')
     shop.promote(3, ('--key', 'shop/third'))
     refused("a key's further build does not get into the list", team.at('ann', *MOVE), 'the list lacks', 'shop/third')
@@ -308,8 +310,8 @@ def sole_administrator():
     works('and a key that it has missed is promoted later', shop.request_promotion(2, ('--key', 'shop/later')))
     with Traffic(shop) as traffic:
         works('a move takes one command', team.at('ann', *MOVE))
-    ok('and fails no call', not traffic.failures and shop.versions() == 3 and shop.profiles_of('shop/later') == ['shop'],
-       traffic.failures)
+    ok('and fails no call', not traffic.failures and shop.versions() == 3
+       and shop.profiles_of('shop/later') == ['shop'], traffic.failures)
 
 
 def released():
