@@ -10,7 +10,8 @@ follows each must be what the command prints (`...` stands for any lines). A fen
 block without a run line needs <!-- no run: WHY -->.
 
 A line that starts with `pleiad approve` and lacks --yes runs at a terminal, where it must ask, and
-gets the answer yes. The command before it may exit with 1, as one does whose request waits.
+gets the answer yes. The command before it may exit with 1, as one does whose request waits. The
+promotion of a list's staged build asks too.
 """
 import os
 import re
@@ -24,6 +25,7 @@ from rule import ROOT, files, text  # noqa: E402
 
 BLOCK = re.compile(r'(?:^<!-- (no run|run): (.*?) -->\n+)?^```(sh|console)\n(.*?)^```', re.M | re.S)
 APPROVE = r'pleiad approve\b(?!.*--yes)'
+PROMOTE = r'pleiad profile promote --app (?!.*--(yes|name))'
 TYPED = 'typed() { echo yes >&%d; "$@" <&%d; if read -rt 0 <&%d; then echo "$*: nothing was asked"; exit 1; fi; }\n'
 SECONDS = 120
 # The second and following are those of a plain `meson setup build`.
@@ -33,7 +35,7 @@ PROGRAMS = ('bin', 'tools', 'daemons/simd', 'daemons/vaultd', 'daemons/registryd
 def with_approvals(lines: str) -> str:
     """Shell text in which each `pleiad approve` runs as if a person had typed it."""
     lines = re.sub(rf'( +#.*)?\n+(?=(\{{ )?{APPROVE})', ' || [ $? = 1 ]\n', lines)
-    return re.sub(rf'^(\{{ )?(?={APPROVE})', r'\1typed ', lines, flags=re.M)
+    return re.sub(rf'^(\{{ )?(?={APPROVE}|{PROMOTE})', r'\1typed ', lines, flags=re.M)
 
 
 def script(kind, body, number, out):

@@ -1,50 +1,75 @@
 #!/usr/bin/env bash
-# upgrade: an application's disk and signing key survive a new container, new vault software and the loss of a vault
+# upgrade: an application's disk, keys and token survive a new build, new vault software and the loss of a vault
 . "$(dirname "$0")/lib.sh"
+PATH=$build/examples:$PATH
 
-image() { echo "sha256:$(sha256sum <<< "billing $1" | cut -c 1-64)"; }
-measure() { pleiad sim measure --as billing --image "$(image "$1")" --measured anchor.json -- pleiad; }
-# container VERSION ARGUMENT...: runs pleiad in that version of the application's container.
-container() {
-    pleiad sim run --as billing --image "$(image "$1")" --measured anchor.json -- \
-        pleiad "${@:2}" --anchor anchor.json --dir .pleiad/app
-}
+measure() { pleiad sim measure --as shop --measured anchor.json -- "shop-v$1"; }
+# shop VERSION VERB [FILE]: runs that build of examples/shop.c on a simulated machine.
+shop() { pleiad sim run --as shop --measured anchor.json -- "shop-v$1" "$2" .pleiad/app "${@:3}"; }
+takes_order() { shop "$1" serve <<< "$2"; }
 works() {
-    expect 0 'opens with the recovered key' container "$1" luks open --test disk.img
-    container "$1" sign --key release message > signature
-    quietly openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in message -sigfile signature
-    say "Version $1 also signs with the same key."
+    expect 0 'the disk opens' shop "$1" disk ledger.img
+    expect 0 'has a key and a receipt' takes_order "$1" "order-$step_number"
 }
+# Version 1 stays running, and gets its next order when it has answered the last one. It ends at its first failure.
+keep_ordering() {
+    local order=0 answer
+    coproc serving { shop 1 serve 2> serving.log; }
+    until [[ -e enough ]]; do
+        echo "web-$((++order))" >&"${serving[1]}"
+        read -r answer <&"${serving[0]}" || exit 1
+        echo "$answer" >> orders.log
+        sleep 0.2
+    done
+}
+await_order() {
+    local before
+    before=$(wc -l < orders.log)
+    while [[ $(wc -l < orders.log) == "$before" ]]; do
+        kill -0 "$ordering" 2> /dev/null || die "version 1 has failed: $(cat serving.log)"
+        sleep 0.1
+    done
+}
+clean_up() { touch "$work/enough" && wait; }
 
-step "The team approves version 1 of a container, which creates a disk and a signing key"
+step "The team approves the application's templates, lists version 1, and gives it a token"
 quietly pleiad dev up --team --no-maintainer
 cp .pleiad/anchor.json .
-measure 1 > v1.profile
 for kind in disk signing; do
-    quietly pleiad policy new $kind --app billing=v1.profile --out $kind.json
-    quietly pleiad team add --policy $kind.json billing-$kind --sign-with .pleiad/ben/identity.pem
+    run pleiad policy new $kind --application shop --out shop-$kind.json
+    quietly pleiad team add --policy shop-$kind.json shop-$kind --sign-with .pleiad/ben/identity.pem
 done
-expect 0 2-of-4 container 1 luks format --grant disk.json --size 17 disk.img
-run container 1 key create --grant signing.json --type ed25519 --name release
-container 1 key public --key release > release.pem
-cp disk.img snapshot.img
-echo 'release 1.0' > message
+measure 1 > v1.profile
+asks pleiad profile promote --app shop --name shop-v1 v1.profile
+approves .pleiad/ben
+printf 'sk-live-4f7c0a91' > token.txt
+asks pleiad key split --application shop --name api-token < token.txt
+approves .pleiad/ben
 works 1
+: > orders.log
+keep_ordering &
+ordering=$!
+await_order
+say "Version 1 now keeps running. It reads its token, creates a key and signs for each order."
 
 step "Version 2 is refused until two administrators promote it, for all keys at once"
 measure 2 > v2.profile
-run pleiad profile stage --key 'billing-*/*' --app billing --name billing-v2 v2.profile
-expect 1 denied container 2 luks open --test disk.img
-run pleiad profile review --key 'billing-*/*' --out review.json billing-v2
-asks pleiad profile promote --key 'billing-*/*' --reviewed review.json billing-v2
+expect 0 'is staged' pleiad profile stage --app shop --name shop-v2 v2.profile --dir .pleiad/agent1
+digest=$(grep -oE '[0-9a-f]{64}' "$work/said")
+expect 1 'denied|refused' shop 2 disk ledger.img
+asks pleiad profile promote --app shop --yes --seen "$digest" shop-v2
 approves .pleiad/ben
 works 2
+await_order
+await_order
+touch enough
+wait "$ordering" || die "version 1 has failed: $(cat serving.log)"
+say "Meanwhile version 1 has taken $(wc -l < orders.log) orders without a failed call, and no file has changed."
 
-step "Version 2 gives the disk new shares, and version 1 is retired"
-expect 0 'generation 1' container 2 luks reshare disk.img
-expect 0 ' 0 failed' pleiad profile retire --key 'billing-*/*' --yes billing-v1
-expect 1 'denied|refused' container 1 luks open --test snapshot.img
-say "The retirement has also reached the shares that a snapshot from before the reshare names."
+step "One administrator retires version 1"
+expect 0 'is retired' pleiad profile retire --app shop --yes shop-v1 --dir .pleiad/cy
+expect 1 'denied|refused' shop 1 disk ledger.img
+expect 1 'retired the build' takes_order 1 late
 
 step "Every vault is updated to a new build"
 pleiad dev build > next.profile
@@ -53,8 +78,8 @@ expect 0 '4 of 4 vaults are serving' pleiad constellation update --build next.pr
     --sign-with .pleiad/ben/identity.pem --run 'pleiad dev update $PLEIAD_ENDPOINT'
 works 2
 
-step "A vault is lost, and a repair restores both keys without the application"
+step "A vault is lost, and a repair restores everything without the application"
 run pleiad dev up --replace 2 --no-maintainer
 expect 0 ' 0 with something left' pleiad repair --all
 works 2
-printf '\nNo administrator could use either key at any time.\n'
+printf '\nNo administrator could use the disk or the keys at any time.\n'
