@@ -17,6 +17,7 @@ enum { TEMPLATE_MAX = 64 * 1024, DISK_BYTES = 17 << 20, ORDER_MAX = 100 };
 
 static const struct pl_app_config attested = {.must_attest = true};
 static char template_text[TEMPLATE_MAX];
+static struct pl_report report;
 
 /* An empty template is refused with the library's error. */
 static struct pl_bytes read_template(const char *path)
@@ -54,7 +55,7 @@ static pl_err format_disk(struct pl_luks *disk, const struct pl_anchor *anchor)
                                          .place = place,
                                          .places = vaults};
     enum pl_resumed resumed;
-    return pl_luks_format(disk, &order, DISK_BYTES, 0, &resumed, NULL);
+    return pl_luks_format(disk, &order, DISK_BYTES, 0, &resumed, &report);
 }
 
 static int open_disk(const char *folder, const char *path)
@@ -72,10 +73,15 @@ static int open_disk(const char *folder, const char *path)
     if (pl_ok(e))
         e = pl_luks_load(disk);
     if (pl_ok(e))
-        e = pl_luks_open(disk, &(struct pl_recover_order){.anchor = anchor}, NULL, 0, NULL);
+        e = pl_luks_open(disk, &(struct pl_recover_order){.anchor = anchor}, NULL, 0, &report);
     if (pl_ok(e))
         printf("shop " SHOP_VERSION ": the disk opens\n");
     const int status = finish(e, disk ? pl_luks_detail(disk) : pl_app_detail(app));
+    for (size_t i = 0; !pl_ok(e) && i < report.vaults; i++) {
+        char line[PL_REPORT_LINE];
+        pl_report_line(line, &report.vault[i]);
+        (void)fprintf(stderr, "  %s\n", line);
+    }
     pl_luks_free(disk);
     pl_anchor_free(anchor);
     pl_app_close(app);

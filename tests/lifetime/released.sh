@@ -20,6 +20,9 @@ build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade.py "$bin/p
 build/gcc/tests/simulation/simulate --optional tests/lifetime/upgrade_to_holds.py \
     "$(tests/lifetime/build_release.sh 56b98f55)/tools/pleiad" build/gcc/tools/pleiad
 
+ci/meson.py build gcc examples/shop-v2 > /dev/null
+tests/deployment/builds/released_library.py "$(tests/lifetime/build_release.sh 56b98f55)" build/gcc
+
 tests/lifetime/lifetime.py --programs "$(dirname "$(realpath "$bin/pleiad")")/.." --expect lost tests/lifetime/released
 
 # That release's repair must also leave a tracked descriptor alone.
