@@ -3,6 +3,7 @@
  * The descriptor is checked first (ask.c). Before a vault's share counts: the vault itself
  * (vault.c), that its listed key signed the statement, that the share is the one of the statement,
  * and its tag. After combining: the check inside the secret, and the descriptor's MAC. */
+#include "client/shares/recover.h"
 #include "client/ask.h"
 #include "client/hsm/attempts.h"
 #include "client/place.h"
@@ -27,7 +28,7 @@ struct recover {
     struct pl_secret secret;
 };
 
-static pl_err open_recover(struct recover *r, const struct pl_recover_order *o)
+static pl_err open_recover(struct recover *r, const struct pl_recover_order *o, const struct pl_exclusions *excluded)
 {
     struct pl_fan *fan = &r->w.fan;
     PL_TRY(pl_key_vaults_read(&r->key, r->w.app, o));
@@ -42,6 +43,8 @@ static pl_err open_recover(struct recover *r, const struct pl_recover_order *o)
     PL_TRY(pl_key_vaults_check(&r->key, r->w.app, o, false, r->need, &r->w.report));
     for (size_t i = 0; i < fan->n; i++) {
         pl_fan_place(fan, i, &r->key.replica[i].place);
+        if (excluded && !fan->vc[i].seen->why)
+            fan->vc[i].seen->why = excluded->why[i];
         if (fan->vc[i].seen->why)
             pl_vc_fail(&fan->vc[i], fan->vc[i].seen->why);
     }
@@ -266,19 +269,24 @@ static pl_err new_recover(struct recover **out, struct pl_app *app)
     return PL_OK;
 }
 
-pl_err pl_recover_start(struct pl_work **out, struct pl_app *app,
-                        const struct pl_recover_order *order)
+static pl_err start(struct pl_work **out, struct pl_app *app, const struct pl_recover_order *order, const struct pl_exclusions *excluded)
 {
     struct recover *r;
     *out = NULL;
     PL_TRY(new_recover(&r, app));
     /* An approval is spent at each vault, and the other options need more than k answers. */
     r->w.fan.defers_spares = !order->approvals && !order->linger_ms && !order->vendors;
-    pl_err e = open_recover(r, order);
+    pl_err e = open_recover(r, order, excluded);
     if (e != PL_OK)
         pl_work_result(&r->w, e);
     *out = &r->w;
     return PL_OK;
+}
+
+pl_err pl_recover_start(struct pl_work **out, struct pl_app *app,
+                        const struct pl_recover_order *order)
+{
+    return start(out, app, order, NULL);
 }
 
 pl_err pl_recover_finish(struct pl_work *w, struct pl_secret *out, struct pl_report *report)
@@ -298,12 +306,12 @@ pl_err pl_recover_finish(struct pl_work *w, struct pl_secret *out, struct pl_rep
     return e;
 }
 
-static pl_err recover_once(struct pl_app *app, const struct pl_recover_order *order,
-                           struct pl_secret *out, struct pl_report *report)
+static pl_err recover_once(struct pl_app *app, const struct pl_recover_order *order, const struct pl_exclusions *excluded,
+ struct pl_secret *out, struct pl_report *report)
 {
     struct pl_work *w;
     memset(report, 0, sizeof(*report));
-    PL_TRY(pl_recover_start(&w, app, order));
+    PL_TRY(start(&w, app, order, excluded));
     pl_work_run(w);
     return pl_recover_finish(w, out, report);
 }
@@ -326,7 +334,7 @@ static pl_err reason_to_repeat(pl_err e, const struct pl_recover_order *o,
 
 static void free_report(struct pl_report **r) { free(*r); }
 
-pl_err pl_recover(struct pl_app *app, const struct pl_recover_order *order, struct pl_secret *out,
+pl_err pl_recover_without(struct pl_app *app, const struct pl_recover_order *order, const struct pl_exclusions *excluded, struct pl_secret *out,
                   struct pl_report *report)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
@@ -338,8 +346,14 @@ pl_err pl_recover(struct pl_app *app, const struct pl_recover_order *order, stru
     report = report ? report : own;
     PL_REQUIRE(report, NO_MEMORY);
     do {
-        e = recover_once(app, &o, out, report);
+        e = recover_once(app, &o, excluded, out, report);
         cause = reason_to_repeat(e, &o, report);
     } while (pl_app_try_again(&attempts, app, &o.anchor, &cause));
     return e;
+}
+
+pl_err pl_recover(struct pl_app *app, const struct pl_recover_order *order, struct pl_secret *out,
+                  struct pl_report *report)
+{
+    return pl_recover_without(app, order, NULL, out, report);
 }

@@ -1,6 +1,7 @@
 /* The handle of pleiad/admin.h: opening it, its requests to the vaults, and the key's state. */
 #include "client/custody/custody.h"
 #include "client/admin/admin.h"
+#include "client/shares/given.h"
 #include "policy/change.h"
 
 #include <stdio.h>
@@ -275,6 +276,20 @@ pl_err pl_admin_all_done(const struct pl_admin *a)
     return PL_OK;
 }
 
+static pl_err check_stays_given(struct pl_admin *a)
+{
+    struct pl_crypto *c = a->app->crypto;
+    for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
+        if (s->was && s->next && pl_given_mark(c, s->was, a->info.name) == PL_GIVEN_THIS &&
+            pl_given_mark(c, s->next, a->info.name) != PL_GIVEN_THIS) {
+            pl_app_say(a->app, "",
+                       "the application would no longer accept this given secret; keep its "
+                       "principal apps/given-..., or else freeze or delete the secret");
+            return PL_FAIL(POLICY_UNUSABLE);
+        }
+    return PL_OK;
+}
+
 pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op)
 {
     struct pl_refusal why = {.pointer = ""};
@@ -285,7 +300,7 @@ pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op)
                        why.pointer[0] ? why.pointer : "the document");
         pl_app_say(a->app, place, why.text);
     }
-    return e;
+    return e == PL_OK && op == PL_OP_UPDATE_POLICY ? check_stays_given(a) : e;
 }
 
 /* ---- State ----------------------------------------------------------------------------------- */

@@ -36,7 +36,8 @@ pl_err pl_shares_explain(pl_err e, const struct pl_app *app, const struct pl_rep
     return pl_hsm_explain(e, "%s", *line ? line : pl_app_detail(app));
 }
 
-pl_err pl_shares_recover(struct pl_wr *out, struct pl_hsm *hsm, struct pl_recover_order order)
+pl_err pl_shares_recover(struct pl_wr *out, struct pl_hsm *hsm, struct pl_recover_order order,
+                         const struct pl_exclusions *excluded)
 {
     struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*report));
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
@@ -50,7 +51,8 @@ pl_err pl_shares_recover(struct pl_wr *out, struct pl_hsm *hsm, struct pl_recove
     order.place = hsm->place;
     order.places = hsm->places;
     order.deadline_ms = order.deadline_ms ? order.deadline_ms : pl_round_ms(hsm, 0);
-    const pl_err e = pl_shares_explain(pl_recover(app, &order, &secret, report), app, report);
+    const pl_err e =
+        pl_shares_explain(pl_recover_without(app, &order, excluded, &secret, report), app, report);
     pl_hsm_return_app(hsm, app, false);
     PL_TRY(e);
     pl_wr_bytes(out, pl_span(secret.p, secret.n));

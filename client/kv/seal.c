@@ -99,7 +99,7 @@ static pl_err recover_part(struct pl_wr *out, struct pl_hsm *hsm, const char *na
 {
     const struct pl_recover_order order = {
         .descriptor = descriptor.p, .descriptor_bytes = descriptor.n, .name = name};
-    return pl_shares_recover(out, hsm, order);
+    return pl_shares_recover(out, hsm, order, NULL);
 }
 
 /* A repair may have replaced the shares, or the vaults, since the descriptor was fetched. */

@@ -107,6 +107,8 @@ void pl_request_manifest_write(struct pl_wr *out, const struct pl_waiting_info *
     pl_jw_put_u64(&j, "body_bytes", m->body_bytes);
     pl_jw_put_hex(&j, "body_sha256", PL_ARR(m->body_sha256));
     pl_jw_put_time(&j, "date", info->date_s);
+    if (m->has_descriptor)
+        pl_jw_put_hex(&j, "descriptor_sha256", PL_ARR(m->descriptor_sha256));
     pl_jw_put_hex(&j, "id", PL_ARR(info->id));
     pl_jw_put_u64(&j, "keys", info->keys);
     pl_jw_put_time(&j, "lapses", info->lapses_s);
@@ -147,6 +149,7 @@ static bool read_members(struct pl_waiting_info *info, struct pl_request_manifes
                        read_hex(info->id, text, "id") && read_hex(out_team, text, "team");
     m->body_bytes = (size_t)bytes;
     m->marks = pl_json_member(text, "marks");
+    m->has_descriptor = read_hex(m->descriptor_sha256, text, "descriptor_sha256");
     info->keys = (size_t)keys;
     pl_request_code(info->code, info->id);
     return valid && !info->op[strspn(info->op, "abcdefghijklmnopqrstuvwxyz0123456789_")];

@@ -30,6 +30,10 @@ struct pl_request_manifest {
     size_t body_bytes;
     /* The size of each vault's log after its last change: a JSON object by vault id. */
     struct pl_span marks;
+    /* Only a request that gives an application a secret: the digest of the new value's descriptor.
+     */
+    bool has_descriptor;
+    uint8_t descriptor_sha256[32];
 };
 
 /* Part 0 is the head. */

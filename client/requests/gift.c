@@ -23,10 +23,11 @@ static const char *stored_name(const struct pl_waiting *w)
     return pl_approval_about(w->item[0])->key;
 }
 
+/* A single item without a descriptor is an ordinary change of policy, which names nothing. */
 bool pl_waiting_is_gift(const struct pl_waiting *w)
 {
     const struct pl_approval_file *f = w->items ? &w->item[0]->content->file : NULL;
-    if (!f || !f->vaults ||
+    if (!f || !f->vaults || (w->items == 1 && !w->manifest.has_descriptor) ||
         pl_given_mark_added(w->crypto, f->at[0].policy, f->at[0].next, stored_name(w)) !=
             PL_GIVEN_THIS)
         return false;
@@ -34,6 +35,29 @@ bool pl_waiting_is_gift(const struct pl_waiting *w)
         if (w->item[i]->content->file.statement.op != PL_OP_DELETE)
             return false;
     return true;
+}
+
+/* ---- The new value's descriptor -------------------------------------------------------------- */
+
+/* It covers the whole file in canonical form, including the entries that the MAC does not. */
+static pl_err digest_of(uint8_t out[static PL_SHA256_BYTES], struct pl_crypto *c,
+                        struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    PL_TRY(pl_descriptor_read(&d, NULL, descriptor));
+    return pl_sha256_one(c, out, pl_wr_span(&d.copy));
+}
+
+/* Any administrator can write the tracked record, and only a reader can verify the MAC. */
+static pl_err check_requested(const struct pl_waiting *w, struct pl_span descriptor)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(digest_of(digest, w->crypto, descriptor));
+    if (w->manifest.has_descriptor &&
+        memcmp(digest, w->manifest.descriptor_sha256, sizeof(digest)) == 0)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                          "has a descriptor that differs from the requester's");
 }
 
 /* ---- The name -------------------------------------------------------------------------------- */
@@ -111,22 +135,25 @@ static pl_err take_name(struct pl_hsm *hsm, const char *stored, struct pl_span d
 
 /* ---- Requesting ------------------------------------------------------------------------------ */
 
-static pl_err check_holder(struct pl_hsm *hsm, const char *stored)
+static pl_err check_replaceable(struct pl_hsm *hsm, struct pl_span holder)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct name n PL_CLEANUP(name_close) = {0};
     struct pl_origin origin;
-    PL_TRY(name_read(&n, hsm, stored));
-    PL_TRY(n.holder.n ? check_holders_answer(hsm, pl_wr_span(&n.holder)) : PL_OK);
-    if (!name_is_taken(&n))
-        return PL_OK;
-    PL_TRY(pl_descriptor_read(&d, NULL, pl_wr_span(&n.holder)));
+    PL_TRY(pl_descriptor_read(&d, NULL, holder));
     PL_TRY(pl_origin_of(&origin, hsm, &d));
     if (d.type == PL_KEY_RAW_SHARE && !*origin.approved_policy && !origin.before_annex)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(NAME_TAKEN),
                           "the application has a key of its own with this name; choose another "
                           "name, or delete that key with `pleiad key delete`");
+}
+
+static pl_err check_holder(struct pl_hsm *hsm, const char *stored)
+{
+    struct name n PL_CLEANUP(name_close) = {0};
+    PL_TRY(name_read(&n, hsm, stored));
+    PL_TRY(n.holder.n ? check_holders_answer(hsm, pl_wr_span(&n.holder)) : PL_OK);
+    return name_is_taken(&n) ? check_replaceable(hsm, pl_wr_span(&n.holder)) : PL_OK;
 }
 
 static pl_err check_builds(struct pl_hsm *hsm, const char *application)
@@ -242,7 +269,10 @@ static pl_err add_deletions(struct pl_waiting **w, const struct giving *g)
             (void)!add_item(w, g, text, (struct pl_span){0}); /* or the status keeps listing it */
     }
     pl_hsm_enter();
-    return name_is_taken(&n) ? add_item(w, g, pl_wr_span(&n.holder), (struct pl_span){0}) : PL_OK;
+    if (!name_is_taken(&n))
+        return PL_OK;
+    PL_TRY(check_replaceable(g->hsm, pl_wr_span(&n.holder)));
+    return add_item(w, g, pl_wr_span(&n.holder), (struct pl_span){0});
 }
 
 static pl_err withdraw_earlier(const struct giving *g, const struct pl_team *team)
@@ -268,9 +298,13 @@ pl_err pl_waiting_give(struct pl_waiting **out, struct pl_hsm *hsm, const struct
     pl_hsm_enter();
     PL_REQUIRE(pl_app_name_join(g.stored, pl_span_str(spec->application), spec->name), NAME_FORM);
     PL_TRY(pl_given_policy(&policy, hsm->anchor, g.stored));
+    PL_TRY(check_holder(hsm, g.stored)); /* the caller may have waited long for the secret */
     PL_TRY(split(&g, spec));
     PL_TRY(withdraw_earlier(&g, team));
     PL_TRY(add_item(out, &g, pl_wr_span(&g.descriptor), pl_wr_span(&policy)));
+    (*out)->manifest.has_descriptor = true;
+    PL_TRY(
+        digest_of((*out)->manifest.descriptor_sha256, (*out)->crypto, pl_wr_span(&g.descriptor)));
     return add_deletions(out, &g);
 }
 
@@ -284,6 +318,7 @@ static struct pl_span descriptor_of(const struct pl_admin *key)
 pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w, const struct pl_admin *key)
 {
     struct name n PL_CLEANUP(name_close) = {0};
+    PL_TRY(check_requested(w, descriptor_of(key)));
     PL_TRY(name_read(&n, key->hsm, stored_name(w)));
     *out_named = pl_is_same_key(pl_wr_span(&n.holder), descriptor_of(key));
     if (*out_named || pl_waiting_names_copy(w->item[w->items - 1], pl_wr_span(&n.holder)) ||
@@ -300,12 +335,13 @@ static pl_err find_new_value(struct pl_wr *out, const struct pl_waiting *w, stru
     PL_TRY(pl_inventory_of_keys(&h, hsm, 0));
     for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
         const struct pl_span text = offered_value(item, stored_name(w));
-        if (pl_waiting_names_copy(w->item[0], text)) {
+        if (pl_waiting_names_copy(w->item[0], text) && check_requested(w, text) == PL_OK) {
             pl_wr_bytes(out, text);
             return pl_wr_end(out);
         }
     }
     PL_TRY(pl_sync_fetch(out, hsm, stored_name(w)));
+    PL_TRY(check_requested(w, pl_wr_span(out)));
     PL_REQUIRE(pl_waiting_names_copy(w->item[0], pl_wr_span(out)), CHANGE_OVERTAKEN);
     return PL_OK;
 }
@@ -314,11 +350,30 @@ static pl_err prepare_deletion(struct pl_wr *out_new_value, const struct pl_wait
                                const struct pl_admin *key)
 {
     PL_TRY(find_new_value(out_new_value, w, key->hsm));
-    const pl_err e = pl_given_check(key->hsm, stored_name(w), pl_wr_span(out_new_value));
+    const pl_err e = pl_given_check(NULL, key->hsm, stored_name(w), pl_wr_span(out_new_value));
     if (pl_err_code(e) == PL_E_RECORD_OTHER_KEY)
         return pl_hsm_explain(PL_FAIL_FOR_NOW(STATE),
                               "the earlier value stays until the application can read the new one");
     return e == PL_OK ? pl_deleted_keep(key->hsm, descriptor_of(key)) : e;
+}
+
+/* A key keeps its name while any listed vault reports it, even one that lies. */
+static pl_err blame_holder(pl_err taken, struct pl_hsm *hsm, const char *stored)
+{
+    struct pl_wr holder PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_admin *key PL_CLEANUP(pl_admin_cleanup) = NULL;
+    PL_TRY(pl_sync_fetch_unchecked(&holder, hsm, stored));
+    PL_TRY(pl_admin_load(&key, hsm, holder.p, holder.n, stored));
+    PL_TRY(pl_admin_status(key));
+    for (const struct pl_report_vault *v = key->report.vault;
+         v < key->report.vault + key->report.vaults; v++)
+        if (!v->why && strcmp(v->state, "deleted") != 0)
+            return pl_hsm_explain(taken,
+                                  "the vault at %s still reports the earlier value; repeat `pleiad "
+                                  "approve`, and if that fails, first replace that vault",
+                                  v->endpoint);
+    return pl_hsm_explain(taken, "a vault still keeps the name for the earlier value; run `pleiad "
+                                 "status`, and then repeat `pleiad approve`");
 }
 
 /* A later item may still have to delete the key that has the name. */
@@ -326,8 +381,8 @@ static pl_err conclude(const struct pl_waiting *w, size_t i, struct pl_hsm *hsm,
                        struct pl_span value)
 {
     const pl_err e = take_name(hsm, stored_name(w), value);
-    if (pl_err_code(e) == PL_E_STATE && i + 1 < w->items)
-        return PL_OK;
+    if (pl_err_code(e) == PL_E_STATE)
+        return i + 1 < w->items ? PL_OK : blame_holder(e, hsm, stored_name(w));
     return e == PL_OK ? pl_tracking_end(hsm, value) : e;
 }
 
@@ -338,11 +393,11 @@ pl_err pl_gift_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key,
     struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_REQUIRE(key->hsm, TEAM_FOLDER);
     PL_TRY(check_holders_answer(key->hsm, descriptor_of(key)));
-    PL_TRY(i > 0 ? prepare_deletion(&found, w, key) : PL_OK);
+    PL_TRY(i > 0 ? prepare_deletion(&found, w, key) : check_requested(w, descriptor_of(key)));
     const struct pl_span value = i > 0 ? pl_wr_span(&found) : descriptor_of(key);
     const pl_err e = change(w, i, key);
     const struct pl_failure changed = *pl_failure_last(); /* or the caveat of a success */
-    pl_err named = i > 0 ? PL_OK : pl_given_check(key->hsm, stored_name(w), value);
+    pl_err named = i > 0 ? PL_OK : pl_given_check(NULL, key->hsm, stored_name(w), value);
     if (named == PL_OK)
         named = conclude(w, i, key->hsm, value);
     PL_TRY(e == PL_OK ? named : PL_OK);

@@ -300,5 +300,6 @@ static pl_err apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
 
 pl_err pl_waiting_apply(const struct pl_waiting *w, size_t i, struct pl_admin *key)
 {
-    return pl_waiting_is_gift(w) ? pl_gift_apply(w, i, key, apply) : apply(w, i, key);
+    return pl_waiting_is_gift(w) ? name_key(pl_gift_apply(w, i, key, apply), key)
+                                 : apply(w, i, key);
 }

@@ -288,7 +288,9 @@ pl_err pl_waiting_seal(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl
     PL_TRY(write_body(w, key));
     PL_TRY(pl_waiting_describe(&w->info, w));
     PL_TRY(pl_clock_wall(&w->info.date_s));
-    struct pl_request_manifest m = {.body_bytes = w->body.n, .marks = pl_wr_span(&w->marks)};
+    struct pl_request_manifest m = w->manifest;
+    m.body_bytes = w->body.n;
+    m.marks = pl_wr_span(&w->marks);
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     PL_TRY(pl_sha256_one(w->crypto, m.body_sha256, pl_wr_span(&w->body)));
     pl_request_manifest_write(&statement, &w->info, &m, roster->team);
@@ -327,6 +329,8 @@ pl_err pl_waiting_renew(struct pl_waiting **out, const struct pl_waiting *old, s
     for (size_t i = 0; i < count_keys(old); i++)
         PL_TRY(renew_item(*out, old, i, hsm, key));
     PL_TRY(roster ? pl_waiting_append(*out, pl_span_of(pl_approval_bytes(roster)), 0) : PL_OK);
+    (*out)->manifest.has_descriptor = old->manifest.has_descriptor;
+    memcpy((*out)->manifest.descriptor_sha256, old->manifest.descriptor_sha256, PL_SHA256_BYTES);
     pl_wr_bytes(&(*out)->marks, old->manifest.marks);
     return pl_wr_end(&(*out)->marks);
 }

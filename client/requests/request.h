@@ -11,7 +11,8 @@ enum { PL_PLAN_DERIVED = 1, PL_PLAN_WIDENS = 2, PL_PLAN_RESERVED = 4 };
 struct pl_waiting {
     struct pl_crypto *crypto;
     struct pl_waiting_info info;
-    struct pl_request_manifest manifest; /* borrows from `signed_manifest` */
+    /* It borrows from `signed_manifest`. Before sealing, it has only the descriptor's digest. */
+    struct pl_request_manifest manifest;
     struct pl_wr signed_manifest; /* empty before it is sealed, and for a roster's own file */
     struct pl_wr marks;           /* for sealing; a renewal keeps those of the old request */
     struct pl_wr body;
@@ -37,7 +38,8 @@ bool pl_op_is_portable(enum pl_op op);
 /* Whether the first item gives an application a secret. The others then delete earlier values. */
 bool pl_waiting_is_gift(const struct pl_waiting *w);
 /* For the first item: *out_named says whether `key` has the secret's name. CHANGE_OVERTAKEN if
- * another key has it, which the request does not delete. */
+ * another key has it, which the request does not delete, or if the requester has not signed the
+ * descriptor of `key`. */
 PL_CHECKED pl_err pl_gift_examine(bool *out_named, const struct pl_waiting *w,
                                   const struct pl_admin *key);
 /* Makes the change of item i with `change`, and then gives the new value its name if that is free.

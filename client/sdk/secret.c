@@ -116,7 +116,7 @@ static pl_err recover(struct pl_hsm_result **out, struct pl_hsm *hsm, const char
                                            .deadline_ms = o->deadline_ms,
                                            .approval = o->approval,
                                            .approvals = o->approvals};
-    PL_TRY(pl_shares_recover(&secret, hsm, order));
+    PL_TRY(pl_shares_recover(&secret, hsm, order, NULL));
     return pl_result_of(out, &secret, 0);
 }
 
@@ -174,8 +174,9 @@ static pl_err recover_given(struct pl_hsm_result **out, struct pl_hsm *hsm, cons
                                            .descriptor_bytes = descriptor.n,
                                            .name = stored,
                                            .deadline_ms = deadline_ms};
-    PL_TRY(pl_given_check(hsm, stored, descriptor));
-    PL_TRY(pl_shares_recover(&secret, hsm, order));
+    struct pl_exclusions unconfirmed;
+    PL_TRY(pl_given_check(&unconfirmed, hsm, stored, descriptor));
+    PL_TRY(pl_shares_recover(&secret, hsm, order, &unconfirmed));
     return pl_result_of(out, &secret, 0);
 }
 

@@ -1,4 +1,5 @@
 #include "client/shares/given.h"
+#include "client/ask.h"
 #include "client/hsm/round.h"
 #include "client/store/app_names.h"
 #include "client/vault_list/team.h"
@@ -91,9 +92,9 @@ enum pl_given_mark pl_given_mark_added(struct pl_crypto *c, const struct pl_poli
 struct inquiry {
     struct pl_hsm *hsm;
     const char *stored;
-    struct pl_descriptor d;
+    struct pl_key_vaults *key;
+    struct pl_exclusions unconfirmed;
     struct pl_crypto *crypto;
-    struct pl_replica *holder;
     uint64_t possible; /* the holders that have neither refused nor contradicted the gift */
     uint64_t silent;   /* of those: they have not answered */
     struct pl_failure refusal, outage;
@@ -101,9 +102,10 @@ struct inquiry {
 
 static void inquiry_free(struct inquiry *q)
 {
-    pl_descriptor_free(&q->d);
+    if (q->key)
+        pl_key_vaults_free(q->key);
+    free(q->key);
     pl_crypto_free(q->crypto);
-    free(q->holder);
 }
 
 /* Reads the answer of holder i, which the attested connection authenticates. */
@@ -116,13 +118,11 @@ static pl_err judge_provenance(const struct inquiry *q, size_t i, struct pl_span
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
     const struct pl_span now = pl_json_member(pl_json_member(answer, "statement"), "statement");
-    const struct pl_span first = pl_json_member(q->d.m.vaults.v[i].statement, "statement");
     PL_TRY(pl_parse(&memory, PL_API_key_statement, &m, now));
-    PL_REQUIRE(
-        m.has_provenance && m.provenance == PL_API_PROVENANCE_QUORUM && !m.has_approved_policy &&
-            m.has_commitment &&
-            pl_span_eq(pl_json_member(now, "commitment"), pl_json_member(first, "commitment")),
-        RECORD_OTHER_KEY);
+    PL_REQUIRE(m.has_provenance && m.provenance == PL_API_PROVENANCE_QUORUM &&
+                   !m.has_approved_policy && m.has_commitment &&
+                   pl_ct_eq(m.commitment, q->key->commitment[i], sizeof(m.commitment)),
+               RECORD_OTHER_KEY);
     return PL_OK;
 }
 
@@ -140,14 +140,14 @@ static pl_err judge_policy(const struct inquiry *q, size_t i, struct pl_span ans
 
 static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
 {
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = q->holder,
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = q->key->replica,
                                                        .vaults = q->possible & ~q->silent,
                                                        .method = "GET",
                                                        .path = path,
-                                                       .need = q->d.m.k,
+                                                       .need = q->key->d.m.k,
                                                        .deadline_ms = pl_round_ms(q->hsm, 0)};
     PL_TRY(pl_round_run(&round, q->hsm));
-    for (size_t i = 0; i < q->d.m.vaults.n; i++) {
+    for (size_t i = 0; i < q->key->d.m.vaults.n; i++) {
         const struct pl_hsm_result *answer = round.answer[i];
         const pl_err e = !answer                  ? PL_OK
                          : answer->error == PL_OK ? judge(q, i, pl_span(answer->bytes, answer->n))
@@ -155,42 +155,62 @@ static pl_err ask(struct inquiry *q, const char *path, judge_fn *judge)
         if (e == PL_OK)
             continue;
         struct pl_failure *kept = pl_err_may_pass(e) ? &q->outage : &q->refusal;
-        kept->error = e;
+        kept->error = q->unconfirmed.why[i] = e;
         (void)snprintf(kept->detail, sizeof(kept->detail), "%s", pl_hsm_result_detail(answer));
         if (kept == &q->outage)
             q->silent |= UINT64_C(1) << i;
         else
             q->possible &= ~(UINT64_C(1) << i);
     }
-    if ((uint64_t)__builtin_popcountll(q->possible) < q->d.m.k)
+    if ((uint64_t)__builtin_popcountll(q->possible) < q->key->d.m.k)
         return pl_failure_restore(&q->refusal);
-    if ((uint64_t)__builtin_popcountll(q->possible & ~q->silent) < q->d.m.k)
+    if ((uint64_t)__builtin_popcountll(q->possible & ~q->silent) < q->key->d.m.k)
         return pl_failure_restore(&q->outage);
+    return PL_OK;
+}
+
+/* This also computes each share's commitment from the descriptor's own terms. */
+static pl_err verify_entries(struct inquiry *q, struct pl_app *app, struct pl_span descriptor)
+{
+    struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
+    const struct pl_descriptor *d = &q->key->d;
+    const struct pl_recover_order order = {.descriptor = descriptor.p,
+                                           .descriptor_bytes = descriptor.n,
+                                           .anchor = q->hsm->anchor,
+                                           .place = q->hsm->place,
+                                           .places = q->hsm->places};
+    PL_REQUIRE(report, NO_MEMORY);
+    PL_TRY(pl_key_vaults_read(q->key, app, &order));
+    PL_REQUIRE(d->type == PL_KEY_RAW_SHARE && strcmp(d->m.name, q->stored) == 0, RECORD_OTHER_KEY);
+    PL_TRY(pl_key_vaults_check(q->key, app, &order, false, d->m.k, report));
+    for (size_t i = 0; i < report->vaults; i++) {
+        q->unconfirmed.why[i] = report->vault[i].why;
+        q->possible |= (uint64_t)!report->vault[i].why << i;
+    }
     return PL_OK;
 }
 
 static pl_err inquire(struct inquiry *q, struct pl_span descriptor)
 {
-    PL_TRY(pl_descriptor_read(&q->d, NULL, descriptor));
-    const size_t n = q->d.m.vaults.n;
-    PL_REQUIRE(q->d.type == PL_KEY_RAW_SHARE && strcmp(q->d.m.name, q->stored) == 0,
-               RECORD_OTHER_KEY);
-    PL_REQUIRE(q->d.m.k >= 2 && q->d.m.k <= n && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
-    q->holder = calloc(n, sizeof(*q->holder));
-    PL_REQUIRE(q->holder, NO_MEMORY);
+    q->key = calloc(1, sizeof(*q->key));
+    PL_REQUIRE(q->key, NO_MEMORY);
     PL_TRY(pl_crypto_new(&q->crypto));
-    for (size_t i = 0; i < n; i++)
-        (void)pl_hsm_locate(&q->holder[i], q->hsm, &q->d, i);
-    q->possible = pl_first_vaults(n);
+    struct pl_app *app = pl_hsm_take_app(q->hsm, false);
+    const pl_err verified = verify_entries(q, app, descriptor);
+    pl_hsm_return_app(q->hsm, app, false);
+    PL_TRY(verified);
     PL_TRY(ask(q, "?provenance", judge_provenance));
     return ask(q, "/policy", judge_policy);
 }
 
-pl_err pl_given_check(struct pl_hsm *hsm, const char *stored, struct pl_span descriptor)
+pl_err pl_given_check(struct pl_exclusions *out_unconfirmed, struct pl_hsm *hsm, const char *stored,
+                      struct pl_span descriptor)
 {
     struct inquiry q PL_CLEANUP(inquiry_free) = {.hsm = hsm, .stored = stored};
     char shown[PL_HSM_NAME_MAX + 1];
     const pl_err e = inquire(&q, descriptor);
+    if (out_unconfirmed)
+        *out_unconfirmed = q.unconfirmed;
     if (pl_err_code(e) != PL_E_RECORD_OTHER_KEY)
         return e;
     return pl_hsm_explain(e,

@@ -7,6 +7,7 @@
 #define PL_CLIENT_SHARES_GIVEN_H
 
 #include "client/hsm/hsm.h"
+#include "client/shares/recover.h"
 #include "policy/policy.h"
 
 enum pl_given_mark { PL_GIVEN_UNMARKED = 0, PL_GIVEN_THIS, PL_GIVEN_OTHER };
@@ -22,7 +23,9 @@ enum pl_given_mark pl_given_mark_added(struct pl_crypto *c, const struct pl_poli
                                        const struct pl_policy *next, const char *stored);
 /* Asks the holders whether the descriptor is that of the given secret with this stored name. It
  * succeeds if as many confirm that as it takes to recover the secret. RECORD_OTHER_KEY, or the
- * error of a vault. */
-PL_CHECKED pl_err pl_given_check(struct pl_hsm *hsm, const char *stored, struct pl_span descriptor);
+ * error of a vault. A reader must not use the shares of the others, which *out_unconfirmed lists
+ * unless it is NULL. */
+PL_CHECKED pl_err pl_given_check(struct pl_exclusions *out_unconfirmed, struct pl_hsm *hsm,
+                                 const char *stored, struct pl_span descriptor);
 
 #endif

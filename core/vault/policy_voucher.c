@@ -67,7 +67,8 @@ bool pl_policy_voucher_is_barred(const struct pl_vault *v, const struct pl_turn 
 }
 
 /* The application for which this copy stands; NULL: none. A frozen share may be a former one, whose
- * policy still admits a retired build. */
+ * policy still admits a retired build. A policy with a reference and no template, such as a given
+ * secret's, must not let its readers create shares. */
 static const char *application_of(const struct record *r, const struct pl_roster *roster,
                                   const uint64_t since[static PL_BELIEFS])
 {
@@ -79,7 +80,9 @@ static const char *application_of(const struct record *r, const struct pl_roster
     if (*name)
         return listed_application(roster, name);
     const char *template = pl_roster_template(roster, r->policy->common);
-    return template || r->birth.provenance.by == BY_MEMBER ? template : PL_UNNAMED_APPLICATION;
+    if (template || r->birth.provenance.by == BY_MEMBER || pl_policy_reference(r->policy->policy))
+        return template;
+    return PL_UNNAMED_APPLICATION;
 }
 
 pl_err pl_policy_voucher_offer(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)

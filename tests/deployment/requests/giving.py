@@ -6,11 +6,14 @@ import hashlib
 import json
 import os
 import shutil
+import subprocess
 import sys
+import time
 
-from harness import disaster
-from harness.reference import ANCHOR, Build, Reference, end, ok, play, read, refused, said, until, works, write
-from harness.waiting import Typed, approve, ask, waiting
+from harness import disaster, held_team, lying
+from harness.reference import ANCHOR, PLEIAD, Build, Reference, end, ok, play, read, refused, said, until, works, write
+from harness.simulator_control import IS_SIMULATED
+from harness.waiting import CODE, Typed, approve, ask, waiting
 
 V1, V2 = Build('shop-v1'), Build('shop-v2')
 TOKEN = 'shop/api-token'
@@ -57,6 +60,21 @@ class Shop(Reference):
 
     def policy_of(self, key):
         return json.loads(self.does('ann', 'policy', 'show', '--key', key, '--json'))[0]['policy']
+
+    def records(self, *args):
+        program = os.path.dirname(PLEIAD) + '/../tests/deployment/requests/descriptor_records'
+        return subprocess.run([program, self.folder('cy'), *args], stdout=subprocess.PIPE, text=True, check=True).stdout
+
+    def tracked(self):
+        return [json.loads(line) for line in self.records().splitlines() if line]
+
+    def descriptor(self):
+        self.does('cy', 'key', 'status', '--key', TOKEN)
+        return json.loads(read(self.folder('cy') + '/keys/app.shop..api-token.key'))
+
+    def forge(self, descriptor):
+        """Cy writes it directly into the record of its split."""
+        self.records(write(self.new_name('forged'), json.dumps(descriptor)))
 
 
 def files_with(text):
@@ -155,6 +173,122 @@ def planting():
     team.reads('one administrator replaces nothing', 'genuine')
 
 
+def with_other_mac(descriptor):
+    return {**descriptor, 'mac': '01'[descriptor['mac'][0] == '0'] + descriptor['mac'][1:]}
+
+
+def with_outer_vaults(descriptor):
+    """The MAC does not cover the outer list of vaults."""
+    return {**descriptor, 'vaults': descriptor['descriptor']['vaults']}
+
+
+def altered():
+    """One administrator rewrites the descriptor of a value that another has requested."""
+    team = Shop()
+    team.give('first')
+    for alter in with_other_mac, with_outer_vaults:
+        before = team.tracked()
+        code = team.offer('second')
+        team.forge(alter(next(each for each in team.tracked() if each not in before)))
+        refused(f'a request {alter.__name__} is not approved', approve(team, 'ben', code), 'CHANGE_OVERTAKEN',
+                "differs from the requester's")
+        team.reads('and the old value still serves', 'first')
+    team.give('third')
+    team.reads('a repeated request replaces it', 'third')
+    team.is_well('and leaves nothing behind')
+
+
+def taken_over():
+    if not IS_SIMULATED:
+        return ok('a request is taken over # SKIP waiting for an hour needs the simulator', True)
+    team = Shop()
+    team.give('first')
+
+    def take_over(value):
+        code = team.offer(value)
+        time.sleep(3700)
+        return CODE.search(works('a colleague takes an expired request over', approve(team, 'ben', code)))[1]
+    works('which another one approves', approve(team, 'ann', take_over('second')))
+    code = take_over('third')
+    team.forge(with_other_mac(*team.tracked()))
+    refused('but not with an altered descriptor', approve(team, 'ann', code), "differs from the requester's")
+    team.reads('the application has the approved value', 'second')
+
+
+def liar():
+    class Team(Shop, held_team.Team):
+        pass
+    os.environ.update(lying.listen())
+    team, build = Team(), os.environ['LYING_VAULT']
+    profile = write('liar.profile', team.does('ann', 'sim', 'measure', '--as', 'vault', '--', build))
+    team.hosts[3].switch_off()
+    team.replace(team.hosts[3], build=build, options=('--build', profile))
+    team.give('first')
+
+    vouchers = []
+    lying.edits['answer'] = lambda answer: vouchers.append(answer.get('voucher')) if 'policy' in answer else None
+    done = team.at(V1, 'key', 'reshare', '--descriptor', write('given.key', json.dumps(team.descriptor())))
+    refused('its reader cannot reshare a given secret', done, 'TEAM_CONSENT')
+    ok('for which a holder shows the policy, but gives no voucher', vouchers and not any(vouchers), vouchers)
+
+    code = team.offer('second')
+    lying.edits['answer'] = lambda answer: answer.update(state='active') if answer.get('state') == 'deleted' else None
+    done = approve(team, 'ben', code)
+    lying.edits.clear()
+    ok('a vault that keeps reporting the earlier value is named',
+       done.returncode and 'still reports the earlier value' in said(done) and team.hosts[-1].endpoint in said(done),
+       said(done))
+    works('without its lie, the same approval finishes', approve(team, 'ben', code))
+    team.reads('and the application gets the new value', 'second')
+
+
+def mixed():
+    """A descriptor has two shares of an earlier gift, and otherwise those of an administrator's own value."""
+    team = Shop()
+    team.add_template()
+    team.give('genuine')
+    genuine = {entry['vault_id']: entry for entry in team.descriptor()['descriptor']['vaults']}
+    team.agree('key', 'delete', '--key', TOKEN)
+    team.does('cy', 'key', 'split', '--name', 'app.shop..api-token', '--descriptor', 'planted.key', '-k', '2',
+              '-n', '4', input='planted')
+    change = 'policy', 'set', '--descriptor', 'planted.key', '--yes', 'shop.json'
+    team.does('cy', *change, *team.approval('cy', *change))
+    planted = json.loads(read('planted.key'))
+    own = planted['descriptor']['vaults']
+    team.forge({**planted, 'vaults': [genuine[entry['vault_id']] for entry in own[:2]] + own[2:]})
+    refused('the application does not read it', team.reading(), 'RECORD_OTHER_KEY')
+
+
+def overtaken():
+    """The application takes the name while the command waits for the value."""
+    team = Shop()
+    team.add_template()
+    ann = Typed(team, 'ann', 'key', 'split', '--application', 'shop', '--name', 'cookie')
+    ann.shows('ecret')
+    team.does(V1, 'key', 'split', '--name', 'cookie', '--grant', 'shop.json', input='own')
+    os.write(ann.keyboard, b'given\n')
+    ann.shows('repeat it')
+    os.write(ann.keyboard, b'given\n')
+    ann.shows('NAME_TAKEN')
+    ok('nothing is stored or requested', ann.ends() == 1 and not waiting(team) and not team.tracked(), ann.screen)
+
+
+def policies():
+    """Changes of the application's keys leave a given secret as it is."""
+    team = Shop()
+    team.add_template()
+    team.give('given')
+    given = team.policy_of(TOKEN)
+    team.does(V1, 'key', 'split', '--name', 'cookie', '--grant', 'shop.json', input='own')
+    for keys in TOKEN, 'shop/*':
+        refused(f'{keys} does not get the template',
+                team.at('ann', 'policy', 'set', '--key', keys, '--yes', 'shop.json'), 'would no longer accept')
+    done = team.at('ann', 'policy', 'set', '--key', 'shop*/*', '--application', 'shop', '--yes')
+    ok('a move to the list has nothing to do', done.returncode == 0 and 'keeps its own' not in said(done), said(done))
+    ok('nothing has changed or waits', team.policy_of(TOKEN) == given and not waiting(team))
+    team.reads('and the application reads it', 'given')
+
+
 def replacing():
     team = Shop()
     team.give('first')
@@ -236,4 +370,6 @@ def losses():
     team.reads('after which it takes a new value', 'later')
 
 
-play({test.__name__: test for test in (giving, refusals, planting, replacing, outage, losses)}[sys.argv[1]], end)
+SCENARIOS = (giving, refusals, planting, altered, taken_over, liar, mixed, overtaken, policies, replacing, outage,
+             losses)
+play({test.__name__: test for test in SCENARIOS}[sys.argv[1]], end)

@@ -9,8 +9,12 @@ foreach name, suites : {'scripts': [], 'two_commands': ['long'], 'three': ['long
 endforeach
 
 # Secrets that the quorum gives to an application.
+descriptor_records = executable('descriptor_records', 'descriptor_records.c', kwargs: records_args)
 foreach name, suites : {'giving': [], 'refusals': ['long'], 'planting': ['long'], 'replacing': ['long'],
-    'outage': ['long'], 'losses': ['long']}
-  test('given_' + name, simulated, args: [files('giving.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
+    'outage': ['long'], 'losses': ['long'], 'altered': ['long'], 'mixed': ['long'], 'overtaken': ['long'],
+    'policies': ['long'], 'taken_over': ['long'], 'liar': ['long']}
+  test('given_' + name, simulated, args: [files('giving.py'), name],
+    env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
+    depends: reference_programs + [descriptor_records, vaultd_lying],
+    suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
 endforeach
