@@ -184,6 +184,8 @@ static pl_err verify_entries(struct inquiry *q, struct pl_app *app, struct pl_sp
     PL_REQUIRE(d->type == PL_KEY_RAW_SHARE && strcmp(d->m.name, q->stored) == 0, RECORD_OTHER_KEY);
     PL_TRY(pl_key_vaults_check(q->key, app, &order, false, d->m.k, report));
     for (size_t i = 0; i < report->vaults; i++) {
+        if (q->key->replica[i].successor) /* the statement is its predecessor's */
+            q->key->replica[i].signer.type = PL_PUB_NONE;
         q->unconfirmed.why[i] = report->vault[i].why;
         q->possible |= (uint64_t)!report->vault[i].why << i;
     }
