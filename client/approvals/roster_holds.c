@@ -2,7 +2,7 @@
  * the request, so the requester cannot hide a hold that ends. */
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
-#include "policy/hold.h"
+#include "client/holds/holds.h"
 
 #include <string.h>
 
@@ -55,27 +55,57 @@ static bool stays(const struct telling *t, const struct pl_roster_member *admin)
     return false;
 }
 
+static bool keeps_passkeys(const struct telling *t, const struct pl_roster_member *admin)
+{
+    const struct pl_roster_member *there = pl_roster_named(t->next, pl_span_str(admin->name));
+    for (size_t i = 0; i < t->now->m.passkeys.n; i++) {
+        const struct pl_api_team_passkey *passkey = &t->now->m.passkeys.v[i];
+        if (strcmp(passkey->member, admin->name) == 0 &&
+            !(there && there->admin_bit && pl_roster_has_passkey(t->next, passkey)))
+            return false;
+    }
+    return true;
+}
+
 /* Whether the item's signer surely stays. A list does not say whether a key or a passkey has signed
  * a hold on a build. */
 static bool keeps_signer(const struct telling *t, const struct pl_hold_item *item)
 {
-    if (!item->signer)
-        return false;
-    const struct pl_roster_member *there =
-        pl_roster_named(t->next, pl_span_str(item->signer->name));
-    for (size_t i = 0; item->subject == PL_API_HOLD_BUILD && i < t->now->m.passkeys.n; i++) {
-        const struct pl_api_team_passkey *passkey = &t->now->m.passkeys.v[i];
-        if (strcmp(passkey->member, item->signer->name) == 0 &&
-            !(there && there->admin_bit && pl_roster_has_passkey(t->next, passkey)))
-            return false;
+    return item->signer && stays(t, item->signer) &&
+           (item->subject != PL_API_HOLD_BUILD || keeps_passkeys(t, item->signer));
+}
+
+/* An honest vault lists its holds in the order of their ids. */
+static bool describes_alike(const struct telling *t, const struct pl_hold_list *list,
+                            const struct pl_hold_item *item)
+{
+    for (size_t low = 0, high = pl_hold_list_items(list); low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        const struct pl_hold_item other = pl_hold_list_item(list, t->now, middle);
+        const int order = memcmp(item->id, other.id, sizeof(other.id));
+        if (order == 0)
+            return other.subject == item->subject && other.serial == item->serial &&
+                   other.member == item->member;
+        if (order < 0)
+            high = middle;
+        else
+            low = middle + 1;
     }
-    return stays(t, item->signer);
+    return false;
+}
+
+/* A faulty vault's description may be the only one, since the requester chooses the lists. */
+static bool is_described(const struct telling *t, const struct pl_hold_item *item)
+{
+    size_t alike = 0;
+    for (size_t i = 0; i < t->lists; i++)
+        alike += describes_alike(t, &t->list[i], item);
+    return 2 * t->lists > t->now->m.vaults.n && alike >= (t->now->m.vaults.n > 1 ? 2U : 1U);
 }
 
 static void note_item(struct telling *t, const struct pl_hold_item *item)
 {
-    /* With too few lists, a faulty vault's description may be the only one. */
-    if (2 * t->lists > t->now->m.vaults.n)
+    if (is_described(t, item))
         pl_wr_bytes(&t->listed, PL_ARR(item->id));
     if (pl_manifest_allows(t->next, item->id, item->serial, keeps_signer(t, item)))
         return;
@@ -156,19 +186,22 @@ static void tell_keys(const struct telling *t)
         tell_lagging_vault(t, t->now->m.vaults.v[i].vault_id);
 }
 
+/* Only the requester has read the templates, so the signers are promised nothing about those. */
 static void tell_retirement(const struct telling *t, const struct pl_hold *hold,
                             const struct pl_build_id *build)
 {
     if (pl_roster_lists(t->next, build->application, build->sha256) ||
-        !pl_hold_lists_show_obeyed(t->list, t->lists, t->now, t->next, hold->id))
+        !pl_retirement_may_lapse(hold, t->list, t->lists, t->now))
         pl_display_line(t->w,
                         "UNDO THE RETIREMENT of the build %s of %s, which gets its keys back.",
                         build->name, build->application);
     else
-        pl_display_line(t->w,
-                        "Forget the retirement of the build %s of %s, which no list or key admits. "
-                        "Only a template that names it could let it create new keys.",
-                        build->name, build->application);
+        pl_display_line(
+            t->w,
+            "END the old retirement of the build %s of %s, to make room. No list or key "
+            "names that build, but a template or a backup that does would admit it "
+            "again.",
+            build->name, build->application);
 }
 
 /* A vault's list does not say which build a hold retires, so the request carries the hold. */
@@ -255,6 +288,11 @@ static void tell_signers(const struct telling *t)
                             "END the holds of %s UNREAD, because too few vaults have listed "
                             "theirs.",
                             who->name);
+        else if (who->admin_bit && !keeps_passkeys(t, who))
+            pl_display_line(t->w,
+                            "UNDO any retirement that %s has signed with a withdrawn passkey %s%s.",
+                            who->name, suffice ? "since " : "and too few vaults have listed",
+                            suffice ? date : "");
     }
 }
 

@@ -46,6 +46,17 @@ PL_CHECKED pl_err pl_hsm_spread_holds(struct pl_hsm *hsm);
 /* The folder is only a cache, so one that cannot be written is no error. `folder` may be NULL. */
 void pl_hold_keep(const char *folder, const struct pl_hold *hold);
 
+/* ---- lapse.c --------------------------------------------------------------------------------- */
+
+/* A team keeps at least this many retirements, and each for at least this long. That outlasts the
+ * vouchers and proposals from before a retirement. */
+enum { PL_RETIREMENTS_KEPT = 64, PL_RETIREMENT_KEPT_S = 30 * 24 * 3600 };
+/* Whether a roster may end this hold on a build to make room, as far as the vaults' lists show: it
+ * is old, there are too many, and no vault has a copy with that profile. A vault that is leaving
+ * must have answered too, since it may still hand its copies over. */
+bool pl_retirement_may_lapse(const struct pl_hold *hold, const struct pl_hold_list *list, size_t n,
+                             const struct pl_roster *now);
+
 /* ---- issue.c --------------------------------------------------------------------------------- */
 
 /* Whether the roster has a manifest. It asks the vaults only for an annex that the folder lacks. */
@@ -64,10 +75,6 @@ PL_CHECKED pl_err pl_hold_send(char out_away[static 9], struct pl_hsm *hsm,
 /* The subject of a hold on this build. It borrows the names. */
 struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
                                     const uint8_t sha256[static 32]);
-/* pl_hsm_retire_build(), which leaves the detail to its caller. */
-PL_CHECKED pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm,
-                                   const char *application, const char *name,
-                                   const uint8_t sha256[static 32]);
 /* Sets the thread's detail to what a restriction means for a vault that has not confirmed it. */
 void pl_hold_explain_away(const char *vault);
 

@@ -226,9 +226,10 @@ struct pl_api_hold pl_hold_retiring(const char *application, const char *name,
 
 /* It signs again even if the build is retired, because a waiting request may undo the first hold.
  */
-pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char *application,
-                        const char *name, const uint8_t sha256[static 32])
+pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
+                           const uint8_t sha256[32])
 {
+    char away[9];
     pl_hsm_enter();
     PL_REQUIRE(pl_anchor_roster(hsm->anchor), TEAM_FOLDER);
     PL_REQUIRE(pl_is_policy_name(pl_span_str(application)) && pl_is_policy_name(pl_span_str(name)),
@@ -239,14 +240,7 @@ pl_err pl_hold_on_build(char out_away[static 9], struct pl_hsm *hsm, const char 
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "no vault shows that this team takes retirements; name the keys with "
                               "--key, or run `pleiad team upgrade`");
-    return pl_hold_issue(out_away, hsm, pl_hold_retiring(application, name, sha256));
-}
-
-pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
-                           const uint8_t sha256[32])
-{
-    char away[9] = "";
-    PL_TRY(pl_hold_on_build(away, hsm, application, name, sha256));
+    PL_TRY(pl_hold_issue(away, hsm, pl_hold_retiring(application, name, sha256)));
     pl_hsm_enter();
     if (*away)
         pl_hold_explain_away(away);

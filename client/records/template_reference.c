@@ -36,6 +36,14 @@ static pl_err set_member(struct pl_wr *object, const char *name, struct pl_span 
     return pl_json_with(object, pl_wr_span(&old), name, value);
 }
 
+/* The text is canonical, and has no unescaped quote inside a string. */
+static bool is_condition(const struct pl_policy *p, const char *profile)
+{
+    char text[sizeof("\"attested\":{\"profile\":\"\"}") + PL_POLICY_NAME];
+    (void)snprintf(text, sizeof(text), "\"attested\":{\"profile\":\"%s\"}", profile);
+    return pl_span_contains(pl_policy_text(p), text);
+}
+
 /* A profile stays if another principal has it too. */
 static pl_err write_profiles(struct pl_wr *out, struct pl_crypto *c, const struct pl_policy *p,
                              const struct pl_principal *who, const char *application)
@@ -52,7 +60,8 @@ static pl_err write_profiles(struct pl_wr *out, struct pl_crypto *c, const struc
         const bool is_own = who->profiles >> i & 1, is_named = strcmp(name, application) == 0;
         if (is_own && pl_profile_is_reference(p, i) && !is_named)
             return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE), "it refers to the builds of %s", name);
-        if (is_named && !pl_profile_is_reference(p, i) && (!is_own || shared >> i & 1))
+        if (is_named && !pl_profile_is_reference(p, i) &&
+            (!is_own || shared >> i & 1 || is_condition(p, name)))
             return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
                                   "another of its principals or rules has a profile named %s",
                                   name);

@@ -36,7 +36,7 @@ pl_err pl_manage_build_retire(struct pl_manage_call *c)
     const struct pl_build *build;
     PL_TRY(pl_builds_read(&builds, c->hsm, c->in.app, PL_BUILDS_IN_FORCE));
     PL_TRY(pl_builds_find_promoted(&build, builds, c->in.app, c->in.name));
-    PL_TRY(pl_build_retire(c->hsm, build));
+    PL_TRY(pl_hsm_retire_build(c->hsm, build->application, build->name, build->sha256));
     pl_jw_put_hex(&c->json, "sha256", PL_ARR(build->sha256));
     if (*pl_hsm_detail())
         pl_put_text(&c->json, "warning", pl_hsm_detail());

@@ -414,16 +414,3 @@ pl_err pl_build_revoke(struct pl_hsm *hsm, const char *application, const uint8_
     PL_TRY(begin_edit(&e, hsm));
     return finish_edit(&e, hsm);
 }
-
-/* The promoted proposal would be pending again once a roster has forgotten the retirement. It
- * grants nothing, so the retirement does not fail with the records. */
-pl_err pl_build_retire(struct pl_hsm *hsm, const struct pl_build *build)
-{
-    char away[9];
-    PL_TRY(pl_hold_on_build(away, hsm, build->application, build->name, build->sha256));
-    (void)!pl_build_revoke(hsm, build->application, build->sha256);
-    pl_hsm_enter();
-    if (*away)
-        pl_hold_explain_away(away);
-    return PL_OK;
-}

@@ -79,7 +79,7 @@ static bool is_retired(const struct pl_template_texts *texts, const struct pl_ho
     const struct pl_policy *p = texts->policy[template];
     const struct pl_span name = pl_span_str(texts->next->m.policies.v[template].name);
     struct pl_build_id id;
-    for (size_t i = 0; i < holds->n; i++)
+    for (size_t i = 0; !pl_profile_is_reference(p, profile) && i < holds->n; i++)
         if (pl_hold_retires(&id, holds->at[i]) && !pl_team_readmits(texts->team, &id) &&
             memcmp(id.sha256, pl_policy_profile_sha256(p, profile), sizeof(id.sha256)) == 0 &&
             pl_retirement_concerns(id.application, p, name))

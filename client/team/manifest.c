@@ -128,27 +128,38 @@ static bool is_needless(const struct drafting *d, const struct pl_hold *hold)
            pl_hold_lists_show_obeyed(d->list, d->lists, d->now, d->next, hold->id);
 }
 
-/* The draft's list no longer has a retired build, so only literal profiles need its hold. The
- * request carries each hold that ends, and readmitted builds get that room first. */
+/* The request carries each retirement that ends, so that its signers see the build. */
+static pl_err end_retirement(struct drafting *d, struct pl_wr *documents,
+                             const struct pl_hold *hold)
+{
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
+    if (d->endings == PL_ENDED_RETIREMENTS)
+        return PL_OK;
+    PL_TRY(pl_jcs(&canonical, hold->text));
+    pl_wr_vec(documents, pl_wr_span(&canonical));
+    d->ending[d->endings++] = hold;
+    return pl_wr_end(documents);
+}
+
+/* The draft's list no longer has a retired build, so only literal profiles need its hold. */
 static pl_err choose_retirements(struct drafting *d, struct pl_wr *documents)
 {
     struct pl_build_id build;
-    for (unsigned pass = 0; pass < 2; pass++)
-        for (size_t i = 0; i < d->set.n && d->endings < PL_ENDED_RETIREMENTS; i++) {
-            const struct pl_hold *hold = d->set.at[i];
-            if (!pl_hold_retires(&build, hold) || is_resumed(d, hold) != (pass == 0))
-                continue;
-            if (pass == 1 &&
-                (is_restoring(d) ||
-                 !pl_hold_lists_show_obeyed(d->list, d->lists, d->now, d->next, hold->id) ||
-                 pl_templates_may_admit(&d->templates, &build)))
-                continue;
-            struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
-            PL_TRY(pl_jcs(&canonical, hold->text));
-            pl_wr_vec(documents, pl_wr_span(&canonical));
-            d->ending[d->endings++] = hold;
-        }
-    return pl_wr_end(documents);
+    size_t retirements = 0;
+    for (size_t i = 0; i < d->set.n; i++) {
+        const bool retires = d->set.at[i]->m.subject == PL_API_HOLD_BUILD;
+        retirements += retires;
+        if (retires && is_resumed(d, d->set.at[i]))
+            PL_TRY(end_retirement(d, documents, d->set.at[i]));
+    }
+    for (size_t i = 0; i < d->set.n && retirements - d->endings > PL_RETIREMENTS_KEPT; i++) {
+        const struct pl_hold *hold = d->set.at[i];
+        if (pl_hold_retires(&build, hold) && !is_resumed(d, hold) && !is_restoring(d) &&
+            pl_retirement_may_lapse(hold, d->list, d->lists, d->now) &&
+            !pl_templates_may_admit(&d->templates, &build))
+            PL_TRY(end_retirement(d, documents, hold));
+    }
+    return PL_OK;
 }
 
 static bool is_ending_retirement(const struct drafting *d, const struct pl_hold *hold)

@@ -232,7 +232,8 @@ bool pl_policy_has_literal(const struct pl_policy *p, const struct pl_build_id *
                            struct pl_span born_under)
 {
     for (unsigned i = 0; i < p->profiles; i++)
-        if (memcmp(p->profile[i].sha256, build->sha256, sizeof(build->sha256)) == 0)
+        if (!p->profile[i].refers &&
+            memcmp(p->profile[i].sha256, build->sha256, sizeof(build->sha256)) == 0)
             return pl_retirement_concerns(build->application, p, born_under);
     return false;
 }

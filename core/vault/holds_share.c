@@ -77,7 +77,7 @@ static int by_handle(const void *a, const void *b)
                   (*(const struct record *const *)b)->handle, PL_HOLD_TAG);
 }
 
-/* The live copies that a hold may name, in the order of their handles. */
+/* The copies that holds may concern, in the order of their handles. */
 struct suspects {
     const struct record **at;
     size_t n;
@@ -85,7 +85,13 @@ struct suspects {
 
 static void suspects_free(struct suspects *s) { free(s->at); }
 
-static pl_err find_suspects(struct suspects *out, const struct pl_vault *v)
+static bool may_be_named(const struct pl_vault *v, const struct record *r)
+{
+    return pl_holds_may_name(&v->holds, r) && pl_record_is_live(r);
+}
+
+static pl_err find_suspects(struct suspects *out, const struct pl_vault *v,
+                            bool (*is_suspect)(const struct pl_vault *, const struct record *))
 {
     struct record *step[SCAN_STEP];
     out->at = malloc((v->records.n + 1) * sizeof(const struct record *));
@@ -93,7 +99,7 @@ static pl_err find_suspects(struct suspects *out, const struct pl_vault *v)
     for (size_t n = pl_order_from(&v->order, step, SCAN_STEP, 0); n;
          n = pl_order_from(&v->order, step, SCAN_STEP, step[n - 1]->born + 1))
         for (size_t k = 0; k < n; k++)
-            if (pl_holds_may_name(&v->holds, step[k]) && pl_record_is_live(step[k]))
+            if (is_suspect(v, step[k]))
                 out->at[out->n++] = step[k];
     qsort(out->at, out->n, sizeof(const struct record *), by_handle);
     return PL_OK;
@@ -117,18 +123,23 @@ static unsigned count_lagging(const struct obeyed *o, const struct suspects *s)
     return lagging;
 }
 
-/* The copies whose policy spells out a retired build. A deleted one counts, as it can be restored.
- */
-static unsigned count_literal(const struct pl_vault *v, const struct pl_build_id *build)
+/* The team's copies with a literal profile. A deleted one counts, since it can be restored. */
+static bool has_literal_profile(const struct pl_vault *v, const struct record *r)
 {
-    struct record *step[SCAN_STEP];
+    const struct pl_policy *p = r->policy->policy;
+    bool has = false;
+    (void)v;
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        has |= !pl_profile_is_reference(p, i);
+    return has && pl_copy_can_be_held(r);
+}
+
+static unsigned count_literal(const struct pl_build_id *build, const struct suspects *s)
+{
     unsigned copies = 0;
-    for (size_t n = pl_order_from(&v->order, step, SCAN_STEP, 0); n;
-         n = pl_order_from(&v->order, step, SCAN_STEP, step[n - 1]->born + 1))
-        for (size_t k = 0; k < n; k++)
-            copies += pl_policy_has_literal(step[k]->policy->policy, build,
-                                            pl_copy_born_under(step[k])) &&
-                      pl_copy_can_be_held(step[k]);
+    for (size_t i = 0; i < s->n; i++)
+        copies +=
+            pl_policy_has_literal(s->at[i]->policy->policy, build, pl_copy_born_under(s->at[i]));
     return copies;
 }
 
@@ -156,9 +167,12 @@ pl_err pl_vault_list_holds(struct pl_api_hold_list *out, struct pl_wr *items, si
     const struct holds *h = &v->holds;
     const uint32_t omitted = choose_omitted(h);
     struct suspects suspects PL_CLEANUP(suspects_free) = {0};
+    struct suspects literal PL_CLEANUP(suspects_free) = {0};
     const bool scans = !pl_span_zero(PL_ARR(h->filter));
-    PL_TRY(scans ? find_suspects(&suspects, v) : PL_OK);
-    *out_steps = scans ? v->records.n + SORT_STEPS * suspects.n : 0;
+    PL_TRY(scans ? find_suspects(&suspects, v, may_be_named) : PL_OK);
+    PL_TRY(h->retired ? find_suspects(&literal, v, has_literal_profile) : PL_OK);
+    *out_steps = (scans ? v->records.n : 0) + (h->retired ? v->records.n : 0) +
+                 SORT_STEPS * (suspects.n + literal.n);
     for (size_t i = 0; i < h->n; i++) {
         const struct pl_hold *hold = h->at[i]->hold;
         if (is_unkept_of(hold, roster, omitted))
@@ -166,8 +180,9 @@ pl_err pl_vault_list_holds(struct pl_api_hold_list *out, struct pl_wr *items, si
         struct pl_build_id build;
         const bool retires = pl_hold_retires(&build, hold);
         pl_hold_item_write(items, hold, roster,
-                           retires ? count_literal(v, &build) : count_lagging(h->at[i], &suspects));
-        *out_steps += 1 + (retires ? v->records.n : pl_hold_keys(hold));
+                           retires ? count_literal(&build, &literal)
+                                   : count_lagging(h->at[i], &suspects));
+        *out_steps += 1 + (retires ? literal.n : pl_hold_keys(hold));
     }
     *out = (struct pl_api_hold_list){
         .enough = pl_vault_holds_enough(v), .holds = pl_wr_span(items), .omitted = omitted};

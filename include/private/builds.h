@@ -67,8 +67,6 @@ pl_err pl_team_readmit(struct pl_team *team, const char *application, const uint
  * confirmed it. TEAM_ROLE, TEAM_CHANGE, HOLD_FEW, HOLD_LIMIT. */
 pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const char *name,
                            const uint8_t sha256[32]);
-/* The same for a build of a list. It also discards that build's proposals, if it can. */
-pl_err pl_build_retire(struct pl_hsm *hsm, const struct pl_build *build);
 
 /* For a caller who is no administrator: the holds with which a passkey can retire the build, as a
  * JSON array. It has an object for each passkey of an administrator, with `member`, `statement`,

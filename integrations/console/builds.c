@@ -253,7 +253,7 @@ static pl_err retire(const struct lists *l, const struct pl_build *b, const json
     const char *statement = text_of(body, "statement");
     struct assertion a;
     if (acts_as_administrator(l))
-        return pl_build_retire(l->handle->hsm, b);
+        return pl_hsm_retire_build(l->handle->hsm, b->application, b->name, b->sha256);
     if (!*statement || !assertion_read(&a, body))
         return pl_hsm_explain(PL_FAIL(HOLD_FORGED),
                               "this console needs an administrator's passkey");
@@ -261,8 +261,7 @@ static pl_err retire(const struct lists *l, const struct pl_build *b, const json
                                       (struct pl_bytes){statement, strlen(statement)}, &a.parts);
 }
 
-/* The reply's `note` names a vault that has not confirmed it. The build's promoted proposal is
- * hidden, because it would be pending again once a roster has forgotten the retirement. */
+/* The reply's `note` names a vault that has not confirmed it. */
 struct reply build_retire(const struct call *call)
 {
     struct lists l PL_CLEANUP(lists_close) = {0};
@@ -276,8 +275,6 @@ struct reply build_retire(const struct call *call)
     if (e != PL_OK)
         return reply_error(e, pl_hsm_detail());
     json_t *answer = json_pack("{ss}", "note", pl_hsm_detail());
-    if (!acts_as_administrator(&l))
-        (void)!hide(call->console, b, console_now());
     log_change(call, b, "retire");
     return reply_ok(answer);
 }

@@ -380,7 +380,7 @@ int tool_list_retire(struct tool *t)
     code = confirm_retirement(&l, b);
     if (code >= 0)
         return code;
-    e = pl_build_retire(l.hsm, b);
+    e = pl_hsm_retire_build(l.hsm, b->application, b->name, b->sha256);
     if (e != PL_OK)
         return tool_use_fail(t, b->name, e);
     if (*pl_hsm_detail())

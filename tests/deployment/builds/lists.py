@@ -3,17 +3,22 @@
 
     lists.py PART
 """
+import hashlib
 import json
+import os
 import re
 import sys
 import time
 
 from harness import holds
+from harness.desks import canonical
 from harness.held_team import Team
 from harness.listed_app import ListedApp
 from harness.parcel import Courier
-from harness.reference import Failed, Reference, end, ok, play, read, refused, said, works, write
+from harness.reference import Failed, Reference, end, ok, play, policy, read, refused, said, works, write
 from harness.waiting import approve, ask, waiting
+
+PASSKEY_EXAMPLE = os.path.dirname(os.path.abspath(__file__)) + '/../../../examples/disk-passkey-approval.json'
 
 
 def add_deployer(team):
@@ -28,7 +33,7 @@ def upgrade():
     app.promote(1)
     works('the listed build creates a key', app.create(1, 'release'))
     works('and stores a secret', app.store(1, 'cookie', 'crumbs'))
-    policy = team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json')
+    before = team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json')
 
     told = works('a deployer stages version 2',
                  app.profile_command('ci', 'stage', '--name', 'shop-v2', '--note', 'Adds carts', app.profile(2)))
@@ -54,7 +59,7 @@ def upgrade():
     refused('and creates nothing', app.create(1, 'late'))
     works('version 2 stores another secret', app.store(2, 'later'))
     refused('which version 1 cannot read', app.read(1, 'later'), 'retired')
-    ok('no policy has changed', team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json') == policy)
+    ok('no policy has changed', team.does('ann', 'policy', 'show', '--key', 'shop-signing/release', '--json') == before)
     ok('all is well', team.status()['status'] == 'ok', team.status()['advice'])
 
     log = json.loads(team.does('ann', 'audit', 'read', '--key', 'shop-secret/cookie', '--json'))
@@ -100,7 +105,7 @@ def retirement():
     team.does('ann', 'team', 'suspend', '--all')
     away.kill()
     shown = works('the quorum resumes everything else', team.at('ann', 'team', 'resume', '--all', *team.quorum()))
-    ok('which drops the build from the list, and keeps its hold while a vault is silent',
+    ok('which drops the build from the list, and keeps its hold',
        'Remove the build shop-v1 from the list of the application shop' in shown and 'etirement' not in shown and
        app.states() == [('shop-v1', 'retired'), ('shop-v2', 'listed')], shown)
     team.restart(away)
@@ -122,12 +127,42 @@ def retirement():
     works('a promotion that knows of it does', app.read(1, 'cookie'))
 
     works('Cy retires it for good', app.profile_command('cy', 'retire', '--yes', 'harmless'))
-    shown = app.promote(3)
-    ok('the next roster forgets a retirement that nothing needs', 'Forget the retirement of the build harmless' in shown
-       and all(holds.count_at(host.endpoint) == 0 for host in team.hosts), shown)
-    refused('and the build stays out', app.read(1, 'cookie'), 'denied')
+    app.promote(3)
+    refused('and the next roster keeps it out', app.read(1, 'cookie'), 'retired')
     works('version 2 is retired', app.retire(2))
     ok('the last build is retired with a warning', 'this is the last build' in works('version 3', app.retire(3)))
+
+
+def room():
+    team = Team()
+    app = ListedApp(team, kinds=())
+    app.promote(1)
+    first = team.hosts[0]
+    long_ago = time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(time.time() - 31 * 24 * 3600))
+
+    def retire(name, digest=None, application='shop', **more):
+        hold = holds.Signer(team, 'cy').hold('build', application=application, build=name,
+                                             profile=digest or os.urandom(32).hex(), **more)
+        for host in team.hosts:
+            holds.deliver(host.endpoint, hold)
+        return hold
+
+    def ended(guest):
+        shown = works('a roster follows', team.at('ann', 'team', 'add', f'{guest}={team.join(guest)}', *team.quorum()))
+        return re.findall('END the old retirement of the build ([^ ]+)', shown)
+
+    template = json.loads(read(policy('secret')))['profiles']['billing-v1']
+    retire('in-a-template', hashlib.sha256(canonical(template).encode()).hexdigest(), 'billing', date=long_ago)
+    old = retire('old', date=long_ago)
+    ok('an old retirement stays while there is room', ended('first') == [] and holds.count_at(first.endpoint) == 2)
+    for number in range(66):
+        retire(f'recent-{number}')
+    first.kill()
+    ok('it also stays while a vault is silent', ended('second') == [])
+    team.restart(first)
+    ok('then it ends, but no recent one and none that a template needs',
+       ended('third') == ['old'] and holds.count_at(first.endpoint) == 67)
+    ok('and cannot be brought back', holds.deliver(first.endpoint, old).get('code') == 'hold-stale')
 
 
 def edited(app, name, change):
@@ -192,6 +227,14 @@ def guards():
     refused('and the next roster keeps the hold for that key', app.sign(1, 'release'), 'retired')
     ok('although the list no longer has the build', 'Remove the build shop-v1' in shown, shown)
 
+    passkey = next(principal for group in json.loads(read(PASSKEY_EXAMPLE))['principals'].values()
+                   for principal in group.values() if principal['kind'] == 'passkey')
+    team.does('ann', 'team', 'add', '--passkey', write('passkey.json', json.dumps(passkey)), 'cy', *team.quorum())
+    shown = works("Cy's passkey is withdrawn", team.at('ann', 'team', 'add', '--drop-passkeys', 'cy', *team.quorum()))
+    ok('and the signers are told which retirements that could end',
+       'UNDO any retirement that cy has signed with a withdrawn passkey since' in shown, shown)
+    refused('an earlier one stays', app.sign(1, 'release'), 'retired')
+
     cy, first = holds.Signer(team, 'cy'), json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['vaults'][0]
     create = {'type': 'ed25519', 'policy': json.loads(read(managed).replace('0' * 64, cy.team_id))}
     try:
@@ -252,8 +295,9 @@ def proposals():
     team.does('ann', 'profile', 'promote', '--app', 'shop', '--yes', digest, *team.quorum())
     works('the build is promoted by its digest, and retired', app.retire(2))
     app.promote(3)
-    ok('its proposal does not come back', app.states() == [('shop-v1', 'listed'), ('shop-v3', 'listed')], app.states())
+    ok('its proposal does not come back', app.states() ==
+       [('shop-v1', 'listed'), ('shop-v2', 'retired'), ('shop-v3', 'listed')], app.states())
 
 
 if __name__ == '__main__':
-    play({part.__name__: part for part in (upgrade, retirement, guards, proposals)}[sys.argv[1]], end)
+    play({part.__name__: part for part in (upgrade, retirement, room, guards, proposals)}[sys.argv[1]], end)

@@ -267,6 +267,16 @@ def move_guards():
         guarded['mutability'][guard]['approvals'] = {'of': ['managers/*'], 'at_least': 1, 'fresh_for': '15m'}
     works('a template has a manager', shop.approve('shop-guarded', json.dumps(guarded)))
     works('and a key', shop.create(1, 'guarded', 'shop-guarded.json'))
+    narrow = json.loads(read('shop.json'))
+    narrow['profiles']['shop'] = narrow['profiles'].pop('shop-v1')
+    narrow['principals']['apps']['shop']['profiles'] = ['shop']
+    narrow['operations'][0]['when'] = {'attested': {'profile': 'shop'}}
+    works('a rule requires the build that is named like the application', shop.approve('narrow', json.dumps(narrow)))
+    works('for one key', shop.create(1, 'narrow', 'narrow.json'))
+    done = team.at('ann', 'policy', 'set', '--key=narrow/*', '--application=shop', '--yes')
+    ok('which does not move, since the rule would then admit every build',
+       'rules has a profile named shop' in said(done) and team.does('ben', 'approve', '--json').strip() == '[]',
+       said(done))
     signed = team.approval('ann', *MOVE)
     os.rename(signed[1] + '/templates.json', 'templates.json')
     refused('no key changes before the list is in force', team.at('ann', *MOVE, *signed), 'no key was changed')

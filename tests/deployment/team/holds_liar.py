@@ -1,13 +1,14 @@
 #!/usr/bin/python3
 """Suspensions and freezes while one vault of the reference deployment lies about them."""
 import contextlib
+import json
 import os
 from http import HTTPStatus
 
 from harness import holds, lying
 from harness.desks import b64u, unb64u
 from harness.held_team import Team
-from harness.reference import end, ok, play, refused, said, works, write
+from harness.reference import end, ok, play, read, refused, said, works, write
 
 LIAR = 3  # its index among the hosts
 
@@ -51,6 +52,30 @@ def false_lists(team):
            ('One vault claims that cy' in shown) == ('flood' in name), shown)
         works('the roster changes', apply(team, file))
         refused('and the suspension lasts', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
+    team.does('ann', 'team', 'resume', 'agent1', *team.quorum())
+
+
+def false_description(team):
+    """The requester adds the liar's list to honest ones from before the suspension."""
+    def lists_in(file):
+        return {json.dumps(document['key_list']): document for document in json.loads(read(file))['policies']
+                if 'key_list' in document}
+
+    def name_nobody(listed):
+        item = unb64u(listed['holds'])
+        listed.update(holds=b64u(item[:22] + bytes(2) + item[24:]))
+
+    earlier = lists_in(shown_request(team, team.new_name('user'))[1])
+    team.does('cy', 'team', 'suspend', 'agent1')
+    with editing('sign', 'omitted', name_nobody):
+        team.does('ann', 'team', 'resume', 'agent1', '--out', 'hidden.json')
+    false = {vault: document for vault, document in lists_in('hidden.json').items()
+             if unb64u(document['list']['statement']['holds'])[22:24] == bytes(2)}
+    request = json.loads(read('hidden.json'))
+    request['policies'] = [*{**earlier, **false}.values(), *(d for d in request['policies'] if 'key_list' not in d)]
+    shown = team.does('ben', 'approval', 'show', write('hidden.json', json.dumps(request)))
+    ok('a hold that only the liar describes does not end unseen',
+       len(false) == 1 and 'END 1 hold that too few vaults have described' in shown, shown)
     team.does('ann', 'team', 'resume', 'agent1', *team.quorum())
 
 
@@ -108,6 +133,7 @@ def test():
     team.replace(team.hosts[LIAR], build=build, options=('--build', profile))
     team.does('ann', 'repair', '--all')
     false_lists(team)
+    false_description(team)
     false_receipt(team)
     false_state(team)
     false_refusal(team)
