@@ -94,5 +94,5 @@ pl_err pl_proposals_store(struct pl_register *reg, struct pl_cell *cell,
     for (size_t i = 0; i < all->n; i++)
         pl_wr_vec(&contents, all->at[i].text);
     PL_TRY(pl_wr_end(&contents));
-    return pl_request_record_write(reg, cell, pl_wr_span(&contents));
+    return pl_request_record_share(reg, cell, pl_wr_span(&contents));
 }

@@ -53,8 +53,8 @@ struct pl_span pl_request_contents(const struct pl_value *v)
                                              : pl_payload_file(v->payload, PL_STORE_LABELS);
 }
 
-pl_err pl_request_record_write(struct pl_register *reg, struct pl_cell *cell,
-                               struct pl_span contents)
+static pl_err write_record(struct pl_register *reg, struct pl_cell *cell, struct pl_span contents,
+                           uint32_t hold_s)
 {
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
@@ -64,7 +64,19 @@ pl_err pl_request_record_write(struct pl_register *reg, struct pl_cell *cell,
         PL_TRY(pl_bundle_put(&b, reg->crypto, pl_store_row(PL_STORE_LABELS)->suffix, contents));
         PL_TRY(pl_bundle_write(&payload, &b));
     }
-    return pl_memo_store(reg, cell, pl_wr_span(&payload));
+    return pl_memo_store_for(reg, cell, pl_wr_span(&payload), hold_s);
+}
+
+pl_err pl_request_record_write(struct pl_register *reg, struct pl_cell *cell,
+                               struct pl_span contents)
+{
+    return write_record(reg, cell, contents, PL_HOLD_FOREVER);
+}
+
+pl_err pl_request_record_share(struct pl_register *reg, struct pl_cell *cell,
+                               struct pl_span contents)
+{
+    return write_record(reg, cell, contents, 0);
 }
 
 /* ---- The head -------------------------------------------------------------------------------- */

@@ -45,6 +45,9 @@ struct pl_span pl_request_contents(const struct pl_value *v);
 /* Replaces the value that was read into the cell. Empty contents remove the record. */
 PL_CHECKED pl_err pl_request_record_write(struct pl_register *reg, struct pl_cell *cell,
                                           struct pl_span contents);
+/* Likewise, but every creator may replace the new value. */
+PL_CHECKED pl_err pl_request_record_share(struct pl_register *reg, struct pl_cell *cell,
+                                          struct pl_span contents);
 
 /* A damaged head is complete and has no manifest, so it counts as a forgery. */
 struct pl_request_head pl_request_head_parse(struct pl_span contents);

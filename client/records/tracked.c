@@ -20,17 +20,23 @@ bool pl_memo_begins(struct pl_rd *r, const char *kind)
     return pl_span_zero(pl_rd_bytes(r, HEAD_BYTES)) && pl_span_is(pl_rd_vec(r, strlen(kind)), kind);
 }
 
-pl_err pl_memo_store(struct pl_register *reg, struct pl_cell *cell, struct pl_span contents)
+pl_err pl_memo_store_for(struct pl_register *reg, struct pl_cell *cell, struct pl_span contents,
+                         uint32_t hold_s)
 {
     struct pl_value next = {.removed = !contents.n,
                             .vouched = true,
-                            .hold_s = contents.n ? PL_HOLD_FOREVER : 0,
+                            .hold_s = contents.n ? hold_s : 0,
                             .payload = contents};
     if (cell->committed && pl_span_eq(cell->value.payload, contents))
         return PL_OK;
     memcpy(next.maker, reg->by.maker, sizeof(next.maker));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
     return pl_register_swap_until(reg, cell, &next, 0);
+}
+
+pl_err pl_memo_store(struct pl_register *reg, struct pl_cell *cell, struct pl_span contents)
+{
+    return pl_memo_store_for(reg, cell, contents, PL_HOLD_FOREVER);
 }
 
 bool pl_tracked_is_label(struct pl_span label)

@@ -51,6 +51,9 @@ PL_CHECKED pl_err pl_tracked_write(struct pl_register *reg, struct pl_cell *cell
  * good. Empty contents remove the record. */
 void pl_memo_begin(struct pl_wr *out, const char *kind);
 bool pl_memo_begins(struct pl_rd *r, const char *kind);
+/* Any creator may replace this one after `hold_s`. */
+PL_CHECKED pl_err pl_memo_store_for(struct pl_register *reg, struct pl_cell *cell,
+                                    struct pl_span contents, uint32_t hold_s);
 PL_CHECKED pl_err pl_memo_store(struct pl_register *reg, struct pl_cell *cell,
                                 struct pl_span contents);
 

@@ -161,6 +161,15 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
     return PL_OK;
 }
 
+bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application)
+{
+    const struct pl_api_roster *roster = &builds->holds.roster->m;
+    size_t n = 0;
+    for (size_t i = 0; i < roster->policies.n; i++)
+        n += strcmp(roster->policies.v[i].name, application) == 0;
+    return n > 1;
+}
+
 static void put_build(struct pl_jw *j, const struct pl_build *b)
 {
     static const char *const states[] = {

@@ -36,6 +36,9 @@ void pl_builds_free(struct pl_builds *builds); /* NULL is allowed */
 static inline void pl_builds_cleanup(struct pl_builds **builds) { pl_builds_free(*builds); }
 /* Build i, or NULL after the last. It borrows from the list. */
 const struct pl_build *pl_builds_at(const struct pl_builds *builds, size_t i);
+/* Whether the roster has several templates of this name, so that older keys may lack later builds.
+ */
+bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application);
 /* The list as a JSON array of objects, with the members of struct pl_build. */
 pl_err pl_builds_json(struct pl_hsm_result **out, const struct pl_builds *builds);
 /* The build that a promotion of this name would list: the proposal, or else the listed build, which

@@ -194,7 +194,7 @@ def joiner(x, t):
                                 "statement": tokens(json.dumps(v["statement"])), "log": tokens(log)}
     ids = sorted(views)
     known = {app, x.config["config_root"], c["grant"]["statement"].get("profile_sha256"), c["grant"]["proof"]["jws"]["protected"],
-             v["statement"]["proof"]["jws"]["protected"]}
+             v["statement"]["proof"]["jws"]["protected"], "0" * 64}  # the example's placeholder for a team
     for i, a in enumerate(ids):
         for b in ids[i + 1:]:
             for part in "grant", "policy", "statement", "log":

@@ -349,9 +349,34 @@ int tool_list_promote(struct tool *t)
 
 /* ---- retire ---------------------------------------------------------------------------------- */
 
+static struct pl_span measurements_of(const struct pl_build *b)
+{
+    return b->profile.n ? pl_json_member(tool_span(b->profile), "measurements") : PL_LIT("");
+}
+
+/* A retirement goes by the digest of the whole profile. */
+static void warn_of_twins(const struct list *l, const struct pl_build *b)
+{
+    const struct pl_span own = measurements_of(b);
+    const struct pl_build *other;
+    for (size_t i = 0; own.n && (other = pl_builds_at(l->builds, i)); i++)
+        if (other != b && other->state == PL_BUILD_LISTED &&
+            pl_span_eq(own, measurements_of(other)))
+            tool_note(l->t,
+                      "WARNING: %s has the same measurements, and admits this program until you "
+                      "retire it too",
+                      other->name);
+}
+
 static int confirm_retirement(const struct list *l, const struct pl_build *b)
 {
     char question[256];
+    warn_of_twins(l, b);
+    if (pl_builds_has_older_template(l->builds, b->application))
+        tool_note(l->t,
+                  "WARNING: keys from an earlier template of %s lack the later builds, and may be "
+                  "left without any; `pleiad status` names them, and the command that moves them",
+                  b->application);
     if (b->state == PL_BUILD_LISTED && count_in_state(l, PL_BUILD_LISTED) == 1)
         tool_note(l->t,
                   "WARNING: this is the last build of %s, so the application cannot use its keys "

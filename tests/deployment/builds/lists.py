@@ -128,8 +128,12 @@ def retirement():
 
     works('Cy retires it for good', app.profile_command('cy', 'retire', '--yes', 'harmless'))
     app.promote(3)
-    refused('and the next roster keeps it out', app.read(1, 'cookie'), 'retired')
-    works('version 2 is retired', app.retire(2))
+    refused('and the next roster drops it from the list', app.read(1, 'cookie'), 'denied')
+    strict = write('strict.profile', json.dumps({**json.loads(read(app.profile(2))), 'min_svn': 0}))
+    team.does('ann', 'profile', 'promote', '--app', 'shop', '--name', 'twin', strict, '--yes', *team.quorum())
+    said_then = works('version 2 is retired', app.retire(2))
+    ok('with a warning of its twin', 'twin has the same measurements' in said_then, said_then)
+    works('which is retired too', app.profile_command('cy', 'retire', '--yes', 'twin'))
     ok('the last build is retired with a warning', 'this is the last build' in works('version 3', app.retire(3)))
 
 
@@ -288,6 +292,11 @@ def proposals():
     ok('none of that has left a request', waiting(team) == [])
     ok('the proposal is no key or secret', team.status()['status'] == 'ok' and
        'pleiad.builds' not in team.does('ann', 'key', 'list'))
+
+    works('another creator stages beside it', stage('agent1', 'shop-v4', 4))
+    works('an administrator discards that', app.profile_command('ann', 'revoke', 'shop-v4'))
+    works('and a creator still stages after them', stage('agent1', 'shop-v4', 4))
+    works('and discards it', app.profile_command('agent1', 'revoke', 'shop-v4'))
 
     team.does('ann', 'team', 'remove', 'ci', *team.quorum())
     ok("a leaver's proposal is void", app.states() == [('shop-v1', 'listed')], app.states())

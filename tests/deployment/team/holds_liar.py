@@ -58,8 +58,8 @@ def false_lists(team):
 def false_description(team):
     """The requester adds the liar's list to honest ones from before the suspension."""
     def lists_in(file):
-        return {json.dumps(document['key_list']): document for document in json.loads(read(file))['policies']
-                if 'key_list' in document}
+        return {document['list']['statement']['vault_id']: document
+                for document in json.loads(read(file))['policies'] if 'key_list' in document}
 
     def name_nobody(listed):
         item = unb64u(listed['holds'])

@@ -193,7 +193,8 @@ def retirement():
     team.does('ann', 'dev', 'up', '--team', '--no-maintainer')
     refused('the vaults keep the retirement over a restart', app.sign(1, 'release'), 'retired')
     team.does('ann', 'team', 'add', '--group', 'later', 'ben', *team.quorum())
-    ok('and the next roster drops the build', b.states() == [('shop-v2', 'listed')], b.states())
+    ok('and the next roster keeps the retirement', b.states() == [('shop-v1', 'retired'), ('shop-v2', 'listed')],
+       b.states())
 
 
 def own_key():
