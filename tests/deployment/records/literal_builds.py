@@ -239,6 +239,8 @@ def move():
     note, = shop.notes()
     ok('the status names the key of the old template', note.startswith('shop/later: the listed build shop-v2')
        and not shop.signs(2, 'later'), note)
+    refused('and a retirement warns of such keys', team.at('cy', 'profile', 'retire', '--app=shop', 'shop-v1'),
+            'keys from an earlier template')
     refused('its remedy says what the key gains', team.at('ann', *shlex.split(re.search('`pleiad (.*)`', note)[1]),
             '--yes'), 'ALSO shop-v2', '1 waiting for approval')
     works('and needs one approval', shop.approve_waiting())
