@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "pleiad/team.h"
 #include "private/cleanup.h"
+#include "tools/cli/asking.h"
 #include "tools/cli/each_change.h"
 #include "tools/profile.h"
 #include "tools/profile/literal_holds.h"
@@ -238,7 +239,7 @@ static int change_templates(struct job *j, int code)
                             : -1;
     const bool commits = is_done && failure < 0 && j->templates.adds && !tool_text(t, "identity");
     if (!commits || tool_names_single_keys(e))
-        tool_templates_offer(&j->templates, t);
+        tool_templates_offer(&j->templates, e);
     if (commits) /* the keys have the build, so a roster that waits for others is no failure */
         (void)tool_templates_commit(&j->templates, t);
     return failure;
@@ -269,7 +270,7 @@ static int run(struct tool *t, const struct pl_stage_spec *spec, struct tool_cha
     const int code = tool_change_run(&j.each, t, &change);
     const int failure = change.request ? change_templates(&j, code) : -1;
     if (!change.request)
-        tool_templates_offer(&j.templates, t);
+        tool_templates_offer(&j.templates, &j.each);
     return failure >= 0 ? failure : j.holds_failure ? j.holds_failure : code;
 }
 
@@ -536,16 +537,31 @@ static bool is_last_build(struct pl_span policy, const char *build)
     return n && pl_json_member(policy, "profiles").n == strlen("{\"\":}") + strlen(build) + n;
 }
 
+static bool retires_last_build(const struct tool_changing *k)
+{
+    const struct pl_admin_vault *v;
+    for (size_t i = 0; (v = pl_admin_vault_at(k->admin, i)); i++)
+        if (v->policy.n && is_last_build(tool_span(v->policy), k->each->t->args[0]))
+            return true;
+    return false;
+}
+
 static pl_err plan_retirement(const struct tool_changing *k)
 {
-    const char *build = k->each->t->args[0];
-    const struct pl_admin_vault *v;
-    PL_TRY(pl_admin_plan_retire(k->admin, build));
-    for (size_t i = 0; (v = pl_admin_vault_at(k->admin, i)); i++)
-        if (v->policy.n && is_last_build(tool_span(v->policy), build))
-            k->key->warning = "WARNING: this is the key's last build, so no application can use it "
-                              "until another is promoted";
+    PL_TRY(pl_admin_plan_retire(k->admin, k->each->t->args[0]));
+    if (retires_last_build(k))
+        k->key->warning = "WARNING: this is the key's last build, so no application can use it "
+                          "until another is promoted";
     return PL_OK;
+}
+
+static int ask_about_last_build(const struct tool_changing *k)
+{
+    struct tool *t = k->each->t;
+    const int code = load(k);
+    const bool asks = code < 0 && tool_is_typed(t) && !tool_nth_if_taken(t, "request", 0) &&
+                      retires_last_build(k);
+    return asks ? tool_confirm(t, "Retire it anyway?") : code;
 }
 
 static pl_err sort_retirement(const struct tool_changing *k)
@@ -647,7 +663,7 @@ int tool_profile_retire(struct tool *t)
                    .plan = plan_retirement,
                    .request = draft_template,
                    .apply = apply,
-                   .one = {load, print_retired, NULL},
+                   .one = {ask_about_last_build, print_retired, NULL},
                    .list = {sort_retirement, "Retire the profile of these keys?", "retired"},
                    .survey = survey_for_retirement,
                    .begin = sign_holds,

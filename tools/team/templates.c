@@ -120,11 +120,51 @@ static pl_err save(char path[static PATH_MAX], const char *folder,
     return pl_file_write(path, pl_span_str(draft->policy), 0644, PL_FILE_REPLACE);
 }
 
-void tool_templates_offer(struct tool_templates *all, const struct tool *t)
+static pl_err is_approved(bool *out, const struct tool *t, const char *path)
 {
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_templates approved PL_CLEANUP(pl_templates_free) = {0};
+    struct pl_policy *policy;
+    PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
+    PL_TRY(tool_member_hsm(&hsm, t));
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_policy_load(&policy, c, pl_wr_span(&text), NULL));
+    pl_templates_list(&approved, hsm);
+    const pl_err e = pl_templates_offer(&approved, policy);
+    pl_policy_free(policy);
+    *out = false;
+    for (size_t i = 0; i < approved.n; i++)
+        *out |= approved.at[i].policy != NULL;
+    return e;
+}
+
+/* Builds need an approved template's file to create keys. A file that cannot be judged is kept. */
+static bool must_stay(const struct tool *t, const char *path)
+{
+    bool approved;
+    return tool_exists(path) && (is_approved(&approved, t, path) != PL_OK || approved);
+}
+
+static pl_err save_beside_approved(char path[static PATH_MAX], const struct tool *t,
+                                   const struct tool_template *draft)
+{
+    const char *folder = tool_home_name(t);
+    (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
+    for (unsigned n = 1; must_stay(t, path); n++)
+        (void)snprintf(path, PATH_MAX, "%s/%s.draft-%u.template", folder, draft->name, n);
+    return pl_file_write(path, pl_span_str(draft->policy), 0644, PL_FILE_REPLACE);
+}
+
+void tool_templates_offer(struct tool_templates *all, const struct tool_each *each)
+{
+    const struct tool *t = each->t;
     char path[PATH_MAX];
     for (const struct tool_template *d = all->draft; d < all->draft + all->n; d++) {
-        const pl_err e = save(path, tool_home_name(t), d);
+        const bool replaces = !all->adds && tool_selects_application(each, d->name);
+        const pl_err e =
+            replaces ? save(path, tool_home_name(t), d) : save_beside_approved(path, t, d);
         if (e != PL_OK)
             (void)tool_fail(t, path, e);
         else

@@ -55,8 +55,9 @@ void tool_templates_add(struct tool_templates *all, const struct tool *t, struct
 /* Likewise adds the end of the retirements that would stop the build which the plan promotes. */
 void tool_templates_readmit(struct tool_templates *all, const struct tool *t,
                             struct pl_admin *admin);
-/* Writes each draft to the member's folder, says how to approve it, and forgets it. */
-void tool_templates_offer(struct tool_templates *all, const struct tool *t);
+/* Writes each draft to the member's folder, says how to approve it, and forgets it. The file of an
+ * approved template is replaced only if a build is retired from its whole application. */
+void tool_templates_offer(struct tool_templates *all, const struct tool_each *each);
 /* Signs the request for the roster, and writes the drafts to the folder. *out is NULL if the roster
  * needs no change. Close it in any case. */
 PL_CHECKED pl_err tool_templates_draft(struct pl_approval **out, const struct tool_templates *all,

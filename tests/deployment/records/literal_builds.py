@@ -119,9 +119,12 @@ def promotion():
     ok('the signer sees that templates are added, and none withdrawn',
        shown.count('The present one stays approved') == 2 and 'Withdraw' not in shown and shop.versions() == 2, shown)
     check_both_work(shop)
+    works('a build is retired from one key', team.at('ann', 'profile', 'retire', '--key', 'shop/orders', 'shop-v1'))
+    ok('which leaves its draft beside the approved file',
+       list(json.loads(read(f'{HOME}/shop.draft-1.template'))['profiles']) == ['shop-v2'])
     works('version 2 creates one with the new file', shop.create(2, 'newest', new_template()))
     ok("the status names the key of the old template's builds",
-       [note.split(':')[0] for note in shop.notes()] == ['shop/later'], shop.notes())
+       [note.split(':')[0] for note in shop.notes() if 'retired' not in note] == ['shop/later'], shop.notes())
     first = shutil.copy('shop.json', 'first.json')
     done = shop.approve('shop', read(new_template()))
     ok('`team add` withdraws the other template', shop.versions() == 1 and re.search(
@@ -183,11 +186,12 @@ def without_holds():
     shop.promote(2)
     ok('a promotion adds a template on such a team too', shop.versions() == 2)
     refused('it has no lists', shop.team.at('ann', *MOVE), 'team upgrade')
-    done = works('a retirement removes the build from the keys', shop.retire(1))
+    done = works('a retirement removes the build from the keys',
+                 shop.team.at('ann', 'profile', 'retire', *KEYS, '--yes', 'shop-v1'))
     ok('and asks for a new template', 'team add --policy' in done and not shop.signs(1)
        and any('template admits the retired build shop-v1' in note for note in shop.notes()), done)
     for name in 'shop', 'shop-secrets':
-        shop.approve(name, read(f'{HOME}/cy/{name}.template'))
+        shop.approve(name, read(f'{HOME}/{name}.template'))
     ok('which replaces both old ones', shop.versions() == 1 and not shop.notes(), shop.notes())
 
 

@@ -6,6 +6,7 @@ import sys
 
 from harness.constellation import holders, stop
 from harness.reference import APP, HOME, Reference, end, ok, play, policy, read, said, write
+from harness.waiting import Typed
 
 team = None
 
@@ -26,12 +27,16 @@ def says(title, status, text, *command, who='ann'):
 
 def last_build():
     build, = json.loads(read(policy('disk')))['profiles']
-    for name in 'named', 'json', 'matched', 'listed', 'spare':
+    for name in 'named', 'json', 'matched', 'listed', 'spare', 'typed':
         disk(name)
     retire = 'profile', 'retire', build, '--key'
     says('a named key warns of its last build, and asks nothing', 0, 'last build', *retire, 'disk/named')
     says('so does one with --json', 0, 'last build', *retire, 'json.img', '--json')
-    says('so does a pattern', 0, 'last build', *retire, 'disk/mat*', '--yes')
+    for answer, status in ('no', 1), ('yes', 0):
+        ann = Typed(team, 'ann', *retire, 'disk/typed', typing=answer + '\n')
+        ok(f'at a terminal it asks first, and follows the answer {answer}',
+           ann.ends() == status and 'Retire it anyway?' in ann.screen, ann.screen)
+    says('a pattern warns too', 0, 'last build', *retire, 'disk/mat*', '--yes')
     done = says('so does a pattern with --json', 0, 'last build', *retire, 'disk/lis*', '--yes', '--json')
     ok('and names the key', 'disk/listed' in done.stderr and json.loads(done.stdout), said(done))
     profile = write('v2.profile', team.does('ann', 'sim', 'measure', '--as', 'v2', '--', team.program))
