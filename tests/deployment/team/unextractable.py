@@ -4,6 +4,7 @@
 The changes and the move first succeed with a key under the default policy."""
 import json
 import os
+import re
 import shutil
 import sys
 
@@ -120,6 +121,10 @@ def sealed():
     for key in KEYS:
         works(f'one command creates the {key} key', create(team, key))
     ok('the shared key has four members', len(holders('shared')) == 4)
+    status = team.does('ann', 'status')
+    ok('the status calls only the default key AT RISK', ' - default: AT RISK' in status and '1 item AT RISK' in status,
+       status)
+    ok('and names the key that has no copy to spare', re.search(r' - .*whole.*: .*spare', status), status)
     policy_changes(team)
     exports(team)
     moves(team, add_quorums_build(team))
