@@ -1,8 +1,12 @@
 /* pleiad audit read: what the log of each vault says of a key. */
 #include "ledger/ledger.h"
 #include "platform/platform.h"
+#include "pleiad/team.h"
+#include "private/deletions.h"
 #include "tools/audit.h"
 #include "tools/audit_key.h"
+#include "tools/cli/keys.h"
+#include "tools/cli/tracked.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -174,14 +178,36 @@ static pl_err read_all(struct reading *r, struct audit_key *k)
     return all;
 }
 
-int audit_read(struct tool *t)
+/* An application's name, such as shop/api-token, passes to each new value of a given secret. */
+static void name_predecessors(const struct tool *t)
+{
+    struct pl_health *inventory = NULL;
+    char name[PL_DELETED_NAME_SIZE], start[PL_DELETED_NAME_SIZE];
+    const void *cursor = NULL;
+    const char *key = tool_text(t, "key");
+    if (!key || !strchr(key, '/') || tool_exists(key) || tool_many_keys(t) ||
+        !pl_team_is_folder(tool_home_name(t)) || tool_job_who(t, TOOL_OWNER) != TOOL_OWNER)
+        return;
+    (void)fflush(stdout);
+    (void)snprintf(start, sizeof(start), "%s.deleted-", key);
+    const pl_err e = tool_tracked_inventory(&inventory, t, 0);
+    if (e != PL_OK)
+        tool_note(t, "cannot tell whether this name had an earlier value: %s", pl_error_text(e));
+    while (e == PL_OK && pl_inventory_next_deleted(name, inventory, &cursor).n)
+        if (strncmp(name, start, strlen(start)) == 0)
+            tool_note(t,
+                      "this history lacks an earlier value of %s; read it with `pleiad audit read "
+                      "--key %s`",
+                      key, name);
+    pl_health_free(inventory);
+}
+
+static int read_one(struct tool *t)
 {
     static const char *const heads[COLUMNS] = {"VAULT", "INDEX", "WHEN",   "WHAT",
                                                "BY",    "RULE",  "PROVED", "REASON"};
     static struct audit_key k;
     const char *folder = tool_text(t, "save");
-    if (audit_is_merged(t))
-        return audit_merged(t, false);
     int code = audit_key_open(&k, t);
     pl_err e = code < 0 && folder ? make_folder(folder) : PL_OK;
     if (e != PL_OK)
@@ -199,5 +225,13 @@ int audit_read(struct tool *t)
         pl_wr_free(&r.json);
     }
     audit_key_close(&k);
+    return code;
+}
+
+int audit_read(struct tool *t)
+{
+    const int code = audit_is_merged(t) ? audit_merged(t, false) : read_one(t);
+    if (code == TOOL_DONE)
+        name_predecessors(t);
     return code;
 }

@@ -5,6 +5,7 @@ import glob
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -299,6 +300,11 @@ def replacing():
     shown = works('a colleague approves', approve(team, 'ben', second))
     ok('who is told of the deletions', 'asks to delete' in shown, shown)
     team.reads('the application gets the new value', 'second')
+    for options in (), ('--since', '2020-01-01'):
+        done = team.at('cy', 'audit', 'read', '--key', TOKEN, *options)
+        earlier = re.findall(r'earlier value .* --key (\S+)`', done.stderr)
+        ok('its audit names the earlier value, which has the earlier reads',
+           any('share was released' in team.does('cy', 'audit', 'read', '--key', name) for name in earlier), said(done))
     for who in 'ann', 'ben', 'cy':
         works(f"{who}'s folder follows", team.at(who, 'key', 'status', '--key', TOKEN))
     team.is_well('the status is well')
