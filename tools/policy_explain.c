@@ -157,12 +157,10 @@ static pl_err ask_listed(struct tool *t, struct tool_job *j, const uint8_t handl
     return result;
 }
 
+/* For a member of the team, who has no grant. */
 static int explain_owned(struct tool *t, struct job *job, const uint8_t handle[static 16])
 {
     struct tool_job *j = &job->s.j;
-    if (!tool_text(t, "refused"))
-        return tool_usage(
-            t, "a data owner's key takes only --refused; `pleiad grant show` prints its policy");
     j->identity = tool_text(t, "identity");
     int code = name_refusal(t, job);
     if (code < 0)
@@ -181,9 +179,13 @@ int tool_policy_explain_run(struct tool *t)
 {
     struct job j PL_CLEANUP(job_end) = {.s = {.name = tool_text(t, "name")}};
     uint8_t handle[16];
-    if (read_owned_handle(handle, t))
+    const bool has_grant = tool_anchor_is_grant(t), is_owned = read_owned_handle(handle, t);
+    if (is_owned && !tool_text(t, "refused"))
+        return tool_usage(
+            t, "a data owner's key takes only --refused; `pleiad grant show` prints its policy");
+    if (is_owned && !has_grant)
         return explain_owned(t, &j, handle);
-    int code = tool_seats_begin(t, &j.s);
+    int code = is_owned ? tool_seats_begin_owned(t, &j.s) : tool_seats_begin(t, &j.s);
     if (code < 0)
         code = tool_text(t, "refused") ? name_refusal(t, &j) : name_request(t, &j);
     if (code >= 0)

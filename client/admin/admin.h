@@ -95,13 +95,15 @@ PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
 /* ---- owned.c --------------------------------------------------------------------------------- */
 
 /* Opens a->key.descriptor under the grant of a->hsm, and asks the listed vaults which of them have
- * the key. Call it between pl_admin_enter() and pl_admin_leave(), like the next two. */
+ * the key. Call it between pl_admin_enter() and pl_admin_leave(), like the next three. */
 PL_CHECKED pl_err pl_admin_find_owned(struct pl_admin *a);
 /* Fills a->report with the state of each copy. */
 PL_CHECKED pl_err pl_admin_owned_status(struct pl_admin *a);
 /* pl_vault_call() for a GET at vault i, whose evidence the grant must accept. */
 PL_CHECKED pl_err pl_admin_owned_get(struct pl_answer *out, struct pl_admin *a, size_t i,
                                      const char *path);
+/* Asks each copy to decode a refusal's id. Fills a->answer and a->step, as pl_admin_ask() does. */
+PL_CHECKED pl_err pl_admin_owned_explain(struct pl_admin *a, const char *refused);
 
 /* ---- policy.c -------------------------------------------------------------------------------- */
 

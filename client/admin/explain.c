@@ -71,7 +71,8 @@ static pl_err explain(struct pl_admin *a, const struct pl_admin_question *given,
                      : set_member(&q, 0, "refused", given->refused));
     if (given->op && a->document.n)
         PL_TRY(set_parameter(&q, a, pl_op_of(pl_span_str(given->op))));
-    PL_TRY(pl_admin_ask(a, &q.ask, o));
+    PL_TRY(a->owned && given->refused ? pl_admin_owned_explain(a, given->refused)
+                                      : pl_admin_ask(a, &q.ask, o));
     a->report = a->step;
     for (size_t i = 0; i < a->report.vaults; i++)
         take_answer(a, i);

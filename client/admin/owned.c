@@ -97,3 +97,31 @@ pl_err pl_admin_owned_get(struct pl_answer *out, struct pl_admin *a, size_t i, c
     PL_TRY(pl_result_check(r.answer[0]));
     return pl_answer_keep(out, r.answer[0]->status, pl_span(r.answer[0]->bytes, r.answer[0]->n));
 }
+
+pl_err pl_admin_owned_explain(struct pl_admin *a, const char *refused)
+{
+    uint8_t body[96];
+    struct pl_wr w = pl_wr_fixed(body, sizeof(body));
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '{');
+    pl_jw_put_text(&j, "refused", refused);
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&w));
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = a->owned->replica,
+                                                   .vaults = pl_first_vaults(a->owned->replicas),
+                                                   .method = "POST",
+                                                   .path = "/policy/explain",
+                                                   .body = pl_wr_span(&w),
+                                                   .repeatable = true,
+                                                   .deadline_ms = a->key.deadline_ms,
+                                                   .report = &a->step};
+    a->step = (struct pl_report){.vaults = a->owned->replicas};
+    PL_TRY(pl_round_run_as(&r, a->app, a->key.anchor));
+    for (size_t i = 0; i < a->owned->replicas; i++) {
+        const struct pl_hsm_result *got = r.answer[i];
+        pl_answer_free(&a->answer[i]);
+        if (!a->step.vault[i].why)
+            PL_TRY(pl_answer_keep(&a->answer[i], got->status, pl_span(got->bytes, got->n)));
+    }
+    return PL_OK;
+}

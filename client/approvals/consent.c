@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+enum { DIGEST_SHOWN = 4 }; /* bytes */
+
 static void say_all(struct pl_wr *w, const char *const *part)
 {
     for (; *part; part++)
@@ -23,11 +25,32 @@ static const char *separator(uint32_t all, uint32_t left, const char *last)
 
 static bool are_several(uint32_t set) { return (set & (set - 1)) != 0; }
 
-static void say_builds(struct pl_wr *w, const struct pl_policy *p, uint32_t builds)
+static bool is_same_build(const struct pl_policy *p, size_t i, const struct pl_policy *other,
+                          size_t k)
 {
-    for (uint32_t left = builds; left; left &= left - 1)
-        SAY(w, separator(builds, left, " and "),
-            pl_policy_profile_name(p, (size_t)__builtin_ctz(left)));
+    return memcmp(pl_policy_profile_sha256(p, i), pl_policy_profile_sha256(other, k), 32) == 0;
+}
+
+static bool has_namesake(const struct pl_policy *p, size_t i, const struct pl_policy *other)
+{
+    for (size_t k = 0; k < pl_policy_profiles(other); k++)
+        if (strcmp(pl_policy_profile_name(p, i), pl_policy_profile_name(other, k)) == 0)
+            return !is_same_build(p, i, other, k);
+    return false;
+}
+
+/* A name that `other` gives to a different build is followed by the start of the digest. */
+static void say_builds(struct pl_wr *w, const struct pl_policy *p, uint32_t builds,
+                       const struct pl_policy *other)
+{
+    for (uint32_t left = builds; left; left &= left - 1) {
+        const size_t i = (size_t)__builtin_ctz(left);
+        char digest[2 * DIGEST_SHOWN + 1];
+        pl_hex(digest, pl_span(pl_policy_profile_sha256(p, i), DIGEST_SHOWN));
+        SAY(w, separator(builds, left, " and "), pl_policy_profile_name(p, i));
+        if (has_namesake(p, i, other))
+            SAY(w, " (", digest, ")");
+    }
 }
 
 static uint32_t all_builds(const struct pl_policy *p)
@@ -41,7 +64,7 @@ static uint32_t builds_not_in(const struct pl_policy *p, const struct pl_policy 
     uint32_t builds = all_builds(p);
     for (size_t i = 0; i < pl_policy_profiles(p); i++)
         for (size_t k = 0; k < pl_policy_profiles(other); k++)
-            if (memcmp(pl_policy_profile_sha256(p, i), pl_policy_profile_sha256(other, k), 32) == 0)
+            if (is_same_build(p, i, other, k))
                 builds &= ~(UINT32_C(1) << i);
     return builds;
 }
@@ -75,7 +98,7 @@ pl_err pl_consent_say_access(struct pl_wr *out, const struct pl_policy *p)
     }
     SAY(out, " The application ", terms->app, is_signed(p) ? " may " : " asks to ", purpose(p),
         are_several(builds) ? ", with its builds " : ", with its build ");
-    say_builds(out, p, builds);
+    say_builds(out, p, builds, p);
     SAY(out, ".");
     return pl_wr_end(out);
 }
@@ -107,13 +130,13 @@ static void say_request(struct pl_wr *w, const struct pl_policy *was, const stru
     if (added) {
         SAY(w, " The application ", pl_policy_data_owner(is)->app, " asks to ", purpose(is),
             are_several(added) ? " with the new builds " : " with a new build, ");
-        say_builds(w, is, added);
+        say_builds(w, is, added, was);
         SAY(w, ".");
     }
     if (!dropped)
         return;
     SAY(w, " If you agree, the present ", are_several(dropped) ? "builds " : "build ");
-    say_builds(w, was, dropped);
+    say_builds(w, was, dropped, is);
     SAY(w, are_several(dropped) ? " lose their access." : " loses its access.");
 }
 
@@ -133,7 +156,7 @@ pl_err pl_consent_say_change(struct pl_wr *out, const struct pl_policy *was,
     if (c.rules || out->n == start)
         SAY(out, " The provider asks to change the rules of your key; read the details first.");
     SAY(out, " If you decline, ");
-    say_builds(out, was, all_builds(was));
+    say_builds(out, was, all_builds(was), is);
     SAY(out, are_several(all_builds(was)) ? " keep their access." : " keeps its access.");
     return pl_wr_end(out);
 }

@@ -123,6 +123,16 @@ static int parse_member(struct draft *d, struct member *out, const struct group 
     return -1;
 }
 
+/* How many of the first n values of --app are builds of the application with this name. */
+static unsigned count_builds(struct draft *d, const char *name, unsigned n)
+{
+    unsigned builds = 0;
+    struct member m;
+    for (unsigned i = 0; i < n; i++)
+        builds += parse_member(d, &m, &apps, i) < 0 && strcmp(m.name, name) == 0;
+    return builds;
+}
+
 /* Appends a JSON file as one line. */
 static pl_err put_file(struct draft *d, const char *path)
 {
@@ -149,8 +159,12 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
     uint8_t digest[32];
     char hex[65];
     if (g == &apps) {
-        put(d, "{ \"kind\": \"tee\", \"profiles\": [\"%s%s\"] }", m->name,
+        const unsigned builds = count_builds(d, m->name, count(d, &apps));
+        put(d, "{ \"kind\": \"tee\", \"profiles\": [\"%s%s\"", m->name,
             d->application ? "" : "-v1");
+        for (unsigned version = 2; version <= builds; version++)
+            put(d, ", \"%s-v%u\"", m->name, version);
+        put(d, "] }");
         return PL_OK;
     }
     const char *kind = d->team.team ? tool_team_kind(&d->team, m->path) : NULL;
@@ -195,6 +209,34 @@ static void put_team_group(struct draft *d, const char *name, const char *after)
         name, 0, after);
 }
 
+/* Reports a bad name before count_builds() would report it again. */
+static int check_names(struct draft *d, const struct group *g)
+{
+    struct member m;
+    int code = -1;
+    for (unsigned i = 0; code < 0 && i < count(d, g); i++)
+        code = parse_member(d, &m, g, i);
+    return code;
+}
+
+static int put_members(struct draft *d, const struct group *g)
+{
+    const unsigned n = count(d, g);
+    int code = check_names(d, g);
+    for (unsigned i = 0; code < 0 && i < n; i++) {
+        struct member m;
+        code = parse_member(d, &m, g, i);
+        if (code >= 0 || (g == &apps && count_builds(d, m.name, i)))
+            continue;
+        put(d, "%s\n      \"%s\": ", i ? "," : "", m.name);
+        const pl_err e = put_principal(d, g, &m);
+        if (e != PL_OK)
+            return tool_fail(d->t, m.path, e);
+    }
+    put(d, "%s", n ? "\n    }" : "");
+    return code;
+}
+
 static int put_group(struct draft *d, const struct group *g)
 {
     const unsigned n = count(d, g);
@@ -205,18 +247,7 @@ static int put_group(struct draft *d, const struct group *g)
         put_team_group(d, "auditors", ",");
     if (has_admins)
         put_team_group(d, "admins", n ? "," : "\n    }");
-    for (unsigned i = 0; i < n; i++) {
-        struct member m;
-        const int code = parse_member(d, &m, g, i);
-        if (code >= 0)
-            return code;
-        put(d, "\n      \"%s\": ", m.name);
-        const pl_err e = put_principal(d, g, &m);
-        if (e != PL_OK)
-            return tool_fail(d->t, m.path, e);
-        put(d, "%s", i + 1 < n ? "," : "\n    }");
-    }
-    return -1;
+    return put_members(d, g);
 }
 
 static int put_reference(struct draft *d)
@@ -240,7 +271,8 @@ static int put_profiles(struct draft *d)
         const int code = parse_member(d, &m, &apps, i);
         if (code >= 0)
             return code;
-        put(d, "%s\n    \"%s-v1\": ", i == 0 ? "  \"profiles\": {" : ",", m.name);
+        put(d, "%s\n    \"%s-v%u\": ", i == 0 ? "  \"profiles\": {" : ",", m.name,
+            count_builds(d, m.name, i + 1));
         const pl_err e = put_file(d, m.path);
         if (e != PL_OK)
             return tool_fail(d->t, m.path, e);
@@ -435,7 +467,8 @@ static const char *source_of(struct draft *d, const char *pointer)
             char own[96];
             if (parse_member(d, &m, groups[g], i) >= 0)
                 return NULL;
-            const int n = groups[g] == &apps ? snprintf(own, sizeof(own), "/profiles/%s-v1", m.name)
+            const int n = groups[g] == &apps ? snprintf(own, sizeof(own), "/profiles/%s-v%u",
+                                                        m.name, count_builds(d, m.name, i + 1))
                                              : snprintf(own, sizeof(own), "/principals/%s/%s",
                                                         groups[g]->word, m.name);
             if (strncmp(pointer, own, (size_t)n) == 0 && (!pointer[n] || pointer[n] == '/'))

@@ -376,14 +376,15 @@ def words():
         'The application notes asks to read your data, with its build notes-v1.\nOnly these builds can read'), first)
     text = asked(team, alice, both)
     ok('so does a later one', text.startswith('The application notes asks to read your data with a new build, '
-                                              'notes1-v1. If you decline, notes-v1 keeps its access.\n'), text)
+                                              'notes-v2. If you decline, notes-v1 keeps its access.\n'), text)
     ok('neither shows a digest or policy text', not re.search('[0-9a-f]{32}|WIDENS|/principals', first + text))
     details = team.at('alice', 'grant', 'amend', alice.grant, '--policy', both, '--details').stderr
-    ok('--details does', shown(team, both)['profiles']['notes1-v1']['measurements']['mrenclave'][0] in details
+    ok('--details does', shown(team, both)['profiles']['notes-v2']['measurements']['mrenclave'][0] in details
        and 'WIDENS' in details, details)
     text = asked(team, alice, team.template(V2))
-    ok('a new build is not hidden by the name of an old one',
-       'a new build, notes-v1. If you agree, the present build notes-v1 loses its access.' in text, text)
+    names = re.search(r'a new build, (notes-v1 \(\w{8}\))\. If you agree, the present build (notes-v1 \(\w{8}\)) loses '
+                      r'its access\. If you decline, \2 keeps', text)
+    ok('two builds of one name are told apart', names and names[1] != names[2], text)
     wider = json.loads(read(both))
     wider['principals']['auditors']['eve'] = {'kind': 'key', 'spki_sha256': 'ee' * 32}
     ok('nor is a change of the rules by a new build', 'change the rules' in asked(team, alice, team.file(wider)))
@@ -425,6 +426,12 @@ def own_log():
     ok('and a use at a vault that the descriptor does not name', done.returncode == 0 and uses == [spare], said(done))
     done = ask('audit', 'verify')
     ok('the logs verify', done.returncode == 0, said(done))
+    number = re.search(r'(?:request id |--refused[ =])([\w-]{22})', alice.read(V2).stderr)[1]
+    explain = 'policy', 'explain', '--refused=' + number
+    done = ask(*explain)
+    ok('the owner learns why a build is refused',
+       done.returncode == 0 and "does not list this program's measurement" in done.stdout, said(done))
+    fails('another owner does not', ask(*explain, user=bob), 'DENIED')
     alice.decides('--state', 'frozen')
     ok('a freeze shows at all four copies', list(states().values()) == ['frozen'] * 4, states())
     for command in ('key', 'status'), ('audit', 'read'):

@@ -42,7 +42,7 @@ class Provider(Reference):
         self.approve(self.first)
 
     def template(self, *builds):
-        apps = [f'--app=notes{i or ""}={build}.profile' for i, build in enumerate(builds)]
+        apps = [f'--app=notes={build}.profile' for build in builds]
         return self.file(self.does('ann', 'policy', 'new', 'encryption', '--data-owner', *apps))
 
     def file(self, content):

@@ -60,7 +60,7 @@ await step('a template is offered only once the team has approved it, which admi
   run(upgrade.replace(/pleiad team add.*/, ''));
   await reload(alice, 'No new build is waiting');
   run(upgrade);
-  await reload(alice, 'with a new build, notes2-v1. If you decline, notes-v1 keeps its access.');
+  await reload(alice, 'with a new build, notes-v2. If you decline, notes-v1 keeps its access.');
   await see(alice, 'Its provider says: \u201cAdds weekly summaries.\u201d');
   assert.doesNotMatch(await alice.locator('body').innerText(), /[0-9a-f]{32}|WIDENS/);
   await alice.getByText('Technical details').click();
