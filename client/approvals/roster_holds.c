@@ -238,16 +238,19 @@ static size_t count_unlisted(const struct telling *t, struct pl_span ids, struct
     return n;
 }
 
+/* A hold that is both kept and lifted is in force, so it ends only when it is no longer kept. */
 static void tell_unseen(const struct telling *t)
 {
     const struct pl_manifest *was = &t->now->manifest, *is = &t->next->manifest;
     const struct pl_span none = {0};
-    const size_t ended = count_unlisted(t, was->kept, is->kept, is->lifted) +
-                         count_unlisted(t, is->lifted, was->lifted, none);
+    const size_t ended = count_unlisted(t, was->kept, is->kept, none) +
+                         count_unlisted(t, is->lifted, was->lifted, was->kept);
     const size_t added = count_unlisted(t, is->kept, was->kept, none);
     if (ended)
-        pl_display_line(t->w, "END %zu hold%s that too few vaults have described.", ended,
-                        plural(ended));
+        pl_display_line(t->w,
+                        "END %zu hold%s that too few vaults have described. That may resume a "
+                        "member, thaw keys, or give a retired build its keys back.",
+                        ended, plural(ended));
     if (added)
         pl_display_line(
             t->w,

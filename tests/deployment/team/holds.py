@@ -306,6 +306,33 @@ def lagging_leaver():
        f'Vault {team.id_of(away)[:8]} has missed 1 such change' in shown.stdout, said(shown))
 
 
+def two_steps():
+    """The requester both keeps and lifts a hold in one roster, and no longer keeps it in the next."""
+    team = Team()
+
+    def forge(change, with_lists):
+        who, file = team.new_name('user'), team.new_name('request')
+        team.does('ann', 'team', 'add', '--role', 'user', f'{who}=' + team.join(who), '--out', file)
+        request = json.loads(read(file))
+        named = json.dumps(request['next'])
+        annex = next(each for each in request['policies'] if 'holds' in each and holds.annex_digest(each) in named)
+        honest = holds.annex_digest(annex)
+        annex['holds'] = change(annex['holds'])
+        request['next']['proofs'] = []
+        request['policies'] = [each for each in request['policies'] if with_lists or 'key_list' not in each]
+        return write(file, json.dumps(request).replace(honest, holds.annex_digest(annex))), annex['holds']
+
+    team.does('cy', 'team', 'suspend', 'agent1')
+    file, both = forge(lambda manifest: {**manifest, 'lifted': manifest['kept']}, with_lists=True)
+    team.does('ann', 'approval', 'sign', file, '--yes', '--out', 'once.json')
+    team.does('ben', 'approval', 'sign', 'once.json', '--yes', '--out', 'twice.json')
+    team.does('ann', 'team', 'apply', 'twice.json')
+    refused('a hold that is kept and lifted stays in force', team.at('agent1', 'kv', 'get', 'secret/db'), 'suspended')
+    file, _ = forge(lambda _: {key: value for key, value in both.items() if key != 'kept'}, with_lists=False)
+    shown = team.does('ben', 'approval', 'show', file)
+    ok('and its end is shown, although the request has no lists', 'END 1 hold' in shown, shown)
+
+
 def costly_lists():
     team = Team()
     cy, first = holds.Signer(team, 'cy'), team.hosts[0].endpoint
@@ -365,4 +392,4 @@ def restore():
 
 
 play({part.__name__: part for part in (suspension, guards, missed, old_approval, other_owner, lagging_leaver,
-                                       costly_lists, unrecorded, restore, dry_run)}[sys.argv[1]], end)
+                                       two_steps, costly_lists, unrecorded, restore, dry_run)}[sys.argv[1]], end)

@@ -40,8 +40,8 @@ foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner'
     depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 endforeach
 foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_approval': ['long'], 'other_owner': ['long'],
-    'lagging_leaver': ['long'], 'costly_lists': ['long'], 'unrecorded': ['long'], 'restore': ['long'],
-    'dry_run': ['long']}
+    'lagging_leaver': ['long'], 'two_steps': ['long'], 'costly_lists': ['long'], 'unrecorded': ['long'],
+    'restore': ['long'], 'dry_run': ['long']}
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
 endforeach
