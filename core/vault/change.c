@@ -123,7 +123,9 @@ static void read_build(struct change *ch)
 static void code_spent(struct coder *k, struct change *ch)
 {
     const bool with_provenance = k->w && ch->birth.provenance.by;
-    const bool with_build = k->w && *ch->build.name;
+    /* Earlier auditors refuse a longer list, so a full one leaves no room for the build. */
+    const bool with_build =
+        k->w && *ch->build.name && ch->spends + with_provenance < PL_STATEMENTS_MAX;
     uint8_t n = (uint8_t)(ch->spends + with_build + with_provenance);
     pl_code_u8(k, &n);
     pl_code_need(k, n <= PL_STATEMENTS_MAX);
@@ -358,8 +360,7 @@ static void code_change(struct coder *k, struct change *ch)
 pl_err pl_change_write(struct pl_wr *w, struct change *ch)
 {
     struct coder k = {.w = w};
-    const unsigned further = (ch->birth.provenance.by ? 1U : 0U) + (*ch->build.name ? 1U : 0U);
-    PL_REQUIRE(ch->spends + further <= PL_STATEMENTS_MAX, LIST_LONG);
+    PL_REQUIRE(!ch->birth.provenance.by || ch->spends < PL_STATEMENTS_MAX, LIST_LONG);
     code_change(&k, ch);
     return pl_wr_end(w);
 }

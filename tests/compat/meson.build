@@ -115,7 +115,7 @@ foreach name : ['minimal', 'all-conditions', 'bare-bearer', 'strict-counter', 'g
 endforeach
 foreach name : ['full', 'disk-released', 'disk-sealed', 'disk-quota', 'disk-audited', 'disk-two-of-three-owners',
                 'backup-step-up']
-  signed_policies += files('../../examples' / name + '.json')
+  signed_policies += files('49fe2ed/policies' / name + '.json')
 endforeach
 test('compat_signed_text', signed_text, suite: 'policy', protocol: 'tap',
   args: ['e34a5ce06665a4f5fa7051025e5bcbf5bf48a29057846ca525f181ae73a38f09', signed_policies])
