@@ -118,12 +118,13 @@ def attested():
         'profiles': {'v1': json.loads(pleiad('sim', 'measure', *app))},
         'operations': [{'id': 'use', 'allow': ['wrap', 'unwrap', 'describe'], 'to': ['apps/app']}],
         'mutability': {'operations': {'by': ['owner/*']}, 'lifecycle_acts': {'by': ['owner/*']}}}))
-    issue = ['grant', 'issue', '--policy', 'attested.json', '--profile', 'v1']
-    write('grant.json', pleiad(*issue))
+    issue = ['grant', 'issue', '--profile', 'v1', '--policy']
+    write('readable.json', read('attested.json').replace('"wrap"', '"export", "wrap"'))
+    write('grant.json', pleiad(*issue, 'readable.json'))
     agent = Agent('attested', '--anchor', 'measured.json', '--grant', 'grant.json',
                   command=(PLEIAD, 'sim', 'run', *app))
     ok('a grant for split keys creates no typed key', agent.put('encrypt/enclave', plaintext=HELLO)[0] != 200)
-    write('grant.json', pleiad(*issue, '--type', 'aes256_gcm'))
+    write('grant.json', pleiad(*issue, 'attested.json', '--type', 'aes256_gcm'))
     write('measured.json', 'not what was measured')
     ok('a reload reads the grant again, and keeps the identity and the measured anchor',
        reload(agent) and agent.put('encrypt/enclave', plaintext=HELLO)[0] == 200, read(agent.log))
