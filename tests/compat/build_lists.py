@@ -68,7 +68,8 @@ def test():
     ok("the log names the build", f"(build first@{builds[1]['sha256'][:14]})" in log, log)
     promote_present(f, "present")
     done = as_app(f, "key", "recover", "--key", "own")
-    ok("a build that is promoted now reads the secret with the reference", done.stdout == b"its own secret", done.stderr)
+    ok("a build that is promoted now reads the secret with the reference", done.stdout == b"its own secret",
+       done.stderr)
     done = as_app(f, "key", "recover", "--application", "billing", "--name", "token")
     ok("and the given secret", done.stdout == b"a given secret", done.stderr)
 
