@@ -13,6 +13,7 @@
 struct inquiry {
     struct pl_hsm *hsm;
     struct pl_crypto *crypto;
+    const struct pl_descriptor *descriptor;
     struct pl_replica *holder;
     char application[PL_HSM_NAME_MAX + 1]; /* empty: the first holder that knows one names it */
     uint64_t confirmed, foreign;           /* sets of holders */
@@ -28,6 +29,22 @@ static void inquiry_free(struct inquiry *q)
 /* Reads one holder's answer, which the attested connection authenticates. */
 typedef pl_err judge_fn(enum pl_tri *out, struct inquiry *q, struct pl_span answer);
 
+/* A faulty vault can invent a typed key's descriptor, with the handle of a key that has another
+ * name, or with a threshold for a key that it has whole. */
+static pl_err check_described(const struct inquiry *q, const struct pl_api_key_statement *m)
+{
+    const struct pl_descriptor *d = q->descriptor;
+    uint8_t commitment[PL_SHA256_BYTES];
+    if (d->type == PL_KEY_RAW_SHARE)
+        return PL_OK;
+    PL_TRY(pl_name_commitment(q->crypto, commitment, d->m.key_id));
+    PL_REQUIRE(m->has_commitment && pl_ct_eq(m->commitment, commitment, sizeof(commitment)),
+               ANCHOR_COMMITMENT);
+    PL_REQUIRE(!pl_descriptor_is_joint(d) || (m->has_member && m->threshold >= d->m.k),
+               ANCHOR_STATEMENT);
+    return PL_OK;
+}
+
 static pl_err judge_provenance(enum pl_tri *out, struct inquiry *q, struct pl_span answer)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
@@ -41,7 +58,7 @@ static pl_err judge_provenance(enum pl_tri *out, struct inquiry *q, struct pl_sp
         (void)snprintf(q->application, sizeof(q->application), "%s", m.approved_policy);
     const bool own = m.has_approved_policy && strcmp(m.approved_policy, q->application) == 0;
     *out = own ? PL_TRUE : m.provenance == PL_API_PROVENANCE_EARLIER ? PL_UNKNOWN : PL_FALSE;
-    return PL_OK;
+    return *out == PL_FALSE ? PL_OK : check_described(q, &m);
 }
 
 /* Before a team's upgrade, copies get no provenance. Their policy must then be a template. */
@@ -86,6 +103,7 @@ static pl_err ask_provenance(struct inquiry *q, uint64_t *out_undecided,
     const size_t n = d->m.vaults.n;
     PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
     *out_undecided = pl_first_vaults(n);
+    q->descriptor = d;
     q->holder = calloc(n, sizeof(*q->holder));
     PL_REQUIRE(q->holder, NO_MEMORY);
     PL_TRY(pl_crypto_new(&q->crypto));
@@ -112,6 +130,17 @@ static pl_err check_unshadowed(struct inquiry *q, const struct pl_descriptor *d,
                           q->application, name);
 }
 
+/* Shares have a handle each, so the other holders must be unable to make up a secret. A typed key
+ * has one handle, and needs as many holders as can use it. */
+static bool is_confirmed(const struct inquiry *q)
+{
+    const struct pl_descriptor *d = q->descriptor;
+    const size_t confirmed = (size_t)__builtin_popcountll(q->confirmed);
+    if (d->type == PL_KEY_RAW_SHARE)
+        return confirmed && d->m.vaults.n - confirmed < d->m.k;
+    return confirmed >= d->m.k;
+}
+
 static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const char *key)
 {
     uint64_t holders;
@@ -124,9 +153,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
                               "recover --application`, and otherwise the quorum frees the name "
                               "with `pleiad key destroy`",
                               q->application, key, q->application);
-    /* A typed key has one handle. Shares have their own, so the rest must not make up a secret. */
-    const size_t rest = d->m.vaults.n - (size_t)__builtin_popcountll(q->confirmed);
-    if (q->confirmed && (d->type != PL_KEY_RAW_SHARE || rest < d->m.k))
+    if (is_confirmed(q))
         return PL_OK;
     return pl_hsm_explain(q->failure,
                           "%s/%s exists, but too few of its vaults describe it to this build; "
