@@ -126,17 +126,6 @@ static const char *differing_build(const struct pl_policy *p, const struct pl_po
     return NULL;
 }
 
-static bool is_held(const struct approved *t, size_t build)
-{
-    struct pl_build_id id;
-    for (size_t i = 0; i < t->holds.n; i++)
-        if (pl_hold_retires(&id, t->holds.at[i]) &&
-            memcmp(id.sha256, pl_policy_profile_sha256(t->policy, build), sizeof(id.sha256)) == 0 &&
-            pl_retirement_concerns(id.application, t->policy, pl_span_str(t->name)))
-            return true;
-    return false;
-}
-
 /* Whether this change or an earlier one has retired a build of the template. A promotion undoes
  * that. */
 static bool is_retired(const struct approved *t, size_t build)
@@ -147,7 +136,8 @@ static bool is_retired(const struct approved *t, size_t build)
         return false;
     if (profile.n && admitted != admits(t->seat->next, profile))
         return admitted;
-    return is_held(t, build) ||
+    return pl_hold_set_stops_literal(&t->holds, t->policy, t->name,
+                                     pl_policy_profile_sha256(t->policy, build)) ||
            pl_template_memo_retires(&t->memo, pl_policy_profile_name(t->policy, build));
 }
 

@@ -46,6 +46,20 @@ PL_CHECKED pl_err pl_hsm_spread_holds(struct pl_hsm *hsm);
 /* The folder is only a cache, so one that cannot be written is no error. `folder` may be NULL. */
 void pl_hold_keep(const char *folder, const struct pl_hold *hold);
 
+/* ---- retirements.c --------------------------------------------------------------------------- */
+
+/* The newest hold on this build, or NULL. */
+const struct pl_hold *pl_hold_set_retirement(const struct pl_hold_set *set,
+                                             const struct pl_build_id *build);
+/* Finds the next hold, from position *at on, that stops this literal profile in a key or template
+ * with the policy `p`. `born_under` names the template, and is empty if there is none. */
+bool pl_hold_set_next_on_literal(struct pl_build_id *out, size_t *at, const struct pl_hold_set *set,
+                                 const struct pl_policy *p, const char *born_under,
+                                 const uint8_t profile[static 32]);
+/* Whether there is any such hold. */
+bool pl_hold_set_stops_literal(const struct pl_hold_set *set, const struct pl_policy *p,
+                               const char *born_under, const uint8_t profile[static 32]);
+
 /* ---- lapse.c --------------------------------------------------------------------------------- */
 
 /* A team keeps at least this many retirements, and each for at least this long. That outlasts the

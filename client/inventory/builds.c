@@ -90,37 +90,6 @@ static struct pl_template_memo template_of(const struct pl_health *h,
 
 /* ---- Holds and lists ------------------------------------------------------------------------- */
 
-/* Whether a hold stops this literal build in a key or template with the policy `p`. */
-static bool is_held(const struct pl_health *h, const struct pl_policy *p, const char *template,
-                    const uint8_t *profile)
-{
-    struct pl_build_id id;
-    for (size_t i = 0; pl_policy_can_be_held(p, h->holds.roster) && i < h->holds.n; i++)
-        if (pl_hold_retires(&id, h->holds.at[i]) &&
-            memcmp(id.sha256, profile, sizeof(id.sha256)) == 0 &&
-            pl_retirement_concerns(id.application, p, pl_span_str(template)))
-            return true;
-    return false;
-}
-
-static bool is_same_build(const struct pl_hold *hold, const struct pl_build_id *build)
-{
-    struct pl_build_id id;
-    return pl_hold_retires(&id, hold) && strcmp(id.application, build->application) == 0 &&
-           memcmp(id.sha256, build->sha256, sizeof(id.sha256)) == 0;
-}
-
-/* The earliest hold on the build, or NULL. */
-static const struct pl_hold *hold_on(const struct pl_health *h, const struct pl_build_id *build)
-{
-    const struct pl_hold *first = NULL;
-    for (size_t i = 0; i < h->holds.n; i++)
-        if (is_same_build(h->holds.at[i], build) &&
-            (!first || h->holds.at[i]->m.date < first->m.date))
-            first = h->holds.at[i];
-    return first;
-}
-
 /* Whether the quorum admits the build through a list that concerns this policy. That outdates the
  * records of an earlier retirement, which only a promotion for single keys removes. */
 static bool is_listed(const struct pl_health *h, const struct pl_policy *p, const char *template,
@@ -129,7 +98,8 @@ static bool is_listed(const struct pl_health *h, const struct pl_policy *p, cons
     const struct pl_roster *r = h->holds.roster;
     for (size_t i = 0; r && i < r->listed.n; i++) {
         const struct pl_build_id *id = &r->listed.at[i].id;
-        if (memcmp(id->sha256, profile, sizeof(id->sha256)) == 0 && !hold_on(h, id) &&
+        if (memcmp(id->sha256, profile, sizeof(id->sha256)) == 0 &&
+            !pl_hold_set_retirement(&h->holds, id) &&
             pl_retirement_concerns(id->application, p, pl_span_str(template)))
             return true;
     }
@@ -141,7 +111,8 @@ static void tell_retirements(struct pl_health *h, pl_health_warning *warn, void 
     char date[PL_TIME_LEN + 1];
     struct pl_build_id id;
     for (size_t i = 0; i < h->holds.n; i++) {
-        const struct pl_hold *hold = pl_hold_retires(&id, h->holds.at[i]) ? hold_on(h, &id) : NULL;
+        const struct pl_hold *hold =
+            pl_hold_retires(&id, h->holds.at[i]) ? pl_hold_set_retirement(&h->holds, &id) : NULL;
         if (!hold || hold != h->holds.at[i])
             continue;
         const struct pl_roster_member *signer = pl_hold_signer(hold, h->holds.roster);
@@ -170,14 +141,6 @@ static pl_err load_policy(struct pl_policy **out, const struct pl_health *h, str
     PL_TRY(pl_policy_common(h->crypto, digest, text));
     PL_REQUIRE(memcmp(digest, wanted, sizeof(digest)) == 0, POLICY_VERSION);
     return pl_policy_load(out, h->crypto, text, NULL);
-}
-
-static bool admits(const struct pl_policy *p, const uint8_t *profile)
-{
-    for (size_t i = 0; i < pl_policy_profiles(p); i++)
-        if (memcmp(pl_policy_profile_sha256(p, i), profile, PL_SHA256_BYTES) == 0)
-            return true;
-    return false;
 }
 
 /* The newest template of this name, if its text is known. */
@@ -216,7 +179,8 @@ static void compare_with_list(struct finding *f, struct pl_health *h, const stru
     const struct pl_listed_build *build;
     const char *missing = NULL;
     for (size_t i = pl_roster_builds(&build, h->holds.roster, application); i-- > 0;)
-        if (!missing && !admits(p, build[i].id.sha256) && !hold_on(h, &build[i].id))
+        if (!missing && !pl_policy_profiles_with(p, build[i].id.sha256) &&
+            !pl_hold_set_retirement(&h->holds, &build[i].id))
             missing = build[i].id.name;
     if (!missing || pl_policy_refers_to(p, application))
         return;
@@ -235,7 +199,8 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p, co
     struct finding f = {0};
     for (size_t i = 0; i < pl_policy_profiles(p); i++) {
         const uint8_t *profile = pl_policy_profile_sha256(p, i);
-        if (has_retirement(h, name, profile) && !is_held(h, p, name, profile) &&
+        if (has_retirement(h, name, profile) &&
+            !pl_hold_set_stops_literal(&h->holds, p, name, profile) &&
             !is_listed(h, p, name, profile))
             f.retired = pl_health_text(h, "%s", pl_policy_profile_name(p, i));
     }
@@ -243,8 +208,9 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p, co
     for (size_t i = 0; template && !pl_policy_reference(p) && i < pl_policy_profiles(template);
          i++) {
         const uint8_t *profile = pl_policy_profile_sha256(template, i);
-        if (!pl_profile_is_reference(template, i) && !admits(p, profile) &&
-            !has_retirement(h, name, profile) && !is_held(h, template, name, profile))
+        if (!pl_profile_is_reference(template, i) && !pl_policy_profiles_with(p, profile) &&
+            !has_retirement(h, name, profile) &&
+            !pl_hold_set_stops_literal(&h->holds, template, name, profile))
             f.missing = pl_health_text(h, "%s", pl_policy_profile_name(template, i));
     }
     const char *application = find_application(h, p, template, name);
@@ -436,7 +402,8 @@ static void warn_of_template(struct warner *w, const struct pl_api_team_policy *
     for (size_t i = 0; i < pl_policy_profiles(p); i++) {
         const uint8_t *profile = pl_policy_profile_sha256(p, i);
         if (pl_template_memo_retires(&memo, pl_policy_profile_name(p, i)) &&
-            !is_held(h, p, approved->name, profile) && !is_listed(h, p, approved->name, profile))
+            !pl_hold_set_stops_literal(&h->holds, p, approved->name, profile) &&
+            !is_listed(h, p, approved->name, profile))
             w->warn(w->arg, approved->name,
                     pl_health_text(
                         h,

@@ -64,15 +64,6 @@ static void promotion_end(struct promotion *p)
     pl_builds_free(p->builds);
 }
 
-static bool is_retired(const struct pl_builds *builds, const uint8_t sha256[static 32])
-{
-    const struct pl_build *b;
-    for (size_t i = 0; (b = pl_builds_at(builds, i)); i++)
-        if (b->state == PL_BUILD_RETIRED && memcmp(b->sha256, sha256, sizeof(b->sha256)) == 0)
-            return true;
-    return false;
-}
-
 /* Any creator can stage another build under the same name, so the digest decides. */
 static pl_err draft(struct promotion *p, struct pl_manage_call *c)
 {
@@ -91,7 +82,7 @@ static pl_err draft(struct promotion *p, struct pl_manage_call *c)
     PL_TRY(pl_hsm_folder_app(&p->app, &(struct pl_app_config){.no_tee = true}, c->hsm->folder));
     PL_TRY(pl_team_open(&p->team, p->app, c->hsm->folder));
     PL_TRY(pl_team_admit(p->team, in->app, b->name, b->profile, NULL));
-    if (is_retired(p->builds, b->sha256))
+    if (pl_builds_find_digest(p->builds, in->app, b->sha256, PL_BUILD_RETIRED))
         PL_TRY(pl_team_readmit(p->team, in->app, b->sha256));
     return pl_team_request(p->team, in->reason ? in->reason : b->note, &p->roster);
 }

@@ -51,23 +51,10 @@ static pl_err open_holds(struct pl_hold_set *out, struct pl_hsm *hsm)
                           "a team keeps lists of builds only after `pleiad team upgrade`");
 }
 
-/* The newest hold on this build, or NULL. */
-static const struct pl_hold *find_retirement(const struct pl_hold_set *holds,
-                                             const struct pl_build_id *build)
-{
-    const struct pl_hold *newest = NULL;
-    struct pl_build_id id;
-    for (size_t i = 0; i < holds->n; i++)
-        if (pl_hold_retires(&id, holds->at[i]) && pl_build_is_same(&id, build) &&
-            (!newest || holds->at[i]->m.date > newest->m.date))
-            newest = holds->at[i];
-    return newest;
-}
-
 /* A proposal ends with its promotion, and one from before a retirement does not come back. */
 static bool is_pending(const struct pl_hold_set *holds, const struct pl_proposal *p)
 {
-    const struct pl_hold *retirement = find_retirement(holds, &p->id);
+    const struct pl_hold *retirement = pl_hold_set_retirement(holds, &p->id);
     return retirement ? p->date_s > retirement->m.date
                       : !pl_roster_lists(holds->roster, p->id.application, p->id.sha256);
 }
@@ -96,12 +83,12 @@ static void add_in_force(struct pl_builds *all, const char *application)
     for (size_t i = 0; i < r->listed.n; i++) {
         const struct pl_listed_build *one = &r->listed.at[i];
         const struct pl_build b = build_of(&one->id, PL_BUILD_LISTED, one->profile, NULL);
-        if (!find_retirement(&all->holds, &one->id))
+        if (!pl_hold_set_retirement(&all->holds, &one->id))
             add(all, application, &b);
     }
     for (size_t i = 0; i < all->holds.n; i++) {
         const struct pl_hold *hold = all->holds.at[i];
-        if (!pl_hold_retires(&id, hold) || find_retirement(&all->holds, &id) != hold)
+        if (!pl_hold_retires(&id, hold) || pl_hold_set_retirement(&all->holds, &id) != hold)
             continue;
         const struct pl_listed_build *listed = pl_roster_lists(r, id.application, id.sha256);
         struct pl_build b =
@@ -122,7 +109,7 @@ static pl_err add_proposals(struct pl_builds *all, struct pl_hsm *hsm, const cha
     for (const struct pl_proposal *p = staged.at; p < staged.at + staged.n; p++) {
         struct pl_build b = build_of(&p->id, PL_BUILD_STAGED, p->profile, p->by);
         b.date_s = p->date_s;
-        b.was_retired = find_retirement(&all->holds, &p->id) != NULL;
+        b.was_retired = pl_hold_set_retirement(&all->holds, &p->id) != NULL;
         b.claims = pl_bytes_of(pl_json_member(p->staged, "claims"));
         pl_json_init(&j, pl_json_member(p->staged, "note"));
         if (!pl_json_str(&j, b.note, sizeof(b.note), 1, NULL))
@@ -210,6 +197,18 @@ pl_err pl_builds_json(struct pl_hsm_result **out, const struct pl_builds *builds
 }
 
 /* ---- Finding --------------------------------------------------------------------------------- */
+
+const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
+                                             const char *application, const uint8_t sha256[32],
+                                             enum pl_build_state state)
+{
+    const struct pl_build *b;
+    for (size_t i = 0; builds && (b = build_at(builds, i)); i++)
+        if (b->state == state && strcmp(b->application, application) == 0 &&
+            memcmp(b->sha256, sha256, sizeof(b->sha256)) == 0)
+            return b;
+    return NULL;
+}
 
 static bool is_called(const struct pl_build *b, const char *application, const char *name)
 {
@@ -380,7 +379,7 @@ static pl_err sign_proposal(struct edit *e, struct pl_hsm *hsm, const struct pl_
     struct pl_wr staged PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)4 * PL_STAGED_BYTES);
     struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_STAGED_BYTES);
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    const struct pl_hold *retirement = find_retirement(&e->holds, &e->id);
+    const struct pl_hold *retirement = pl_hold_set_retirement(&e->holds, &e->id);
     struct pl_api_staged m;
     int64_t date_s;
     PL_TRY(pl_clock_wall(&date_s));

@@ -77,12 +77,13 @@ static bool is_retired(const struct pl_template_texts *texts, const struct pl_ho
                        size_t template, size_t profile)
 {
     const struct pl_policy *p = texts->policy[template];
-    const struct pl_span name = pl_span_str(texts->next->m.policies.v[template].name);
+    const char *name = texts->next->m.policies.v[template].name;
     struct pl_build_id id;
-    for (size_t i = 0; !pl_profile_is_reference(p, profile) && i < holds->n; i++)
-        if (pl_hold_retires(&id, holds->at[i]) && !pl_team_readmits(texts->team, &id) &&
-            memcmp(id.sha256, pl_policy_profile_sha256(p, profile), sizeof(id.sha256)) == 0 &&
-            pl_retirement_concerns(id.application, p, name))
+    size_t at = 0;
+    while (
+        !pl_profile_is_reference(p, profile) &&
+        pl_hold_set_next_on_literal(&id, &at, holds, p, name, pl_policy_profile_sha256(p, profile)))
+        if (!pl_team_readmits(texts->team, &id))
             return true;
     return false;
 }

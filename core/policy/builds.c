@@ -186,6 +186,14 @@ pl_err pl_policy_check_references(const struct pl_policy *p, struct pl_refusal *
                              application);
 }
 
+uint32_t pl_policy_profiles_with(const struct pl_policy *p, const uint8_t sha256[static 32])
+{
+    uint32_t set = 0;
+    for (unsigned i = 0; i < p->profiles; i++)
+        set |= (uint32_t)(memcmp(p->profile[i].sha256, sha256, PL_SHA256_BYTES) == 0) << i;
+    return set;
+}
+
 bool pl_policy_candidate(struct pl_candidate *out, const struct pl_policy *p,
                          const struct pl_roster *r, size_t i, size_t k)
 {

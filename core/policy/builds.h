@@ -60,6 +60,9 @@ const char *pl_policy_reference(const struct pl_policy *p);
  * rules: one team must be its only owner, and that quorum alone must be able to add a profile. */
 PL_CHECKED pl_err pl_policy_check_references(const struct pl_policy *p, struct pl_refusal *why);
 
+/* The set of the policy's profiles that have this digest, one bit each. */
+uint32_t pl_policy_profiles_with(const struct pl_policy *p, const uint8_t sha256[static 32]);
+
 /* One of the builds for which a policy's profile stands. */
 struct pl_candidate {
     const char *name;

@@ -240,14 +240,6 @@ static void bound_dates(const struct holds *h, int64_t now_s)
             h->at[i]->since_s = now_s;
 }
 
-static bool has_profile(const struct pl_policy *p, const uint8_t sha256[static 32])
-{
-    for (size_t i = 0; i < pl_policy_profiles(p); i++)
-        if (memcmp(pl_policy_profile_sha256(p, i), sha256, PL_SHA256_BYTES) == 0)
-            return true;
-    return false;
-}
-
 /* A narrowing can remove the principal or the reference by which a key belongs to an application,
  * and leave a retired build to another principal. */
 static pl_err check_retirements(const struct holds *h, struct pl_turn *t)
@@ -258,7 +250,7 @@ static pl_err check_retirements(const struct holds *h, struct pl_turn *t)
     const struct pl_span born_under = pl_copy_born_under(t->record);
     for (const struct pl_build_id *b = h->retired->at; b < h->retired->at + h->retired->n; b++)
         if (pl_policy_has_literal(t->policy->policy, b, born_under) &&
-            has_profile(t->next->policy, b->sha256) &&
+            pl_policy_profiles_with(t->next->policy, b->sha256) &&
             !pl_policy_has_literal(t->next->policy, b, born_under))
             return refuse(t, PL_FAIL(TEAM_ROLE), b->name,
                           " is retired and would get the key back; remove its profile too");

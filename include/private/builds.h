@@ -41,6 +41,10 @@ const struct pl_build *pl_builds_at(const struct pl_builds *builds, size_t i);
 bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application);
 /* The list as a JSON array of objects, with the members of struct pl_build. */
 pl_err pl_builds_json(struct pl_hsm_result **out, const struct pl_builds *builds);
+/* The application's build with this digest and state, or NULL. `builds` may be NULL. */
+const struct pl_build *pl_builds_find_digest(const struct pl_builds *builds,
+                                             const char *application, const uint8_t sha256[32],
+                                             enum pl_build_state state);
 /* The build that a promotion of this name would list: the proposal, or else the listed build, which
  * may be retired. A name may also be a digest in hex. STAGED_NONE, which explains what there is. */
 pl_err pl_builds_find_promotable(const struct pl_build **out, const struct pl_builds *builds,

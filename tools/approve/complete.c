@@ -107,7 +107,7 @@ static int configure(struct tool *t)
 
 struct tally {
     struct tool *t;
-    size_t keys, repaired, left;
+    size_t keys, repaired;
 };
 
 static void count(void *arg, const struct pl_repair_event *event)
@@ -115,7 +115,6 @@ static void count(void *arg, const struct pl_repair_event *event)
     struct tally *tally = arg;
     if (event->news != PL_REPAIR_FINISHED)
         return;
-    tally->left += event->left > 0;
     tally->repaired += event->actions > 0 && event->left == 0;
     tool_progress(tally->t, "repairing keys", ++tally->keys, event->keys);
 }

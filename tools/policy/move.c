@@ -49,24 +49,22 @@ static bool is_listed(const struct move *m, const struct pl_build *b)
 
 static bool set_has(const struct pl_policy *p, uint32_t set, const uint8_t *sha256)
 {
-    for (size_t i = 0; i < pl_policy_profiles(p); i++)
-        if (set >> i & 1 && memcmp(pl_policy_profile_sha256(p, i), sha256, PL_SHA256_BYTES) == 0)
-            return true;
-    return false;
+    return pl_policy_profiles_with(p, sha256) & set;
+}
+
+/* Whether the list has the build, or will have it. */
+static bool will_list(const struct move *m, const uint8_t *sha256)
+{
+    return (m->model && set_has(m->model, m->model_builds, sha256)) ||
+           pl_builds_find_digest(m->builds, m->application, sha256, PL_BUILD_LISTED);
 }
 
 /* The members of the set that the list has, or will have. */
 static uint32_t in_list(const struct move *m, const struct pl_policy *p, uint32_t set)
 {
-    const struct pl_build *b;
     uint32_t found = 0;
-    for (size_t i = 0; i < pl_policy_profiles(p); i++) {
-        const uint8_t *sha256 = pl_policy_profile_sha256(p, i);
-        bool listed = m->model && set_has(m->model, m->model_builds, sha256);
-        for (size_t k = 0; (b = pl_builds_at(m->builds, k)); k++)
-            listed |= is_listed(m, b) && memcmp(b->sha256, sha256, PL_SHA256_BYTES) == 0;
-        found |= (uint32_t)listed << i;
-    }
+    for (size_t i = 0; i < pl_policy_profiles(p); i++)
+        found |= (uint32_t)will_list(m, pl_policy_profile_sha256(p, i)) << i;
     return found & set;
 }
 
@@ -84,6 +82,29 @@ static pl_err find_builds(uint32_t *out, const struct move *m, struct pl_admin *
             *out &= ~(UINT32_C(1) << i);
     }
     return PL_OK;
+}
+
+/* The next build, from position *at on, that the list would admit although it is retired under the
+ * name of another application. */
+static const struct pl_build *next_retired_elsewhere(const struct move *m, size_t *at)
+{
+    const struct pl_build *b;
+    while ((b = pl_builds_at(m->builds, (*at)++)))
+        if (b->state == PL_BUILD_RETIRED && will_list(m, b->sha256))
+            break;
+    return b;
+}
+
+/* The retirement that a reference would undo in a key or template with this policy, or NULL. */
+static const struct pl_build *find_undone(const struct move *m, const struct pl_policy *p,
+                                          const char *born_under)
+{
+    const struct pl_build *b;
+    size_t at = 0;
+    while ((b = next_retired_elsewhere(m, &at)))
+        if (pl_retirement_concerns(b->application, p, pl_span_str(born_under)))
+            break;
+    return b;
 }
 
 /* ---- The keys -------------------------------------------------------------------------------- */
@@ -157,6 +178,30 @@ static pl_err skip(const struct tool_changing *k)
     return tool_change_set(k, TOOL_KEY_SKIPPED, has_apps || k->key->named ? text : "");
 }
 
+/* Fails the key if the list would give it a retired build back. */
+static pl_err check_retirements(bool *out_failed, const struct tool_changing *k,
+                                const struct pl_policy *p)
+{
+    const struct move *m = k->arg;
+    char born_under[PL_TEMPLATE_NAME_SIZE], text[512];
+    size_t at = 0;
+    *out_failed = false;
+    if (!m->has_list || !next_retired_elsewhere(m, &at))
+        return PL_OK;
+    PL_TRY(pl_admin_application(k->admin, born_under));
+    const struct pl_build *retired = find_undone(m, p, born_under);
+    if (!retired)
+        return PL_OK;
+    *out_failed = true;
+    (void)snprintf(
+        text, sizeof(text),
+        "the list would undo the retirement of %s from %s; first run `pleiad profile "
+        "retire --app %s %s`",
+        retired->name, retired->application, m->application,
+        pl_builds_find_digest(m->builds, m->application, retired->sha256, PL_BUILD_LISTED)->name);
+    return tool_change_set(k, TOOL_KEY_FAILED, text);
+}
+
 /* The builds are compared at every vault, so that no single one can add a build to the list. */
 static pl_err sort(const struct tool_changing *k)
 {
@@ -182,6 +227,10 @@ static pl_err sort(const struct tool_changing *k)
         first = p;
     }
     uint32_t builds;
+    bool failed;
+    PL_TRY(check_retirements(&failed, k, first));
+    if (failed)
+        return PL_OK;
     PL_TRY(find_builds(&builds, m, k->admin, first));
     PL_TRY(compare(m, first, builds));
     PL_TRY(pl_templates_offer(&m->templates, first));
@@ -261,6 +310,8 @@ static pl_err draft_template(struct move *m, const struct pl_template *old)
         cause = pl_hsm_detail();
     else if (!in_list(m, p, pl_policy_builds_of(p, m->application)))
         cause = "it admits none of the listed builds";
+    else if (find_undone(m, p, old->name))
+        cause = "the list has a build that is retired from it";
     if (cause)
         tool_note(m->each.t, "the template %s gets no reference, because %s", old->name, cause);
     PL_TRY(cause ? PL_OK : e);

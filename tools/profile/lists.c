@@ -51,8 +51,7 @@ static int open_list(struct list *l, struct tool *t)
                           "%s is not a team's folder, and only a team keeps lists of builds; name "
                           "the keys with --key",
                           tool_home_name(t));
-    const pl_err e = pl_hsm_open(
-        &l->hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1));
+    const pl_err e = tool_member_hsm(&l->hsm, t);
     return e == PL_OK ? -1 : tool_use_fail(t, tool_home_name(t), e);
 }
 
@@ -124,20 +123,12 @@ int tool_list_show(struct tool *t)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "output", e);
 }
 
-static const struct pl_build *find_digest(const struct list *l, const uint8_t sha256[static 32],
-                                          enum pl_build_state state)
-{
-    const struct pl_build *b;
-    for (size_t i = 0; (b = pl_builds_at(l->builds, i)); i++)
-        if (b->state == state && memcmp(b->sha256, sha256, sizeof(b->sha256)) == 0)
-            return b;
-    return NULL;
-}
-
 static void say_staged(const struct list *l, const char *name, const uint8_t sha256[static 32])
 {
-    const struct pl_build *listed = find_digest(l, sha256, PL_BUILD_LISTED);
-    const struct pl_build *retired = find_digest(l, sha256, PL_BUILD_RETIRED);
+    const struct pl_build *listed =
+        pl_builds_find_digest(l->builds, l->application, sha256, PL_BUILD_LISTED);
+    const struct pl_build *retired =
+        pl_builds_find_digest(l->builds, l->application, sha256, PL_BUILD_RETIRED);
     char digest[DIGEST_SIZE];
     if (listed) {
         printf("%s already lists this build, as %s\n", l->application, listed->name);
@@ -246,7 +237,7 @@ static int draft_promotion(struct list *l, const char *subject, const char *name
     if (code >= 0)
         return code;
     pl_err e = pl_team_admit(l->team.team, l->application, name, profile, sha256);
-    if (e == PL_OK && find_digest(l, sha256, PL_BUILD_RETIRED))
+    if (e == PL_OK && pl_builds_find_digest(l->builds, l->application, sha256, PL_BUILD_RETIRED))
         e = pl_team_readmit(l->team.team, l->application, sha256);
     if (e != PL_OK)
         return tool_use_fail(l->t, subject, e);

@@ -164,12 +164,7 @@ pl_err tool_holds_search(struct tool_holds *holds, const struct tool_each *e,
 
 static bool is_retired(const struct tool_holds *holds, const struct pl_build_id *id)
 {
-    const struct pl_build *b;
-    for (size_t i = 0; (b = build_at(holds, i)); i++)
-        if (b->state == PL_BUILD_RETIRED && strcmp(b->application, id->application) == 0 &&
-            memcmp(b->sha256, id->sha256, sizeof(id->sha256)) == 0)
-            return true;
-    return false;
+    return pl_builds_find_digest(holds->builds, id->application, id->sha256, PL_BUILD_RETIRED);
 }
 
 static bool is_last_listed(const struct tool_holds *holds, const struct pl_build_id *id)

@@ -120,7 +120,10 @@ def retirement():
     shown = works('Ben signs', team.at('ben', 'approval', 'sign', 'again.json', '--yes', '--out', 'again.signed'))
     ok('and is told that this undoes the retirement, whatever the new name',
        'UNDO THE RETIREMENT of the build shop-v1 of shop' in shown, shown)
-    works('Cy retires it once more meanwhile', app.retire(1))
+    works('Ben retires it once more meanwhile', app.retire(1, 'ben'))
+    ok('the list and the status name the same signer',
+       [build['by'] for build in app.builds() if build['state'] == 'retired'] == ['ben'] and
+       'the build shop-v1, which ben retired' in team.advice(), team.advice())
     team.does('ann', 'team', 'apply', 'again.signed')
     refused('which that request does not undo', app.read(1, 'cookie'), 'retired')
     app.promote(1)

@@ -317,6 +317,26 @@ def move_after_retirement():
     ok('the retired build is not listed', shop.listed() == ['shop-v2'] and not shop.signs(1, 'after'))
 
 
+def move_keeps_retirement():
+    shop = Shop(Reference())
+    team = shop.team
+    shop.promote(2)
+    for version in 1, 2:
+        shop.list_build(version)
+    works("version 1 is retired under the secrets' name alone", shop.retire(1, ('--key', 'shop-secrets/*')))
+    ok('so it still signs, and reads nothing', shop.signs(1) and not shop.reads(1))
+    refused('the secret does not move to a list that has that build', team.at('ann', *MOVE),
+            'would undo the retirement of shop-v1 from shop-secrets', '`pleiad profile retire --app shop shop-v1`',
+            'the template shop-secrets gets no reference')
+    works('the signing key moves', shop.approve_waiting())
+    ok('and the retirement stands', shop.profiles_of('shop/orders') == ['shop'] and not shop.reads(1) and shop.reads(2))
+    team.does('cy', 'profile', 'retire', '--app', 'shop', '--yes', 'shop-v1')
+    team.at('ann', *MOVE)
+    works('after the advised retirement, the secret moves too', shop.approve_waiting())
+    ok('and only version 2 reads it',
+       shop.profiles_of('shop-secrets/token') == ['shop'] and not shop.reads(1) and shop.reads(2))
+
+
 def sole_administrator():
     shop = Shop(Reference())
     team = shop.team

@@ -19,7 +19,7 @@ foreach name, run : {'records': [], 'records_long': ['--long']}
 endforeach
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)
-foreach name : ['names', 'forgeries', 'lasting', 'missing_pins']
+foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys']
   test('records_' + name, name == 'forgeries' ? unsimulated : simulated, args: files(name + '.py'),
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
     suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],
@@ -52,7 +52,7 @@ foreach name : ['intrusion', 'reshares', 'lists']
     suite: ['e2e', 'plain', 'long'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
 endforeach
 foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'move', 'move_guards', 'move_after_retirement',
-                'sole_administrator']
+                'move_keeps_retirement', 'sole_administrator']
   test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach
