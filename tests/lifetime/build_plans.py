@@ -11,7 +11,8 @@ NEW, RIVAL, LATE, UNAPPROVED = BUILDS[2:]
 OUTAGES = 'kill', 'partition', 'pause', 'power-cut', OLD_DISK
 HEALED = 8  # Only every eighth history goes on to the healing, which takes most of the time.
 REPLICAS = 'listed-replicas'  # Only a replica shows what a single vault decides, so every history has one.
-OTHER_THINGS = {'listed-secret': 3, 'listed-disk': 2}
+GIVEN = 'given-secret'  # Builds can only read it.
+OTHER_THINGS = {'listed-secret': 3, 'listed-disk': 2, GIVEN: 2}
 # What happens to OLD, as events with their builds.
 RETIREMENT, RETURN = ('retire-build', OLD), ('promote-build', OLD)
 FATES = {(RETIREMENT,): 6, (RETIREMENT, RETURN): 2, (RETIREMENT, ('stage-build', OLD), RETURN): 1,
@@ -34,13 +35,14 @@ class BuildDrawing(Drawing):
         for kind in self.kinds:
             self.add(SETUP, 'create-as', kind, first)
         self.add(SETUP, 'promote-build', STEADY if first == OLD else OLD, 'ann')
-        if self.dice.random() < 0.3:
+        if self.kinds[1] != GIVEN and self.dice.random() < 0.3:
             self.add(SETUP, 'reshare-as', self.kinds[1], self.dice.choice([OLD, STEADY]), omits=True)
 
     def act(self, lane, build):
         """Whoever reshares a disk leaves its old shares in place."""
         kind = self.dice.choice(self.kinds)
-        event = self.pick({'use-as': 4, 'create-as': 1.3, 'reshare-as': 1.5 * (kind != REPLICAS)})
+        changes = {} if kind == GIVEN else {'create-as': 1.3, 'reshare-as': 1.5 * (kind != REPLICAS)}
+        event = self.pick({'use-as': 4, **changes})
         if (event, kind) == ('create-as', REPLICAS):  # That would need every vault.
             kind = 'listed-key'
         self.add(lane, event, kind, build, omits=event == 'reshare-as')

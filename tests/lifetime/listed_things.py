@@ -3,7 +3,7 @@ import json
 import os
 
 from harness.reference import Build, write
-from things import THINGS, ApplicationKey, Disk, Secret
+from things import THINGS, ApplicationKey, Disk, Secret, Thing
 
 APPLICATION = 'shop'
 BUILDS = [Build(f'{APPLICATION}-v{version}') for version in range(1, 7)]
@@ -63,10 +63,32 @@ class ListedDisk(Listed, Disk):
     policy_kind = 'disk'
 
 
+class GivenSecret(Secret):
+    """An administrator stores it, and a colleague approves. Builds read it by its name, and nobody can reshare it."""
+    owner, refers_to_list, template = STEADY, True, 'given'
+    reshare = None
+    holders, threshold, keep_descriptor = Thing.holders, Thing.threshold, Thing.keep_descriptor
+
+    def __init__(self, team, kind, admin, options=''):
+        super().__init__(team, kind, admin, options)
+        self.giver = admin
+        self.key = self.label = f'{APPLICATION}/{self.name}'
+
+    def create(self):
+        team = self.team
+        request = team.ask(self.giver, 'key', 'split', '--application', APPLICATION, '--name', self.name,
+                           input=self.use())
+        team.approve(team.colleague(self.giver), request)
+
+    def attempt(self, who, key=None):
+        return self.team.does(who, 'key', 'recover', '--application', APPLICATION, '--name', self.name)
+
+
 LISTED_THINGS = {
     'listed-replicas': (ListedReplicas, '--type aes256_gcm --replicas 4'),
     'listed-key': (ListedKey, '--type aes256_gcm'),
     'listed-secret': (ListedSecret, ''),
     'listed-disk': (ListedDisk, ''),
+    'given-secret': (GivenSecret, ''),
 }
 ALL_THINGS = {**THINGS, **LISTED_THINGS}

@@ -99,10 +99,10 @@ class Operators(Reference):
             raise Failed(done.returncode or 3, f'{who}: {" ".join(args)}\n{said(done)}', who)
         return done.stdout
 
-    def ask(self, admin, *command, restricts=False):
+    def ask(self, admin, *command, restricts=False, **more):
         """Returns the code or file of the command's request, or None if it has needed nobody."""
         self.last.has_approved = False
-        done = self.at(admin, *command)
+        done = self.at(admin, *command, **more)
         found = CODE.search(done.stderr) or SIGNED.search(done.stderr) or IN_A_FILE.search(done.stderr)
         is_partial = PARTIAL_REQUEST.search(done.stderr) and not restricts and 'delete' not in command
         if done.returncode and (done.returncode != 1 or not found or is_partial):

@@ -28,13 +28,13 @@ def disguise(key, shape):
 
 
 def offer(team, descriptor):
-    """Returns what a new machine of the application says when it meets the descriptor in the name's record."""
+    """Returns what a new machine of the application says when it creates a key whose record has this descriptor."""
     overwrite(team, descriptor['name'], write('offered.key', canonical(descriptor)))
     machine = team.new_name('machine')
     os.mkdir(machine, 0o700)
     shutil.copytree(HOME + '/authority', machine + '/authority')
-    name = descriptor['name'].replace('app.signing..', 'signing/')
-    return team.at(APP, 'key', 'public', '--dir', machine, '--key', name)
+    return team.at(APP, 'key', 'create', '--dir', machine, '--type=ed25519', '--threshold=2', '--grant', policy('signing'),
+                   '--name', descriptor['name'].removeprefix('app.signing..'))
 
 
 def test():
