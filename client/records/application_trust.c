@@ -2,6 +2,7 @@
  * trusts only the vaults on where a key comes from. */
 #include "client/hsm/round.h"
 #include "client/records/application.h"
+#include "client/records/pins.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
 #include "policy/change.h"
@@ -16,8 +17,8 @@ struct inquiry {
     const struct pl_descriptor *descriptor;
     struct pl_replica *holder;
     char application[PL_HSM_NAME_MAX + 1]; /* empty: the first holder that knows one names it */
-    uint64_t confirmed, foreign;           /* sets of holders */
-    pl_err failure;                        /* of a holder; NULL: none */
+    uint64_t confirmed, foreign, silent;   /* sets of holders */
+    pl_err failure, silence;               /* of any holder, and of a silent one; NULL: none */
 };
 
 static void inquiry_free(struct inquiry *q)
@@ -29,9 +30,22 @@ static void inquiry_free(struct inquiry *q)
 /* Reads one holder's answer, which the attested connection authenticates. */
 typedef pl_err judge_fn(enum pl_tri *out, struct inquiry *q, struct pl_span answer);
 
-/* A faulty vault can invent a typed key's descriptor, with the handle of a key that has another
- * name, or with a threshold for a key that it has whole. */
-static pl_err check_described(const struct inquiry *q, const struct pl_api_key_statement *m)
+/* Clients take the public key of version 1 from the descriptor. */
+static bool has_other_public_key(const struct pl_descriptor *d, struct pl_span public_key)
+{
+    for (size_t i = 0; i < d->m.vaults.n; i++) {
+        const struct pl_span stated = pl_first_public_key(d, i);
+        if (stated.n && !pl_span_eq(stated, public_key))
+            return true;
+    }
+    return false;
+}
+
+/* A faulty vault can invent a typed key's descriptor: with the handle of a key that has another
+ * name, with its own public key, or with a threshold for a key that it has whole. `m` is a holder's
+ * present statement, and `text` its JSON. */
+static pl_err check_described(const struct inquiry *q, const struct pl_api_key_statement *m,
+                              struct pl_span text)
 {
     const struct pl_descriptor *d = q->descriptor;
     uint8_t commitment[PL_SHA256_BYTES];
@@ -40,6 +54,9 @@ static pl_err check_described(const struct inquiry *q, const struct pl_api_key_s
     PL_TRY(pl_name_commitment(q->crypto, commitment, d->m.key_id));
     PL_REQUIRE(m->has_commitment && pl_ct_eq(m->commitment, commitment, sizeof(commitment)),
                ANCHOR_COMMITMENT);
+    PL_REQUIRE(pl_key_type_of(pl_span_str(m->type)) == d->type, ANCHOR_STATEMENT);
+    PL_REQUIRE(m->version != 1 || !has_other_public_key(d, pl_json_member(text, "public_key")),
+               ANCHOR_STATEMENT);
     PL_REQUIRE(!pl_descriptor_is_joint(d) || (m->has_member && m->threshold >= d->m.k),
                ANCHOR_STATEMENT);
     return PL_OK;
@@ -58,7 +75,7 @@ static pl_err judge_provenance(enum pl_tri *out, struct inquiry *q, struct pl_sp
         (void)snprintf(q->application, sizeof(q->application), "%s", m.approved_policy);
     const bool own = m.has_approved_policy && strcmp(m.approved_policy, q->application) == 0;
     *out = own ? PL_TRUE : m.provenance == PL_API_PROVENANCE_EARLIER ? PL_UNKNOWN : PL_FALSE;
-    return *out == PL_FALSE ? PL_OK : check_described(q, &m);
+    return *out == PL_FALSE ? PL_OK : check_described(q, &m, text);
 }
 
 /* Before a team's upgrade, copies get no provenance. Their policy must then be a template. */
@@ -93,6 +110,10 @@ static pl_err ask(struct inquiry *q, uint64_t *holders, const char *path, judge_
             *set |= UINT64_C(1) << i;
         else if (!q->failure || pl_is_refusal(e))
             q->failure = e;
+        if (e != PL_OK && pl_err_outlook(e) != PL_OUTLOOK_FINAL) {
+            q->silent |= UINT64_C(1) << i;
+            q->silence = e;
+        }
     }
     return PL_OK;
 }
@@ -132,10 +153,9 @@ static pl_err check_unshadowed(struct inquiry *q, const struct pl_descriptor *d,
 
 /* Shares have a handle each, so the other holders must be unable to make up a secret. A typed key
  * has one handle, and needs as many holders as can use it. */
-static bool is_confirmed(const struct inquiry *q)
+static bool are_enough(const struct pl_descriptor *d, uint64_t holders)
 {
-    const struct pl_descriptor *d = q->descriptor;
-    const size_t confirmed = (size_t)__builtin_popcountll(q->confirmed);
+    const size_t confirmed = (size_t)__builtin_popcountll(holders);
     if (d->type == PL_KEY_RAW_SHARE)
         return confirmed && d->m.vaults.n - confirmed < d->m.k;
     return confirmed >= d->m.k;
@@ -153,8 +173,11 @@ static pl_err inquire(struct inquiry *q, const struct pl_descriptor *d, const ch
                               "recover --application`, and otherwise the quorum frees the name "
                               "with `pleiad key destroy`",
                               q->application, key, q->application);
-    if (is_confirmed(q))
+    if (are_enough(d, q->confirmed))
         return PL_OK;
+    if (q->confirmed && are_enough(d, q->confirmed | q->silent))
+        return pl_hsm_explain(q->silence, "%s/%s exists, but too few of its vaults answer",
+                              q->application, key);
     return pl_hsm_explain(q->failure,
                           "%s/%s exists, but too few of its vaults describe it to this build; "
                           "`pleiad key access` shows an administrator who may use it",

@@ -73,7 +73,7 @@ static struct pl_span stated(const struct pl_descriptor *d, size_t entry, const 
     return pl_json_member(pl_json_member(d->m.vaults.v[entry].statement, "statement"), member);
 }
 
-static struct pl_span first_public_key(const struct pl_descriptor *d, size_t entry)
+struct pl_span pl_first_public_key(const struct pl_descriptor *d, size_t entry)
 {
     return pl_span_is(stated(d, entry, "version"), "1") ? stated(d, entry, "public_key")
                                                         : (struct pl_span){0};
@@ -86,10 +86,10 @@ static bool adds_first_public_key(const struct pl_descriptor *a, const struct pl
     for (size_t j = 0; j < b->m.vaults.n; j++) {
         if (j < a->m.vaults.n && pl_span_eq(a->m.vaults.v[j].statement, b->m.vaults.v[j].statement))
             continue;
-        const struct pl_span key = first_public_key(b, j);
+        const struct pl_span key = pl_first_public_key(b, j);
         bool known = !key.n;
         for (size_t i = 0; !known && i < a->m.vaults.n; i++)
-            known = pl_span_eq(key, first_public_key(a, i));
+            known = pl_span_eq(key, pl_first_public_key(a, i));
         if (!known)
             return true;
     }
@@ -379,7 +379,7 @@ static bool has_unproven_key(const struct judgement *j, size_t vault)
     const struct pl_entry_verdicts said =
         pl_register_judge_entries(j->reg, descriptor_of(&j->shown[vault].value));
     for (size_t i = 0; i < d->m.vaults.n; i++)
-        if (first_public_key(d, i).n && !is_vouched_for(j, d, i, said.confirmed))
+        if (pl_first_public_key(d, i).n && !is_vouched_for(j, d, i, said.confirmed))
             return true;
     return false;
 }

@@ -43,6 +43,9 @@ void pl_pins_free(struct pl_pins *pins);
 /* A payload has no holders if it lacks a descriptor, or if its restore is unfinished. */
 void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
                      struct pl_span payload);
+/* The public key that a descriptor's entry states, as a JSON string. It is empty unless that
+ * statement is of version 1. */
+struct pl_span pl_first_public_key(const struct pl_descriptor *d, size_t entry);
 /* Whether the later descriptor `b` differs from `a` at most in where the copies are. */
 bool pl_is_same_key(struct pl_span a, struct pl_span b);
 /* Whether a live pin ties the name to the copies of this value. Unless *out_same, the two state

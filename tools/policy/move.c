@@ -84,25 +84,29 @@ static pl_err find_builds(uint32_t *out, const struct move *m, struct pl_admin *
     return PL_OK;
 }
 
-/* The next build, from position *at on, that the list would admit although it is retired under the
- * name of another application. */
-static const struct pl_build *next_retired_elsewhere(const struct move *m, size_t *at)
+/* The next retired build, from position *at on, that the policy with the reference may admit:
+ * through the list, or because another of its principals keeps that profile. */
+static const struct pl_build *next_at_risk(const struct move *m, const struct pl_policy *next,
+                                           size_t *at)
 {
     const struct pl_build *b;
     while ((b = pl_builds_at(m->builds, (*at)++)))
-        if (b->state == PL_BUILD_RETIRED && will_list(m, b->sha256))
+        if (b->state == PL_BUILD_RETIRED &&
+            (will_list(m, b->sha256) || pl_policy_profiles_with(next, b->sha256)))
             break;
     return b;
 }
 
-/* The retirement that a reference would undo in a key or template with this policy, or NULL. */
+/* The retirement that stops a build under the policy `p` and not under `next`, or NULL. */
 static const struct pl_build *find_undone(const struct move *m, const struct pl_policy *p,
-                                          const char *born_under)
+                                          const struct pl_policy *next, const char *born_under)
 {
+    const struct pl_span template = pl_span_str(born_under);
     const struct pl_build *b;
     size_t at = 0;
-    while ((b = next_retired_elsewhere(m, &at)))
-        if (pl_retirement_concerns(b->application, p, pl_span_str(born_under)))
+    while ((b = next_at_risk(m, next, &at)))
+        if (pl_retirement_concerns(b->application, p, template) &&
+            (will_list(m, b->sha256) || !pl_retirement_concerns(b->application, next, template)))
             break;
     return b;
 }
@@ -178,27 +182,34 @@ static pl_err skip(const struct tool_changing *k)
     return tool_change_set(k, TOOL_KEY_SKIPPED, has_apps || k->key->named ? text : "");
 }
 
-/* Fails the key if the list would give it a retired build back. */
-static pl_err check_retirements(bool *out_failed, const struct tool_changing *k,
-                                const struct pl_policy *p)
+/* Fails the key if the change at this vault would give it a retired build back. */
+static pl_err check_retirements(bool *out_failed, const struct tool_changing *k, size_t vault)
 {
     const struct move *m = k->arg;
+    const struct pl_policy *next = pl_admin_next_policy_at(k->admin, vault);
     char born_under[PL_TEMPLATE_NAME_SIZE], text[512];
     size_t at = 0;
     *out_failed = false;
-    if (!m->has_list || !next_retired_elsewhere(m, &at))
+    if (!next_at_risk(m, next, &at))
         return PL_OK;
     PL_TRY(pl_admin_application(k->admin, born_under));
-    const struct pl_build *retired = find_undone(m, p, born_under);
+    const struct pl_build *retired =
+        find_undone(m, pl_admin_policy_at(k->admin, vault), next, born_under);
     if (!retired)
         return PL_OK;
+    const struct pl_build *listed =
+        pl_builds_find_digest(m->builds, m->application, retired->sha256, PL_BUILD_LISTED);
     *out_failed = true;
-    (void)snprintf(
-        text, sizeof(text),
-        "the list would undo the retirement of %s from %s; first run `pleiad profile "
-        "retire --app %s %s`",
-        retired->name, retired->application, m->application,
-        pl_builds_find_digest(m->builds, m->application, retired->sha256, PL_BUILD_LISTED)->name);
+    if (listed)
+        (void)snprintf(text, sizeof(text),
+                       "the list would undo the retirement of %s from %s; first run `pleiad "
+                       "profile retire --app %s %s`",
+                       retired->name, retired->application, m->application, listed->name);
+    else
+        (void)snprintf(text, sizeof(text),
+                       "the move would undo the retirement of %s from %s; first remove that build "
+                       "from the keys that have it, with `pleiad profile retire --key`",
+                       retired->name, retired->application);
     return tool_change_set(k, TOOL_KEY_FAILED, text);
 }
 
@@ -216,6 +227,7 @@ static pl_err sort(const struct tool_changing *k)
         return tool_change_set(k, TOOL_KEY_ALREADY, "");
     }
     const struct pl_policy *first = NULL;
+    size_t due = 0;
     for (size_t v = 0; (vault = pl_admin_vault_at(k->admin, v)); v++) {
         const struct pl_policy *p = pl_admin_policy_at(k->admin, v);
         if (!vault->due)
@@ -225,10 +237,11 @@ static pl_err sort(const struct tool_changing *k)
             return tool_change_set(k, TOOL_KEY_FAILED,
                                    "its vaults admit different builds; run `pleiad repair`");
         first = p;
+        due = v;
     }
     uint32_t builds;
     bool failed;
-    PL_TRY(check_retirements(&failed, k, first));
+    PL_TRY(check_retirements(&failed, k, due));
     if (failed)
         return PL_OK;
     PL_TRY(find_builds(&builds, m, k->admin, first));
@@ -310,8 +323,8 @@ static pl_err draft_template(struct move *m, const struct pl_template *old)
         cause = pl_hsm_detail();
     else if (!in_list(m, p, pl_policy_builds_of(p, m->application)))
         cause = "it admits none of the listed builds";
-    else if (find_undone(m, p, old->name))
-        cause = "the list has a build that is retired from it";
+    else if (e == PL_OK && find_undone(m, p, next, old->name))
+        cause = "it would then admit a build that is retired from it";
     if (cause)
         tool_note(m->each.t, "the template %s gets no reference, because %s", old->name, cause);
     PL_TRY(cause ? PL_OK : e);

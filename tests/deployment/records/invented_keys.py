@@ -5,10 +5,12 @@ A faulty vault could serve any of these records, and the test has an administrat
 import json
 import os
 import shutil
+import signal
 
 from forging import canonical, forged, stated
 from naming import overwrite
-from harness.reference import APP, HOME, Reference, end, play, policy, read, refused, works, write
+from harness.reference import APP, HOME, Reference, end, ok, play, policy, read, refused, said, works, write
+from harness.constellation import vaults
 
 
 def generate(team, name, *options):
@@ -33,8 +35,8 @@ def offer(team, descriptor):
     machine = team.new_name('machine')
     os.mkdir(machine, 0o700)
     shutil.copytree(HOME + '/authority', machine + '/authority')
-    return team.at(APP, 'key', 'create', '--dir', machine, '--type=ed25519', '--threshold=2', '--grant', policy('signing'),
-                   '--name', descriptor['name'].removeprefix('app.signing..'))
+    return team.at(APP, 'key', 'create', '--dir', machine, '--type=ed25519', '--threshold=2',
+                   '--grant', policy('signing'), '--name', descriptor['name'].removeprefix('app.signing..'))
 
 
 def test():
@@ -49,11 +51,27 @@ def test():
     refused('and a key that has another name', offer(team, disguise(genuine, generate(team, 'alias', '--threshold=2'))),
             'too few of its vaults')
 
+    key = generate(team, 'swapped', '--threshold=2')
+    first, *others = key['vaults']
+    swapped = forged(first, public_key=stated(genuine['vaults'][0])['public_key'])
+    refused('and a genuine key with another public key', offer(team, {**key, 'vaults': [swapped, *others]}),
+            'too few of its vaults')
+
     key = generate(team, 'lonely', '--threshold=2')
     first, *others = key['vaults']
     absent = [{**forged(entry, handle='A' * 22), 'handle': 'A' * 22} for entry in others]
     refused("one member's word confirms no threshold key", offer(team, {**key, 'vaults': [first, *absent]}),
             'too few of its vaults')
+
+    key = generate(team, 'patient', '--threshold=2')
+    first, silent, *others = key['vaults']
+    absent = [{**forged(entry, handle='A' * 22), 'handle': 'A' * 22} for entry in others]
+    pid = vaults()[silent['vault_id']]['vault_pid']
+    os.kill(pid, signal.SIGSTOP)
+    done = offer(team, {**key, 'vaults': [first, silent, *absent]})
+    os.kill(pid, signal.SIGCONT)
+    ok('the refusal is temporary while a silent member could still confirm the key',
+       done.returncode == 3 and 'too few of its vaults answer' in done.stderr, said(done))
 
 
 play(test, end)

@@ -337,6 +337,26 @@ def move_keeps_retirement():
        shop.profiles_of('shop-secrets/token') == ['shop'] and not shop.reads(1) and shop.reads(2))
 
 
+def move_keeps_other_principals_retired():
+    """A key without a template obeys every application's retirements only until it has a reference."""
+    shop = Shop(Reference())
+    team = shop.team
+    document = json.loads(read('shop.json'))
+    document['profiles']['shop-v2'] = json.loads(read(shop.profile(2)))
+    document['principals']['apps']['batch'] = {**document['principals']['apps']['shop'], 'profiles': ['shop-v2']}
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=loose')
+    change = 'policy', 'set', '--key=loose', '--yes', write('loose.json', json.dumps(document))
+    team.does('ann', *change, *team.approval('ann', *change))
+    team.does('ann', 'profile', 'promote', '--app', 'other', '--name', 'shop-v2', shop.profile(2), *team.quorum())
+    team.does('cy', 'profile', 'retire', '--app', 'other', '--yes', 'shop-v2')
+    move = 'policy', 'set', '--key=loose', '--application=shop', '--yes'
+    refused('the key does not move', team.at('ann', *move), 'would undo the retirement of shop-v2 from other')
+    team.does('cy', 'profile', 'retire', '--key=loose', '--yes', 'shop-v2')
+    team.at('ann', *move)
+    works('until that build is removed from it', shop.approve_waiting())
+    ok('so that it has only the reference', shop.profiles_of('loose') == ['shop'])
+
+
 def sole_administrator():
     shop = Shop(Reference())
     team = shop.team

@@ -52,7 +52,7 @@ foreach name : ['intrusion', 'reshares', 'lists']
     suite: ['e2e', 'plain', 'long'], depends: reference_programs + [intruder, vaultd_lying], protocol: 'tap', timeout: 600)
 endforeach
 foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'move', 'move_guards', 'move_after_retirement',
-                'move_keeps_retirement', 'sole_administrator']
+                'move_keeps_retirement', 'move_keeps_other_principals_retired', 'sole_administrator']
   test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach
