@@ -122,6 +122,8 @@ test('compat_signed_text', signed_text, suite: 'policy', protocol: 'tap',
 if get_option('console')
   test('compat_console', simulated, args: files('console.py'), env: compat_env, depends: compat_depends + [pleiad_console],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+  test('compat_console_builds', simulated, args: files('console_builds.py'), env: compat_env,
+    depends: compat_depends + [pleiad_console], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endif
 test('compat_unlock', find_program('unlock.py'), env: compat_env, depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)

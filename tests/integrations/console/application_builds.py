@@ -10,8 +10,8 @@ from harness import consoles, holds
 from harness.console_user import DEADLINE_MS, Administrator, encode, until
 from harness.desks import canonical
 from harness.listed_app import ListedApp
+from harness.passkeys import Passkey
 from harness.reference import Reference, end, ok, play, read, refused, said, works, write
-from roster import Passkey
 
 NOTE = '<img src=x> "Adds" carts'
 

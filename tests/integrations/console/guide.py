@@ -7,7 +7,8 @@ from pathlib import Path
 from harness.consoles import ok, play, pleiad
 from harness.console_user import Administrator, must, until
 from harness.waiting import CODE, id_in
-from roster import Passkey, ask, ends
+from harness.passkeys import Passkey
+from roster import ask, ends
 
 
 def approve(browser, passkey, *command):

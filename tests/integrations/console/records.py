@@ -9,7 +9,7 @@ from harness.console_user import Administrator, until
 from harness.reference import Reference, end, ok, play, read, works, write
 from harness.simulator_control import IS_SIMULATED
 from harness.waiting import Records, approve, ask, waiting
-from roster import Passkey
+from harness.passkeys import Passkey
 
 
 class Browser(Administrator):
