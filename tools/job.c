@@ -181,6 +181,19 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
     return fail_at_some(t, &j->report, what, e, detail);
 }
 
+/* For callers that print no report, the library's detail is the line of the first failed vault. */
+static const char *detail_beyond_report(const struct tool_job *j)
+{
+    const char *detail = pl_app_detail(j->app);
+    char line[PL_REPORT_LINE];
+    for (size_t i = 0; i < j->report.vaults; i++) {
+        pl_report_line(line, &j->report.vault[i]);
+        if (strcmp(line, detail) == 0)
+            return "";
+    }
+    return detail;
+}
+
 int tool_job_done(struct tool *t, const struct tool_job *j, const char *what, pl_err e)
 {
     const bool is_the_key = what && what == tool_nth_if_taken(t, "descriptor", 0);
@@ -190,7 +203,7 @@ int tool_job_done(struct tool *t, const struct tool_job *j, const char *what, pl
         what = tool_key_given(t);
     if (e != PL_OK || tool_flag(t, "report"))
         tool_print_report(t, &j->report);
-    return e == PL_OK ? TOOL_DONE : tool_job_fail(t, j, what, e, pl_app_detail(j->app));
+    return e == PL_OK ? TOOL_DONE : tool_job_fail(t, j, what, e, detail_beyond_report(j));
 }
 
 const char *tool_resumed_word(enum pl_resumed how)
