@@ -36,10 +36,14 @@ static bool backups_take(const struct record *r)
     return pl_record_is_live(r) && is_recoverable(r);
 }
 
+/* A restore from an earlier backup would undo any change of a key, such as a freeze or a derived
+ * version. A key whose policy has changed may be in such a backup although it is not recoverable.
+ */
 void pl_milestones_note(struct milestones *m, const struct record *r)
 {
-    if (backups_take(r) && r->renewed >= m->material)
-        m->material = r->renewed + 1;
+    const bool may_be_saved = is_recoverable(r) || r->policy_version > 1;
+    if (may_be_saved && r->state != PL_STATE_PREPARED && r->last >= m->material)
+        m->material = r->last + 1;
 }
 
 bool pl_change_outdates_backups(const struct change *ch, const struct record *old)

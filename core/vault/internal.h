@@ -396,7 +396,7 @@ struct milestones {
     /* The members of the message `changes`. They are not stored, so a restart may advance them. */
     uint64_t material, changed;
 };
-/* Notes the key material of a record that has been stored. */
+/* Notes the last change of a record that has been stored. */
 void pl_milestones_note(struct milestones *m, const struct record *r);
 /* Notes a vault that leaves with the roster in entry `index`, and forgets the last backup if the
  * custodians change, since the new ones may be unable to open it. `now` may be NULL. */

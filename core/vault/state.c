@@ -366,6 +366,8 @@ static void track_backups(struct pl_vault *v, const struct change *ch, uint64_t 
         fresh->renewed = index;
     if (fresh)
         pl_milestones_note(&v->milestones, fresh);
+    if (ch->hold.n && index >= v->milestones.material)
+        v->milestones.material = index + 1;
     if (fresh || ch->kind == PL_ENTRY_RECORD || ch->kind == PL_ENTRY_BOOT || ch->hold.n)
         v->milestones.changed = index < v->applied ? v->applied : index + 1;
     if (ch->stored.size > v->milestones.backup.size)

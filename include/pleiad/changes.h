@@ -12,8 +12,8 @@ extern "C" {
 struct pl_vault_changes {
     uint8_t vault_id[PL_ID_BYTES];
     uint64_t starts; /* how often it has started; 0: it does not serve, and the rest is unknown */
-    /* The size of its log after its newest key material that backups take, and after its last
-     * change of any key or record. */
+    /* The size of its log after its last hold or change of a key that backups take, and after its
+     * last change of any key or record. */
     uint64_t material, changed;
 };
 
