@@ -3,11 +3,13 @@
  *     backup.json          a backup_manifest, whose digest each vault has signed
  *     rosters.TEAM.json, configs/ROOT.json and the roots of trust, as in a member's folder
  *     VAULT_ID.backup      a line with the signed_parts, and a line for each backup_page
- *     index                see index.c; older backups have none
+ *     index, ledger        see index.c and ledger.c; older backups have neither
+ *     needed-since         see retention.c
  */
 #ifndef PL_CLIENT_BACKUP_BACKUP_H
 #define PL_CLIENT_BACKUP_BACKUP_H
 
+#include "client/inventory/saved.h"
 #include "client/team/team.h"
 #include "pleiad/backup.h"
 #include "policy/backup.h"
@@ -103,12 +105,16 @@ struct pl_index_draft {
     uint8_t contents[PL_VAULTS_MAX][32];
     size_t lacking, changing;     /* the items that make it incomplete; those that may yet settle */
     char example[PL_DETAIL_SIZE]; /* the first that is lacking */
-    struct pl_wr plain;           /* the caller frees it */
+    struct pl_wr plain, ledger;   /* the caller frees them */
 };
 void pl_index_clear(struct pl_index_draft *index); /* before the first item */
 void pl_index_add(struct pl_index_draft *index, const struct pl_backup_item *item);
 PL_CHECKED pl_err pl_index_write(struct pl_index_draft *index, const struct pl_backup_set *set,
                                  const struct pl_hsm *hsm);
+
+/* Once it is settled which vaults' files stay, because a ledger must not count on any other. */
+PL_CHECKED pl_err pl_index_write_ledger(struct pl_index_draft *index,
+                                        const struct pl_backup_set *set, const struct pl_hsm *hsm);
 
 /* What anybody can read, and so also forge. Zeroed: there is no index. */
 struct pl_index_head {
@@ -120,6 +126,12 @@ PL_CHECKED pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl
                                       struct pl_span file);
 PL_CHECKED pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set);
 PL_CHECKED pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set);
+
+enum pl_sealed_file { PL_SEALED_INDEX, PL_SEALED_LEDGER };
+/* Decrypts one of those files. Free a zeroed *out in any case. */
+PL_CHECKED pl_err pl_sealed_read(struct pl_wr *out, struct pl_index_head *out_head,
+                                 enum pl_sealed_file kind, const struct pl_backup_set *set,
+                                 const struct pl_hsm *hsm);
 
 struct pl_index {
     struct pl_backup_index shown; /* first */
@@ -138,6 +150,14 @@ PL_CHECKED pl_err pl_index_open(struct pl_index **out, const struct pl_backup_se
 PL_CHECKED pl_err pl_index_parse(struct pl_index *index);
 void pl_index_free(struct pl_index **index);
 
+/* ---- ledger.c -------------------------------------------------------------------------------- */
+
+void pl_ledger_add(struct pl_wr *ledger, const struct pl_saved_material *material);
+void pl_ledger_end(struct pl_wr *ledger);
+/* Reads the next entry, which borrows from the ledger. False after the last; `r` is then bad unless
+ * the ledger was whole. */
+bool pl_ledger_next(struct pl_saved_material *out, struct pl_rd *r);
+
 /* ---- folder.c: the caller has locked the folder ---------------------------------------------- */
 
 PL_CHECKED pl_err pl_backup_append(const char *path, struct pl_span bytes, bool line);
@@ -148,9 +168,36 @@ PL_CHECKED pl_err pl_backup_name(char out[static PL_HSM_PATH_SIZE], const char *
 /* Makes PL_UNFINISHED that backup, durably. Only a confirmed one can be good. */
 PL_CHECKED pl_err pl_backup_publish(const char *folder, const char *backup, bool confirmed);
 PL_CHECKED pl_err pl_backup_confirm(const char *folder, const char *backup, bool confirmed);
+
+struct pl_backup_folder {
+    struct pl_backup_list list;
+    struct pl_wr unconfirmed;
+};
+/* A folder without backups is no error. Free a zeroed *out in any case. */
+PL_CHECKED pl_err pl_backup_folder_read(struct pl_backup_folder *out, const char *folder);
+void pl_backup_folder_free(struct pl_backup_folder *f);
+
+/* A backup can take the place of an older one of its own grade, or of a lower one. */
+enum pl_backup_grade {
+    PL_GRADE_UNREADABLE = 0, /* or another team's; it is left to a person */
+    PL_GRADE_LACKING,        /* it lacks items, or lacks vaults and has no index */
+    PL_GRADE_UNCONFIRMED,    /* its rehearsal or upload has not succeeded */
+    PL_GRADE_SUFFICIENT,     /* it lacks vaults but no item */
+    PL_GRADE_GOOD,
+};
+/* Opens backup `at` of the folder's list. Close a zeroed *set in any case. */
+enum pl_backup_grade pl_backup_open_graded(struct pl_backup_set *set,
+                                           const struct pl_backup_folder *f, size_t at);
+
+/* ---- retention.c: the caller has locked the folder ------------------------------------------- */
+
 /* Removes the backups that this new and verified one makes unnecessary. */
-PL_CHECKED pl_err pl_backup_prune(const struct pl_backup_order *order,
+PL_CHECKED pl_err pl_backup_prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
                                   const struct pl_roster *roster, const char *backup);
+/* For a full disk. If the newest good backup verifies, this removes the backups that have expired,
+ * and those of which later ones have everything. */
+PL_CHECKED pl_err pl_backup_make_room(const struct pl_backup_order *order, const struct pl_hsm *hsm,
+                                      const struct pl_roster *roster);
 
 /* ---- fetch.c --------------------------------------------------------------------------------- */
 

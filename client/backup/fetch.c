@@ -211,6 +211,11 @@ static pl_err run_pass(struct fetching *f, enum pass pass)
 
 static void add_item(void *index, const struct pl_backup_item *item) { pl_index_add(index, item); }
 
+static void add_material(void *index, const struct pl_saved_material *material)
+{
+    pl_ledger_add(&((struct pl_index_draft *)index)->ledger, material);
+}
+
 static pl_err complete(struct fetching *f)
 {
     struct pl_index_draft *index = &f->d->index;
@@ -224,6 +229,7 @@ static pl_err complete(struct fetching *f)
             f->saved, &(struct pl_saved_order){.vaults = f->d->vaults,
                                                .awaits_reshares = attempt <= RESHARE_ATTEMPTS,
                                                .each = add_item,
+                                               .material = add_material,
                                                .arg = index}));
         if (!index->changing || attempt == ATTEMPTS)
             return PL_OK;

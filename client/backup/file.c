@@ -298,7 +298,15 @@ static pl_err verify_index(const struct pl_backup_order *order, const struct pl_
     return event.error ? pl_backup_report(order, &event) : PL_OK;
 }
 
-static pl_err verify_one(const struct pl_backup_order *order, const char *path)
+/* The vaults that were down while a backup was taken, if it lacks no item without them. */
+static uint64_t find_dispensable(const struct pl_backup_set *set)
+{
+    struct pl_index_head head;
+    return pl_index_peek(&head, set) == PL_OK && head.vaults && !head.incomplete ? ~head.vaults : 0;
+}
+
+/* The newest backup is the one that a restore takes, so it must have every vault. */
+static pl_err verify_one(const struct pl_backup_order *order, const char *path, bool is_newest)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
     struct pl_backup_event event = {.path = path};
@@ -306,7 +314,10 @@ static pl_err verify_one(const struct pl_backup_order *order, const char *path)
     pl_backup_fail(&event, pl_backup_open(&set, path));
     if (event.error)
         return pl_backup_report(order, &event);
+    const uint64_t dispensable = is_newest ? 0 : find_dispensable(&set);
     for (size_t i = 0; i < set.roster->m.vaults.n; i++) {
+        if (dispensable >> i & 1)
+            continue;
         pl_backup_check(&event, &set, set.roster->m.vaults.v[i].vault_id);
         const pl_err e = pl_backup_report(order, &event);
         first = first == PL_OK ? e : first;
@@ -325,7 +336,7 @@ pl_err pl_backup_verify(const struct pl_backup_order *given)
     PL_TRY(pl_backup_list(&list, order.folder));
     for (size_t i = 0; i < list.n; i++) {
         PL_TRY(pl_backup_list_path(path, &list, i));
-        const pl_err e = verify_one(&order, path);
+        const pl_err e = verify_one(&order, path, i == 0);
         first = first == PL_OK ? e : first;
         faulty += e != PL_OK;
     }

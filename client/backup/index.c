@@ -8,7 +8,7 @@
  *     for each of 64 vaults: 32 the chained digests of its batches' contents
  *     for each item: vec name, vec record, u8 class, u8 is a path, u32 version, u8 lack
  *
- * Both names end with a NUL. */
+ * Both names end with a NUL. The ledger (ledger.c) has the same head, with its own first line. */
 #include "client/records/register.h"
 #include "client/backup/backup.h"
 
@@ -27,6 +27,11 @@ enum {
     INDEX_BYTES = 1 << 30,
 };
 _Static_assert(PL_VAULTS_MAX == 64, "the format has that many digests");
+
+static const struct {
+    const char magic[sizeof(MAGIC)], *name;
+} files[] = {[PL_SEALED_INDEX] = {MAGIC, PL_INDEX_FILE},
+             [PL_SEALED_LEDGER] = {"pleiad-backup-items-1\n", "/ledger"}};
 
 static const uint8_t zero_iv[PL_GCM_IV_BYTES];
 
@@ -63,6 +68,8 @@ void pl_index_clear(struct pl_index_draft *index)
     pl_wr_free(&index->plain);
     index->plain = pl_wr_heap(INDEX_BYTES);
     pl_wr_zeros(&index->plain, CONTENTS_BYTES);
+    pl_wr_free(&index->ledger);
+    index->ledger = pl_wr_heap(INDEX_BYTES);
     index->lacking = index->changing = 0;
 }
 
@@ -80,16 +87,15 @@ void pl_index_add(struct pl_index_draft *index, const struct pl_backup_item *ite
         snprintf(index->example, sizeof(index->example), "%s", item->name);
 }
 
-pl_err pl_index_write(struct pl_index_draft *index, const struct pl_backup_set *set,
-                      const struct pl_hsm *hsm)
+static pl_err write_sealed(enum pl_sealed_file kind, struct pl_span plain,
+                           const struct pl_index_draft *index, const struct pl_backup_set *set,
+                           const struct pl_hsm *hsm)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(INDEX_BYTES);
     struct key key PL_CLEANUP(wipe_key) = {0};
-    const size_t n = index->plain.n + PL_GCM_TAG_BYTES;
+    const size_t n = plain.n + PL_GCM_TAG_BYTES;
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_wr_end(&index->plain));
-    memcpy(index->plain.p, index->contents, CONTENTS_BYTES);
-    pl_wr_str(&file, MAGIC);
+    pl_wr_str(&file, files[kind].magic);
     pl_wr_bytes(&file, PL_ARR(set->sha256));
     pl_wr_be64(&file, index->vaults);
     pl_wr_u8(&file, index->lacking == 0);
@@ -97,12 +103,27 @@ pl_err pl_index_write(struct pl_index_draft *index, const struct pl_backup_set *
     PL_REQUIRE(salt, NO_MEMORY);
     PL_TRY(pl_entropy(salt, SALT_BYTES));
     PL_TRY(derive(&key, set, hsm, file.p));
-    PL_TRY(pl_gcm_seal(set->crypto, file.p + HEAD_BYTES, key.bytes, zero_iv, PL_LIT(""),
-                       pl_wr_span(&index->plain)));
+    PL_TRY(pl_gcm_seal(set->crypto, file.p + HEAD_BYTES, key.bytes, zero_iv, PL_LIT(""), plain));
     PL_TRY(pl_sha256_one(set->crypto, file.p + BOUND_BYTES, pl_span(file.p + HEAD_BYTES, n)));
     PL_TRY(pl_sha256_one(set->crypto, file.p + CHECKED_BYTES, pl_span(file.p, CHECKED_BYTES)));
-    PL_TRY(pl_hsm_join(path, set->path, PL_INDEX_FILE));
+    PL_TRY(pl_hsm_join(path, set->path, files[kind].name));
     return pl_backup_append(path, pl_wr_span(&file), false);
+}
+
+pl_err pl_index_write(struct pl_index_draft *index, const struct pl_backup_set *set,
+                      const struct pl_hsm *hsm)
+{
+    PL_TRY(pl_wr_end(&index->plain));
+    memcpy(index->plain.p, index->contents, CONTENTS_BYTES);
+    return write_sealed(PL_SEALED_INDEX, pl_wr_span(&index->plain), index, set, hsm);
+}
+
+pl_err pl_index_write_ledger(struct pl_index_draft *index, const struct pl_backup_set *set,
+                             const struct pl_hsm *hsm)
+{
+    pl_ledger_end(&index->ledger);
+    PL_TRY(pl_wr_end(&index->ledger));
+    return write_sealed(PL_SEALED_LEDGER, pl_wr_span(&index->ledger), index, set, hsm);
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -120,11 +141,12 @@ static pl_err check_digest(struct pl_crypto *c, const uint8_t *expected, struct 
     return PL_OK;
 }
 
-pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl_backup_set *set,
-                           struct pl_span file)
+static pl_err parse_head(struct pl_index_head *out, enum pl_sealed_file kind,
+                         const struct pl_backup_set *set, struct pl_span file)
 {
     struct pl_rd r = pl_rd(file);
-    PL_REQUIRE(file.n >= HEAD_BYTES && pl_span_is(pl_rd_bytes(&r, sizeof(MAGIC) - 1), MAGIC),
+    PL_REQUIRE(file.n >= HEAD_BYTES &&
+                   pl_span_is(pl_rd_bytes(&r, sizeof(MAGIC) - 1), files[kind].magic),
                BACKUP_DAMAGED);
     PL_TRY(check_digest(set->crypto, file.p + CHECKED_BYTES, pl_span(file.p, CHECKED_BYTES)));
     PL_REQUIRE(pl_span_eq(pl_rd_bytes(&r, PL_SHA256_BYTES), PL_ARR(set->sha256)), BACKUP_MIXED);
@@ -132,6 +154,12 @@ pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl_backup_set
     out->incomplete = pl_rd_u8(&r) != 1;
     PL_REQUIRE(out->vaults, BACKUP_DAMAGED);
     return PL_OK;
+}
+
+pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl_backup_set *set,
+                           struct pl_span file)
+{
+    return parse_head(out, PL_SEALED_INDEX, set, file);
 }
 
 pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set)
@@ -148,14 +176,14 @@ pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set)
     return explain(pl_index_parse_head(out, set, pl_span(head, n)), set);
 }
 
-static pl_err read_file(struct pl_wr *out, struct pl_index_head *out_head,
+static pl_err read_file(struct pl_wr *out, struct pl_index_head *out_head, enum pl_sealed_file kind,
                         const struct pl_backup_set *set)
 {
     char path[PL_HSM_PATH_SIZE];
     *out = pl_wr_heap(INDEX_BYTES);
-    PL_TRY(pl_hsm_join(path, set->path, PL_INDEX_FILE));
+    PL_TRY(pl_hsm_join(path, set->path, files[kind].name));
     PL_TRY(pl_file_read(out, path, INDEX_BYTES));
-    PL_TRY(pl_index_parse_head(out_head, set, pl_wr_span(out)));
+    PL_TRY(parse_head(out_head, kind, set, pl_wr_span(out)));
     PL_REQUIRE(out->n > HEAD_BYTES + PL_GCM_TAG_BYTES, BACKUP_DAMAGED);
     return check_digest(set->crypto, out->p + BOUND_BYTES,
                         pl_span(out->p + HEAD_BYTES, out->n - HEAD_BYTES));
@@ -165,7 +193,7 @@ pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(pl_index_peek(out, set));
-    return out->vaults ? explain(read_file(&file, out, set), set) : PL_OK;
+    return out->vaults ? explain(read_file(&file, out, PL_SEALED_INDEX, set), set) : PL_OK;
 }
 
 static const char *read_name(struct pl_rd *r)
@@ -211,20 +239,27 @@ pl_err pl_index_parse(struct pl_index *index)
     return PL_OK;
 }
 
-static pl_err decrypt(struct pl_index *index, const struct pl_backup_set *set,
-                      const struct pl_hsm *hsm)
+pl_err pl_sealed_read(struct pl_wr *out, struct pl_index_head *out_head, enum pl_sealed_file kind,
+                      const struct pl_backup_set *set, const struct pl_hsm *hsm)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct key key PL_CLEANUP(wipe_key) = {0};
-    struct pl_index_head head = {0};
-    PL_TRY(read_file(&file, &head, set));
+    PL_TRY(read_file(&file, out_head, kind, set));
     const struct pl_span body = pl_span(file.p + HEAD_BYTES, file.n - HEAD_BYTES);
-    index->plain = pl_wr_heap(body.n);
-    uint8_t *plain = pl_wr_take(&index->plain, body.n - PL_GCM_TAG_BYTES);
+    *out = pl_wr_heap(body.n);
+    uint8_t *plain = pl_wr_take(out, body.n - PL_GCM_TAG_BYTES);
     PL_REQUIRE(plain, NO_MEMORY);
     PL_TRY(derive(&key, set, hsm, file.p));
     PL_REQUIRE(pl_gcm_open(set->crypto, plain, key.bytes, zero_iv, PL_LIT(""), body) == PL_OK,
                BACKUP_DAMAGED);
+    return PL_OK;
+}
+
+static pl_err decrypt(struct pl_index *index, const struct pl_backup_set *set,
+                      const struct pl_hsm *hsm)
+{
+    struct pl_index_head head = {0};
+    PL_TRY(pl_sealed_read(&index->plain, &head, PL_SEALED_INDEX, set, hsm));
     memcpy(index->path, set->path, sizeof(index->path));
     index->shown = (struct pl_backup_index){
         .path = index->path, .date_s = set->m.date, .complete = !head.incomplete};

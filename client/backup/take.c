@@ -42,6 +42,7 @@ static void taking_free(struct taking **taking)
         pl_wr_free(&t->d.file[i].parts);
     }
     pl_wr_free(&t->d.index.plain);
+    pl_wr_free(&t->d.index.ledger);
     pl_crypto_free(t->d.crypto);
     free(t->d.vault);
     free(t);
@@ -236,7 +237,8 @@ static pl_err check(struct taking *t)
     if (t->order.rehearse)
         PL_TRY(pl_backup_rehearse_set(&(struct pl_rehearsed){0}, d->vaults, d->hsm, &set,
                                       &PL_BACKUP_ORDER(.report = on_rehearsed, .arg = t)));
-    return remove_faulty(t);
+    PL_TRY(remove_faulty(t));
+    return is_indexed(d) ? pl_index_write_ledger(&d->index, &set, d->hsm) : PL_OK;
 }
 
 /* ---- Receipts -------------------------------------------------------------------------------- */
@@ -324,14 +326,14 @@ static pl_err store(struct taking *t)
     t->published = true;
     if (order->stored && (faultless || suffices)) {
         /* Failed or killed uploads must not pile up. A fault here is reported by the next call. */
-        (void)!pl_backup_prune(order, t->d.roster, t->path);
+        (void)!pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
         pl_hsm_enter();
         PL_TRY(order->stored(order->arg, t->path));
         PL_TRY(pl_backup_confirm(order->folder, t->path, true));
     }
     if (faultless)
         send_receipts(&t->d);
-    return pl_backup_prune(order, t->d.roster, t->path);
+    return pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
 }
 
 static pl_err conclude(struct taking *t)
@@ -348,6 +350,26 @@ static pl_err conclude(struct taking *t)
     return e == PL_OK ? explain_faults(t) : pl_hsm_explain(e, "%s", detail);
 }
 
+static pl_err write_and_store(struct taking *t)
+{
+    PL_TRY(write_manifest(t->d.manifest, t));
+    PL_TRY(pl_backup_fetch(&t->d));
+    PL_TRY(check(t));
+    pl_hsm_enter();
+    return conclude(t);
+}
+
+/* The failure is still reported, because the disk is too small for what the order keeps. */
+static pl_err make_room(struct taking *t, pl_err full)
+{
+    char detail[PL_DETAIL_SIZE];
+    (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (pl_backup_remove(t->d.path) == PL_OK)
+        (void)!pl_backup_make_room(&t->order, t->d.hsm, t->d.roster);
+    pl_hsm_enter();
+    return pl_hsm_explain(full, "%s", detail);
+}
+
 pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order)
 {
     struct taking *t PL_CLEANUP(taking_free) = calloc(1, sizeof(*t));
@@ -356,10 +378,10 @@ pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order)
     t->lock = -1;
     PL_TRY(pl_backup_order_read(&t->order, order));
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    PL_TRY(begin(t));
-    PL_TRY(write_manifest(t->d.manifest, t));
-    PL_TRY(pl_backup_fetch(&t->d));
-    PL_TRY(check(t));
-    pl_hsm_enter();
-    return conclude(t);
+    pl_err e = begin(t);
+    if (e == PL_OK)
+        e = write_and_store(t);
+    const bool is_locked = *t->d.path != '\0';
+    return pl_err_code(e) == PL_E_DISK_FULL && t->order.makes_room && is_locked ? make_room(t, e)
+                                                                                : e;
 }

@@ -261,6 +261,56 @@ static pl_err judge_part(enum pl_backup_lack *out, struct pl_saved *s, const str
     return PL_OK;
 }
 
+static uint32_t oldest_usable(const struct pl_health_entry *e)
+{
+    uint64_t oldest = 0;
+    PL_EACH_HOLDER(c, e)
+        oldest = c->min_version > oldest ? c->min_version : oldest;
+    return (uint32_t)oldest;
+}
+
+static pl_err identify_secret(struct pl_saved_material *m, struct pl_crypto *c,
+                              const struct pl_named *path)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_sha256_one(c, digest, pl_span_str(m->name)));
+    memcpy(m->subject, digest, sizeof(m->subject));
+    PL_EACH_SLOT(slot, &path->slots)
+        if (slot->version)
+            PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(digest), PL_ARR(slot->sealed.id)},
+                             2));
+    memcpy(m->values, digest, sizeof(m->values));
+    return PL_OK;
+}
+
+static pl_err report_material(const struct pl_sources *sources, const struct pl_health_entry *e,
+                              uint32_t version, const struct pl_saved_order *order)
+{
+    struct pl_saved_material m = {.name = e->key.name, .newest = version};
+    if (e->key.is_path) {
+        PL_TRY(identify_secret(&m, sources->report->crypto, pl_sources_find(sources, e->source)));
+    } else {
+        memcpy(m.subject, e->lineage.id, sizeof(m.subject));
+        m.oldest = oldest_usable(e);
+    }
+    order->material(order->arg, &m);
+    return PL_OK;
+}
+
+/* These are the copies of untracked descriptors and of data owners' keys. */
+static void report_unrecorded(const struct pl_health *h, const struct pl_saved_order *order)
+{
+    for (size_t i = 0; i < h->vaults; i++)
+        PL_EACH_HELD(c, h->vault[i]) {
+            struct pl_saved_material m = {.name = "",
+                                          .oldest = c->item ? (uint32_t)c->item->min_version : 0,
+                                          .newest = c->item ? (uint32_t)c->item->version : 0};
+            memcpy(m.subject, c->digest, sizeof(m.subject));
+            if (!c->explained && c->recoverable && (order->vaults >> i & 1))
+                order->material(order->arg, &m);
+        }
+}
+
 static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
                          const struct pl_health_entry *e, const struct pl_saved_order *order)
 {
@@ -280,7 +330,7 @@ static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
         item.lack = lack > item.lack ? lack : item.lack;
     }
     order->each(order->arg, &item);
-    return PL_OK;
+    return item.lack ? PL_OK : report_material(sources, e, item.version, order);
 }
 
 static void free_borrowing(struct pl_sources *s)
@@ -308,5 +358,6 @@ pl_err pl_saved_judge(struct pl_saved *s, const struct pl_saved_order *order)
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     for (size_t i = 0; i < h->entries; i++)
         PL_TRY(judge_item(s, &sources, h->entry[i], order));
+    report_unrecorded(h, order);
     return PL_OK;
 }

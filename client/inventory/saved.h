@@ -16,10 +16,20 @@ void pl_saved_free(struct pl_saved *s); /* NULL is allowed */
 PL_CHECKED pl_err pl_saved_add(struct pl_saved *s, size_t vault, struct pl_span contents,
                                struct pl_span left_out);
 
+/* Something that the backup can restore. */
+struct pl_saved_material {
+    const char *name; /* "" for a copy that no record names */
+    /* A key's handle or split, or a digest of such a copy or of a KV secret's path. */
+    uint8_t subject[16];
+    uint8_t values[16];      /* a digest of a KV secret's values; otherwise zeros */
+    uint32_t oldest, newest; /* the usable versions; 0: there are none, or they are not known */
+};
+
 struct pl_saved_order {
     uint64_t vaults;      /* that the backup has */
     bool awaits_reshares; /* a ceremony that has not advanced still counts as running */
     void (*each)(void *arg, const struct pl_backup_item *item); /* in the order of their names */
+    void (*material)(void *arg, const struct pl_saved_material *material);
     void *arg;
 };
 /* Each vault must have added all its changes since the last judgement. A gap that is still the same

@@ -69,6 +69,14 @@ struct pl_backup_order {
      * error becomes that of pl_backup_take(). May be NULL. */
     pl_err (*stored)(void *arg, const char *path);
     unsigned keep_days; /* the last good backup of each of so many days (UTC) stays too */
+    unsigned keep_hours; /* and likewise of each of so many hours */
+    /* After DISK_FULL, removes the backups that have expired, and those of which later ones have
+     * everything, even if `keep` and the two members above would keep them. */
+    bool makes_room;
+    /* Called once for each backup that stays because later ones lack `count` of its keys and
+     * secrets, wholly or in part. `name` is one of those, or NULL if the backup cannot be compared.
+     * May be NULL. */
+    void (*needed)(void *arg, const char *path, const char *name, size_t count, int64_t until_s);
 };
 #define PL_BACKUP_ORDER(...)                                                                       \
     ((struct pl_backup_order){.size = sizeof(struct pl_backup_order), __VA_ARGS__})
@@ -77,7 +85,8 @@ struct pl_backup_order {
  * *good* if it has every vault, lacks nothing that they could give, and has passed `rehearse` and
  * `stored`. Only then does each vault get a receipt, and are older good backups removed. Of the
  * others, only the newest of each kind stays. The last backup of a vault stays until its successor
- * has a confirmed restore. Errors:
+ * has a confirmed restore. The last backup of a key, key version or secret that later ones lack
+ * stays for 30 days, or for `keep_days` if that is longer. Errors:
  *
  *     BACKUP_PARTIAL      only some vaults answered; `stored` was called if they have everything
  *     BACKUP_INCOMPLETE   some items kept changing, and the index names them
@@ -108,7 +117,7 @@ PL_API_CHECKED pl_err pl_backup_rehearse(struct pl_hsm *hsm, const struct pl_bac
 
 /* Verifies every backup in the folder, and returns the first fault: BACKUP_DAMAGED, BACKUP_PARTIAL,
  * BACKUP_MIXED or BACKUP_INCOMPLETE. FILE_MISSING if there is no backup. The caller compares
- * event->team. */
+ * event->team. Apart from the newest, a backup that lacks no item may lack vaults. */
 PL_API_CHECKED pl_err pl_backup_verify(const struct pl_backup_order *order);
 
 /* Takes the newest backup that has lost keys, and verifies it and each successor before anything

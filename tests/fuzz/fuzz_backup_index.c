@@ -1,4 +1,5 @@
-/* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items. */
+/* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items and
+ * as a ledger. */
 #include "fuzz.h"
 
 #include "client/backup/backup.h"
@@ -40,9 +41,21 @@ static void read_items(struct pl_span input)
     }
 }
 
+static void read_ledger(struct pl_span input)
+{
+    struct pl_wr again PL_CLEANUP(pl_wr_free) = pl_wr_heap(input.n + 1);
+    struct pl_saved_material m;
+    struct pl_rd r = pl_rd(input);
+    while (pl_ledger_next(&m, &r))
+        pl_ledger_add(&again, &m);
+    pl_ledger_end(&again);
+    FUZZ_CHECK(r.bad || pl_wr_end(&again) == PL_OK);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     read_head(pl_span(data, size));
     read_items(pl_span(data, size));
+    read_ledger(pl_span(data, size));
     return 0;
 }

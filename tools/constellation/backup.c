@@ -339,6 +339,14 @@ static void check_coverage(const struct tool_backup_output *out, struct pl_hsm *
     pl_backup_index_free(index);
 }
 
+static void on_needed(void *arg, const char *path, const char *name, size_t count, int64_t until_s)
+{
+    const struct tool_backup_output *out = arg;
+    char text[TOOL_NEED_SIZE];
+    tool_describe_need(text, name, count, until_s);
+    tool_note(out->t, "%s %s", path, text);
+}
+
 static int take(struct tool *t, struct pl_hsm *hsm)
 {
     struct tool_backup_output out;
@@ -348,7 +356,9 @@ static int take(struct tool *t, struct pl_hsm *hsm)
     (void)snprintf(marker, sizeof(marker), "%s" TOOL_MAINTAINED_FILE, order.folder);
     order.keep_days =
         (unsigned)tool_number(t, "keep-days", tool_exists(marker) ? TOOL_MAINTAINED_DAYS : 0);
+    order.keep_hours = tool_exists(marker) ? TOOL_MAINTAINED_HOURS : 0;
     order.report = on_taken;
+    order.needed = on_needed;
     const pl_err taken = pl_backup_take(hsm, &order);
     int code = tool_backup_end(&out, order.folder, taken);
     if (out.saved) {

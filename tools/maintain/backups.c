@@ -90,6 +90,14 @@ static void on_vault(void *arg, const struct pl_backup_event *event)
                      id, pl_error_message(event->error, event->detail));
 }
 
+static void on_needed(void *arg, const char *path, const char *name, size_t count, int64_t until_s)
+{
+    const struct attempt *a = arg;
+    char text[TOOL_NEED_SIZE];
+    tool_describe_need(text, name, count, until_s);
+    maintain_say(a->m, "kept", NULL, "%s %s", path, text);
+}
+
 static pl_err upload(void *arg, const char *path)
 {
     struct attempt *a = arg;
@@ -120,8 +128,9 @@ bool maintain_back_up(struct maintainer *m)
     const pl_err e = pl_backup_take(
         m->use.hsm,
         &PL_BACKUP_ORDER(.folder = m->folder, .keep = (unsigned)tool_number(m->t, "keep", 0),
-                         .keep_days = TOOL_MAINTAINED_DAYS, .rehearse = true, .stored = upload,
-                         .report = on_vault, .arg = &a));
+                         .keep_hours = TOOL_MAINTAINED_HOURS, .keep_days = TOOL_MAINTAINED_DAYS,
+                         .makes_room = true, .needed = on_needed, .rehearse = true,
+                         .stored = upload, .report = on_vault, .arg = &a));
     const bool unrehearsed = pl_err_code(e) == PL_E_BACKUP_REHEARSAL;
     (void)maintain_outcome(m, STEP_BACKUP, unrehearsed || e == a.upload ? PL_OK : e,
                            pl_hsm_detail());

@@ -39,6 +39,9 @@ struct maintainer {
     struct pl_changes now;
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
     struct chore repair, backup, verify, inventory, requests;
+    /* The monotonic time at which it could again take a full burst of backups; see pass.c. */
+    int64_t refilled_ms;
+    bool is_limiting;    /* it has said that backups wait for that */
     int64_t keys_read_s; /* when the keys of waiting requests were last read */
     bool has_requests;   /* the last inventory has shown a waiting request */
 

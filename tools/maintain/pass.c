@@ -12,6 +12,9 @@
 enum {
     REST_FACTOR = 9, /* so each chore takes at most a tenth of the time */
     BACKUP_REST_MS = 20 * 1000,
+    /* Whoever changes keys causes backups, so after a burst there is only one in each period. */
+    BACKUP_BURST = 20,
+    BACKUP_PERIOD_MS = 120 * 1000,
     RETRY_MAX_MS = 15 * 60 * 1000,
     PROMPT_REPAIRS = 4, /* attempts that do not rest, since keys may be lacking copies */
     CLOCK_SKEW_S = 300,
@@ -98,6 +101,26 @@ static bool attend_requests(struct maintainer *m)
     return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 
+/* Takes the backup that is due, unless there have been too many. */
+static bool attend_backup(struct maintainer *m)
+{
+    const int64_t now_ms = pl_clock_mono_ms();
+    if (m->refilled_ms <= now_ms) {
+        m->refilled_ms = now_ms;
+        m->is_limiting = false;
+    }
+    if (m->refilled_ms - now_ms <= (int64_t)(BACKUP_BURST - 1) * BACKUP_PERIOD_MS) {
+        const bool attempted = attend(m, &m->backup, 0, maintain_back_up);
+        m->refilled_ms += attempted ? BACKUP_PERIOD_MS : 0;
+        return attempted;
+    }
+    if (m->backup.wanted && !m->is_limiting)
+        maintain_say(m, "backup", NULL, "keys change so often that backups are now %d s apart",
+                     BACKUP_PERIOD_MS / 1000);
+    m->is_limiting |= m->backup.wanted;
+    return false;
+}
+
 /* ---- Watching the vaults --------------------------------------------------------------------- */
 
 /* What has failed before may succeed now. */
@@ -149,7 +172,7 @@ static bool look_after(struct maintainer *m)
         return repaired;
     m->backup.wanted |= maintain_backup_is_due(m);
     (void)attend(m, &m->verify, HOUR_S, maintain_verify);
-    return attend(m, &m->backup, 0, maintain_back_up) || repaired;
+    return attend_backup(m) || repaired;
 }
 
 void maintain_pass(struct maintainer *m)

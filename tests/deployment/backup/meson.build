@@ -22,6 +22,11 @@ test('backup_contested', simulated, args: files('contested.py'),
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
+foreach part : ['vanished', 'ages', 'hours', 'rate', 'restrictions', 'off_site']
+  test('backup_retention_' + part, simulated, args: [files('retention.py'), part], suite: ['e2e', 'plain', 'long'],
+    protocol: 'tap', env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
+    depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
+endforeach
 foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['--long']],
     'writes': ['writes.py', []], 'load': ['writes.py', ['--load']]}
   test('backup_' + name, name == 'keeping' ? unsimulated : simulated, args: [files(run[0]), run[1]],

@@ -5,7 +5,7 @@ import glob
 import os
 import shutil
 
-from harness.reference import Reference, end, ok, play, read, run, said, skip, write
+from harness.reference import Reference, end, ok, play, policy, read, run, said, skip, write
 from harness.maintainer import Service, eventually, is_safe
 from harness.agents import must
 
@@ -58,7 +58,8 @@ def uploads(team):
         ok(f'an upload with `{script}` is reported',
            eventually(lambda: cause in service.log()) and service.fails('upload'), service.log())
     ok('the new keys count as at risk', team.status()['not_backed_up'] == 2)
-    ok('the last good backup stays, beside the last attempt', verifies(team, good) and len(backups()) <= 3, backups())
+    ok('the last good backup stays, beside the last attempt',
+       verifies(team, good) and len([each for each in backups() if each >= good]) <= 3, backups())
     write('upload', works)
     ok('the service recovers by itself',
        eventually(lambda: service.metric('maintain_failing', 'upload') == 0) and is_safe(team), service.log())
@@ -97,7 +98,30 @@ def full_disk(team):
     os.remove('small/filler')
     ok('backups resume when there is room', eventually(lambda: is_safe(team)), service.log())
     service.kill()
+    must('mount', '-o', 'remount,size=32m', 'small')
+    shutil.rmtree('small', ignore_errors=True)
+    makes_room(team)
     must('umount', 'small')
+
+
+def makes_room(team):
+    def maintain():
+        return team.at('maintainer', 'maintain', '--once', '--backup=small')
+
+    team.does('agent1', 'key', 'create', '--type=aes256_gcm', '--name=orders', '--policy', policy('transit'))
+    maintain()
+    team.does('agent1', 'key', 'delete', '--key=orders')
+    ok('the maintainer says which backup is the last with a key', 'lack all or part of orders' in said(maintain()))
+    for _ in range(2):
+        create(team)
+        maintain()
+    needed, *_, newest = backups('small')
+    run('cp', '/dev/zero', 'small/filler')
+    create(team)
+    done = maintain()
+    ok('a full disk costs only the backups of which a later one has everything',
+       'DISK_FULL' in said(done) and backups('small') == [needed, newest], said(done), backups('small'))
+    ok('which makes room for the next', maintain().returncode == 0 and is_safe(team))
 
 
 def test():

@@ -1,0 +1,341 @@
+/* Which of a folder's backups stay. They are judged from the newest to the oldest, each against the
+ * later ones that stay. A backup stays for any of these reasons:
+ *
+ *   - It is one of the newest, or the last of a recent hour or day.
+ *   - It has the last file of a vault that may yet be restored.
+ *   - It is *needed*: its ledger has something that the later ones lack, or cannot be compared.
+ *     The file needed-since in it has the date from which that protects it for NEEDED_DAYS.
+ */
+#include "client/backup/backup.h"
+#include "client/hsm/round.h"
+#include "client/store/stored.h"
+#include "platform/input/input.h"
+#include "vault/map.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NEEDED_FILE "/needed-since"
+enum { KEEP = 7, HOUR_S = 3600, DAY_S = 24 * HOUR_S, NEEDED_DAYS = 30, PERIODS = 2 };
+
+/* What the later backups have of one subject, and which of them has each end. */
+struct range {
+    uint32_t oldest, newest;
+    size_t has_oldest, has_newest;
+};
+
+struct period {
+    int64_t length_s, kept;
+    int64_t last; /* that of the last good backup that has been seen */
+};
+
+struct pruning {
+    struct pl_backup_folder folder;
+    const struct pl_backup_order *order;
+    const struct pl_hsm *hsm;
+    const struct pl_roster *roster;
+    bool is_full;  /* the disk; only what is of no further use goes then */
+    size_t first;  /* the verified backup; those before it have a wrong date or grade, and stay */
+    int64_t now_s; /* the date of that one, unless the disk is full */
+    unsigned good; /* how many good ones have been seen */
+    struct period period[PERIODS];
+    struct kept {
+        enum pl_backup_grade grade; /* unreadable unless it stays */
+        enum pl_tri is_intact;
+    } *kept;
+    /* A subject and its values -> struct range. The second has only the good backups. */
+    struct pl_map later[2];
+};
+
+static void pruning_free(struct pruning **pruning)
+{
+    struct pruning *p = *pruning;
+    if (!p)
+        return;
+    pl_backup_folder_free(&p->folder);
+    pl_map_free(&p->later[0]);
+    pl_map_free(&p->later[1]);
+    free(p->kept);
+    free(p);
+}
+
+/* ---- The vaults' files ----------------------------------------------------------------------- */
+
+/* Verifies the file of this vault, or with NULL every file that the backup has. */
+static bool is_intact(const char *path, const uint8_t *vault_id)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_backup_event event = {0};
+    if (pl_backup_open(&set, path) != PL_OK)
+        return false;
+    for (size_t i = 0; !event.error && i < (vault_id ? 1 : set.roster->m.vaults.n); i++) {
+        const uint8_t *id = vault_id ? vault_id : set.roster->m.vaults.v[i].vault_id;
+        if (vault_id || pl_backup_has_vault(path, id))
+            pl_backup_check(&event, &set, id);
+    }
+    return !event.error;
+}
+
+/* The first backup has just been verified, but any other may have been damaged since. */
+static bool is_whole(struct pruning *p, size_t at)
+{
+    char path[PL_HSM_PATH_SIZE];
+    enum pl_tri *known = &p->kept[at].is_intact;
+    if (at != p->first && *known == PL_UNKNOWN)
+        *known = pl_backup_list_path(path, &p->folder.list, at) == PL_OK && is_intact(path, NULL)
+                     ? PL_TRUE
+                     : PL_FALSE;
+    return at == p->first || *known == PL_TRUE;
+}
+
+static bool is_superseded(const struct pruning *p, size_t at, const uint8_t *vault_id)
+{
+    char path[PL_HSM_PATH_SIZE];
+    for (size_t i = p->first; i < at; i++)
+        if (p->kept[i].grade >= p->kept[at].grade &&
+            pl_backup_list_path(path, &p->folder.list, i) == PL_OK &&
+            pl_backup_has_vault(path, vault_id) && (i == p->first || is_intact(path, vault_id)))
+            return true;
+    return false;
+}
+
+static bool is_restored(const struct pl_roster *roster, const uint8_t *vault_id, int64_t date_s)
+{
+    for (size_t i = 0; i < roster->m.restored.n; i++) {
+        const struct pl_api_team_restore *one = &roster->m.restored.v[i];
+        if (one->date == date_s && pl_roster_succeeds(roster, vault_id, one->vault_id))
+            return true;
+    }
+    return false;
+}
+
+/* Backups of successors must not displace the one that the custodians are about to restore. */
+static bool is_last_of_a_vault(const struct pruning *p, size_t at, const struct pl_backup_set *set)
+{
+    const struct pl_api_roster *m = &set->roster->m;
+    struct pl_backup_event event;
+    for (size_t i = 0; i < m->vaults.n; i++) {
+        const uint8_t *id = m->vaults.v[i].vault_id;
+        if (!pl_backup_has_vault(set->path, id) || is_superseded(p, at, id))
+            continue;
+        if (p->kept[p->first].grade != PL_GRADE_GOOD)
+            return true;
+        pl_backup_check(&event, set, id);
+        if (event.error || (event.keys > 0 && !is_restored(p->roster, id, event.date_s)))
+            return true;
+    }
+    return false;
+}
+
+/* ---- Comparing ledgers ----------------------------------------------------------------------- */
+
+struct key {
+    uint8_t bytes[PL_MAP_KEY_BYTES];
+};
+
+/* Without the values, the key stands for all states of a KV secret. */
+static struct key key_of(const struct pl_saved_material *m, bool with_values)
+{
+    struct key key = {0};
+    memcpy(key.bytes, m->subject, sizeof(m->subject));
+    if (with_values)
+        memcpy(key.bytes + sizeof(m->subject), m->values, sizeof(m->values));
+    return key;
+}
+
+static pl_err widen(struct pl_map *later, struct key key, const struct pl_saved_material *m,
+                    size_t at)
+{
+    PL_TRY(pl_map_reserve(later, key.bytes, 0));
+    const bool is_new = !pl_map_get(later, key.bytes);
+    struct range *r = pl_map_put(later, key.bytes);
+    if (is_new || m->oldest < r->oldest) {
+        r->oldest = m->oldest;
+        r->has_oldest = at;
+    }
+    if (is_new || m->newest > r->newest) {
+        r->newest = m->newest;
+        r->has_newest = at;
+    }
+    return PL_OK;
+}
+
+static pl_err remember(struct pruning *p, size_t at, struct pl_span ledger)
+{
+    struct pl_saved_material m;
+    for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);)
+        for (size_t good = 0; good <= (p->kept[at].grade == PL_GRADE_GOOD); good++) {
+            PL_TRY(widen(&p->later[good], key_of(&m, true), &m, at));
+            PL_TRY(widen(&p->later[good], key_of(&m, false), &m, at));
+        }
+    return PL_OK;
+}
+
+/* What later backups have of one backup's entries. */
+struct comparison {
+    size_t lacking;      /* entries */
+    const char *example; /* the name of the first of those; NULL if the backup has no ledger */
+    bool overwritten;    /* a KV secret has got a later value, and may have dropped earlier ones */
+};
+
+/* With `verifies`, a later backup counts only while its files are intact. */
+static struct comparison compare(struct pruning *p, size_t at, struct pl_span ledger, bool verifies)
+{
+    const struct pl_map *later = &p->later[p->kept[at].grade == PL_GRADE_GOOD];
+    struct comparison c = {.lacking = !ledger.n};
+    struct pl_saved_material m;
+    for (struct pl_rd r = pl_rd(ledger); pl_ledger_next(&m, &r);) {
+        const struct range *same = pl_map_get(later, key_of(&m, true).bytes);
+        const struct range *any = pl_map_get(later, key_of(&m, false).bytes);
+        if (same && same->oldest <= m.oldest && same->newest >= m.newest &&
+            (!verifies || (is_whole(p, same->has_oldest) && is_whole(p, same->has_newest))))
+            continue;
+        if (!same && any && any->newest > m.newest && (!verifies || is_whole(p, any->has_newest)))
+            c.overwritten = true;
+        else if (c.lacking++ == 0)
+            c.example = m.name;
+    }
+    return c;
+}
+
+/* Leaves *out empty unless the backup has a ledger that can be read to its end. */
+static void read_ledger(struct pl_wr *out, const struct pruning *p, const struct pl_backup_set *set)
+{
+    struct pl_index_head head;
+    struct pl_saved_material m;
+    const bool opens = pl_backup_require_team(set, p->hsm) == PL_OK &&
+                       pl_sealed_read(out, &head, PL_SEALED_LEDGER, set, p->hsm) == PL_OK;
+    struct pl_rd r = pl_rd(opens ? pl_wr_span(out) : (struct pl_span){0});
+    while (pl_ledger_next(&m, &r))
+        ;
+    if (r.bad)
+        pl_wr_free(out);
+}
+
+/* ---- Needed backups -------------------------------------------------------------------------- */
+
+static int64_t needed_for_s(const struct pruning *p)
+{
+    return (int64_t)(p->order->keep_days > NEEDED_DAYS ? p->order->keep_days : NEEDED_DAYS) * DAY_S;
+}
+
+/* Returns whether the need has yet to expire. The first call notes its date, and reports it. A date
+ * that cannot be written or read only keeps the backup for longer. */
+static bool note_need(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
+{
+    char path[PL_HSM_PATH_SIZE], date[PL_TIME_LEN + 1];
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * sizeof(date));
+    int64_t since_s;
+    if (pl_hsm_join(path, set->path, NEEDED_FILE) != PL_OK)
+        return true;
+    if (pl_file_read(&text, path, 2 * sizeof(date)) == PL_OK &&
+        pl_time_parse(&since_s, pl_trimmed(pl_wr_span(&text))) == PL_OK && since_s >= set->m.date)
+        return p->now_s < since_s + needed_for_s(p);
+    pl_time_format(date, p->now_s);
+    if (pl_backup_remove(path) == PL_OK &&
+        pl_backup_append(path, pl_span_str(date), true) == PL_OK && p->order->needed)
+        p->order->needed(p->order->arg, set->path, c.example, c.lacking,
+                         p->now_s + needed_for_s(p));
+    return true;
+}
+
+/* ---- Judging --------------------------------------------------------------------------------- */
+
+/* Counts a good backup, and returns whether the order keeps it. */
+static bool count_good(struct pruning *p, int64_t date_s)
+{
+    bool stays = ++p->good <= (p->order->keep ? p->order->keep : KEEP);
+    for (struct period *each = p->period; each < p->period + PERIODS; each++) {
+        const int64_t own = date_s / each->length_s;
+        stays |= own != each->last && p->now_s / each->length_s - own < each->kept;
+        each->last = own;
+    }
+    return stays;
+}
+
+static bool stays(struct pruning *p, size_t at, const struct pl_backup_set *set,
+                  struct pl_span ledger)
+{
+    const bool is_good = p->kept[at].grade == PL_GRADE_GOOD;
+    const bool is_counted = is_good && count_good(p, set->m.date);
+    if (at == p->first || (is_good && p->kept[p->first].grade != PL_GRADE_GOOD))
+        return true;
+    /* Failed attempts without a ledger must not pile up. */
+    const bool is_compared = is_good || ledger.n;
+    const struct comparison c = compare(p, at, ledger, !is_counted || p->is_full);
+    if (is_compared && c.lacking && note_need(p, set, c))
+        return true;
+    if (is_counted && (!p->is_full || c.lacking || c.overwritten))
+        return true;
+    return is_last_of_a_vault(p, at, set);
+}
+
+/* A backup loses its name first, so that an interruption leaves no partial one. */
+static pl_err judge(struct pruning *p, size_t at)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
+    char unfinished[PL_HSM_PATH_SIZE];
+    const enum pl_backup_grade grade = pl_backup_open_graded(&set, &p->folder, at);
+    if (grade == PL_GRADE_UNREADABLE ||
+        memcmp(set.m.team, p->roster->team, sizeof(set.m.team)) != 0)
+        return PL_OK;
+    p->kept[at] = (struct kept){grade, PL_UNKNOWN};
+    p->now_s = p->now_s ? p->now_s : set.m.date;
+    read_ledger(&ledger, p, &set);
+    if (stays(p, at, &set, pl_wr_span(&ledger)))
+        return remember(p, at, pl_wr_span(&ledger));
+    p->kept[at].grade = PL_GRADE_UNREADABLE;
+    PL_TRY(pl_hsm_join(unfinished, p->order->folder, PL_UNFINISHED));
+    if (rename(set.path, unfinished) != 0)
+        return pl_hsm_explain(pl_file_err(errno), "%s", set.path);
+    return pl_backup_remove(unfinished);
+}
+
+/* `full_s` is the present time if the disk is full, and otherwise 0. */
+static pl_err prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
+                    const struct pl_roster *roster, const char *backup, int64_t full_s)
+{
+    struct pruning *p PL_CLEANUP(pruning_free) = calloc(1, sizeof(*p));
+    uint64_t seed[2];
+    PL_REQUIRE(p, NO_MEMORY);
+    p->order = order;
+    p->hsm = hsm;
+    p->roster = roster;
+    p->is_full = full_s != 0;
+    p->now_s = full_s;
+    p->period[0] = (struct period){.length_s = HOUR_S, .kept = order->keep_hours};
+    p->period[1] = (struct period){.length_s = DAY_S, .kept = order->keep_days};
+    PL_TRY(pl_entropy(seed, sizeof(seed)));
+    pl_map_init(&p->later[0], sizeof(struct range), seed);
+    pl_map_init(&p->later[1], sizeof(struct range), seed);
+    PL_TRY(pl_backup_folder_read(&p->folder, order->folder));
+    const struct pl_backup_list *list = &p->folder.list;
+    p->kept = calloc(list->n + 1, sizeof(*p->kept));
+    PL_REQUIRE(p->kept, NO_MEMORY);
+    while (list->entry && p->first < list->n &&
+           strcmp(list->entry[p->first]->d_name, strrchr(backup, '/') + 1) != 0)
+        p->first++;
+    for (size_t i = p->first; i < list->n; i++)
+        PL_TRY(judge(p, i));
+    pl_hsm_enter();
+    return PL_OK;
+}
+
+pl_err pl_backup_prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
+                       const struct pl_roster *roster, const char *backup)
+{
+    return prune(order, hsm, roster, backup, 0);
+}
+
+pl_err pl_backup_make_room(const struct pl_backup_order *order, const struct pl_hsm *hsm,
+                           const struct pl_roster *roster)
+{
+    struct pl_good_backup good;
+    int64_t now_s;
+    PL_TRY(pl_clock_wall(&now_s));
+    PL_TRY(pl_backup_newest(&good, order->folder));
+    PL_TRY(pl_backup_verify(&PL_BACKUP_ORDER(.folder = good.path)));
+    return prune(order, hsm, roster, good.path, now_s);
+}

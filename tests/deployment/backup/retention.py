@@ -1,0 +1,194 @@
+#!/usr/bin/python3
+"""Nothing vanishes from a folder of backups, and the maintainer takes one when it must. The argument names a part."""
+import glob
+import os
+import shutil
+import signal
+import sys
+import time
+from pathlib import Path
+
+from harness.constellation import vaults
+from harness.maintainer import Service
+from harness.reference import Reference, end, ok, play, policy, refused, said, skip, works
+from harness.simulator_control import IS_SIMULATED
+from stepped import take
+
+HOUR_S = 3600
+
+
+def kept(folder='backups'):
+    return sorted(glob.glob(folder + '/2*'))
+
+
+def back_up(team):
+    """Returns what the command has said. Only its own backup stays for being new."""
+    return said(team.at('ann', 'constellation', 'backup', 'backups', '--keep', '1'))
+
+
+def create(team, name):
+    team.does('agent1', 'key', 'create', '--type=aes256_gcm', '--name', name, '--policy', policy('transit'))
+
+
+def damage(path, at):
+    data = bytearray(Path(path).read_bytes())
+    data[at] ^= 1
+    Path(path).write_bytes(data)
+
+
+def check_stays(team, what, change, cause):
+    back_up(team)
+    before = kept()
+    change()
+    told = back_up(team)
+    ok(f'the last backup stays after {what}, and the command says why',
+       kept()[:-1] == before and f'{before[-1]} stays until' in told and cause in told, told, kept())
+
+
+def check_goes(team, what, change):
+    back_up(team)
+    before = kept()
+    change()
+    told = back_up(team)
+    ok(f'no further backup stays after {what}', kept()[:-1] == before[:-1] and 'stays' not in told, told, kept())
+
+
+def vanished(team):
+    agent = team.agent()
+
+    def request(method, route, body=None):
+        status, answer = agent.http(method, '/v1/secret/' + route, body)
+        assert status // 100 == 2, answer
+
+    def write_secret():
+        request('POST', 'data/db', '{"data": {"password": "x"}}')
+
+    def request_key(name):
+        status, answer = agent.http('POST', '/v1/transit/keys/' + name, '{}')
+        assert status // 100 == 2, answer
+
+    def replace_key():
+        agent.http('POST', '/v1/transit/keys/orders/config', '{"deletion_allowed": true}')
+        agent.http('DELETE', '/v1/transit/keys/orders')
+        request_key('orders')
+
+    def replace_secret():
+        request('DELETE', 'metadata/db')
+        write_secret()
+
+    request_key('orders')
+    write_secret()
+    check_goes(team, 'a new key', lambda: create(team, 'invoices'))
+    check_goes(team, 'a rotation', lambda: team.does('agent1', 'key', 'rotate', '--key=invoices'))
+    check_goes(team, 'a new version of a secret', write_secret)
+    check_stays(team, 'a version is retired',
+                lambda: team.does('agent1', 'key', 'rotate', '--key=invoices', '--min-version=2'), 'part of invoices')
+    check_stays(team, 'a deletion', lambda: team.does('agent1', 'key', 'delete', '--key=invoices'), 'part of invoices')
+    check_stays(team, 'a name is given to another key', replace_key, 'part of orders')
+    check_stays(team, "a secret's version is destroyed", lambda: request('POST', 'destroy/db', '{"versions": [1]}'),
+                'part of secret/db')
+    check_stays(team, 'a secret is removed and written again', replace_secret, 'part of secret/db')
+
+    team.does('ann', 'key', 'create', '--type=p256', '--name=outside', '--descriptor=outside.key')
+    team.untrack('outside.key')
+    deletion = 'key', 'delete', '--key', './outside.key'
+    check_stays(team, 'an untracked key is deleted',
+                lambda: team.does('ann', *deletion, *team.approval('ann', *deletion)), 'a key that no record names')
+    check_stays(team, 'its ledger is damaged', lambda: damage(kept()[-1] + '/ledger', -1), 'cannot be compared')
+    ok('the ledger hides the names', b'orders' not in Path(kept()[-1], 'ledger').read_bytes())
+    agent.process.kill()
+
+
+def ages(team):
+    create(team, 'orders')
+    last = take(keep=1, days_ago=50).good
+    team.does('agent1', 'key', 'delete', '--key=orders')
+    for days_ago in 40, 11:
+        take(keep=1, days_ago=days_ago)
+    ok('a needed backup stays for 30 days from the first one that lacked the key', kept()[:-1] == [last], kept())
+    take(keep=1, days_ago=9)
+    ok('and then goes', len(kept()) == 1, kept())
+
+    create(team, 'invoices')
+    intact = take('damaged').good
+    damaged = take('damaged').good
+    damage(glob.glob(damaged + '/*.backup')[0], -5000)
+    team.does('agent1', 'key', 'delete', '--key=invoices')
+    take('damaged', keep=1)
+    ok('a damaged backup does not displace an intact one with the same key', intact in kept('damaged'), kept('damaged'))
+
+    create(team, 'brief')
+    take('failed', stored=lambda: 'fail')
+    team.does('agent1', 'key', 'delete', '--key=brief')
+    take('failed', stored=lambda: 'fail')
+    ok("a key's last backup stays even if it was never uploaded", len(kept('failed')) == 2, kept('failed'))
+
+
+def hours(team):
+    if not IS_SIMULATED:
+        return skip('hourly backups', 'waiting for hours needs the simulator')
+
+    def maintain():
+        create(team, team.new_name('key'))
+        team.does('maintainer', 'maintain', '--once', '--backup=hours', '--keep=1')
+        return kept('hours')[-1]
+
+    time.sleep(HOUR_S - time.time() % HOUR_S + 1)
+    earlier = [maintain() for _ in range(2)]
+    time.sleep(HOUR_S)
+    later = [maintain() for _ in range(2)]
+    ok("the maintainer keeps each hour's last backup", kept('hours') == [earlier[-1], later[-1]], kept('hours'))
+
+
+def rate(team):
+    if not IS_SIMULATED:
+        return skip('the rate of backups', 'waiting for hours needs the simulator')
+    create(team, 'busy')
+    service = Service(team, '--backup=backups', '--after=echo >> taken')
+    for _ in range(40):
+        team.does('agent1', 'key', 'rotate', '--key=busy')
+        time.sleep(15)
+    taken = Path('taken').read_text().count('\n')
+    ok('40 rotations in ten minutes cause a burst of 20 backups, and then one in two minutes', 20 < taken <= 26, taken)
+    ok('the maintainer says so', 'backups are now 120 s apart' in Path(service.file + '.log').read_text())
+    time.sleep(130)
+    shown = team.does('ann', 'constellation', 'backup', '--verify', '--verbose', kept()[-1])
+    ok('the last rotation reaches a backup', 'busy  version 41\n' in shown, shown)
+    service.kill()
+
+
+def restrictions(team):
+    def takes_backup():
+        return 'complete and rehearsed' in said(team.at('maintainer', 'maintain', '--once', '--backup=backups'))
+
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=release')
+    takes_backup()
+    for what, *command in (('a derived version', 'key', 'rotate', '--key=release'),
+                           ('a withdrawn right', 'key', 'disallow', '--key=release', '--to=ann', '--op=sign'),
+                           ('a freeze', 'key', 'freeze', '--key=release'),
+                           ('a suspension', 'team', 'suspend', 'agent2')):
+        team.does('ann', *command)
+        ok(f'{what} causes one backup', takes_backup() and not takes_backup())
+
+
+def off_site(team):
+    def upload():
+        team.at('maintainer', 'maintain', '--once', '--backup=backups', '--after=cp -r "$PLEIAD_BACKUP" off-site')
+
+    def verify(folder='off-site'):
+        return team.at('ann', 'constellation', 'backup', '--verify', folder)
+
+    os.mkdir('off-site')
+    create(team, 'orders')
+    os.kill(next(iter(vaults().values()))['vault_pid'], signal.SIGKILL)
+    upload()
+    refused('the newest backup must have every vault', verify(), 'BACKUP_PARTIAL')
+    team.does('ann', 'dev', 'up', '--no-maintainer')
+    upload()
+    works('an older one may lack a vault that was down, if it lacks no item', verify())
+    shutil.move(glob.glob(kept('off-site')[0] + '/*.backup')[0], 'missing')
+    refused('but not a file that it once had', verify(), 'BACKUP_PARTIAL', '1 of 2 backups')
+
+
+PARTS = vanished, ages, hours, rate, restrictions, off_site
+play(lambda: {part.__name__: part for part in PARTS}[sys.argv[1]](Reference()), end)
