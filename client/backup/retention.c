@@ -17,7 +17,14 @@
 #include <string.h>
 
 #define NEEDED_FILE "/needed-since"
-enum { KEEP = 7, HOUR_S = 3600, DAY_S = 24 * HOUR_S, NEEDED_DAYS = 30, PERIODS = 2 };
+enum {
+    KEEP = 7,
+    HOUR_S = 3600,
+    DAY_S = 24 * HOUR_S,
+    NEEDED_DAYS = 30,
+    NEEDED_BYTES = 64,
+    PERIODS = 2
+};
 
 /* What the later backups have of one subject, and which of them has each end. */
 struct range {
@@ -220,24 +227,37 @@ static int64_t needed_for_s(const struct pruning *p)
     return (int64_t)(p->order->keep_days > NEEDED_DAYS ? p->order->keep_days : NEEDED_DAYS) * DAY_S;
 }
 
-/* Returns whether the need has yet to expire. The first call notes its date, and reports it. A date
- * that cannot be written or read only keeps the backup for longer. */
-static bool note_need(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
+/* Zero unless the backup has been needed. A date that cannot be read only keeps it for longer. */
+static int64_t read_needed_since(const struct pl_backup_set *set)
 {
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(NEEDED_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    int64_t since_s = 0;
+    const bool is_read = pl_hsm_join(path, set->path, NEEDED_FILE) == PL_OK &&
+                         pl_file_read(&text, path, NEEDED_BYTES) == PL_OK &&
+                         pl_time_parse(&since_s, pl_trimmed(pl_wr_span(&text))) == PL_OK;
+    return is_read && since_s >= set->m.date ? since_s : 0;
+}
+
+static void note_need(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
+{
+    const int64_t since_s = p->now_s > set->m.date ? p->now_s : set->m.date;
     char path[PL_HSM_PATH_SIZE], date[PL_TIME_LEN + 1];
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * sizeof(date));
-    int64_t since_s;
-    if (pl_hsm_join(path, set->path, NEEDED_FILE) != PL_OK)
-        return true;
-    if (pl_file_read(&text, path, 2 * sizeof(date)) == PL_OK &&
-        pl_time_parse(&since_s, pl_trimmed(pl_wr_span(&text))) == PL_OK && since_s >= set->m.date)
-        return p->now_s < since_s + needed_for_s(p);
-    pl_time_format(date, p->now_s);
-    if (pl_backup_remove(path) == PL_OK &&
+    pl_time_format(date, since_s);
+    if (pl_hsm_join(path, set->path, NEEDED_FILE) == PL_OK && pl_backup_remove(path) == PL_OK &&
         pl_backup_append(path, pl_span_str(date), true) == PL_OK && p->order->needed)
-        p->order->needed(p->order->arg, set->path, c.example, c.lacking,
-                         p->now_s + needed_for_s(p));
-    return true;
+        p->order->needed(p->order->arg, set->path, c.example, c.lacking, since_s + needed_for_s(p));
+}
+
+/* A removed secret seems merely overwritten once its path is used again, so that ends no need. */
+static bool is_needed(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
+{
+    const int64_t since_s = c.lacking || c.overwritten ? read_needed_since(set) : 0;
+    if (since_s)
+        return p->now_s < since_s + needed_for_s(p);
+    if (c.lacking)
+        note_need(p, set, c);
+    return c.lacking > 0;
 }
 
 /* ---- Judging --------------------------------------------------------------------------------- */
@@ -248,7 +268,7 @@ static bool count_good(struct pruning *p, int64_t date_s)
     bool stays = ++p->good <= (p->order->keep ? p->order->keep : KEEP);
     for (struct period *each = p->period; each < p->period + PERIODS; each++) {
         const int64_t own = date_s / each->length_s;
-        stays |= own != each->last && p->now_s / each->length_s - own < each->kept;
+        stays |= each->kept && own != each->last && p->now_s / each->length_s - own < each->kept;
         each->last = own;
     }
     return stays;
@@ -264,11 +284,25 @@ static bool stays(struct pruning *p, size_t at, const struct pl_backup_set *set,
     /* Failed attempts without a ledger must not pile up. */
     const bool is_compared = is_good || ledger.n;
     const struct comparison c = compare(p, at, ledger, !is_counted || p->is_full);
-    if (is_compared && c.lacking && note_need(p, set, c))
+    if (is_compared && is_needed(p, set, c))
         return true;
     if (is_counted && (!p->is_full || c.lacking || c.overwritten))
         return true;
     return is_last_of_a_vault(p, at, set);
+}
+
+/* The backup's date, unless all its vaults give an earlier one. One clock that is ahead then makes
+ * nothing expire. */
+static int64_t agreed_date(const struct pl_backup_set *set)
+{
+    int64_t latest_s = 0;
+    for (size_t i = 0; i < set->roster->m.vaults.n; i++) {
+        struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
+        if (pl_backup_reader_open(&file, set, set->roster->m.vaults.v[i].vault_id) == PL_OK &&
+            file.parts.m.date > latest_s)
+            latest_s = file.parts.m.date;
+    }
+    return latest_s && latest_s < set->m.date ? latest_s : set->m.date;
 }
 
 /* A backup loses its name first, so that an interruption leaves no partial one. */
@@ -282,7 +316,7 @@ static pl_err judge(struct pruning *p, size_t at)
         memcmp(set.m.team, p->roster->team, sizeof(set.m.team)) != 0)
         return PL_OK;
     p->kept[at] = (struct kept){grade, PL_UNKNOWN};
-    p->now_s = p->now_s ? p->now_s : set.m.date;
+    p->now_s = p->now_s ? p->now_s : agreed_date(&set);
     read_ledger(&ledger, p, &set);
     if (stays(p, at, &set, pl_wr_span(&ledger)))
         return remember(p, at, pl_wr_span(&ledger));

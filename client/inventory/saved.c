@@ -269,32 +269,45 @@ static uint32_t oldest_usable(const struct pl_health_entry *e)
     return (uint32_t)oldest;
 }
 
-static pl_err identify_secret(struct pl_saved_material *m, struct pl_crypto *c,
-                              const struct pl_named *path)
+static void report_key(const struct pl_health_entry *e, uint32_t version,
+                       const struct pl_saved_order *order)
 {
-    uint8_t digest[PL_SHA256_BYTES];
-    PL_TRY(pl_sha256_one(c, digest, pl_span_str(m->name)));
-    memcpy(m->subject, digest, sizeof(m->subject));
+    struct pl_saved_material m = {
+        .name = e->key.name, .oldest = oldest_usable(e), .newest = version};
+    memcpy(m.subject, e->lineage.id, sizeof(m.subject));
+    order->material(order->arg, &m);
+}
+
+/* A KV secret's parts that the backup cannot restore. */
+struct gaps {
+    uint32_t parts;
+    uint32_t last; /* the highest version among them; UINT32_MAX if that is not known */
+};
+
+/* A secret with gaps differs from the same one without them. If its newest value is among them, it
+ * takes the place of no earlier state. */
+static pl_err report_secret(struct pl_crypto *c, const struct pl_named *path, struct gaps gaps,
+                            const struct pl_saved_order *order)
+{
+    struct pl_saved_material m = {.name = path->path};
+    uint8_t digest[PL_SHA256_BYTES], counted[4];
+    struct pl_wr w = pl_wr_fixed(counted, sizeof(counted));
     PL_EACH_SLOT(slot, &path->slots)
-        if (slot->version)
-            PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(digest), PL_ARR(slot->sealed.id)},
-                             2));
-    memcpy(m->values, digest, sizeof(m->values));
+        m.newest = slot->version > gaps.last ? path->version : m.newest;
+    pl_wr_be32(&w, gaps.parts);
+    PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(path->values), PL_ARR(counted)}, 2));
+    memcpy(m.values, digest, sizeof(m.values));
+    PL_TRY(pl_sha256_one(c, digest, pl_span_str(path->path)));
+    memcpy(m.subject, digest, sizeof(m.subject));
+    order->material(order->arg, &m);
     return PL_OK;
 }
 
-static pl_err report_material(const struct pl_sources *sources, const struct pl_health_entry *e,
-                              uint32_t version, const struct pl_saved_order *order)
+static void note_gap(struct gaps *gaps, const struct pl_health_entry *part)
 {
-    struct pl_saved_material m = {.name = e->key.name, .newest = version};
-    if (e->key.is_path) {
-        PL_TRY(identify_secret(&m, sources->report->crypto, pl_sources_find(sources, e->source)));
-    } else {
-        memcpy(m.subject, e->lineage.id, sizeof(m.subject));
-        m.oldest = oldest_usable(e);
-    }
-    order->material(order->arg, &m);
-    return PL_OK;
+    const uint32_t version = part->value_version ? part->value_version : UINT32_MAX;
+    gaps->parts++;
+    gaps->last = version > gaps->last ? version : gaps->last;
 }
 
 /* These are the copies of untracked descriptors and of data owners' keys. */
@@ -323,14 +336,23 @@ static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
                                       e->key.is_path ? named->version : pl_entry_reach(e).held};
     if (!e->key.is_path && (e->ended || e->superseded))
         return PL_OK;
+    struct gaps gaps = {0};
+    bool restores = false;
     PL_EACH_PART(part, e) {
-        enum pl_backup_lack lack = PL_LACK_NONE;
-        if (part->kind != PL_KIND_RECORD) /* the backup has it, or the item would be unknown */
-            PL_TRY(judge_part(&lack, s, sources->report, named, part, order));
+        enum pl_backup_lack lack;
+        if (part->kind == PL_KIND_RECORD) /* the backup has it, or the item would be unknown */
+            continue;
+        PL_TRY(judge_part(&lack, s, sources->report, named, part, order));
         item.lack = lack > item.lack ? lack : item.lack;
+        restores |= !lack;
+        if (lack)
+            note_gap(&gaps, part);
     }
     order->each(order->arg, &item);
-    return item.lack ? PL_OK : report_material(sources, e, item.version, order);
+    if (restores && !e->key.is_path)
+        report_key(e, item.version, order);
+    return restores && e->key.is_path ? report_secret(sources->report->crypto, named, gaps, order)
+                                      : PL_OK;
 }
 
 static void free_borrowing(struct pl_sources *s)

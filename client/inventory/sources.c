@@ -273,6 +273,17 @@ static void condense(struct pl_sources *s, struct pl_kv_slots *slots)
     slots->n = n;
 }
 
+static pl_err digest_values(uint8_t out[static PL_SHA256_BYTES], struct pl_crypto *c,
+                            const struct pl_kv_slots *slots)
+{
+    memset(out, 0, PL_SHA256_BYTES);
+    PL_EACH_SLOT(slot, slots) {
+        const struct pl_span parts[] = {pl_span(out, PL_SHA256_BYTES), PL_ARR(slot->sealed.id)};
+        PL_TRY(slot->version ? pl_sha256(c, out, parts, 2) : PL_OK);
+    }
+    return PL_OK;
+}
+
 static pl_err take_path(struct pl_sources *s, struct pl_named *named, const struct pl_value *v)
 {
     const struct pl_kv_slots *slots = &s->reader->slots;
@@ -282,6 +293,7 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     named->version = 0;
     PL_EACH_SLOT(slot, slots)
         named->version = slot->version > named->version ? slot->version : named->version;
+    PL_TRY(digest_values(named->values, s->report->crypto, slots));
     if (named->guarded)
         condense(s, &s->reader->slots);
     named->added_s = s->reader->added_s;

@@ -69,14 +69,14 @@ struct pl_backup_order {
      * error becomes that of pl_backup_take(). May be NULL. */
     pl_err (*stored)(void *arg, const char *path);
     unsigned keep_days; /* the last good backup of each of so many days (UTC) stays too */
-    unsigned keep_hours; /* and likewise of each of so many hours */
-    /* After DISK_FULL, removes the backups that have expired, and those of which later ones have
-     * everything, even if `keep` and the two members above would keep them. */
-    bool makes_room;
     /* Called once for each backup that stays because later ones lack `count` of its keys and
      * secrets, wholly or in part. `name` is one of those, or NULL if the backup cannot be compared.
      * May be NULL. */
     void (*needed)(void *arg, const char *path, const char *name, size_t count, int64_t until_s);
+    unsigned keep_hours; /* like keep_days */
+    /* After DISK_FULL, removes the backups that have expired, and those of which later ones have
+     * everything, even if `keep`, `keep_days` or `keep_hours` would keep them. */
+    bool makes_room;
 };
 #define PL_BACKUP_ORDER(...)                                                                       \
     ((struct pl_backup_order){.size = sizeof(struct pl_backup_order), __VA_ARGS__})

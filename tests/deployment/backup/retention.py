@@ -50,7 +50,7 @@ def check_goes(team, what, change):
     before = kept()
     change()
     told = back_up(team)
-    ok(f'no further backup stays after {what}', kept()[:-1] == before[:-1] and 'stays' not in told, told, kept())
+    ok(f'the same backups stay after {what}', kept()[:-1] == before[:-1] and 'stays' not in told, told, kept())
 
 
 def vanished(team):
@@ -78,6 +78,7 @@ def vanished(team):
 
     request_key('orders')
     write_secret()
+    write_secret()
     check_goes(team, 'a new key', lambda: create(team, 'invoices'))
     check_goes(team, 'a rotation', lambda: team.does('agent1', 'key', 'rotate', '--key=invoices'))
     check_goes(team, 'a new version of a secret', write_secret)
@@ -85,9 +86,10 @@ def vanished(team):
                 lambda: team.does('agent1', 'key', 'rotate', '--key=invoices', '--min-version=2'), 'part of invoices')
     check_stays(team, 'a deletion', lambda: team.does('agent1', 'key', 'delete', '--key=invoices'), 'part of invoices')
     check_stays(team, 'a name is given to another key', replace_key, 'part of orders')
-    check_stays(team, "a secret's version is destroyed", lambda: request('POST', 'destroy/db', '{"versions": [1]}'),
+    check_stays(team, "a secret's version is destroyed", lambda: request('POST', 'destroy/db', '{"versions": [2]}'),
                 'part of secret/db')
     check_stays(team, 'a secret is removed and written again', replace_secret, 'part of secret/db')
+    check_goes(team, 'the new secret outgrows the removed one', lambda: [write_secret() for _ in range(4)])
 
     team.does('ann', 'key', 'create', '--type=p256', '--name=outside', '--descriptor=outside.key')
     team.untrack('outside.key')
@@ -108,6 +110,13 @@ def ages(team):
     ok('a needed backup stays for 30 days from the first one that lacked the key', kept()[:-1] == [last], kept())
     take(keep=1, days_ago=9)
     ok('and then goes', len(kept()) == 1, kept())
+
+    create(team, 'recent')
+    last = take('ahead', keep=1).good
+    team.does('agent1', 'key', 'delete', '--key=recent')
+    for days_ago in 0, -40:
+        take('ahead', keep=1, days_ago=days_ago)
+    ok('a clock that is far ahead ends no need', last in kept('ahead'), kept('ahead'))
 
     create(team, 'invoices')
     intact = take('damaged').good
