@@ -23,8 +23,8 @@ struct pl_named {
     const char *path;
     struct pl_span sets;
     struct pl_kv_slots slots;
-    struct pl_kv_slots settled; /* as they were before the vaults were asked */
-    uint32_t version;           /* of its newest value */
+    struct pl_kv_slots settled;      /* as they were before the vaults were asked */
+    uint32_t version;                /* of its newest value */
     uint8_t values[PL_SHA256_BYTES]; /* a digest of all its values, which `slots` may not have */
     bool guarded;
     int64_t added_s;
