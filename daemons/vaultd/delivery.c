@@ -77,6 +77,11 @@ const char *delivery_config_file(const struct vaultd *vd)
     return access(path, F_OK) == 0 ? path : NULL;
 }
 
+bool delivery_has_config(const struct vaultd *vd)
+{
+    return !has_own_file(vd) && delivery_config_file(vd);
+}
+
 void delivery_forget_config(const struct vaultd *vd)
 {
     char path[PATH_MAX];

@@ -430,6 +430,18 @@ static pl_err succeed(struct vaultd *vd)
     return PL_OK;
 }
 
+/* A vault can lose the roster that names a delivered configuration, if its log failed or its power
+ * was cut in between. It then starts under its own configuration, so that it can catch up. */
+static pl_err unless_delivered_early(const struct vaultd *vd, pl_err e)
+{
+    if (pl_err_code(e) != PL_E_CONFIG_AUTHORITY || vd->initialised || !delivery_has_config(vd))
+        return e;
+    pl_event(PL_LOG_WARN, "configuration-dropped", "text",
+             "no roster in the log names the delivered configuration, so the vault keeps its own",
+             NULL);
+    return PL_OK;
+}
+
 /* A birth, or the proof that the file still says what the vault has, or what it will have. Without
  * a file a vault that was born serves under its configuration; an unborn one only shows its
  * evidence.
@@ -448,7 +460,8 @@ static pl_err adopt(struct vaultd *vd)
         if (e == PL_OK)
             e = survivor_is_listed(vd, cfg)
                     ? survivor_adopt(vd, cfg)
-                    : pl_vault_adopt(vd->vault, vd->crypto, &vd->log, cfg, vaultd_now(vd));
+                    : unless_delivered_early(
+                          vd, pl_vault_adopt(vd->vault, vd->crypto, &vd->log, cfg, vaultd_now(vd)));
         pl_config_put(cfg);
         if (e != PL_OK)
             return fail("configuration", pointer, e);

@@ -614,6 +614,8 @@ PL_CHECKED pl_err survivor_adopt(struct vaultd *vd, struct pl_config *config);
 const char *delivery_config_file(const struct vaultd *vd);
 /* Removes a delivered configuration, once the log has it. */
 void delivery_forget_config(const struct vaultd *vd);
+/* Whether the configuration file is one that came over the network. */
+bool delivery_has_config(const struct vaultd *vd);
 
 /* ---- public.c ------------------------------------------------------------------------------- */
 

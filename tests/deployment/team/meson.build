@@ -45,6 +45,8 @@ foreach name, suites : {'suspension': [], 'missed': [], 'guards': [], 'old_appro
   test('holds_' + name, simulated, args: [files('holds.py'), name], env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 300)
 endforeach
+test('early_configuration', simulated, args: files('early_configuration.py'), env: reference_env,
+  depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
   depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 foreach name, suites : {'founding': ['long'], 'replies': [], 'later': ['long'], 'interrupted': ['long']}
