@@ -202,7 +202,7 @@ static int ask_colleagues(struct tool_run *r, struct tool_each *e)
     if (why == PL_OK && a->request)
         why = add_roster(r, e->t);
     if (why != PL_OK)
-        (void)tool_use_fail(e->t, "the request", why);
+        (void)tool_use_fail(e->t, "the request cannot wait in the vaults", why);
     else if (a->request)
         tool_ask(a, e->t);
     if (a->state == TOOL_UNASKED && a->request && !*r->requests) {
