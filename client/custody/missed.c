@@ -1,5 +1,6 @@
 #include "client/custody/missed.h"
 #include "client/holds/holds.h"
+#include "client/hsm/attempts.h"
 #include "pleiad/admin.h"
 
 #include <stdlib.h>
@@ -15,28 +16,54 @@ void pl_missed_free(struct pl_missed *m)
 
 /* ---- Excusing a vault ------------------------------------------------------------------------ */
 
+static bool knows_a_holder(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_HOLDER && copy->state != PL_COPY_UNKNOWN)
+            return true;
+    return false;
+}
+
 /* Vaults apply holds only to keys that the team alone owns, so every policy that can be read must
- * say that. */
-static bool is_teams_alone(const struct pl_custody *c)
+ * say that. If none can, this returns a vault's error. */
+static pl_err read_owners(bool *out_teams_alone, const struct pl_custody *c)
 {
     struct pl_replica *replica PL_CLEANUP(pl_heap_cleanup) =
         calloc(PL_VAULTS_MAX, sizeof(*replica));
     struct pl_survey s PL_CLEANUP(pl_survey_free) = {
         .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER};
+    const bool skips_silent = c->surveyed && knows_a_holder(c);
     size_t n = 0, read = 0, alone = 0;
+    pl_err failure = PL_OK;
+    PL_REQUIRE(replica, NO_MEMORY);
     PL_EACH_COPY(copy, &c->plan)
-        if (replica && n < PL_VAULTS_MAX && copy->role == PL_ROLE_HOLDER &&
-            (copy->state != PL_COPY_UNKNOWN || !c->surveyed))
+        if (n < PL_VAULTS_MAX && copy->role == PL_ROLE_HOLDER &&
+            (copy->state != PL_COPY_UNKNOWN || !skips_silent))
             replica[n++] = pl_location_of(c, copy)->replica;
-    if (!n || pl_survey_describe(&s, n, c->order.deadline_ms) != PL_OK ||
-        pl_survey_policies(&s) != PL_OK)
-        return false;
+    PL_TRY(n ? pl_survey_describe(&s, n, c->order.deadline_ms) : PL_OK);
+    PL_TRY(n ? pl_survey_policies(&s) : PL_OK);
     for (size_t i = 0; i < n; i++) {
         const struct pl_policy *p = s.at[i].policy;
         read += p != NULL;
         alone += p && pl_policy_can_be_held(p, pl_anchor_roster(c->run->anchor));
+        if (failure == PL_OK || pl_is_refusal(failure))
+            failure = s.at[i].error;
     }
-    return read > 0 && alone == read;
+    *out_teams_alone = read > 0 && alone == read;
+    return read ? PL_OK : failure;
+}
+
+/* After a change of the vaults, none of them answers a client that has the earlier roster. */
+static bool is_teams_alone(const struct pl_custody *c)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    bool is_alone = false;
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do
+        e = read_owners(&is_alone, c);
+    while (pl_try_again(&attempts, c->run->hsm, &e));
+    return is_alone;
 }
 
 static bool can_hold(const struct pl_custody *c)
