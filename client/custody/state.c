@@ -368,14 +368,15 @@ static bool is_unrecorded(const struct pl_custody *c, pl_err e)
            (c->plan.owner && *c->path && !c->records);
 }
 
-/* The outcome of the change, from that of sending it and that of the rest, which is `e`. */
+/* The outcome of the change, from that of sending it and that of the rest, which is `e`. With
+ * `awaits_lease`, require_recorded() says why nothing was recorded. */
 static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
-                     const struct pl_failure *sent, pl_err e)
+                     const struct pl_failure *sent, pl_err e, bool awaits_lease)
 {
     if (sent->error == PL_OK || drop_empty_successors(o->report, c))
         return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
     const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);
-    if (is_unrecorded(c, e))
+    if (is_unrecorded(c, e) && !(excused && awaits_lease))
         return pl_failure_set(sent->error, PL_ADMIN_NOT_RECORDED,
                               (struct pl_diagnosis){.caveat = PL_CAVEAT_UNRECORDED});
     if (excused)
@@ -445,7 +446,8 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     if (e == PL_OK)
         pl_failure_keep(&rest, follow_up(&c, o, wanted, &before));
     e = e == PL_OK ? rest.error : unprepared(&c, o->change, e, rest.detail);
-    e = pl_missed_conclude(&missed, hsm, sum_up(&c, o, &sent, e));
+    e = pl_missed_conclude(&missed, hsm,
+                           sum_up(&c, o, &sent, e, busy.error && must_record(&run, o)));
     return e == PL_OK && must_record(&run, o) ? require_recorded(&c, &busy, &rest) : e;
 }
 
