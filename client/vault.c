@@ -34,13 +34,13 @@ void pl_app_note_setback(struct pl_app *app, pl_err why)
 }
 
 /* A team's vaults follow its roster, so one with another configuration is about to restart, and
- * another vault at a listed address is about to be listed. */
+ * another vault at a listed address is about to be listed. A wrong clock is an outage. */
 static pl_err in_transition(const struct pl_anchor *anchor, pl_err why)
 {
     const enum pl_code code = pl_err_code(why);
-    return anchor && anchor->team && (code == PL_E_PROFILE_CONFIG_ROOT || code == PL_E_VAULT_OTHER)
-               ? pl_for_now(why)
-               : why;
+    const bool may_pass =
+        code == PL_E_PROFILE_CONFIG_ROOT || code == PL_E_VAULT_OTHER || code == PL_E_TLS_LEAF_TIME;
+    return anchor && anchor->team && may_pass ? pl_for_now(why) : why;
 }
 
 void pl_vc_fail(struct pl_vc *vc, pl_err why)
