@@ -210,10 +210,12 @@ static pl_err take_anew(struct pl_health **h, struct pl_hsm *hsm,
     return take(*h, order, false);
 }
 
-/* All vaults restart at once for a new configuration, which says nothing about their health. */
+/* All vaults restart at once for a new configuration, which says nothing about their health. While
+ * none of them listens, only the roster shows that, by accepting two configurations. */
 static bool met_restart(const struct pl_health *h)
 {
-    bool restarting = false;
+    const struct pl_anchor *anchor = h->hsm->anchor;
+    bool restarting = anchor && anchor->team && anchor->profile[0].config_roots > 1;
     for (size_t i = 0; i < h->summary.members; i++)
         restarting |= h->vault[i]->host.restarting ||
                       pl_err_code(h->vault[i]->error) == PL_E_WITNESSES_AWAITED;
