@@ -13,6 +13,7 @@ from harness.reference import Failed
 
 # When somebody reads the status, in seconds after the faults. They follow its advice except at 15 and at 300.
 READINGS_S = 15, 45, 90, 190, 300
+WITNESSES_S = 10  # for which they let a restarted vault wait for its witnesses, before they go on
 NEED_A_HOST = 'pleiad dev up', 'pleiad constellation add'  # Every other host is running.
 
 
@@ -43,12 +44,20 @@ def names(piece, host):
     return re.search(rf'{re.escape(host.endpoint)}\b', piece['text'])
 
 
+def is_dead(piece, host):
+    """A host that the advice has had restarted is not, and the next status says what it still lacks."""
+    return names(piece, host) and not (piece.get('kind') == 'restart' and host.process)
+
+
 def restart_named_vaults(life, piece):
     for host in life.team.hosts:
         if host.process and names(piece, host):
             life.team.note(f'{host.node} is restarted, as the status advises')
             host.kill()
             host.start()
+            deadline = control.now() + WITNESSES_S
+            while host.process and not host.events('ready') and control.now() < deadline:
+                time.sleep(0.2)
 
 
 def restrict_again(life, piece):
@@ -71,8 +80,8 @@ def follow(life, pieces):
         elif kind == 'repeat':
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
             restrict_again(life, piece)
-        if life.team.exchange and any(names(piece, host) for host in life.team.exchange[0]):
-            resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)  # The host that was to leave is dead.
+        if life.team.exchange and any(is_dead(piece, host) for host in life.team.exchange[0]):  # It was to leave.
+            resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)
         elif command and command not in outputs and not command.startswith(NEED_A_HOST):
             try:
                 outputs[command] = advice.carry_out(life, piece)

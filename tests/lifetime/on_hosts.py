@@ -167,21 +167,21 @@ def wait(life, _, admin):
 
 # ---- Vaults leave
 
-def add_vaults(team, admin, *options, at_once):
+def add_vaults(team, admin, *options, **more):
     """If no vault is left to give this folder the annex, the refusal says where to get it."""
     command = admin, 'constellation', 'add', '--yes', *options
     try:
-        team.change_roster(*command, at_once=at_once)
+        team.change_roster(*command, **more)
     except Failed as refusal:
         if 'copy the files annex.*.json' not in refusal.text:
             raise
         for folder in 'backups/*', *(team.folder(other) for other in team.admins if other != admin):
             for file in glob.glob(folder + '/annex.*.json'):
                 shutil.copy(file, team.folder(admin))
-        team.change_roster(*command, at_once=at_once)
+        team.change_roster(*command, **more)
 
 
-def exchange(life, admin, old, new=None, options=()):
+def exchange(life, admin, old, new=None, options=(), approving=()):
     """Replaces hosts without --force. The successor of a dead host has its address. After a failure in a crowd, the
     new hosts go on running, since nobody knows how far the change has got."""
     team = life.team
@@ -196,7 +196,7 @@ def exchange(life, admin, old, new=None, options=()):
     try:
         add_vaults(team, admin, *options, *[host.endpoint for host in new],
                    *[word for host in old for word in ('--replace', ids[host.endpoint])],
-                   at_once=life.omits or len(old) > 1)
+                   at_once=life.omits or len(old) > 1, approving=approving)
     except Failed:
         for host in () if life.is_crowded else new:
             host.switch_off()

@@ -110,14 +110,14 @@ class Operators(Reference):
             raise Failed(3 if is_temporary else done.returncode, f'{admin}: {" ".join(command)}\n{said(done)}', admin)
         return found[1] if done.returncode else None
 
-    def approve(self, admin, request):
+    def approve(self, admin, request, *options):
         listed = self.at(admin, 'approve', '--json') if len(request) == 14 else None  # Otherwise it is a file.
         if listed and listed.returncode:
             raise Failed(listed.returncode, f'{admin}: approve --json\n{said(listed)}', admin)
         request = id_in(listed and listed.stdout, request)
         time.sleep(COLLEAGUE_S)
         self.last.has_approved = True
-        done = self.at(admin, 'approve', request, '--yes')
+        done = self.at(admin, 'approve', request, '--yes', *options)
         if done.returncode or 'is complete' not in done.stdout:
             raise Failed(done.returncode or 1, f'{admin}: approve {request}\n{said(done)}', admin)
         self.finished.append(request)
@@ -133,12 +133,13 @@ class Operators(Reference):
         elif asked := self.ask(admin, *command, **more):
             self.approve(self.colleague(admin), asked)
 
-    def change_roster(self, admin, *command, at_once=False):
-        """`at_once` has both administrators sign in one command, after which nobody repairs."""
+    def change_roster(self, admin, *command, at_once=False, approving=()):
+        """`at_once` has both administrators sign in one command, after which nobody repairs. Otherwise the colleague
+        gives the options `approving`."""
         if self.uses_files or at_once:
             self.does(admin, *command, *self.quorum(admin))
         elif asked := self.ask(admin, *command):
-            self.approve(self.colleague(admin), asked)
+            self.approve(self.colleague(admin), asked, *approving)
 
     def http(self, who, method, route, headers=None, **body):
         """Returns an agent's response, or raises Failed."""

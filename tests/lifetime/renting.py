@@ -48,9 +48,9 @@ class Rented(Host):
                            '--authority', authority, '--certificate', folder + '/tpm.pem', '--provider', PROVIDER,
                            stdout=console, stderr=console)
         until(lambda: events(read(console.name), 'enrolment'))
+        self.tpm = events(read(console.name), 'enrolment')[0]['fingerprint']
         self.enrolment = self.pool.submit(self.team.does, self.admin, 'image', 'enrol', self.endpoint,
-                                          '--' + PROVIDER, INSTANCE, '--fingerprint',
-                                          events(read(console.name), 'enrolment')[0]['fingerprint'])
+                                          '--' + PROVIDER, INSTANCE, '--fingerprint', self.tpm)
         server.wait(vault_host.START_S)
 
 
@@ -67,8 +67,8 @@ def rent(life, thing, admin):
         if OBJECTIONS[hosted] not in done.stderr:
             raise Violation('status', None, f'{PROVIDER} gets {hosted} vaults without an objection: {done.stderr}')
     options += ('--force',) * (2 * hosted > len(team.hosts))
-    on_hosts.exchange(life, admin, [old], [new], options)
     for other in team.admins if hosted == 1 else ():
         if other != admin:
             team.join(other, admin)  # Only an invitation gives them the root of the new enrolment authority.
+    on_hosts.exchange(life, admin, [old], [new], options, approving=('--tpm', new.tpm))
     on_hosts.finish_exchange(life, admin, 1)
