@@ -188,7 +188,11 @@ static const char *cause_of(const struct tool_change *c, const struct tool_chang
 static bool lacks_approvals(const struct tool_change *c, const struct tool_changing *k, pl_err why)
 {
     const struct pl_admin_vault *v;
-    if (why == PL_OK || c->needs_files || k->approvals->n || !tool_may_ask(k->each->t))
+    /* The plan counts the policy's approvals, but only a vault knows what it reserves for a quorum.
+     */
+    const bool may_write = c->counts_approvals && tool_use_option(k->each->t, "out");
+    if (why == PL_OK || c->needs_files || k->approvals->n ||
+        !(may_write || tool_may_ask(k->each->t)))
         return false;
     k->key->reserved =
         was_refused(k->admin, why, PL_E_TEAM_ROLE) || was_refused(k->admin, why, PL_E_KEY_ACCEPT);

@@ -270,7 +270,8 @@ def whole_logs():
     for name in 'live', 'ended', 'private':
         team.does('ann', 'sign', '--key', name, input='text')
     ok('a colleague reads a key while its policy allows that', 'private' in {a['key'] for a in logged('ben')})
-    team.does('ann', 'key', 'disallow', '--key', 'private', '--to', 'admins', '--op', 'audit')
+    command = 'key', 'disallow', '--key', 'private', '--to', 'admins', '--op', 'audit'
+    team.does('ann', *command, *team.approval('ann', *command))
     for verb in 'delete', 'destroy':
         command = 'key', verb, '--key', 'ended,private'
         team.does('ann', *command, '--yes', *team.approval('ann', *command))
@@ -384,7 +385,7 @@ def unfinished():
     team.does('ben', 'approval', 'sign', 'partial', '--yes')
     done = team.at('ann', *delete, '--approval', 'partial')
     ok('applying them stops the copies there', done.returncode == 0 and 'has not confirmed' in done.stderr, said(done))
-    refused('and the status asks for new requests', 'repeat its command', 'ann', 'status')
+    refused('and the status asks for new requests', 'repeat `pleiad key delete`', 'ann', 'status')
     signed = team.approval('ann', *delete)
     team.does('ann', *delete, *signed)
     ok('new requests finish the deletion', states('a') == states('b') == {'deleted'})
