@@ -482,7 +482,7 @@ static pl_err follow_freeze(struct reshare *r)
     if (m->frozen || !r->repairs || !pl_plan_is_stopped(&r->c->plan))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(STATE), "the key's freeze has reached no member that can deal; "
-                                          "have an administrator run `pleiad repair`");
+                                          "have an administrator run `pleiad key freeze` again");
 }
 
 static pl_err name_lagging_dealers(struct reshare *r)

@@ -313,7 +313,8 @@ static bool has_unbegun_stop(const struct pl_health_entry *e)
     PL_EACH_HOLDER(c, e)
         if (c->held)
             return false;
-    return e->key.maker && e->wanted_state && e->unfinished && pl_tally(e).active == e->key.holders;
+    const struct pl_tally t = pl_tally(e);
+    return e->key.maker && e->wanted_state && e->unfinished && t.active == t.possible && !t.deleted;
 }
 
 /* Returns whether a copy lacks a restriction. */

@@ -13,7 +13,8 @@ from harness.reference import Failed
 
 # When somebody reads the status, in seconds after the faults. They follow its advice except at 15 and at 300.
 READINGS_S = 15, 45, 90, 190, 300
-WITNESSES_S = 10  # for which they let a restarted vault wait for its witnesses, before they go on
+READINGS_AFTER_LEASE_S = 90, 190, 240, 300  # They follow the advice just as often.
+RESTART_S = 4  # in which a restarted vault and the vaults that it witnesses are to serve again
 NEED_A_HOST = 'pleiad dev up', 'pleiad constellation add'  # Every other host is running.
 
 
@@ -55,9 +56,7 @@ def restart_named_vaults(life, piece):
             life.team.note(f'{host.node} is restarted, as the status advises')
             host.kill()
             host.start()
-            deadline = control.now() + WITNESSES_S
-            while host.process and not host.events('ready') and control.now() < deadline:
-                time.sleep(0.2)
+            time.sleep(RESTART_S)
 
 
 def restrict_again(life, piece):
@@ -94,7 +93,7 @@ def await_health(life, start):
     outputs = {}
     # The maintainer takes an interrupted change over only after its lease, before which the status may not show it.
     awaits_lease = life.model.unfinished or any(':failed' in word for thing in life.model.things for word in thing.past)
-    for moment in READINGS_S[bool(awaits_lease) * control.IS_SIMULATED * 2:]:
+    for moment in READINGS_AFTER_LEASE_S if awaits_lease and control.IS_SIMULATED else READINGS_S:
         time.sleep(max(0, start + moment - control.now()))
         if not (left := problems(life)):
             return

@@ -282,9 +282,10 @@ def lose(count):
 
 
 def beyond_repair(model):
-    """Only the quorum finishes a restriction that needs it."""
+    """Only the quorum finishes a restriction that needs it. No repair begins a freeze that has failed everywhere."""
     return {thing.label for thing in model.begun
             if thing.state in (LOST, SPOILED) or
+            any(step.event == 'freeze' and other is thing for step, other in model.unfinished) or
             ('missed' in thing.past and (thing.state == DELETED or thing.repetition))}
 
 
