@@ -6,9 +6,10 @@
  * pl_admin_recover(). The other conventions of pleiad/key.h apply.
  *
  * A call that reads succeeds if at least one vault answered, and otherwise fails with RECOVER_FEW.
- * A call that changes something fails with KEYS_SOME unless every vault has the change; what a
- * vault did stays done, and the same call does what is left. pl_admin_report() has the error of
- * each vault, such as DENIED or NET_CONNECT, and pl_hsm_detail() describes the first.
+ * A call that changes something fails with KEYS_SOME unless every vault has the change or is
+ * PL_ADMIN_HELD. What a vault did stays done, and the same call does what is left.
+ * pl_admin_report() has the error of each vault, such as DENIED or NET_CONNECT, and
+ * pl_hsm_detail() describes the first.
  *
  * The owner has a different key at each vault, while an approval names one client key. An owner
  * who presents approvals therefore sets both `as_owner` and `app->client_key`: calls with approvals

@@ -69,7 +69,7 @@ def silent_vault(team):
     ok('a repair advises nothing destructive either',
        'try again' in said(done) and not re.search('--replace|--force|destroy', said(done)), said(done))
     done = team.at('ann', 'key', 'delete', '--key', 'second')
-    ok('a change that needs the quorum names --out', 'write the request with --out' in done.stderr, said(done))
+    ok('a change that needs the quorum waits for it', 'runs `pleiad approve`' in done.stderr, said(done))
 
 
 def test():

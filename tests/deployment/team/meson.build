@@ -50,8 +50,9 @@ test('early_configuration', simulated, args: files('early_configuration.py'), en
 test('holds_liar', simulated, args: files('holds_liar.py'), env: reference_env + {'LYING_VAULT': vaultd_lying.full_path()},
   depends: reference_programs + [vaultd_lying], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 300)
 foreach name, suites : {'founding': ['long'], 'replies': [], 'later': ['long'], 'interrupted': ['long']}
-  test('one_round_' + name, simulated, args: [files('one_round.py'), name], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 600)
+  test('one_round_' + name, simulated, args: [files('one_round.py'), name],
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, depends: reference_programs + [overwrite_record],
+    suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 600)
 endforeach
 foreach name : ['many_keys', 'one_key', 'rosters']
   test('summary_' + name, simulated, args: [files('summary.py'), name], env: reference_env,

@@ -226,7 +226,11 @@ def replies(team):
 
 
 def later(team):
-    """In the reference deployment, whose policies were approved before any agent fetched them."""
+    """In the reference deployment, but with records that lack the policies' texts, as after an earlier release."""
+    for approved in json.loads(team.does('ann', 'team', 'show', '--json'))['roster']['policies']:
+        if approved['name'] in ('transit', 'kv'):
+            subprocess.run([os.environ['OVERWRITE_RECORD'], HOME, 'template-' + approved['sha256'][:32]], input=b'',
+                           check=True)
     write('team.json', team.does('ann', 'team', 'invite'))
     team.does('shop', 'join', 'team.json', '--no-passphrase', '--role=agent', '--out=shop.reply')
     stopped, agent = (WaitingAgent(name, '--dir=shop', *AGENT) for name in ('stopped', 'run'))

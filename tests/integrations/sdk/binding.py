@@ -410,7 +410,8 @@ class VaultOutage(Case):
         self.refused('KEYS_SOME', ann.stage, ORDERS, 'billing', 'missed', profile)
         review = ann.review(ORDERS, 'missed')
         self.refused('KEYS_SOME', ann.promote, review, approvals=signed(ann.request_promotion(review)))
-        self.refused('KEYS_SOME', ann.manage, 'key.freeze', key='www')
+        states = sorted(v['state'] for v in ann.manage('key.freeze', key='www')['vaults'])
+        self.assertEqual(states, ['frozen'] * (len(states) - 1) + ['held'])  # A hold stops the copy that has missed it.
         command('dev', 'up')
         with connect() as again:
             again.promote(review, approvals=signed(again.request_promotion(review)))
