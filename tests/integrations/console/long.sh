@@ -22,10 +22,11 @@ for name; do
         env -C "$name" node ../grants.mjs "$name"
     else
         export PLEIAD_HOME=$work/home-$name
-        deployment=(--vaults 4)
-        [[ $name != waiting && $name != upgrade ]] || deployment=(--team)
+        deployment=(--vaults 4) folder=.
+        [[ $name != waiting && $name != upgrade ]] || deployment=(--team) folder=$name # both write the same files
         "$PLEIAD" dev up "${deployment[@]}" >/dev/null
-        node "$name.mjs"
+        mkdir -p "$folder"
+        env -C "$folder" node "$work/$name.mjs"
     fi
     "$PLEIAD" dev down >/dev/null
 done
