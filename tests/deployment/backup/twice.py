@@ -2,6 +2,7 @@
 """All vaults are lost, the timer backs up their successors, and one of those is lost too."""
 import os
 import shutil
+import time
 
 from harness.disaster import (BEN, ann, backup, create, deploy, end, lose, ok, play, recover, refused, said, signature,
                               untouched, vaults)
@@ -16,10 +17,11 @@ def test():
     lose(list(vaults()))
     backup()
     create('later', 'ed25519', '--replicas', '4')
+    time.sleep(1)  # A backup is named after its second.
     few = backup('few')
     lose(list(vaults())[:1], dee, fay)
 
-    refused('files without keys or records are not restored', recover(dee, empty), 'neither keys nor records')
+    refused('a backup without keys is not restored', recover(dee, empty), 'has no keys', '--force')
     shutil.copytree(full, 'few/' + os.path.basename(full))
     refused("a successor's few keys do not hide its predecessor's", recover(dee, 'few'), few, 'name one of them',
             'without a confirmed restore')
