@@ -10,15 +10,15 @@ import subprocess
 from harness.reference import PLEIAD, Agent, Reference, end, ok, play, read, until, write
 from harness.agents import WAIT_S, is_closed, must, start
 
-SLOTS = 512
+SLOTS = 512  # for authenticated connections; the agent has as many more for anonymous ones
 TLS = '--tls-cert', 'tls.pem', '--tls-key', 'tls.key'
 
 
 class Listener:
     """A server on loopback. With the token, a GET of `path` has the status `expected`."""
 
-    def __init__(self, name, url, token, path, expected):
-        self.token, self.path, self.expected = token, path, expected
+    def __init__(self, name, url, token, path, expected, capacity):
+        self.token, self.path, self.expected, self.capacity = token, path, expected, capacity
         self.port = int(url.rsplit(':', 1)[1])
         self.tls = ssl.create_default_context(cafile='tls.pem') if url.startswith('https') else None
         self.name = name + ' with TLS' * bool(self.tls)
@@ -52,7 +52,7 @@ def crowd(server):
     known, distant = server.secure(server.connect()), server.connect('127.0.0.2')
     server.serves(known)
     held = []
-    for number in range(SLOTS + 30):
+    for number in range(server.capacity + 30):
         held.append(server.connect())
         if number % 20 == 2:
             held[-1] = server.secure(held[-1])
@@ -78,27 +78,30 @@ def full(server):
     ok(f'{server.name}: authenticated clients get every slot', all(until(admitted) for _ in range(SLOTS)))
     ok(f'{server.name}: and no more', not admitted())
     server.ask(held[0], '/icon.svg')
-    ok(f'{server.name}: a connection whose token is no longer valid makes way', admitted() and is_closed(held[0]))
+    ok(f'{server.name}: a connection whose token is no longer valid makes way',
+       admitted() and (server.capacity > SLOTS or is_closed(held[0])))
     for connection in held:
         connection.close()
 
 
 def test():
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 1024), most))  # a service's usual limit
     team = Reference()
     must(*'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost '
          '-addext subjectAltName=DNS:localhost -keyout tls.key -out tls.pem'.split())
     token = write('token', 'a-token-of-some-length', 0o600)
     for tls in (), TLS:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 1024), most))  # a service's usual limit
         agent = Agent('agent', '--dir', team.folder('agent1'), '--listen', '127.0.0.1:0', '--listen-token', token, *tls)
         with socket.create_server(('127.0.0.1', 0)) as free:
             port = free.getsockname()[1]
         console = start(PLEIAD, 'console', '--dir', team.folder('agent2'), '--listen', f'127.0.0.1:{port}', '--json',
                         *(tls and (*tls, '--url', f'https://localhost:{port}')), stdout=subprocess.PIPE)
-        for server in (Listener('the agent', agent.env['VAULT_ADDR'], read(token), '/v1/auth/token/lookup-self', 200),
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 2048), most))
+        for server in (Listener('the agent', agent.env['VAULT_ADDR'], read(token), '/v1/auth/token/lookup-self', 200,
+                                2 * SLOTS),
                        Listener('the console', json.loads(console.stdout.readline())['url'],
-                                read(team.folder('agent2') + '/console/token'), '/inbox/none', 404)):
+                                read(team.folder('agent2') + '/console/token'), '/inbox/none', 404, SLOTS)):
             crowd(server)
             if not tls:
                 full(server)
