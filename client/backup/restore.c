@@ -240,17 +240,6 @@ static pl_err explain_failure(const struct restoring *r)
                           r->targets ? "; --force restores the other vaults" : "");
 }
 
-/* Every team has records, such as its policies' texts, so they do not show that a backup is worth
- * a successor's one restore. */
-static bool may_have_keys(const struct pl_backup_set *set)
-{
-    const struct pl_api_roster *m = &set->roster->m;
-    struct pl_backup_event event = {0};
-    for (size_t i = 0; i < m->vaults.n && !event.error && !event.keys; i++)
-        pl_backup_check(&event, set, m->vaults.v[i].vault_id);
-    return event.error || event.keys;
-}
-
 pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_order *order)
 {
     struct restoring *r PL_CLEANUP(restoring_free) = calloc(1, sizeof(*r));
@@ -272,11 +261,6 @@ pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_
     PL_REQUIRE(r->targets || r->failure, BACKUP_MIXED);
     if (!r->targets || (r->failure && !r->order.force))
         return explain_failure(r);
-    if (!r->order.force && !may_have_keys(&r->set))
-        return pl_hsm_explain(PL_FAIL(BACKUP_PARTIAL),
-                              "%s has no keys, so nothing was sent; a vault takes only one "
-                              "restore, so choose a later backup, or give --force",
-                              r->set.path);
     for (size_t i = 0; r->order.show && i < r->targets; i++)
         r->order.show(r->order.arg, &r->target[i].event);
     return !r->order.agrees || r->order.agrees(r->order.arg) ? restore_all(r) : PL_OK;

@@ -21,7 +21,7 @@ def test():
     few = backup('few')
     lose(list(vaults())[:1], dee, fay)
 
-    refused('a backup without keys is not restored', recover(dee, empty), 'has no keys', '--force')
+    refused('files without keys or records are not restored', recover(dee, empty), 'neither keys nor records')
     shutil.copytree(full, 'few/' + os.path.basename(full))
     refused("a successor's few keys do not hide its predecessor's", recover(dee, 'few'), few, 'name one of them',
             'without a confirmed restore')
