@@ -98,7 +98,9 @@ asks() {
     quote < "$work/request"
 }
 # approves FOLDER: that member approves the request which `asks` has left.
-approves() { run pleiad approve "$(pleiad approve --json | sed 's/.*"id":"\([0-9a-f]*\)".*/\1/')" --yes --dir "$1"; }
+approves() {
+    run pleiad approve "$(pleiad approve --json --dir "$1" | sed 's/.*"id":"\([0-9a-f]*\)".*/\1/')" --yes --dir "$1"
+}
 # run COMMAND...: shows the command but not its output. It must succeed.
 run() {
     echo "    \$ $*"
