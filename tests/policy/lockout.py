@@ -55,7 +55,7 @@ class Company:
             mine = asks(self.people[n], self.first)
             own = mine.get("requests", ())
             others = [x for m in self.signers if m in people for x in signs(self.people[m]) if x not in own]
-            yield dict(NOBODY, op=op, changes=changes, approvals=tuple(others)[:MOST], **mine)
+            yield dict(NOBODY, op=op, changes=changes, approvals=(*others, *own)[:MOST], **mine)
 
     def may(self, cases): return any(a[0] == "A" for a in self.d.ask([self.d.line(s) for s in cases]))
 
