@@ -190,10 +190,10 @@ static bool has_sole_owner(const struct pl_api_key_statement *m)
  * could have made the key in the owner's name, even under the same policy. */
 static bool is_owners_key(const struct pl_api_key_statement *m, const struct pl_expected *want)
 {
-    bool listed = false;
+    size_t listed = 0;
     for (size_t i = 0; i < m->owners.n; i++)
-        listed |= memcmp(m->owners.v[i].p, want->owner_sha256, 32) == 0;
-    return listed && (has_sole_owner(m) || want->owner_made);
+        listed += memcmp(m->owners.v[i].p, want->owner_sha256, 32) == 0;
+    return listed == 1 && (has_sole_owner(m) || want->owner_made);
 }
 
 bool pl_descriptor_lists(const struct pl_api_descriptor *d, struct pl_spans vault_ids)
