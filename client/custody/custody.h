@@ -129,6 +129,7 @@ struct pl_custody {
     struct pl_crypto *crypto;
     struct pl_sync *record; /* NULL: the key is not in a team's folder, or it is only read */
     bool leased;            /* to another desk */
+    bool has_own_lease;     /* it is only read, and another command of this desk has the lease */
     bool outside;           /* it is known to have no record */
     struct pl_stored stored;
     struct pl_wanted wanted;

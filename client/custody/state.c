@@ -466,8 +466,9 @@ pl_err pl_custody_note_unfreeze(struct pl_hsm *hsm, const struct pl_recover_orde
         .key = key, .path = path, .change = PL_HSM_UNFREEZE, .as = PL_AS_OWNER};
     pl_run_begin(&run, hsm);
     PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_READING));
-    if (!records_freeze(&c))
+    if (!records_freeze(&c) && !c.has_own_lease)
         return PL_OK;
+    /* Closing the key then ends the lease, also that of an interrupted unfreeze. */
     PL_TRY(open_key(&c, &run, &o, PL_CUSTODY_PATIENT));
     if (!records_freeze(&c))
         return PL_OK;

@@ -19,6 +19,7 @@ static pl_err only_pull(struct pl_custody *c)
     pl_sync_hurry(r, c->order.urgent ? PL_SYNC_URGENT_MS : c->order.deadline_ms);
     const pl_err e = pl_sync_pull(r);
     c->leased = c->order.urgent && pl_sync_is_leased(r);
+    c->has_own_lease = r && e == PL_OK && pl_sync_has_own_lease(r);
     return pl_err_code(e) == PL_E_RECORD_OTHER_KEY && !c->order.urgent ? e : PL_OK;
 }
 

@@ -52,6 +52,8 @@ bool pl_sync_is_current(const struct pl_sync *r);
 bool pl_sync_is_only_writer(const struct pl_sync *r);
 /* Whether another desk had the lease at the last pull. */
 bool pl_sync_is_leased(const struct pl_sync *r);
+/* Whether this desk had the lease then, perhaps from a command that was interrupted. */
+bool pl_sync_has_own_lease(const struct pl_sync *r);
 /* Whether its name can be pinned; see pins.h. */
 bool pl_sync_has_pins(const struct pl_sync *r);
 /* Whether the caller's role allows pl_sync_keep(). */

@@ -25,7 +25,7 @@ static struct pl_span key_in(const struct pl_bundle *b)
     return key ? pl_wr_span(&key->bytes) : (struct pl_span){0};
 }
 
-static bool has_own_lease(const struct pl_sync *r)
+bool pl_sync_has_own_lease(const struct pl_sync *r)
 {
     return memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) == 0;
 }
@@ -90,7 +90,7 @@ static bool has_lost_descriptor(const struct pl_sync *r, const struct pl_bundle 
     const struct pl_bundled *own = key ? key : pl_bundle_file(&r->cached.bundle, PL_STORE_PENDING);
     if (key && !key_in(local).n)
         return !r->removing;
-    return own && !has_own_lease(r) &&
+    return own && !pl_sync_has_own_lease(r) &&
            (!pl_bundle_has(local, own) || (!key && key_in(local).n > 0));
 }
 
@@ -170,7 +170,7 @@ static bool is_older(const struct pl_sync *r, const struct sides *s)
 /* The last push has arrived without its answer, or was followed by a crash. */
 static bool is_own_push(const struct pl_sync *r, const struct sides *s)
 {
-    return has_own_lease(r) && r->cached.exists && pl_bundle_has_key(&s->local) &&
+    return pl_sync_has_own_lease(r) && r->cached.exists && pl_bundle_has_key(&s->local) &&
            s->next.version == r->cached.bundle.version + 1;
 }
 
@@ -195,7 +195,7 @@ static pl_err follow(struct pl_sync *r, const struct sides *s)
         return follow_without_key(r, s, older);
     if (key_in(&s->next).n)
         return follow_key(r, s, older);
-    r->lacking = has_own_lease(r) && !pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
+    r->lacking = pl_sync_has_own_lease(r) && !pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
     if (r->lacking) /* this desk was creating it */
         return PL_OK;
     return older && pl_bundle_has_key(&s->next) ? rolled_back(r, s) : follow_absence(r, s);
