@@ -34,9 +34,11 @@ class Production(Reference):
         old.vault.kill()
         old.supervisor.join()
         old.switch_off()
-        Host(self.new_name('host'), address=old.address)
-        _, signed = self.approval('ann', 'constellation', 'add', '--yes', old.address, '--replace', old.address)
-        self.does('ann', 'team', 'apply', signed)
+        new, request = Host(self.new_name('host'), address=old.address), self.new_name('request')
+        self.does('ann', 'constellation', 'add', '--yes', old.address, '--replace', old.address, '--out', request)
+        tpm = self.does('ben', 'tpm', 'key', '--digest', env=new.env).strip()
+        self.does('ben', 'approval', 'sign', request, '--tpm', tpm, '--yes', '--out', request + '.signed')
+        self.does('ann', 'team', 'apply', request + '.signed')
         self.does('ann', 'constellation', 'resume')
 
 
