@@ -148,6 +148,21 @@ static pl_err inspect(const struct restoring *r, struct target *t)
     return fetch_import_key(r, t);
 }
 
+/* Whether the backup's ledger shows that it restores no key and no secret. Its records are then
+ * only those that every team has, such as the texts of its policies. */
+static bool has_empty_ledger(const struct restoring *r)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_wr ledger PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_saved_material first;
+    struct pl_index_head head;
+    if (pl_hsm_borrow(&hsm, r->team->app, r->team->anchor, NULL, 0) != PL_OK ||
+        pl_sealed_read(&ledger, &head, PL_SEALED_LEDGER, &r->set, hsm) != PL_OK)
+        return false;
+    struct pl_rd entries = pl_rd(pl_wr_span(&ledger));
+    return !pl_ledger_next(&first, &entries);
+}
+
 static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
 {
     struct target *t = &r->target[r->targets];
@@ -155,7 +170,8 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
         return;
     pl_hsm_enter();
     pl_backup_check(&t->event, &r->set, vault_id);
-    if (!t->event.error && !t->event.keys && !t->event.records) {
+    if (!t->event.error && !t->event.keys &&
+        (!t->event.records || (!r->order.force && has_empty_ledger(r)))) {
         r->empty = true; /* it would only use up the successor's one restore */
         return;
     }
@@ -257,7 +273,9 @@ pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_
     if (!r->targets && !r->failure && r->empty)
         return pl_hsm_explain(
             PL_FAIL(BACKUP_PARTIAL),
-            "%s has neither keys nor records of a lost vault, so nothing was sent", r->set.path);
+            "%s has neither keys nor records of secrets from a lost vault, so nothing was sent; "
+            "name another backup, since a vault takes only one restore",
+            r->set.path);
     PL_REQUIRE(r->targets || r->failure, BACKUP_MIXED);
     if (!r->targets || (r->failure && !r->order.force))
         return explain_failure(r);

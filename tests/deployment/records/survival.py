@@ -56,7 +56,8 @@ def test():
     team.replace(*team.hosts)
     for custodian in CUSTODIANS[:2]:
         team.join(custodian)
-        team.insist(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
+        # The test's records belong to no secret, and the team has no key.
+        team.insist(custodian, 'constellation', 'recover', '--backup', 'backups', '--yes', '--force')
     team.insist('ann', 'constellation', 'confirm', *team.quorum())
     expect('a backup restores them', room, 'ann', 'get', 'three')
     expect('they can be removed', room, 'ann', 'put', '', widened)
