@@ -31,7 +31,7 @@ TOOL_FAMILIES = [
     'policy/ profile/ approval/ approval.c approval_show.h document.c document.h fido2.c fido2.h policy.c '
     'policy_explain.c policy_new.h policy_simulate.c policy_simulate.h policy_vaults.c policy_vaults.h '
     'policy_what_if.c profile.c profile.h profile_review.c',
-    'constellation/ team/ approve/ custodian/ dev/ sim/ config.c config.h identity.c sim.c vault.c '
+    'constellation/ team/ approve/ custodian/ restore/ dev/ sim/ config.c config.h identity.c sim.c vault.c '
     'vault_backup.c vault_config.c',
     'luks/ boot/ image/ tee/ luks.c luks.h',
     'attest/ collateral/ attest.c attest.h evidence_files.h',

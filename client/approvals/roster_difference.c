@@ -656,3 +656,34 @@ pl_err pl_roster_summary(struct pl_wr *out, struct pl_crypto *c, const struct pl
                         is_for_admin ? is_new_to_all
                                      : pl_roster_is_shown_whole(r->current, r->next));
 }
+
+pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl_roster *was,
+                         const struct pl_roster *is)
+{
+    static const struct pl_roster_request none;
+    const struct page p = {out, c, &none, was, is, true};
+    pl_display_line(out, "Going from your roster %llu (%.16s) to roster %llu (%.16s) does this:",
+                    (unsigned long long)was->m.serial, hex(was->sha256).text,
+                    (unsigned long long)is->m.serial, hex(is->sha256).text);
+    tell_people(&p);
+    tell_custodians(&p);
+    tell_vaults(&p);
+    pl_display_builds(out, was->m.vault_profiles, is->m.vault_profiles);
+    if (!same_config(was, is))
+        pl_display_line(out, "Change the vaults' configuration.");
+    for (size_t i = 0; i < was->m.policies.n; i++)
+        if (is_changed_policy(&was->m.policies.v[i], is))
+            tell_withdrawal(&p, &was->m.policies.v[i]);
+    for (size_t i = 0; i < is->m.policies.n; i++)
+        if (is_changed_policy(&is->m.policies.v[i], was))
+            pl_display_line(out, "Approve version %.8s of the policy %s.",
+                            hex(is->m.policies.v[i].sha256).text, is->m.policies.v[i].name);
+    if (was->annex.n && is->annex.n)
+        tell_annex(&p);
+    if (pl_roster_has_annex(was) &&
+        (!pl_roster_has_annex(is) || memcmp(was->annex_sha256, is->annex_sha256, 32) != 0))
+        pl_display_line(out,
+                        "Replace the suspensions, lists of builds and logins by that roster's.");
+    tell_settings(&p);
+    return pl_wr_end(out);
+}

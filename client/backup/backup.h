@@ -2,6 +2,7 @@
  *
  *     backup.json          a backup_manifest, whose digest each vault has signed
  *     rosters.TEAM.json, configs/ROOT.json and the roots of trust, as in a member's folder
+ *     instance.json        see instance.h; older backups lack it
  *     VAULT_ID.backup      a line with the signed_parts, and a line for each backup_page
  *     index, ledger        see index.c and ledger.c; older backups have neither
  *     needed-since         see retention.c
@@ -48,6 +49,8 @@ PL_CHECKED pl_err pl_backup_vault_path(char out[static PL_HSM_PATH_SIZE], const 
 /* Whether this is the configuration that the roster names. */
 bool pl_backup_is_config(struct pl_crypto *c, const struct pl_roster *roster, struct pl_span text);
 bool pl_backup_has_vault(const char *backup, const uint8_t vault_id[static 32]);
+/* The vaults that were down while the backup was taken, if it lacks no item without them. */
+uint64_t pl_backup_dispensable(const struct pl_backup_set *set);
 
 /* One vault's file. Each page is verified when it is read. */
 struct pl_backup_reader {
@@ -236,11 +239,18 @@ PL_CHECKED pl_err pl_backup_rehearse_set(struct pl_rehearsed *out, uint64_t vaul
 
 /* ---- choose.c -------------------------------------------------------------------------------- */
 
-/* The path of the backup in `folder` that the successors of the team's lost vaults are to restore.
+/* The path of the backup in `folder` that the successors of the roster's lost vaults restore.
  * CALL_ARGUMENT if a person must choose between two, BACKUP_SUCCESSOR if none has a lost vault, and
  * FILE_*. */
 PL_CHECKED pl_err pl_backup_choose(char out[static PL_HSM_PATH_SIZE], const struct pl_team *team,
-                                   const char *folder);
+                                   const struct pl_roster *roster, const char *folder);
+
+/* ---- source.c -------------------------------------------------------------------------------- */
+
+/* Finds the team's newest backup that verifies and lacks no item, in the folder that has `beside`.
+ */
+bool pl_backup_find_whole(char out[static PL_HSM_PATH_SIZE], const char *beside,
+                          const uint8_t team[static 32]);
 
 /* ---- take.c ---------------------------------------------------------------------------------- */
 

@@ -3,6 +3,7 @@
  * next successor restores only one backup. */
 #include "client/backup/backup.h"
 #include "policy/roster.h"
+#include "private/restoring.h"
 
 #include <string.h>
 
@@ -74,14 +75,26 @@ static bool is_restored(const struct pl_roster *r, const uint8_t *lost_id)
     return false;
 }
 
+static size_t count_unrestored(const struct pl_roster *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < r->m.lost.n; i++)
+        n += !is_restored(r, r->m.lost.v[i].p);
+    return n;
+}
+
+/* A backup may have lacked a few vaults, whose successors a repair fills instead. */
+bool pl_restore_is_due(const struct pl_team *team)
+{
+    const struct pl_roster *r = pl_anchor_roster(team->anchor);
+    return pl_roster_awaits_restore(r) || 3 * count_unrestored(r) >= r->m.vaults.n;
+}
+
 /* Whether the roster says that most vaults were lost, and confirms no restore of them. Records may
  * have been lost too, so that no index shows what is missing. */
 static bool follows_loss(const struct pl_roster *r)
 {
-    size_t unrestored = 0;
-    for (size_t i = 0; i < r->m.lost.n; i++)
-        unrestored += !is_restored(r, r->m.lost.v[i].p);
-    return pl_roster_awaits_restore(r) || 2 * unrestored > r->m.vaults.n;
+    return pl_roster_awaits_restore(r) || 2 * count_unrestored(r) > r->m.vaults.n;
 }
 
 static pl_err read_index(struct pl_index **out, const struct pl_team *team,
@@ -110,10 +123,9 @@ static const char *doubt_of(const struct pl_team *team, const char *path)
 }
 
 pl_err pl_backup_choose(char out[static PL_HSM_PATH_SIZE], const struct pl_team *team,
-                        const char *folder)
+                        const struct pl_roster *roster, const char *folder)
 {
     struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
-    const struct pl_roster *roster = pl_anchor_roster(team->anchor);
     char path[PL_HSM_PATH_SIZE];
     struct worth best = {0};
     PL_TRY(pl_backup_list(&list, folder));

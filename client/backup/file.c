@@ -298,14 +298,13 @@ static pl_err verify_index(const struct pl_backup_order *order, const struct pl_
     return event.error ? pl_backup_report(order, &event) : PL_OK;
 }
 
-/* The vaults that were down while a backup was taken, if it lacks no item without them. */
-static uint64_t find_dispensable(const struct pl_backup_set *set)
+uint64_t pl_backup_dispensable(const struct pl_backup_set *set)
 {
     struct pl_index_head head;
     return pl_index_peek(&head, set) == PL_OK && head.vaults && !head.incomplete ? ~head.vaults : 0;
 }
 
-/* The newest backup is the one that a restore takes, so it must have every vault. */
+/* The newest backup must have every vault, or an outage that still lasts would go unnoticed. */
 static pl_err verify_one(const struct pl_backup_order *order, const char *path, bool is_newest)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
@@ -314,7 +313,7 @@ static pl_err verify_one(const struct pl_backup_order *order, const char *path, 
     pl_backup_fail(&event, pl_backup_open(&set, path));
     if (event.error)
         return pl_backup_report(order, &event);
-    const uint64_t dispensable = is_newest ? 0 : find_dispensable(&set);
+    const uint64_t dispensable = is_newest ? 0 : pl_backup_dispensable(&set);
     for (size_t i = 0; i < set.roster->m.vaults.n; i++) {
         if (dispensable >> i & 1)
             continue;

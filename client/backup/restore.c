@@ -1,9 +1,13 @@
-/* A custodian's part of a restore. */
+/* Giving a backup to the successors of lost vaults. The custodians send their parts, and then
+ * anybody who has the backup's files sends the pages. */
 #include "client/import/offline.h"
 #include "client/backup/backup.h"
-#include "client/custodians/custodian.h"
+#include "client/approvals/roster_request.h"
+#include "client/backup/instance.h"
 #include "client/backup/reply.h"
+#include "client/team/state.h"
 #include "policy/generation.h"
+#include "private/restoring.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +17,7 @@ enum { REQUEST_MS = 20000 };
 /* A lost vault, and its successor. */
 struct target {
     struct pl_backup_event event;
+    struct pl_parts parts;
     struct pl_replica vault;
     struct pl_claims claims;
     struct pl_vault_self self;
@@ -22,11 +27,11 @@ struct target {
 };
 
 struct restoring {
-    struct pl_custodian *custodian;
+    struct pl_custodian *custodian; /* NULL: no part is sent */
     struct pl_team *team;
-    const struct pl_roster *roster;
+    const struct pl_roster *roster; /* the team's, or one that a request proposes */
     struct pl_backup_order order;
-    struct pl_backup_set set;
+    struct pl_backup_set set; /* zeroed: no page is sent */
     struct target target[PL_VAULTS_MAX];
     size_t targets;
     bool empty;     /* a lost vault's file has neither keys nor records */
@@ -35,9 +40,21 @@ struct restoring {
 
 static void restoring_free(struct restoring **r)
 {
+    for (size_t i = 0; *r && i < PL_VAULTS_MAX; i++)
+        pl_parts_free(&(*r)->target[i].parts);
     if (*r)
         pl_backup_close(&(*r)->set);
     free(*r);
+}
+
+static pl_err restoring_new(struct restoring **out, struct pl_team *team,
+                            const struct pl_backup_order *order)
+{
+    struct restoring *r = *out = calloc(1, sizeof(*r));
+    PL_REQUIRE(r, NO_MEMORY);
+    r->team = team;
+    r->roster = pl_anchor_roster(team->anchor);
+    return pl_backup_order_read(&r->order, order);
 }
 
 static void report(struct restoring *r, struct pl_backup_event *event, pl_err e)
@@ -80,7 +97,7 @@ static pl_err fetch_import_key(const struct restoring *r, struct target *t)
 {
     struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = "/v1/import-key?hybrid"};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_crypto *c = r->set.crypto;
+    struct pl_crypto *c = r->team->app->crypto;
     struct pl_api_import_offer offer;
     struct pl_api_import_key key;
     struct pl_span text;
@@ -123,29 +140,59 @@ static pl_err refuse_incomplete(const struct restoring *r)
                           r->set.path);
 }
 
-static pl_err inspect(const struct restoring *r, struct target *t)
+static const struct pl_api_team_vault *successor_of(const struct pl_roster *roster,
+                                                    const uint8_t *lost_id)
 {
-    struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
-    const struct pl_vault_list *list = r->team->anchor->list;
-    const struct pl_api_listed_vault *next = pl_vault_list_successor(list, t->event.vault_id);
-    PL_REQUIRE(next, BACKUP_SUCCESSOR);
+    for (size_t i = 0; i < roster->m.vaults.n; i++)
+        if (pl_roster_succeeds(roster, lost_id, roster->m.vaults.v[i].vault_id))
+            return &roster->m.vaults.v[i];
+    return NULL;
+}
+
+/* `force` accepts a missed change, unless that was one of administrators or custodians. */
+static pl_err check_descent(const struct restoring *r, const struct pl_parts *parts)
+{
+    const struct pl_chain *chain = &r->team->anchor->list->chain;
+    const bool descends = parts->m.serial < r->roster->m.serial &&
+                          (!r->set.roster || pl_chains_agree(chain, &r->set.list->chain) == PL_OK);
+    if (pl_chain_has_basis(chain, parts->m.basis) && (descends || r->order.force))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(ROSTER_FORK),
+                          "the backup was made under a roster that the new vaults' roster does "
+                          "not descend from; tell the administrators that the vaults were "
+                          "added from a folder that had missed a change of the team");
+}
+
+static pl_err inspect(const struct restoring *r, struct target *t, struct pl_span parts)
+{
+    pl_parts_free(&t->parts);
+    PL_TRY(pl_parts_load(&t->parts, r->team->app->crypto, parts));
+    const struct pl_api_team_vault *next = successor_of(r->roster, t->parts.m.vault_id);
+    t->event.vault_id = t->parts.m.vault_id;
+    t->event.date_s = t->parts.m.date;
+    t->event.quorum = (unsigned)t->parts.m.custodian_quorum;
+    PL_REQUIRE(next && !pl_roster_vault(r->roster, t->event.vault_id), BACKUP_SUCCESSOR);
     t->event.successor = next->vault_id;
     t->event.endpoint = next->endpoint;
-    pl_listed_place(&t->vault.place, next);
-    PL_TRY(pl_backup_reader_open(&file, &r->set, t->event.vault_id));
-    PL_REQUIRE(pl_parts_are_backup(&file.parts, r->roster->team), ROSTER_TEAM);
-    if (!pl_chain_has_basis(&list->chain, file.parts.m.basis))
-        return pl_hsm_explain(PL_FAIL(ROSTER_FORK),
-                              "the backup was made under a roster that the new vaults' roster does "
-                              "not descend from; tell the administrators that the vaults were "
-                              "added from a folder that had missed a change of the team");
-    if (!pl_custodian_part(r->custodian, &file.parts))
+    PL_REQUIRE(pl_parts_are_backup(&t->parts, r->roster->team), ROSTER_TEAM);
+    PL_TRY(check_descent(r, &t->parts));
+    if (r->custodian && !pl_custodian_part(r->custodian, &t->parts))
         return pl_hsm_explain(PL_FAIL(UNLOCK_HOLDER),
                               "you were no custodian when this backup was made");
+    if (r->roster != pl_anchor_roster(r->team->anchor)) /* the successor does not serve yet */
+        return PL_OK;
+    pl_listed_place(&t->vault.place, pl_vault_list_find(r->team->anchor->list, next->vault_id));
     PL_TRY(exchange(r, t, "/v1/restore", (struct pl_span){0}));
-    PL_REQUIRE(!t->status.has_date || memcmp(t->status.parts, file.parts.sha256, 32) == 0,
+    PL_REQUIRE(!t->status.has_date || memcmp(t->status.parts, t->parts.sha256, 32) == 0,
                BACKUP_RESTORED);
-    return fetch_import_key(r, t);
+    return r->custodian ? fetch_import_key(r, t) : PL_OK;
+}
+
+static pl_err inspect_file(const struct restoring *r, struct target *t)
+{
+    struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
+    PL_TRY(pl_backup_reader_open(&file, &r->set, t->event.vault_id));
+    return inspect(r, t, file.parts.text);
 }
 
 /* Whether the backup's ledger shows that it restores no key and no secret. Its records are then
@@ -175,7 +222,7 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
         r->empty = true; /* it would only use up the successor's one restore */
         return;
     }
-    const pl_err e = t->event.error ? t->event.error : inspect(r, t);
+    const pl_err e = t->event.error ? t->event.error : inspect_file(r, t);
     if (e == PL_OK)
         r->targets++;
     else
@@ -185,8 +232,11 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
 static void inspect_all(struct restoring *r)
 {
     const struct pl_roster *then = r->set.roster;
+    const uint64_t dispensable = then ? pl_backup_dispensable(&r->set) : 0;
     for (size_t i = 0; then && i < then->m.vaults.n; i++)
-        add_target(r, then->m.vaults.v[i].vault_id);
+        if (!(dispensable >> i & 1) ||
+            pl_backup_has_vault(r->set.path, then->m.vaults.v[i].vault_id))
+            add_target(r, then->m.vaults.v[i].vault_id);
     for (size_t i = 0; !then && i < r->roster->m.successors.n; i++)
         if (pl_backup_has_vault(r->set.path, r->roster->m.successors.v[i].from))
             add_target(r, r->roster->m.successors.v[i].from);
@@ -204,28 +254,36 @@ static pl_err send_part(const struct restoring *r, struct target *t, const struc
     return exchange(r, t, "/v1/restore/part", pl_wr_span(&body));
 }
 
-static pl_err restore(const struct restoring *r, struct target *t)
+static pl_err send_pages(const struct restoring *r, struct target *t)
 {
     struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
     PL_TRY(pl_backup_reader_open(&file, &r->set, t->event.vault_id));
-    PL_TRY(t->status.opened || t->status.complete ? PL_OK : send_part(r, t, &file.parts));
     while (t->status.opened && !file.chain.complete) {
         PL_TRY(pl_backup_reader_next(&file));
         if (file.chain.pages > t->status.pages)
             PL_TRY(exchange(r, t, "/v1/restore/page", file.line));
     }
-    t->event.shares = (unsigned)t->status.shares;
+    return PL_OK;
+}
+
+static pl_err restore(const struct restoring *r, struct target *t)
+{
+    if (r->custodian && !t->status.opened && !t->status.complete)
+        PL_TRY(send_part(r, t, &t->parts));
+    PL_TRY(*r->set.path ? send_pages(r, t) : PL_OK);
+    const bool has_these = memcmp(t->status.parts, t->parts.sha256, sizeof(t->parts.sha256)) == 0;
+    t->event.shares = t->status.opened ? t->event.quorum
+                      : has_these      ? (unsigned)t->status.shares
+                                       : 0;
     t->event.restored = t->status.complete;
     return PL_OK;
 }
 
 static pl_err restore_all(struct restoring *r)
 {
-    struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
     /* A wrong passphrase ends the command, instead of being asked for at each vault. */
-    PL_TRY(pl_backup_reader_open(&file, &r->set, r->target[0].event.vault_id));
-    PL_TRY(pl_custodian_check(r->custodian, &file.parts));
-    PL_TRY(pl_team_give_holds(r->team, r->set.path));
+    PL_TRY(r->custodian ? pl_custodian_check(r->custodian, &r->target[0].parts) : PL_OK);
+    PL_TRY(pl_team_give_holds(r->team, *r->set.path ? r->set.path : NULL));
     r->failure = NULL;
     for (struct target *t = r->target; t < r->target + r->targets; t++) {
         pl_hsm_enter();
@@ -239,33 +297,34 @@ static pl_err restore_all(struct restoring *r)
  */
 static pl_err explain_failure(const struct restoring *r)
 {
-    struct pl_good_backup good;
+    char whole[PL_HSM_PATH_SIZE];
     if (pl_err_may_pass(r->failure))
         return pl_hsm_explain(r->failure, "nothing was sent; run the command again when every "
                                           "successor serves");
-    const bool has_older =
-        pl_backup_newest(&good, r->order.folder) == PL_OK && strcmp(good.path, r->set.path) < 0;
-    pl_hsm_enter();
+    const bool has_older = r->custodian && *r->set.path &&
+                           pl_backup_find_whole(whole, r->set.path, r->roster->team) &&
+                           strcmp(whole, r->set.path) < 0;
     if (has_older && r->targets)
         return pl_hsm_explain(
             r->failure,
             "nothing was sent; --force restores the other vaults, and --backup %s "
             "restores all from an older backup",
-            good.path);
+            whole);
     return pl_hsm_explain(r->failure, "nothing was sent%s",
                           r->targets ? "; --force restores the other vaults" : "");
 }
 
-pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_order *order)
+static pl_err check_targets(const struct restoring *r)
 {
-    struct restoring *r PL_CLEANUP(restoring_free) = calloc(1, sizeof(*r));
+    pl_hsm_enter();
+    PL_REQUIRE(r->targets || r->failure, BACKUP_MIXED);
+    return !r->targets || (r->failure && !r->order.force) ? explain_failure(r) : PL_OK;
+}
+
+static pl_err find_targets(struct restoring *r)
+{
     char path[PL_HSM_PATH_SIZE];
-    PL_REQUIRE(r, NO_MEMORY);
-    r->custodian = custodian;
-    r->team = custodian->team;
-    r->roster = pl_anchor_roster(r->team->anchor);
-    PL_TRY(pl_backup_order_read(&r->order, order));
-    PL_TRY(pl_backup_choose(path, r->team, r->order.folder));
+    PL_TRY(pl_backup_choose(path, r->team, r->roster, r->order.folder));
     PL_TRY(open_backup(r, path));
     PL_TRY(refuse_incomplete(r));
     inspect_all(r);
@@ -276,10 +335,117 @@ pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_
             "%s has neither keys nor records of secrets from a lost vault, so nothing was sent; "
             "name another backup, since a vault takes only one restore",
             r->set.path);
-    PL_REQUIRE(r->targets || r->failure, BACKUP_MIXED);
-    if (!r->targets || (r->failure && !r->order.force))
-        return explain_failure(r);
+    return check_targets(r);
+}
+
+static bool is_agreed(const struct restoring *r)
+{
     for (size_t i = 0; r->order.show && i < r->targets; i++)
         r->order.show(r->order.arg, &r->target[i].event);
-    return !r->order.agrees || r->order.agrees(r->order.arg) ? restore_all(r) : PL_OK;
+    return !r->order.agrees || r->order.agrees(r->order.arg);
+}
+
+pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_order *order)
+{
+    struct restoring *r PL_CLEANUP(restoring_free) = NULL;
+    PL_TRY(restoring_new(&r, custodian->team, order));
+    r->custodian = custodian;
+    PL_TRY(find_targets(r));
+    return is_agreed(r) ? restore_all(r) : PL_OK;
+}
+
+/* ---- In steps -------------------------------------------------------------------------------- */
+
+/* Only a file that the manifest lists is covered by the vaults' signatures. */
+static pl_err read_instance(struct pl_wr *out, const struct pl_backup_set *set)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, set->path, PL_INSTANCE_FILE));
+    for (size_t i = 0; set->roster && i < set->m.files.n; i++)
+        if (strcmp(set->m.files.v[i].path, PL_INSTANCE_FILE) == 0)
+            return pl_hsm_explain(pl_file_read(out, path, PL_INSTANCE_FILE_BYTES), "%s", path);
+    return PL_OK;
+}
+
+/* The plan's JSON is {"instance": that file, "parts": [signed_parts, ...]}. */
+static pl_err make_plan(struct pl_restore_plan *out, struct restoring *r)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INSTANCE_FILE_BYTES);
+    struct pl_wr instance PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INSTANCE_FILE_BYTES);
+    struct pl_index_head head;
+    PL_TRY(find_targets(r));
+    PL_TRY(read_instance(&file, &r->set));
+    memcpy(out->path, r->set.path, sizeof(out->path));
+    out->has_index = r->set.roster && pl_index_check(&head, &r->set) == PL_OK && head.vaults;
+    out->has_instance = pl_jcs(&instance, pl_wr_span(&file)) == PL_OK;
+    pl_wr_free(&out->backup);
+    out->backup = pl_wr_heap(PL_TEAM_STATE_BYTES);
+    struct pl_jw j = pl_jw(&out->backup);
+    pl_jw_open(&j, '{');
+    if (out->has_instance)
+        pl_jw_put_raw(&j, "instance", pl_wr_span(&instance));
+    pl_jw_put_open(&j, "parts", '[');
+    for (size_t i = 0; i < r->targets; i++)
+        pl_jw_raw(&j, r->target[i].parts.text);
+    pl_jw_close(&j, ']');
+    pl_jw_close(&j, '}');
+    return pl_wr_end(&out->backup);
+}
+
+pl_err pl_restore_plan(struct pl_restore_plan *out, struct pl_team *team,
+                       const struct pl_approval *request, const struct pl_backup_order *order)
+{
+    struct restoring *r PL_CLEANUP(restoring_free) = NULL;
+    struct pl_roster_request change PL_CLEANUP(pl_roster_request_free) = {0};
+    PL_TRY(restoring_new(&r, team, order));
+    PL_TRY(
+        pl_roster_request_read(&change, team->app->crypto, pl_span_of(pl_approval_bytes(request))));
+    r->roster = change.next;
+    return make_plan(out, r);
+}
+
+pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
+                         const struct pl_backup_order *order)
+{
+    struct restoring *r PL_CLEANUP(restoring_free) = NULL;
+    PL_TRY(restoring_new(&r, team, order));
+    PL_TRY(make_plan(out, r));
+    return restore_all(r);
+}
+
+static pl_err open_instance(struct pl_custodian *custodian, struct pl_span file)
+{
+    uint8_t instance[32];
+    if (!file.n || pl_team_require_instance(custodian->team->folder) == PL_OK)
+        return PL_OK;
+    pl_hsm_enter();
+    PL_TRY(pl_instance_open(instance, custodian, file));
+    return pl_team_set_instance(custodian->team->folder, instance);
+}
+
+pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
+                       const struct pl_backup_order *order)
+{
+    struct restoring *r PL_CLEANUP(restoring_free) = NULL;
+    struct pl_span parts;
+    struct pl_json j;
+    PL_TRY(restoring_new(&r, custodian->team, order));
+    r->custodian = custodian;
+    pl_json_init(&j, pl_json_member(backup, "parts"));
+    for (pl_json_array(&j);
+         r->targets < PL_VAULTS_MAX && pl_json_item(&j) && pl_json_raw(&j, &parts);) {
+        struct target *t = &r->target[r->targets];
+        t->event = (struct pl_backup_event){.path = r->order.folder, .team = r->roster->team};
+        pl_hsm_enter();
+        const pl_err e = inspect(r, t, parts);
+        if (e == PL_OK)
+            r->targets++;
+        else
+            report(r, &t->event, e);
+    }
+    PL_TRY(check_targets(r));
+    if (!is_agreed(r))
+        return PL_OK;
+    PL_TRY(restore_all(r));
+    return open_instance(custodian, pl_json_member(backup, "instance"));
 }

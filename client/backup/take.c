@@ -6,7 +6,9 @@
 #include "client/holds/holds.h"
 #include "client/team/documents.h"
 #include "client/backup/backup.h"
+#include "client/backup/instance.h"
 #include "platform/lock.h"
+#include "private/team_state.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -159,6 +161,16 @@ static pl_err add_holds(struct taking *t)
     return set.n ? add_file(t, PL_HOLDS_DIRECTORY "/all.jsonl", pl_wr_span(&lines)) : PL_OK;
 }
 
+static pl_err add_instance(struct taking *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INSTANCE_FILE_BYTES);
+    PL_TRY(pl_team_require_instance(t->d.hsm->folder));
+    if (!t->d.hsm->anchor->has_instance)
+        return PL_OK;
+    PL_TRY(pl_instance_seal(&text, t->d.crypto, t->d.roster, t->d.hsm->anchor->id));
+    return add_file(t, PL_INSTANCE_FILE, pl_wr_span(&text));
+}
+
 static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_MANIFEST_BYTES);
@@ -173,6 +185,7 @@ static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
         PL_TRY(add_annex(t, t->list->chain.roster[i]));
     PL_TRY(add_holds(t));
     PL_TRY(add_config(t));
+    PL_TRY(add_instance(t));
     PL_TRY(pl_folder_each_trusted(t->d.hsm->folder, add_file, t));
     PL_TRY(pl_api_write_backup_manifest(&text, &t->manifest));
     PL_TRY(pl_sha256_one(t->d.crypto, out_sha256, pl_wr_span(&text)));

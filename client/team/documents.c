@@ -39,14 +39,19 @@ struct pl_document_sources pl_team_sources(const struct pl_team *team)
         .app = team->app, .folder = team->folder, .vaults = &pl_anchor_roster(team->anchor)->m};
 }
 
+void pl_config_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const struct pl_roster *of)
+{
+    char root[65];
+    pl_hex(root, PL_ARR(of->m.config));
+    (void)snprintf(out, PL_DOCUMENT_NAME_SIZE, "/configs/%s.json", root);
+}
+
 pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
                         const struct pl_roster *of)
 {
     struct pl_named_document w = {
         .by = of, .is_named = pl_roster_names_config, .member = "config", .route = "/v1/config"};
-    char hex[65];
-    pl_hex(hex, PL_ARR(of->m.config));
-    snprintf(w.file, sizeof(w.file), "/configs/%s.json", hex);
+    pl_config_file_name(w.file, of);
     *out = pl_wr_heap(PL_LIMIT_CONFIG_BYTES);
     return pl_document_obtain(out, from, &w);
 }

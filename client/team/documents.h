@@ -15,6 +15,7 @@ struct pl_span pl_team_draft_annex(const struct pl_team *team);
 PL_CHECKED pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical);
 
 struct pl_document_sources pl_team_sources(const struct pl_team *team);
+void pl_config_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const struct pl_roster *of);
 /* Leaves *out empty if no source has the configuration. Free it in any case. */
 PL_CHECKED pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
                                    const struct pl_roster *of);

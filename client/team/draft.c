@@ -535,6 +535,9 @@ static pl_err await_restore(struct pl_team *team)
     size_t lost = 0;
     for (size_t i = 0; i < now->vaults.n; i++)
         lost += !keeps_vault(d, now->vaults.v[i].vault_id);
+    /* The lost vaults may have logged a roster that nobody here knows. Without a new basis, its
+     * holders would silently follow this history once it has passed their serial. */
+    d->new_basis |= 2 * lost > now->vaults.n;
     if (!now->custodians.n || 2 * lost <= now->vaults.n || d->m.groups.n == LIST_MAX)
         return PL_OK;
     return join_group(d, PL_GROUP_AWAITING, NULL);

@@ -1,5 +1,5 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
-#include "client/team/documents.h"
+#include "client/team/state.h"
 #include "platform/input/input.h"
 #include "private/founding.h"
 
@@ -219,6 +219,7 @@ pl_err pl_team_anchor(const struct pl_team *team, unsigned k, struct pl_hsm_resu
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     *out = NULL;
     pl_hsm_enter();
+    PL_TRY(pl_team_require_instance(team->folder));
     PL_TRY(pl_team_anchor_write(&w, team->anchor, k));
     return pl_result_of(out, &w, 0);
 }
@@ -290,7 +291,7 @@ static pl_err read_invitation(struct invitation *i, struct pl_bytes text)
     return PL_OK;
 }
 
-/* A folder that has the team already accepts only what continues its own chain. */
+/* A folder that has the team already accepts only an invitation with the same history. */
 pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
 {
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
@@ -304,7 +305,8 @@ pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
         memcmp(pl_chain_head(&i.known->chain)->team, i.anchor.team, 32) != 0)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to another team", folder);
     pl_hsm_enter();
-    PL_TRY(pl_team_list_read(&i.list, c, i.anchor.team, i.known, i.m.chain));
+    PL_TRY(pl_team_list_read(&i.list, c, i.anchor.team, NULL, i.m.chain));
+    PL_TRY(i.known ? pl_chains_agree(&i.known->chain, &i.list->chain) : PL_OK);
     for (size_t n = 0; n < i.m.files.n; n++)
         PL_TRY(pl_folder_write_trusted(folder, i.m.files.v[n].path, i.m.files.v[n].content));
     PL_TRY(pl_hsm_explain(pl_team_list_save(i.list, c, folder), "%s", folder));

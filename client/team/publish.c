@@ -220,6 +220,8 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it is about a key, and not about the team");
     d->team = team;
     PL_TRY(explain_fork(pl_team_list_extend(&list, team->anchor->list, next)));
+    /* After a total loss, only this roster names the authority of the vaults that must log it. */
+    pl_app_learn_authorities(team->app, next->statement);
     PL_TRY(pl_team_check_peers(team, next));
     const pl_err e = publish(d, list);
     if (report)

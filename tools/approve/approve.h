@@ -14,5 +14,7 @@ int approve_complete_keys(struct tool_requests *r, const struct pl_waiting *w);
 /* Brings the request's roster into force, unless it is, and does what must follow: it gives the
  * vaults their configuration, and repairs the keys. Any part can be repeated. */
 int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w);
+/* That repair by itself. */
+int approve_repair(struct tool *t);
 
 #endif

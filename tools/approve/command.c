@@ -1,11 +1,13 @@
 /* pleiad approve: finding a waiting request, showing it, and signing it. */
 #include "platform/platform.h"
+#include "private/cleanup.h"
 #include "private/explain.h"
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/approve/approve.h"
 #include "tools/constellation/tpm_check.h"
 #include "tools/custodian/custodian.h"
+#include "tools/restore/restore.h"
 #include "tools/seats.h"
 
 #include <ctype.h>
@@ -123,18 +125,21 @@ static pl_err sign(const struct review *v)
     return PL_OK;
 }
 
-static pl_err write_file(const char *path, const struct pl_waiting *w)
+static pl_err write_file(const struct review *v, const struct pl_waiting *w)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_WAITING_FILE_BYTES);
+    if (v->r->restore)
+        return restore_write(v->r->t, v->path, pl_waiting_roster(w),
+                             pl_team_state_about(v->r->restore)->backup);
     PL_TRY(pl_waiting_write(&text, w));
-    return pl_file_write(path, pl_wr_span(&text), 0644, PL_FILE_REPLACE);
+    return pl_file_write(v->path, pl_wr_span(&text), 0644, PL_FILE_REPLACE);
 }
 
 /* Keeps the signatures where the next person finds them. */
 static int store(const struct review *v)
 {
     bool gone = false;
-    pl_err e = v->path ? write_file(v->path, v->w) : pl_waiting_store(&gone, v->w, v->r->keys.hsm);
+    pl_err e = v->path ? write_file(v, v->w) : pl_waiting_store(&gone, v->w, v->r->keys.hsm);
     if (e == PL_OK && gone)
         e = pl_hsm_explain(PL_FAIL(STATEMENT_SPENT),
                            "it was completed, renewed or withdrawn meanwhile, so your signature "
@@ -265,7 +270,7 @@ static int take_over(const struct review *v)
         return code;
     e = v->path ? pl_waiting_seal(next, r->keys.hsm, r->key) : tool_requests_replace(r, v->w, next);
     if (e == PL_OK && v->path)
-        e = write_file(v->path, next);
+        e = write_file(v, next);
     if (e != PL_OK)
         return tool_request_fail(r->t, v->subject, e);
     say_what_is_left(v, next);
@@ -357,9 +362,45 @@ static bool is_called(const struct pl_waiting_info *info, const char *given)
     return *info->code && !*code;
 }
 
-static int approve_file(struct tool_requests *r, const char *path)
+static int approve_text(struct tool_requests *r, const char *path, struct pl_span text)
 {
     struct pl_waiting *w PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
+    const pl_err e = pl_waiting_open(&w, r->team, text);
+    if (e == PL_OK) {
+        const struct review v = review_of(r, w, path);
+        return review(&v);
+    }
+    const int code = tool_request_fail(r->t, path, e);
+    if (pl_approval_open(&request, text.p, text.n) == PL_OK)
+        restore_export_if_newer(r->t, r->team, request, e);
+    return code;
+}
+
+/* The vaults are lost, so the folder learns from a restore file what it has missed. */
+static int approve_restore(struct tool_requests *r, const char *path, struct pl_span text)
+{
+    struct pl_team_state *file PL_CLEANUP(pl_team_state_free) = NULL;
+    struct tool_requests again PL_CLEANUP(tool_requests_end) = {0};
+    pl_err e = pl_team_state_parse(&file, text);
+    const int code = e == PL_OK ? restore_follow(r->t, path, file) : tool_use_fail(r->t, path, e);
+    if (code >= 0)
+        return code;
+    const struct pl_approval *request = pl_team_state_about(file)->request;
+    if (!request)
+        return tool_fail_with(r->t, path, PL_FAIL(APPROVAL_FILE),
+                              "this restore file has nothing to approve now; `pleiad restore` "
+                              "with the backups says whose turn it is");
+    again.restore = file;
+    again.key = r->key;
+    r->key = NULL;
+    e = tool_requests_begin(&again, r->t);
+    return e == PL_OK ? approve_text(&again, path, tool_span(pl_approval_bytes(request)))
+                      : tool_use_fail(r->t, tool_home_name(r->t), e);
+}
+
+static int approve_file(struct tool_requests *r, const char *path)
+{
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     if (tool_flag(r->t, "decline"))
         return tool_usage(r->t, "--decline takes the code of a waiting request; delete a file");
@@ -368,14 +409,11 @@ static int approve_file(struct tool_requests *r, const char *path)
                           "only their requester can carry out the requests in a folder; sign "
                           "them with `pleiad approval sign %s`",
                           path);
-    pl_err e = tool_read(&text, path, PL_WAITING_FILE_BYTES);
+    const pl_err e = tool_read(&text, path, PL_WAITING_FILE_BYTES);
     if (e != PL_OK)
         return tool_fail(r->t, path, e);
-    e = pl_waiting_open(&w, r->team, pl_wr_span(&text));
-    if (e != PL_OK)
-        return tool_request_fail(r->t, path, e);
-    const struct review v = review_of(r, w, path);
-    return review(&v);
+    const struct pl_span file = pl_wr_span(&text);
+    return pl_is_restore_file(file) ? approve_restore(r, path, file) : approve_text(r, path, file);
 }
 
 static int approve_named(struct tool_requests *r, const struct pl_waiting_list *all,

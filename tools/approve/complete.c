@@ -90,16 +90,17 @@ static int publish(struct tool *t, struct pl_approval *request)
     return e == PL_OK ? tool_team_apply(t, &team, NULL) : tool_fail(t, team.h.dir, e);
 }
 
-static int configure(struct tool *t)
+static int configure(struct tool *t, bool restores)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
     int code = constellation_open(&c, t);
     if (code < 0)
         code = roster_check(c);
-    if (code < 0)
-        c->order.repairs = true;
-    if (code < 0)
-        code = apply(c);
+    if (code >= 0)
+        return code;
+    c->order.repairs = true;
+    c->order.restores = restores;
+    code = apply(c);
     if (code < 0)
         tool_note(t, "all %zu vaults serve under the new roster", c->r.members);
     return code;
@@ -120,7 +121,7 @@ static void count(void *arg, const struct pl_repair_event *event)
 }
 
 /* Some keys may need a person whatever the roster says, so those do not fail the change. */
-static int repair(struct tool *t)
+int approve_repair(struct tool *t)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
     struct tally tally = {.t = t};
@@ -147,7 +148,7 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
     const bool was_upgraded = pl_team_about(r->team)->upgraded;
     int code = publish(r->t, request);
     if (code < 0 && of_vaults)
-        code = configure(r->t);
+        code = configure(r->t, r->restore != NULL);
     if (code < 0 && confirms)
         code = tool_await_confirmation(r->t);
     if (code >= 0)
@@ -155,6 +156,11 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
     const pl_err e = tool_requests_reopen(r);
     if (e != PL_OK)
         return tool_use_fail(r->t, "roster", e);
+    if (r->restore && !confirms) {
+        tool_note(r->t, "pass %s on to the custodians, for `pleiad restore --open %s`",
+                  r->t->args[0], r->t->args[0]);
+        return -1;
+    }
     const bool upgrades = pl_team_about(r->team)->upgraded != was_upgraded;
-    return of_vaults || confirms || upgrades ? repair(r->t) : -1;
+    return of_vaults || confirms || upgrades ? approve_repair(r->t) : -1;
 }

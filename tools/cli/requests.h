@@ -11,6 +11,7 @@ enum { TOOL_REQUEST_MARGIN_S = 300 };
 
 /* It must not move once it has begun. */
 struct tool_requests {
+    const struct pl_team_state *restore; /* the restore file that has the request, or NULL */
     struct tool *t;
     struct pl_app *app;
     struct pl_team *team;

@@ -1,6 +1,8 @@
 /* pleiad constellation backup. */
 #include "tools/constellation/backup.h"
 #include "pleiad/inventory.h"
+#include "private/restoring.h"
+#include "private/team_state.h"
 #include "tools/constellation/constellation.h"
 #include "tools/cli/maintained.h"
 #include "tools/cli/pins.h"
@@ -229,6 +231,31 @@ static int show_index(struct tool *t, struct pl_hsm *hsm, const char *folder, in
 
 /* ---- Verifying and rehearsing ---------------------------------------------------------------- */
 
+static uint64_t serial_of(const struct tool_home *h)
+{
+    struct pl_team_state *state PL_CLEANUP(pl_team_state_free) = NULL;
+    return pl_team_state_read(&state, h->dir, NULL) == PL_OK ? pl_team_state_about(state)->serial
+                                                             : 0;
+}
+
+/* A restore from a folder that has missed a change would undo it. Returns `code` unless the newest
+ * backup has another history than the folder. */
+static int update_folder(struct tool *t, const struct tool_home *h, const uint8_t *team, int code)
+{
+    const uint64_t before = serial_of(h);
+    const pl_err e = pl_backup_learn(h->dir, &PL_BACKUP_ORDER(.folder = t->args[0]), team);
+    if (pl_err_code(e) == PL_E_ROSTER_FORK)
+        return tool_use_fail(t, h->dir, e);
+    if (e != PL_OK && code == TOOL_DONE)
+        tool_note(t, "%s has not taken the backups' rosters, so lead no restore from it: %s",
+                  h->dir, pl_error_message(e, pl_hsm_detail()));
+    const uint64_t after = serial_of(h);
+    if (after > before)
+        tool_note(t, "%s had roster %llu, and has taken roster %llu from the backups", h->dir,
+                  (unsigned long long)before, (unsigned long long)after);
+    return code;
+}
+
 static int verify(struct tool *t)
 {
     struct tool_backup_output out;
@@ -238,9 +265,12 @@ static int verify(struct tool *t)
     const bool is_member = tool_home(&h, t, false) == PL_OK && pl_team_is_folder(h.dir);
     const pl_err e = is_member ? read_team(out.team, &h) : PL_OK;
     int code = tool_backup_end(&out, order.folder, e == PL_OK ? pl_backup_verify(&order) : e);
+    if (is_member && e == PL_OK)
+        code = update_folder(t, &h, out.team, code);
     /* The index needs the folder's instance id, but not the member's key. */
     const struct pl_app_config keyless = {.no_tee = true};
-    if (is_member && pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = h.dir, .app = &keyless)) == PL_OK) {
+    if (is_member && pl_team_require_instance(h.dir) == PL_OK &&
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = h.dir, .app = &keyless)) == PL_OK) {
         code = show_index(t, hsm, order.folder, code);
         pl_hsm_close(hsm);
     }

@@ -35,6 +35,9 @@ int tool_backup_end(struct tool_backup_output *out, const char *folder, pl_err e
 int tool_backup_restore(struct tool *t, const struct tool_custodian *c); /* recover --backup */
 extern const struct tool_opt tool_confirm_opts[];
 int tool_confirm_restore(struct tool *t);
+/* The same for `pleiad restore`, whose courier takes the request. It returns -1 once the keys are
+ * unfrozen. */
+int tool_confirm_by(struct tool *t, struct tool_courier courier);
 /* Waits until the vaults have unfrozen the keys of a restore that the roster confirms. */
 int tool_await_confirmation(struct tool *t);
 

@@ -168,7 +168,7 @@ static bool has_change(const struct constellation *c)
 }
 
 /* Carries out what has been planned, including the authorities. */
-static int carry_out(struct constellation *c, const char *with)
+static int change(struct constellation *c, const char *with)
 {
     int code = tcb_check(c);
     if (code < 0 && c->pending)
@@ -180,6 +180,12 @@ static int carry_out(struct constellation *c, const char *with)
         code = roster_propose(c);
     if (code < 0 && changes)
         code = apply(c);
+    return code;
+}
+
+static int carry_out(struct constellation *c, const char *with)
+{
+    const int code = change(c, with);
     return code < 0 ? status_print(c) : code;
 }
 
@@ -274,6 +280,16 @@ int constellation_add(struct constellation *c, const char *const *address, size_
     const int code = plan_additions(c, address, n);
     c->r.pin_witnesses |= tool_flag(c->t, "pin-witnesses");
     return code < 0 ? finish(c, PROPOSE_NEW) : code;
+}
+
+int constellation_replace_lost(struct constellation *c, const char *const *address, size_t n)
+{
+    int code = plan_additions(c, address, n);
+    for (struct member *m = c->r.member; code < 0 && m < c->r.member + c->r.members; m++)
+        code = m->unseen ? plan_removal(c, m, successor_for(&c->r, m)) : -1;
+    if (code < 0)
+        code = authorities_plan(c, PROPOSE_NEW, NULL);
+    return code < 0 ? change(c, NULL) : code;
 }
 
 static int remove_vaults(struct tool *t)

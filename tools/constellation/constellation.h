@@ -79,6 +79,7 @@ struct order {
     bool force;              /* accept too few vaults, and losses */
     bool accept_unaccounted; /* retire vaults with copies that no descriptor explains */
     bool repairs;            /* the caller repairs the keys afterwards */
+    bool restores;           /* the caller says itself how a restore goes on */
     bool configures;         /* it changes settings, and not only members */
     /* The caller runs the hosts and has the quorum's keys. Nothing is asked, no request is left for
      * others to sign, and only warnings are printed. */
@@ -88,6 +89,8 @@ struct order {
     const struct measured_build *build;
     size_t builds;
     const char *const *cosigner; /* see struct tool_team */
+    /* The configuration to continue if the roster's is lost with all vaults; may be "". */
+    char earlier_root[HEX_SIZE];
 };
 
 struct constellation {
@@ -362,13 +365,15 @@ int roster_apply(struct constellation *c);
 /* Whether the team has lost most of its vaults, and has not confirmed their restore. Blocks. */
 bool roster_awaits_restore(const struct constellation *c);
 
-/* ---- commands.c: for `pleiad team found` ---- */
+/* ---- commands.c: for `pleiad team found` and `pleiad restore` ---- */
 
 /* constellation_open(), and then it finishes an interrupted change. */
 int constellation_begin(struct constellation **out, struct tool *t);
 /* The rest of `pleiad constellation add`. The roster gets the team's other drafted changes too. It
  * always returns an exit code. */
 int constellation_add(struct constellation *c, const char *const *address, size_t n);
+/* After a lost quorum: replaces the vaults that do not answer by those at these addresses. */
+int constellation_replace_lost(struct constellation *c, const char *const *address, size_t n);
 
 /* ---- status.c ---- */
 

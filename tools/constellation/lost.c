@@ -60,7 +60,7 @@ static bool is_lost(const struct constellation *c)
 }
 
 /* Without the configuration that the roster names, the next one continues a survivor's. Without
- * survivors it is a first one. */
+ * survivors it continues a backup's, or is a first one. */
 static pl_err find_without_config(struct constellation *c)
 {
     struct pl_wr own PL_CLEANUP(pl_wr_free) = {0};
@@ -70,10 +70,15 @@ static pl_err find_without_config(struct constellation *c)
         any_unseen |= m->unseen != 0;
     c->quorum_lost = m < end ? !has_quorum(c, pl_wr_span(&own)) : any_unseen;
     c->lacks_config = !c->quorum_lost;
-    if (c->quorum_lost && m == end)
-        tool_note(c->t, "this folder lacks the vaults' last configuration, so the new one has the "
-                        "default settings");
-    return c->quorum_lost && m < end ? derive_settings(&c->r, pl_wr_span(&own)) : PL_OK;
+    if (!c->quorum_lost)
+        return PL_OK;
+    const bool found = m < end || configs_find(&own, c, c->order.earlier_root);
+    if (m == end)
+        tool_note(c->t,
+                  "this folder lacks the vaults' last configuration, so the new one has the %s "
+                  "settings",
+                  found ? "backup's" : "default");
+    return found ? derive_settings(&c->r, pl_wr_span(&own)) : PL_OK;
 }
 
 int lost_detect(struct constellation *c)

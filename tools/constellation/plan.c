@@ -314,7 +314,7 @@ static int check_members(struct constellation *c)
     if (code >= 0 || record_staying(&c->r) == c->r.members)
         return code;
     warn_of_anchors(c);
-    return losses_check_removal(c);
+    return c->order.restores ? -1 : losses_check_removal(c); /* its confirmation reports losses */
 }
 
 static void put_creator(struct pl_jw *j, const char *hash)

@@ -4,6 +4,7 @@
 #include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
 #include "platform/platform.h"
+#include "private/team_state.h"
 #include "tools/constellation/constellation.h"
 
 #include <poll.h>
@@ -187,23 +188,35 @@ static int check_order(const struct confirmation *c, bool awaited)
     return tool_fail(c->t, c->team.h.dir, PL_FAIL(BACKUP_UNRESTORED));
 }
 
+static int confirm(struct confirmation *c)
+{
+    int code = tool_team_begin(c->t, &c->team);
+    if (code >= 0)
+        return code;
+    pl_err e = pl_team_require_instance(c->team.h.dir);
+    if (e == PL_OK)
+        e = pl_hsm_open(&c->hsm, &PL_HSM_CONFIG(.folder = c->team.h.dir, .as_owner = true));
+    if (e == PL_OK)
+        e = ask_vaults(c);
+    if (e != PL_OK)
+        return tool_use_fail(c->t, c->team.h.dir, e);
+    const bool awaited = pl_hsm_awaits_restore(c->hsm);
+    code = check_order(c, awaited);
+    if (code < 0 && (c->vaults || awaited))
+        code = propose(c);
+    return code < 0 ? await_vaults(c) : code;
+}
+
+int tool_confirm_by(struct tool *t, struct tool_courier courier)
+{
+    struct confirmation c PL_CLEANUP(confirmation_free) = {.t = t, .team.courier = courier};
+    return confirm(&c);
+}
+
 int tool_confirm_restore(struct tool *t)
 {
     struct confirmation c PL_CLEANUP(confirmation_free) = {.t = t};
-    int code = tool_team_begin(t, &c.team);
-    if (code >= 0)
-        return code;
-    pl_err e = pl_hsm_open(&c.hsm, &PL_HSM_CONFIG(.folder = c.team.h.dir, .as_owner = true));
-    if (e == PL_OK)
-        e = ask_vaults(&c);
-    if (e != PL_OK)
-        return tool_use_fail(t, c.team.h.dir, e);
-    const bool awaited = pl_hsm_awaits_restore(c.hsm);
-    code = check_order(&c, awaited);
-    if (code < 0 && (c.vaults || awaited))
-        code = propose(&c);
-    if (code < 0)
-        code = await_vaults(&c);
+    const int code = confirm(&c);
     if (code >= 0)
         return code;
     if (t->json)

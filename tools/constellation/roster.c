@@ -8,6 +8,7 @@
  * is left to the next change of the vaults. */
 #include "pleiad/restore.h"
 #include "policy/config.h"
+#include "private/team_state.h"
 #include "tools/team/restore.h"
 #include "tools/constellation/constellation.h"
 #include "tools/constellation/providers.h"
@@ -203,9 +204,11 @@ static void tell_next_steps(const struct constellation *c)
                         "`pleiad constellation resume` now in the folder that has owner.pem");
     if (roster_awaits_restore(c)) {
         tool_pass_on_freezes(c->t, &c->team);
-        tool_note(c->t, "agents and creators now wait for a restore. The custodians run `pleiad "
-                        "constellation recover --backup`, and you then run `pleiad constellation "
-                        "confirm`, with --no-restore if there is no backup");
+        if (!c->order.restores)
+            tool_note(c->t,
+                      "agents and creators now wait for a restore. The custodians run `pleiad "
+                      "constellation recover --backup`, and you then run `pleiad constellation "
+                      "confirm`, with --no-restore if there is no backup");
     } else if (tool_roster_field(&c->team, "lost").n && !c->order.repairs) {
         tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
                         "of the keys that survived");
@@ -235,6 +238,6 @@ int roster_apply(struct constellation *c)
     parts_await(&c->team);
     if (changes)
         tell_next_steps(c);
-    e = tool_keep_anchor(c->app, &c->h);
+    e = pl_team_require_instance(c->h.dir) == PL_OK ? tool_keep_anchor(c->app, &c->h) : PL_OK;
     return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
 }

@@ -82,6 +82,8 @@ int tool_custodians_verify(struct tool *t, const struct pl_approval *request);
 
 extern const struct tool_opt tool_recover_opts[], tool_custodian_drill_opts[];
 int tool_recover(struct tool *t);
+/* Shows the team, the custodian, and who has signed the roster. */
+int tool_custodian_show_roster(struct tool *t, const struct tool_custodian *c);
 int tool_custodian_drill(struct tool *t);
 /* The custodians' last drills for `pleiad constellation status`, as members of an open JSON object
  * or as a table. There is no output if `team` is NULL or has no custodians. */

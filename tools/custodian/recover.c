@@ -87,6 +87,17 @@ static void show_roster(const struct recovery *r)
     fprintf(stderr, "%s\n", pl_approval_about(r->request)->display);
 }
 
+int tool_custodian_show_roster(struct tool *t, const struct tool_custodian *c)
+{
+    struct recovery r = {.c = *c};
+    const pl_err e = pl_recovery_open(&r.r, c->custodian, NULL);
+    if (e != PL_OK)
+        return tool_use_fail(t, c->team.h.dir, e);
+    show_roster(&r);
+    pl_recovery_close(r.r);
+    return -1;
+}
+
 static void show_vault(const struct pl_custodian_vault *v)
 {
     char id[17], tee[64], measurement[MEASUREMENT_SIZE];

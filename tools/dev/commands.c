@@ -378,7 +378,7 @@ static unsigned vault_named(const struct dev *d, const char *name)
     return 0;
 }
 
-static int update(struct tool *t)
+static int change_hosts(struct tool *t, bool loses)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
     int fd PL_CLEANUP(pl_fd_cleanup) = -1;
@@ -388,16 +388,22 @@ static int update(struct tool *t)
         return tool_fail(t, d ? d->failed : NULL, e);
     if (d->n > TOOL_DEV_VAULTS_MAX)
         return refuse_too_many(d);
-    if (!tool_dev_has_updates(d))
+    if (loses && !d->team)
+        return tool_usage(t, "only a team restores lost vaults; use `pleiad dev up --replace`");
+    if (!loses && !tool_dev_has_updates(d))
         return tool_usage(t, "there is no new build; make one with pleiad dev build");
     for (unsigned i = 0; i < t->n_args; i++) {
         chosen[vault_named(d, t->args[i])] = true;
         if (chosen[0])
             return tool_usage(t, "%s: no vault has this number or address", t->args[i]);
     }
-    e = tool_dev_update(d, chosen);
+    e = loses ? tool_dev_lose(d, chosen) : tool_dev_update(d, chosen);
     return e == PL_OK ? TOOL_DONE : tool_dev_report(d, e);
 }
+
+static int update(struct tool *t) { return change_hosts(t, false); }
+
+static int lose(struct tool *t) { return change_hosts(t, true); }
 
 static const struct tool_opt build_opts[] = {
     TOOL_HOME_OPT,
@@ -505,6 +511,14 @@ const struct tool_cmd tool_dev[] = {
      .opts = dir_opts,
      .example = "pleiad dev update 2",
      .run = update},
+    {.verb = "lose",
+     .summary = "destroy these vaults of a team, and start empty ones at their addresses",
+     .args = "VAULT...",
+     .min_args = 1,
+     .max_args = TOOL_DEV_VAULTS_MAX,
+     .opts = dir_opts,
+     .example = "pleiad dev lose 1 2 3 4",
+     .run = lose},
     {.verb = "status",
      .summary = "show the vaults, registry and processes; exit 3 if one is not running",
      .args = "",

@@ -130,6 +130,8 @@ int tool_dev_members_choose(struct dev *d);
 PL_CHECKED pl_err tool_dev_remove(struct dev *d, const char *name); /* a subfolder, whole */
 /* Also removes the data and the machines of those that were replaced. */
 PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
+/* Destroys the chosen vaults with their machines, and starts a spare at the address of each. */
+PL_CHECKED pl_err tool_dev_lose(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
 
 /* ---- follow.c ---- */
 

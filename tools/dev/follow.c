@@ -20,8 +20,9 @@ static void fetch_roster(const struct dev *d)
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     unsigned hosts = 0, running = 0;
     for (unsigned i = 1; i <= d->n; i++) {
-        hosts += tool_dev_is(d, i, TOOL_DEV_MEMBER);
-        running += tool_dev_is(d, i, TOOL_DEV_MEMBER) && tool_dev_is_running(d, i);
+        const bool runs = !d->dropped[i] && tool_dev_is_running(d, i); /* a spare may have joined */
+        hosts += runs || tool_dev_is(d, i, TOOL_DEV_MEMBER);
+        running += runs;
     }
     if (2 * running > hosts)
         (void)!tool_team_open(&team, &d->h);

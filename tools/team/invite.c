@@ -2,6 +2,7 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "private/cleanup.h"
+#include "private/team_state.h"
 #include "tools/constellation/ssh.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
@@ -153,7 +154,9 @@ int tool_team_invite(struct tool *t)
         code = prepare_first_invitation(t, &team, &hosts);
     if (code >= 0)
         return code;
-    const pl_err e = pl_team_invite(team.team, &text);
+    pl_err e = pl_team_require_instance(team.h.dir);
+    if (e == PL_OK)
+        e = pl_team_invite(team.team, &text);
     return e == PL_OK ? tool_deliver(t, pl_hsm_result_bytes(text, NULL))
                       : tool_use_fail(t, team.h.dir, e);
 }

@@ -1,5 +1,6 @@
 /* pleiad join: a folder from an invitation, and the reply to it. */
 #include "private/cleanup.h"
+#include "tools/restore/restore.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
 
@@ -144,6 +145,13 @@ static int check_options(struct tool *t)
     return -1;
 }
 
+static int follow(struct tool *t, struct pl_span text)
+{
+    struct pl_team_state *state PL_CLEANUP(pl_team_state_free) = NULL;
+    const pl_err e = pl_team_state_parse(&state, text);
+    return e == PL_OK ? restore_follow(t, t->args[0], state) : tool_use_fail(t, t->args[0], e);
+}
+
 static int fill_folder(struct tool_home *h, struct tool *t)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -153,7 +161,15 @@ static int fill_folder(struct tool_home *h, struct tool *t)
     e = tool_home(h, t, true);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
+    if (pl_is_restore_file(pl_wr_span(&text)))
+        return follow(t, pl_wr_span(&text));
     e = pl_team_join(h->dir, (struct pl_bytes){text.p, text.n});
+    if (pl_err_code(e) == PL_E_ROSTER_FORK) {
+        const int code = follow(t, pl_wr_span(&text));
+        if (code >= 0)
+            return code;
+        e = pl_team_join(h->dir, (struct pl_bytes){text.p, text.n});
+    }
     return e == PL_OK ? -1 : tool_use_fail(t, t->args[0], e);
 }
 

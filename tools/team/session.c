@@ -8,6 +8,7 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/input.h"
+#include "tools/restore/restore.h"
 #include "tools/seats.h"
 #include "tools/team/team.h"
 
@@ -80,7 +81,9 @@ pl_err tool_team_check(const struct tool *t, struct pl_approval *request)
         return PL_OK;
     PL_TRY(tool_home(&h, t, false));
     PL_TRY(tool_team_open(&team, &h));
-    return pl_team_check(team.team, request);
+    const pl_err e = pl_team_check(team.team, request);
+    restore_export_if_newer(t, team.team, request, e);
+    return e;
 }
 
 /* ---- The member's key ------------------------------------------------------------------------ */
@@ -412,13 +415,17 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     pl_err e = show_request(&request, t, team);
-    const int code = e == PL_OK && request && team->question ? tool_confirm(t, team->question) : -1;
+    int code = e == PL_OK && request && team->question ? tool_confirm(t, team->question) : -1;
     if (code >= 0)
         return code;
     if (e == PL_OK && request)
         e = sign_request(request, t, team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
+    code =
+        request && team->courier.take ? team->courier.take(team->courier.arg, team, request) : -1;
+    if (code >= 0)
+        return code;
     if (!request || !pl_team_missing(request, NULL))
         return tool_team_apply(t, team, request);
     tool_warn_of_freezes(t, request);

@@ -6,6 +6,14 @@
 #include "pleiad/team.h"
 #include "tools/client.h"
 
+struct tool_team;
+/* Takes a request that this command has signed to the other signers. It returns -1 only for one
+ * that has its quorum, which then comes into force. */
+struct tool_courier {
+    int (*take)(void *arg, struct tool_team *team, const struct pl_approval *request);
+    void *arg;
+};
+
 struct tool_team {
     struct tool_home h;
     struct pl_app *app; /* it has no identity: rosters are public, and prove themselves */
@@ -15,6 +23,7 @@ struct tool_team {
     const char *question; /* which tool_team_commit() asks before it signs; may be NULL */
     /* Further keys, ended by NULL, that sign while the quorum is incomplete; may be NULL. */
     const char *const *cosigner;
+    struct tool_courier courier; /* for tool_team_commit(), unless it is zeroed */
     bool waits;     /* a typed command waits until colleagues have completed its request */
     bool completed; /* they have, so `team` is out of date */
 };

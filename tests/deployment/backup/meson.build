@@ -17,6 +17,10 @@ foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', '
     suite: ['e2e', 'plain', story == 'policy_survivor' ? 'release' : 'long'], depends: reference_programs,
     protocol: 'tap', timeout: 900)
 endforeach
+foreach story : ['empty', 'faulty', 'newer', 'fork', 'one_survivor', 'two_survivors', 'outage', 'elsewhere', 'kills']
+  test('restore_' + story, simulated, args: [files('leading.py'), story], env: reference_env,
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
+endforeach
 test('backup_contested', simulated, args: files('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)

@@ -1,0 +1,284 @@
+#!/usr/bin/python3
+"""`pleiad restore` on the reference deployment.
+
+usage: leading.py STORY
+"""
+import glob
+import json
+import os
+import re
+import shutil
+import sys
+
+from harness.constellation import stop, vaults
+from harness.killing import can_kill, kill
+from harness.reference import (CUSTODIANS, HOME, Reference, end, ok, path, play, policy, read, refused, said, until,
+                               works, write)
+
+FILE = 'restore.json'
+
+
+class Disaster(Reference):
+    """Whoever has no folder of the deployment works on an empty laptop, with Cy's key."""
+
+    def set_up(self, *options):
+        super().set_up(*options)
+        self.id = json.loads(read(HOME + '/team.json'))['team']
+        self.does('ann', 'key', 'create', '--type=aes256_gcm', '--name=data')
+        self.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "kept"}')
+        self.blob = self.does('ann', 'wrap', '--key=data', input='text')
+
+    def back_up(self):
+        self.at('maintainer', 'constellation', 'backup', 'backups')
+        return max(glob.glob('backups/2*'))
+
+    def lose(self, count=4):
+        self.does('ann', 'dev', 'lose', *[str(vault['number']) for vault in vaults().values()][:count])
+
+    def add_dan(self, role):
+        """Only Cy's folder learns of this change."""
+        self.does('cy', 'identity', 'new', '--no-passphrase', '--out', 'dan.pem')
+        self.does('cy', 'team', 'add', '--role', role, 'dan=dan.pem.pub', *self.quorum('cy'))
+
+    def lead(self, who, *options, backups='backups', **more):
+        laptop = () if who in self.folders else ('--team', self.id, '--identity', self.folder('cy') + '/identity.pem')
+        return self.at(who, 'restore', backups, '--yes', '--json', *laptop, *options, **more)
+
+    def approve(self, who='ben', **more):
+        return self.at(who, 'approve', FILE, '--yes', **more)
+
+    def open(self, custodian, *options, **more):
+        return self.at(custodian, 'restore', '--open', FILE, '--yes', '--json', *options, **more)
+
+    def finish(self, leader, *options, **more):
+        """The steps after the leader's first."""
+        works('a colleague approves the new vaults', self.approve())
+        turn('open', self.open(CUSTODIANS[0]))
+        turn('restore', self.open(CUSTODIANS[2]))
+        turn('approve', self.lead(leader, *options, **more))
+        works('and the confirmation', self.approve())
+        self.check_keys()
+
+    def check_keys(self):
+        ok('the key and the secret are back', self.does('ann', 'unwrap', '--key=data', input=self.blob) == 'text' and
+           'kept' in self.does('agent1', 'kv', 'get', 'secret/db'))
+        works('and repaired', self.at('ann', 'wrap', '--key=data', input='text'))
+
+    def has_dan(self, who):
+        return '\ndan ' in self.does(who, 'team', 'show')
+
+
+def turn(step, done):
+    ok(f'the next step is "{step}"', done.returncode == 0 and json.loads(done.stdout) == {'next': step}, said(done))
+
+
+def empty():
+    """No participant has a folder, so the instance id can come only from the backup."""
+    team = Disaster()
+    agent = team.agent()
+    instance = json.loads(read(HOME + '/team.json'))['instance_id']
+    os.makedirs(team.folder('maintainer') + '/roots/tpm')
+    team.does('elsewhere', 'tpm', 'ca', '--out', team.folder('maintainer') + '/roots/tpm/loose.pem')
+    backup = team.back_up()
+    ok('a backup has no instance id in the clear', not any(instance in read(f) for f in glob.glob(backup + '/*.json')))
+    refused('vaults that serve are not restored', team.lead('ann'), 'have their quorum')
+    team.lose()
+    done = team.at('laptop', 'restore', 'backups')
+    ok("an empty laptop needs the team's id", done.returncode == 2 and '--team' in done.stderr, said(done))
+    refused("and an administrator's key", team.at('laptop', 'restore', 'backups', '--team', team.id, '--identity',
+                                                  team.folder('agent1') + '/identity.pem'), 'TEAM_ROLE')
+    turn('approve', team.lead('laptop'))
+    ok('a root that the quorum has not signed is not trusted',
+       os.path.exists(backup + '/roots/tpm/loose.pem') and not os.path.exists('laptop/roots'))
+    for command in ('team', 'invite'), ('team', 'anchor'), ('constellation', 'confirm', '--no-restore'):
+        refused(f'{command[1]} needs the instance id', team.at('laptop', *command), 'instance id')
+    first = read(FILE)
+    turn('approve', team.lead('laptop'))
+    ok('a repeated command keeps its request', read(FILE) == first)
+    refused('custodians wait for the quorum', team.open(CUSTODIANS[0]), 'ROSTER_QUORUM')
+    write(FILE, first[:len(first) // 2])
+    refused('half a restore file is refused', team.lead('laptop'), FILE, 'get it again')
+    write(FILE, '\ufeff' + json.dumps(json.loads(first), indent=2).replace('\n', '\r\n'))
+    team.does('bens', 'join', FILE, '--identity', team.folder('ben') + '/identity.pem')
+    works('a colleague approves a reformatted one', team.approve('bens'))
+    turn('open', team.lead('laptop'))
+    ok('nobody has the instance id yet', instance not in read(FILE))
+    for custodian, step in zip(CUSTODIANS, ('open', 'restore')):
+        turn(step, team.open(custodian, '--dir', custodian + '-laptop', '--team', team.id))
+    turn('approve', team.lead('laptop'))
+    works('the colleague confirms', team.approve('bens'))
+    ok('the running agent serves again', until(lambda: agent.http('GET', '/v1/secret/data/db')[0] == 200))
+    team.check_keys()
+    turn('done', team.lead('laptop'))
+    works('`dev up` follows the new vaults', team.at('ann', 'dev', 'up'))
+    ok('and has four', len(vaults()) == 4, vaults())
+
+
+def faulty():
+    team = Disaster()
+    whole = team.back_up()
+    team.add_dan('user')
+    newest = team.back_up()
+    team.lose()
+    file = glob.glob(newest + '/*.backup')[0]
+    for what, name, change in [('damaged', file, lambda data: data[:-500] + bytes([data[-500] ^ 1]) + data[-499:]),
+                               ('truncated', file, lambda data: data[:-500]),
+                               ('altered', newest + '/instance.json', lambda data: b'{}'),
+                               ('half-indexed', newest + '/index', lambda data: data[:-1])]:
+        os.rename(name, 'intact')
+        with open('intact', 'rb') as intact, open(name, 'wb') as out:
+            out.write(change(intact.read()))
+        refused(f'a backup that is {what} is named, and another offered', team.lead('laptop'), name,
+                'the newest whole backup is ' + whole)
+        os.replace('intact', name)
+    refused("so is another team's", team.at('laptop', 'restore', 'backups', '--team', '1' * 64, '--identity=dan.pem'),
+            newest, 'another team')
+    ok('nothing has changed', not os.path.exists('laptop') and not os.path.exists(FILE))
+    os.remove(file)
+    refused('a half-uploaded backup is refused', team.lead('laptop'), file, whole)
+    turn('approve', team.lead('laptop', backups=whole))
+    team.finish('laptop', backups=whole)
+    ok('the roster is still the newest one', team.has_dan('ann'))
+
+
+def newer():
+    """The team has changed since its last backup."""
+    team = Disaster()
+    team.does('ben', 'team', 'show')
+    team.back_up()
+    team.add_dan('admin')
+    addresses = [vault['endpoint'] for vault in vaults().values()]
+    team.lose()
+    team.does('ben', 'constellation', 'add', *addresses, *('--replace=' + a for a in addresses), '--yes', '--out=add')
+    for command in ('approve', 'add'), ('approval', 'sign', 'add', '--out=signed'):
+        refused(f'{command[0]} exports a newer roster', team.at('cy', *command, '--yes'), 'ROSTER_STALE', '--from team-')
+        os.remove(*glob.glob('team-*.json'))
+    turn('approve', team.lead('laptop'))
+    refused('a colleague who knows a newer roster refuses', team.approve('cy'), 'ROSTER_STALE')
+    export, = glob.glob('team-*.json')
+    ok('their file has no instance id', 'instance_id' not in read(export))
+    turn('approve', team.lead('laptop', '--from', export))
+    team.finish('laptop')
+    ok('the change stays, and nobody is on another history', team.has_dan('ben') and team.has_dan('cy'))
+    team.back_up()
+    ok('verifying a backup updates a stale folder',
+       'has taken roster' in said(team.at(CUSTODIANS[1], 'constellation', 'backup', '--verify', 'backups')))
+
+
+def fork():
+    """No signer knows of the last change."""
+    team = Disaster()
+    team.back_up()
+    team.add_dan('user')
+    team.join(CUSTODIANS[1], 'cy')
+    team.does('cy', 'constellation', 'backup', 'withheld')
+    team.lose()
+    turn('approve', team.lead('laptop'))
+    works('the restore begins', team.approve())
+    refused('a custodian who knows of it sends nothing', team.open(CUSTODIANS[1]), 'ROSTER_FORK', 'dan', 'team-')
+    team.join(CUSTODIANS[0], 'ben')
+    refused('nor does anybody for a backup that has it',
+            team.at(CUSTODIANS[0], 'constellation', 'recover', '--backup=withheld', '--yes'), 'ROSTER_FORK')
+    refused('which does not verify either', team.at('ben', 'constellation', 'backup', '--verify', 'withheld'),
+            'ROSTER_FORK')
+    turn('open', team.open(CUSTODIANS[0]))
+    turn('restore', team.open(CUSTODIANS[2]))
+    turn('done', team.lead('laptop', *team.quorum()))
+    for replicas in '2', '3':
+        team.does('laptop', 'team', 'set', '--replicas', replicas, *team.quorum())
+    ok('a forked member does not follow silently', team.has_dan('cy'))
+    invitation = write('invitation.json', team.does('ben', 'team', 'invite'))
+    for who, file in ('cy', invitation), (CUSTODIANS[1], FILE):
+        done = team.at(who, 'join', file, '--abandon', '0' * 16)
+        refused(f'{file} shows what was undone', done, 'ROSTER_FORK', 'dan')
+        works('the right digest abandons it', team.at(who, 'join', file, *re.search(r'(--abandon) (\w+)', done.stderr).groups()))
+        ok('and keeps a copy', not team.has_dan(who) and glob.glob(team.folder(who) + '/abandoned.*'))
+    works('the member works again', team.at('cy', 'key', 'freeze', '--key=data'))
+
+
+def with_survivors(count):
+    team = Disaster()
+    team.back_up()
+    team.add_dan('user')
+    team.lose(4 - count)
+    turn('approve', team.lead('laptop'))
+    team.finish('laptop')
+    ok("the survivors' roster has counted", team.has_dan('ben'))
+    turn('done', team.lead('laptop'))
+
+
+def one_survivor():
+    with_survivors(1)
+
+
+def two_survivors():
+    with_survivors(2)
+
+
+def outage():
+    """One vault was down before the others were lost."""
+    team = Disaster()
+    team.back_up()
+    team.does('ann', 'key', 'split', '--name=late', input='a secret')
+    stop(next(iter(vaults())))
+    ok('the last backup lacks a vault', len(glob.glob(team.back_up() + '/*.backup')) == 3)
+    team.lose()
+    turn('approve', team.lead('laptop'))
+    team.finish('laptop')
+    ok('it is restored', team.does('ann', 'key', 'recover', '--key=late') == 'a secret')
+    turn('done', team.lead('laptop'))
+
+
+def elsewhere():
+    """The new hosts have other addresses, and no source has the last configuration."""
+    team = Disaster('--spare=4')
+    team.back_up()
+    team.does('cy', 'constellation', 'set', '--allow', '1' * 64, '--yes', *team.quorum('cy'))
+    write('invitation.json', team.does('cy', 'team', 'invite'))
+    hosts = [spare['endpoint'] for spare in json.loads(team.does('ann', 'dev', 'status', '--json'))['spares']]
+    for vault in vaults():
+        stop(vault)
+    done = team.lead('laptop', *hosts[:3])
+    ok('each lost vault needs a host', done.returncode == 2 and 'each needs' in done.stderr, said(done))
+    done = team.lead('laptop', *hosts, '--from=invitation.json')
+    ok("the backup's configuration goes on", done.returncode == 0 and "backup's settings" in done.stderr, said(done))
+    works('a colleague approves', team.approve())
+    os.remove(FILE)
+    turn('open', team.lead('laptop', *hosts))
+    turn('open', team.open(CUSTODIANS[0]))
+    turn('restore', team.open(CUSTODIANS[1]))
+    turn('done', team.lead('laptop', *hosts, *team.quorum()))
+    for who in 'ann', 'agent1':
+        team.does(who, 'join', FILE)
+    team.check_keys()
+
+
+def kills():
+    """Each step is killed in the middle, and somebody else goes on."""
+    def dies(done):
+        ok('a command is killed', done.returncode == -9, done.returncode, said(done))
+
+    if not can_kill('an interrupted restore', ok):
+        return
+    team = Disaster()
+    team.back_up()
+    team.lose()
+    for nth in 2, 4, 8:
+        dies(team.lead('first', env=kill('file:*', nth)))
+    turn('approve', team.lead('first'))
+    shutil.rmtree(path('first'))
+    dies(team.approve(env=kill('send:*:PUT:/v1/team/roster', 3)))
+    dies(team.lead('second', env=kill('send:*:@(PUT|POST):/v1/config', 3)))
+    turn('open', team.lead('third'))
+    turn('open', team.open(CUSTODIANS[0]))
+    dies(team.open(CUSTODIANS[1], env=kill('send:*:POST:/v1/restore/part', 3)))
+    turn('open', team.lead('third'))
+    turn('restore', team.open(CUSTODIANS[2]))
+    dies(team.lead('third', env=kill('send:*:POST:/v1/restore/page', 2)))
+    turn('approve', team.lead('fourth'))
+    dies(team.approve(env=kill('send:*:PUT:/v1/team/roster', 2)))
+    turn('done', team.lead('ann'))
+    team.check_keys()
+
+
+play(globals()[sys.argv[1]], end)

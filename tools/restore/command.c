@@ -1,0 +1,84 @@
+/* pleiad restore: the options. */
+#include "tools/constellation/ssh.h"
+#include "tools/constellation/tpms.h"
+#include "tools/custodian/custodian.h"
+#include "tools/restore/restore.h"
+
+static int restore(struct tool *t)
+{
+    static const char *const leaders[] = {"from",      "out",         "ssh",
+                                          "list-tpms", "measurement", "build",
+                                          "sign-with", "reason",      "identity"};
+    if (!tool_text(t, "open") && tool_text(t, "custodian"))
+        return tool_usage(t, "--custodian goes with --open");
+    if (!tool_text(t, "open"))
+        return t->n_args ? restore_lead(t)
+                         : tool_usage(t, "name the folder of backups, or as a custodian, give "
+                                         "--open with the restore file");
+    for (size_t i = 0; i < sizeof(leaders) / sizeof(*leaders); i++)
+        if (tool_text(t, leaders[i]))
+            return tool_usage(t, "--%s does not go with --open", leaders[i]);
+    return t->n_args ? tool_usage(t, "--open needs neither backups nor hosts") : restore_open(t);
+}
+
+static const struct tool_opt restore_opts[] = {
+    {.name = "team",
+     .arg = TOOL_TEXT,
+     .meta = "HEX",
+     .help = "the team's id from a colleague, if this computer has no folder yet"},
+    {.name = "identity",
+     .arg = TOOL_FILE,
+     .meta = "KEY",
+     .help = "your administrator's key, if this computer has no folder yet"},
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the restore file, which is read first if it exists (default: restore.json)"},
+    {.name = "from",
+     .arg = TOOL_FILE,
+     .meta = "SOURCE",
+     .repeats = true,
+     .help = "also take rosters from this colleague's file, invitation or folder"},
+    SSH_OPT,
+    LIST_TPMS_OPT,
+    {.name = "measurement",
+     .arg = TOOL_TEXT,
+     .meta = "HEX",
+     .repeats = true,
+     .help = "the measurement of a build that you trust (default: those of the roster)"},
+    {.name = "build",
+     .arg = TOOL_FILE,
+     .meta = "PROFILE",
+     .repeats = true,
+     .help = "the same from a profile, such as that of a vault image"},
+    {.name = "open",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "as a custodian, send the new vaults your parts for this restore file"},
+    TOOL_CUSTODIAN_OPT,
+    TOOL_ROSTER_REASON_OPT,
+    TOOL_SIGN_WITH_OPT,
+    {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "restore whatever is intact, although a file, roster or vault is missing"},
+    {.name = "wait",
+     .arg = TOOL_NUMBER,
+     .meta = "SECONDS",
+     .min = 1,
+     .max = 3600,
+     .help = "how long to wait for the vaults at each step (default 120)"},
+    TOOL_HOME_OPT,
+    {0},
+};
+
+const struct tool_cmd tool_restore[] = {
+    {.verb = "",
+     .summary = "take the next step of restoring lost vaults, and say whose turn it is",
+     .args = "[BACKUPS [HOST...]]",
+     .max_args = 1 + MEMBERS_MAX,
+     .opts = restore_opts,
+     .example = "pleiad restore backups --ssh",
+     .run = restore},
+    {0},
+};

@@ -1,0 +1,309 @@
+/* An administrator's steps of a restore. Every run goes through all of them, skips those that the
+ * vaults show to be done, and ends at the first one that needs another person:
+ *
+ *  1. Verify the backup, and take the newest roster that any source has.
+ *  2. Replace the lost vaults. The quorum approves that.
+ *  3. Send the pages, once the custodians have sent their parts.
+ *  4. Confirm the restore. The quorum approves that too.
+ *  5. Repair the keys. */
+#include "pleiad/restore.h"
+#include "pleiad/vault_list.h"
+#include "private/restoring.h"
+#include "tools/approve/approve.h"
+#include "tools/constellation/backup.h"
+#include "tools/constellation/constellation.h"
+#include "tools/restore/restore.h"
+
+#include <string.h>
+#include <time.h>
+
+struct lead {
+    struct tool *t;
+    const char *path;           /* of the restore file */
+    struct pl_team_state *file; /* as this run found it; NULL if there was none */
+    uint8_t team[32];
+    struct tool_home h;
+    struct pl_backup_order order;
+    struct pl_backup_source source;
+    struct pl_restore_plan plan;
+    unsigned missing; /* custodians */
+};
+
+static void lead_free(struct lead *l)
+{
+    pl_team_state_free(&l->file);
+    pl_wr_free(&l->plan.backup);
+}
+
+static void on_event(void *arg, const struct pl_backup_event *event)
+{
+    struct lead *l = arg;
+    restore_count_missing(&l->missing, l->t, event);
+}
+
+/* ---- 1. The sources -------------------------------------------------------------------------- */
+
+/* Only the second pass, which `learns`, changes the folder. */
+static int read_colleagues(struct lead *l, bool learns)
+{
+    const char *path;
+    int code = -1;
+    for (unsigned i = 0; code < 0 && (path = tool_nth(l->t, "from", i)); i++) {
+        struct pl_team_state *state PL_CLEANUP(pl_team_state_free) = NULL;
+        const pl_err e = pl_team_state_read(&state, path, l->team);
+        if (e != PL_OK)
+            return tool_use_fail(l->t, path, e);
+        code = learns ? restore_follow(l->t, path, state) : -1;
+    }
+    return code;
+}
+
+static int verify_sources(struct lead *l)
+{
+    struct tool *t = l->t;
+    const int code = restore_team_id(l->team, t);
+    if (code >= 0)
+        return code;
+    if (!pl_team_is_folder(tool_home_name(t)) && !tool_text(t, "identity"))
+        return tool_usage(t, "%s is no team's folder yet, so give your key with --identity",
+                          tool_home_name(t));
+    pl_err e = pl_backup_examine(&l->source, &l->order, l->team);
+    if (e != PL_OK)
+        return tool_use_fail(t, l->order.folder, e);
+    e = tool_exists(l->path) ? pl_team_state_read(&l->file, l->path, l->team) : PL_OK;
+    if (e != PL_OK)
+        return tool_use_fail(t, l->path, e);
+    if (l->file && !pl_team_state_about(l->file)->is_restore_file)
+        return tool_usage(t, "%s is no restore file; give it with --from, and name another --out",
+                          l->path);
+    return read_colleagues(l, false);
+}
+
+static int fill_folder(struct lead *l)
+{
+    pl_err e = tool_home(&l->h, l->t, true);
+    if (e != PL_OK)
+        return tool_fail(l->t, tool_home_name(l->t), e);
+    e = pl_backup_learn(l->h.dir, &l->order, l->team);
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->order.folder, e);
+    const int code = l->file ? restore_follow(l->t, l->path, l->file) : -1;
+    return code < 0 ? read_colleagues(l, true) : code;
+}
+
+/* Survivors may have a newer roster, and so may the new hosts, if a colleague has gone ahead. */
+static pl_err ask_vaults(struct tool_team *out, const struct lead *l)
+{
+    char endpoint[128];
+    out->h = l->h;
+    PL_TRY(tool_app(&out->app, &l->h, false));
+    for (unsigned i = 1; i < l->t->n_args; i++)
+        if (endpoint_of(endpoint, l->t->args[i]))
+            (void)!pl_app_add_vault_list_source(out->app, endpoint); /* the first few suffice */
+    PL_TRY(pl_team_open(&out->team, out->app, l->h.dir));
+    return pl_team_keep_rosters(out->team);
+}
+
+static int check_leader(const struct lead *l, const struct tool_team *team)
+{
+    const char *given = tool_text(l->t, "identity"), *member = NULL;
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], digest[32];
+    char own[PL_HSM_PATH_SIZE] = "";
+    const char *key = given ? given : own;
+    size_t n = 0;
+    pl_err e = given ? PL_OK : pl_folder_key_name(own, l->h.dir);
+    if (e == PL_OK)
+        e = pl_public_key_read(spki, &n, key);
+    if (e == PL_OK)
+        e = tool_team_member(&member, team, pl_span(spki, n), digest);
+    if (e != PL_OK)
+        return tool_use_fail(l->t, "your key (--identity)", e);
+    if (!member ||
+        !pl_span_is(pl_json_member(tool_team_find(team, "members", member), "role"), "\"admin\""))
+        return tool_fail_with(l->t, "your key", PL_FAIL(TEAM_ROLE),
+                              "it is no administrator's in roster %llu; give the right key with "
+                              "--identity, or a newer roster with --from",
+                              (unsigned long long)pl_team_about(team->team)->serial);
+    return given ? tool_member_key(l->t, &l->h, spki, &n) : -1;
+}
+
+static int find_roster(struct lead *l)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    char digest[17];
+    const pl_err e = ask_vaults(&team, l);
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->h.dir, e);
+    const struct pl_team_info *now = pl_team_about(team.team);
+    if (now->serial < l->source.serial && !l->order.force)
+        return tool_fail_with(l->t, l->source.path, PL_FAIL(ROSTER_STALE),
+                              "its vaults had roster %llu, which no source has; give a colleague's "
+                              "invitation or folder with --from, or undo that change with --force",
+                              (unsigned long long)l->source.serial);
+    pl_hex(digest, pl_span(now->roster_sha256, 8));
+    tool_note(l->t, "the newest known roster of the team %s is %llu (%s)", now->name,
+              (unsigned long long)now->serial, digest);
+    const int code = check_leader(l, &team);
+    return code < 0 && l->file ? restore_enact(l->t, &team, l->file) : code;
+}
+
+/* ---- The requests ---------------------------------------------------------------------------- */
+
+static bool is_same_change(const struct pl_approval *a, const struct pl_approval *b)
+{
+    struct pl_waiting *x PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    struct pl_waiting *y PL_CLEANUP(pl_waiting_cleanup) = NULL;
+    return pl_waiting_add(&x, a, NULL, false) == PL_OK &&
+           pl_waiting_add(&y, b, NULL, false) == PL_OK && pl_waiting_is_same(x, y);
+}
+
+/* A repeated command keeps the earlier request, which colleagues may be signing. A request with its
+ * quorum is written too, since nobody else could resume without its configuration. */
+static int leave_request(void *arg, struct tool_team *team, const struct pl_approval *request)
+{
+    struct lead *l = arg;
+    const struct pl_approval *earlier = l->file ? pl_team_state_about(l->file)->request : NULL;
+    const char *who;
+    if (earlier && pl_team_missing(request, NULL) && pl_team_missing(earlier, NULL) &&
+        pl_approval_about(earlier)->expires_s > time(NULL) && is_same_change(earlier, request))
+        request = earlier;
+    pl_err e = l->plan.backup.n ? PL_OK : pl_restore_plan(&l->plan, team->team, request, &l->order);
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->order.folder, e);
+    e = pl_team_keep_rosters(team->team);
+    if (e == PL_OK)
+        e = restore_write(l->t, l->path, request, pl_wr_span(&l->plan.backup));
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->path, e);
+    if (!l->plan.has_instance && pl_team_require_instance(l->h.dir) != PL_OK)
+        tool_note(l->t, "this older backup lacks the team's instance id, so one participant needs "
+                        "their folder, or you need any invitation for --from");
+    const unsigned missing = pl_team_missing(request, &who);
+    if (!missing)
+        return -1;
+    return restore_say_next(l->t, "approve",
+                            "To restore %s, %u more of %s must sign request %s. Send them %s, for "
+                            "`pleiad approve %s`.",
+                            l->plan.path, missing, who, pl_approval_about(request)->code, l->path,
+                            l->path);
+}
+
+/* ---- 2. The vaults --------------------------------------------------------------------------- */
+
+static int replace_lost(struct lead *l, struct constellation *c)
+{
+    const char *lost[MEMBERS_MAX];
+    const size_t named = l->t->n_args - 1;
+    size_t n = 0;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        if (m->unseen)
+            lost[n++] = m->endpoint;
+    if (named && named < n && !l->order.force)
+        return tool_usage(l->t, "%zu vaults are lost, and each needs a new host", n);
+    if (!named)
+        tool_note(l->t, "%zu vaults are lost, and new ones are expected at their addresses", n);
+    c->team.courier = (struct tool_courier){leave_request, l};
+    return constellation_replace_lost(c, named ? (const char *const *)l->t->args + 1 : lost,
+                                      named ? named : n);
+}
+
+static int bring_up_vaults(struct lead *l)
+{
+    struct constellation *c PL_CLEANUP(constellation_close) = NULL;
+    int code = constellation_open(&c, l->t);
+    if (code >= 0)
+        return code;
+    c->order.repairs = c->order.restores = true;
+    pl_hex(c->order.earlier_root, PL_ARR(l->source.config));
+    code = lost_detect(c);
+    if (code < 0)
+        code = roster_check(c);
+    if (code >= 0)
+        return code;
+    if (c->quorum_lost)
+        return replace_lost(l, c);
+    if (!tool_roster_field(&c->team, "lost").n && !pl_restore_is_due(c->team.team))
+        return tool_fail_with(l->t, l->h.dir, PL_FAIL(BACKUP_SUCCESSOR),
+                              "the team's vaults have their quorum, so nothing was restored; "
+                              "replace a lost one with `pleiad constellation add --replace`");
+    /* A colleague may have been interrupted while the vaults were starting. */
+    for (struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        m->skipped = m->unseen && l->order.force;
+    return apply(c);
+}
+
+/* ---- 3. The pages ---------------------------------------------------------------------------- */
+
+static int upload(struct lead *l, const struct tool_team *team)
+{
+    pl_err e = pl_restore_upload(&l->plan, team->team, &l->order);
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->order.folder, e);
+    const bool lacks_instance = pl_team_require_instance(l->h.dir) != PL_OK;
+    if (!l->missing && !lacks_instance)
+        return -1;
+    e = restore_write(l->t, l->path, NULL, pl_wr_span(&l->plan.backup));
+    if (e != PL_OK)
+        return tool_use_fail(l->t, l->path, e);
+    if (l->missing)
+        return restore_ask_custodians(l->t, l->path, l->missing);
+    if (l->plan.has_instance)
+        return restore_say_next(l->t, "open",
+                                "Your copy of %s lacks the team's instance id. Get it back from a "
+                                "custodian who has run `pleiad restore --open %s`.",
+                                l->path, l->path);
+    return tool_fail_with(l->t, l->plan.path, PL_FAIL(TEAM_FOLDER),
+                          "this older backup lacks the team's instance id; repeat the command with "
+                          "--from and any member's invitation or folder");
+}
+
+/* ---- 4. The confirmation --------------------------------------------------------------------- */
+
+/* Runs `pleiad constellation confirm` with those of this command's options that it has too. */
+static int confirm(struct lead *l)
+{
+    struct tool_cmd command = *l->t->cmd;
+    struct tool inner = *l->t;
+    command.opts = tool_confirm_opts;
+    inner.cmd = &command;
+    for (unsigned i = 0; i < inner.n_given; i++)
+        for (const struct tool_opt *option = command.opts; option->name; option++)
+            if (strcmp(option->name, inner.given[i].opt->name) == 0)
+                inner.given[i].opt = option;
+    const char *indexed = l->order.force ? l->plan.path : l->order.folder;
+    const int code = l->plan.has_index ? tool_default(&inner, "backup", indexed) : -1;
+    return code < 0 ? tool_confirm_by(&inner, (struct tool_courier){leave_request, l}) : code;
+}
+
+static int restore_keys(struct lead *l)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    int code = tool_team_begin(l->t, &team);
+    if (code >= 0)
+        return code;
+    if (pl_restore_is_due(team.team)) {
+        code = upload(l, &team);
+        return code < 0 ? confirm(l) : code;
+    }
+    const pl_err e = pl_team_require_instance(l->h.dir);
+    return e == PL_OK ? tool_await_confirmation(l->t) : tool_use_fail(l->t, l->h.dir, e);
+}
+
+int restore_lead(struct tool *t)
+{
+    static int (*const steps[])(struct lead *) = {verify_sources, fill_folder, find_roster,
+                                                  bring_up_vaults, restore_keys};
+    struct lead l PL_CLEANUP(lead_free) = {
+        .t = t, .path = tool_text(t, "out") ? tool_text(t, "out") : "restore.json"};
+    l.order = PL_BACKUP_ORDER(.folder = t->args[0], .force = tool_flag(t, "force"),
+                              .report = on_event, .arg = &l);
+    int code = -1;
+    for (size_t i = 0; code < 0 && i < sizeof(steps) / sizeof(*steps); i++)
+        code = steps[i](&l);
+    if (code < 0)
+        code = approve_repair(t);
+    if (code >= 0)
+        return code;
+    return restore_say_next(t, "done",
+                            "The restore is complete. `pleiad status` shows what was lost.");
+}

@@ -1,0 +1,1 @@
+tool_sources += files('command.c', 'file.c', 'fork.c', 'lead.c', 'open.c', 'output.c')
