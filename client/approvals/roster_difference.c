@@ -4,6 +4,7 @@
 #include "client/approvals/roster_display.h"
 #include "client/approvals/roster_request.h"
 #include "client/approvals/summary_policy.h"
+#include "client/records/followers.h"
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 #include "policy/backup.h"
@@ -272,17 +273,31 @@ static void tell_restored(const struct page *p)
     if (any)
         pl_display_line(p->w,
                         "    This undoes each later freeze, deletion and change of policy that the "
-                        "requester has not found.");
+                        "requester and the signers have not seen.");
 }
 
 static pl_err tell_losses(const struct page *p)
 {
     const struct pl_span report = pl_losses_among(p->request->m.policies);
+    const struct pl_api_team_group *group = pl_restore_group(p->is),
+                                   *was = pl_restore_group(p->was);
+    const bool is_covered = group && (!was || strcmp(group->name, was->name) != 0);
+    if (is_covered && !pl_restore_group_covers(group, p->c, report))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
+                              "its report of losses is missing, or is not the one that the roster "
+                              "names; do not sign it");
     if (!report.n) {
         if (pl_roster_awaits_restore(p->was) && !pl_roster_awaits_restore(p->is))
             pl_display_line(p->w, "The request has NO REPORT of what was lost.");
         return PL_OK;
     }
+    if (is_covered)
+        pl_display_line(p->w,
+                        "The group %s stands for the following report, and its members are to "
+                        "follow the restore.",
+                        group->name);
+    else
+        pl_display_line(p->w, "The signatures DO NOT COVER the following report.");
     pl_display_line(p->w, "The requester reports:");
     PL_REQUIRE(pl_display_losses(p->w, report, SIZE_MAX) == PL_OK, APPROVAL_FILE);
     return PL_OK;

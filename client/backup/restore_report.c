@@ -2,6 +2,7 @@
  * against what the vaults hold, so the report is mostly its list of lost items and versions. */
 #include "client/backup/restore_report.h"
 #include "client/approvals/roster_display.h"
+#include "client/records/followers.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
 
@@ -283,18 +284,17 @@ pl_err pl_loss_list_finish(struct pl_wr *out, struct pl_loss_list *list, struct 
     return PL_OK;
 }
 
-/* ---- A signer's own findings ----------------------------------------------------------------- */
-
-static bool lists(const struct pl_api_loss_report *m, const struct pl_api_loss_item *item)
+pl_err pl_review_conclude(struct pl_hsm *hsm, struct pl_span report, bool complete)
 {
-    for (size_t i = 0; i < m->items.n; i++) {
-        const struct pl_api_loss_item *listed = &m->items.v[i];
-        if (in_order(listed, item) == 0 && listed->last >= item->last &&
-            strcmp(listed->kind, item->kind) == 0)
-            return true;
-    }
-    return false;
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    char group[PL_POLICY_NAME + 1];
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_restore_group_name(group, c, report));
+    PL_TRY(pl_losses_store_signed(hsm, report));
+    return complete ? pl_losses_acknowledge(hsm, group) : PL_OK;
 }
+
+/* ---- A signer's own findings ----------------------------------------------------------------- */
 
 /* Only a report that still awaits its roster changes, and a full one has no room. */
 static pl_err add_to_stored(struct pl_loss_list *own, struct pl_hsm *hsm)
@@ -341,7 +341,7 @@ static pl_err add_own_losses(struct pl_wr *lines, struct pl_hsm *hsm,
     PL_TRY(add_inventory(&own, h));
     condense(&own);
     for (size_t i = 0; i < own.n; i++) {
-        if (lists(claimed, &own.item[i]))
+        if (pl_losses_include(claimed, &own.item[i]))
             continue;
         pl_display_loss(lines, &own.item[i]);
         PL_TRY(pl_loss_list_add(&further, own.item[i]));
@@ -357,9 +357,12 @@ pl_err pl_losses_beyond(struct pl_hsm_result **out, struct pl_hsm *hsm, struct p
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_REQUIRE(hsm->folder && pl_register_exists(hsm), TEAM_FOLDER);
     PL_TRY(pl_losses_parse(&claimed, pl_span_of(report)));
-    pl_err e = pl_review_folder(hsm, PL_REVIEW_ORDER(.report = show_change, .arg = &f));
+    pl_err e =
+        pl_review_as_signer(hsm, PL_REVIEW_ORDER(.report = show_change, .arg = &f), &claimed.m);
     if (e == PL_OK)
         e = add_own_losses(&f.lines, hsm, &claimed.m);
+    if (e == PL_OK && claimed.m.serial > pl_anchor_roster(hsm->anchor)->m.serial)
+        e = pl_review_conclude(hsm, pl_span_of(report), !f.unchecked);
     PL_TRY(f.lines.n ? PL_OK : e);
     if (e != PL_OK)
         show_change(&f, "the stored report", pl_hsm_detail(), e);

@@ -23,6 +23,9 @@ PL_CHECKED pl_err pl_loss_list_resume(struct pl_loss_list *list, struct pl_hsm *
  * hears of each loss for which the report has no room. */
 PL_CHECKED pl_err pl_loss_list_finish(struct pl_wr *out, struct pl_loss_list *list,
                                       struct pl_hsm *hsm, const struct pl_review_order *order);
+/* Stores the report that the quorum is to sign. A folder whose review was complete has given the
+ * vaults all that it knows, so its member then counts as having followed the restore. */
+PL_CHECKED pl_err pl_review_conclude(struct pl_hsm *hsm, struct pl_span report, bool complete);
 /* The item of an inventory with this name, or NULL. */
 const struct pl_health_entry *pl_inventory_find(const struct pl_health *h, const char *name,
                                                 bool is_path);
@@ -41,10 +44,26 @@ PL_CHECKED pl_err pl_review_entries(struct pl_loss_list *list, struct pl_hsm *hs
 
 struct pl_run;
 
-/* Both keep restored copies frozen for which the folder has a later change: the first those of
- * disks, and the second also those of named keys, in all vaults that await a confirmation. The
- * order's `report` must be set, and hears of each such key and each failure that concerns one. */
-PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_review_order *order);
-PL_CHECKED pl_err pl_review_folder(struct pl_hsm *hsm, struct pl_review_order order);
+/* Keeps the restored copies of disks frozen for which the folder has a restriction, and tracks the
+ * later shares that it knows. order->report must be set, here and below, and hears of each such key
+ * and of each failure that concerns one. */
+PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
+                                  const struct pl_review_order *order);
+
+/* ---- restore_holds.c ------------------------------------------------------------------------- */
+
+/* Retires each build again whose retirement has lapsed, if a restored copy admits it. */
+PL_CHECKED pl_err pl_review_retirements(struct pl_hsm *hsm, struct pl_health *h,
+                                        const struct pl_review_order *order);
+/* Names the suspensions, and the keys that a hold stops. */
+void pl_review_tell_holds(const struct pl_health *h, struct pl_review_order order);
+
+/* ---- review.c -------------------------------------------------------------------------------- */
+
+/* A signer's part of the review, in all vaults that await a confirmation. */
+PL_CHECKED pl_err pl_review_as_signer(struct pl_hsm *hsm, struct pl_review_order order,
+                                      const struct pl_api_loss_report *claimed);
+/* Tracks a descriptor that has no record yet. */
+PL_CHECKED pl_err pl_review_track(struct pl_hsm *hsm, struct pl_span descriptor, const char *label);
 
 #endif

@@ -4,6 +4,7 @@
 #include "client/custody/owners_repair.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
+#include "client/shares/tracking.h"
 #include "client/store/kv_names.h"
 #include "client/text.h"
 #include "client/backup/unrecorded.h"
@@ -270,9 +271,17 @@ static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span
     return PL_OK;
 }
 
+pl_err pl_review_track(struct pl_hsm *hsm, struct pl_span descriptor, const char *label)
+{
+    struct pl_tracking tracking = {.hsm = hsm};
+    (void)snprintf(tracking.label, sizeof(tracking.label), "%s", label);
+    PL_TRY(pl_tracked_verify(hsm, (struct pl_bytes){descriptor.p, descriptor.n}));
+    return pl_tracking_record(&tracking, descriptor, PL_SPLIT_IN_USE);
+}
+
 /* The backup's record is dropped after the confirmation, and one folder is no safe place for the
  * last descriptor of a key. */
-static pl_err track_displaced(struct review *r, const char *name, struct pl_span text)
+static pl_err track_renamed(struct review *r, const char *name, struct pl_span text)
 {
     char label[PL_HSM_NAME_MAX + sizeof(PL_RENAMED_SUFFIX)];
     (void)snprintf(label, sizeof(label), "%s" PL_RENAMED_SUFFIX, name);
@@ -288,19 +297,55 @@ static pl_err list_removed(struct review *r, const char *name)
                                                              : PL_OK;
 }
 
-/* Other desks follow, since no vault has the key that their descriptor names. */
-static pl_err reinstate(struct review *r, const char *name, const struct pl_bundle *backup)
+/* A name whose record differs from the backup's. */
+struct difference {
+    const char *name;
+    struct pl_span known; /* the record's; it may be empty */
+    struct pl_bundle backup;
+    const uint8_t *maker; /* of the backup's record */
+    struct pl_cell cell;
+};
+
+static void difference_free(struct difference *d)
+{
+    pl_bundle_free(&d->backup);
+    pl_cell_free(&d->cell);
+}
+
+static struct pl_span saved_key(const struct difference *d)
+{
+    return pl_wr_span(&pl_bundle_file(&d->backup, PL_STORE_KEY)->bytes);
+}
+
+/* A record from an administrator's folder is that administrator's, so its creator could no longer
+ * record a rotation. The next write gives it back. */
+static void return_to_maker(struct pl_sync *record, const struct difference *d)
+{
+    record->lacking |= memcmp(record->cell.value.maker, d->maker, PL_RECORD_MAKER) != 0;
+    memcpy(record->cell.value.maker, d->maker, PL_RECORD_MAKER);
+}
+
+static pl_err open_record(struct pl_sync **out, struct review *r, const char *name)
+{
+    char key[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_path(key, r->run.hsm->folder, name, PL_STORE_KEY));
+    return pl_sync_open(out, r->run.hsm, key, 0);
+}
+
+/* Other folders follow, since the key that their descriptor names is gone or tracked. */
+static pl_err reinstate(struct review *r, const struct difference *d, const char *news)
 {
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
-    char key[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_store_path(key, r->run.hsm->folder, name, PL_STORE_KEY));
-    PL_TRY(pl_sync_open(&record, r->run.hsm, key, 0));
+    PL_TRY(open_record(&record, r, d->name));
     PL_TRY(pl_sync_take(record, 0));
     PL_TRY(pl_files_read(&local, record));
-    PL_TRY(pl_files_replace(record, &local, backup, true));
+    PL_TRY(pl_files_replace(record, &local, &d->backup, true));
+    return_to_maker(record, d);
     PL_TRY(pl_sync_keep(record));
-    report(r, name, "has the backup's shares again, because its newer ones are lost", PL_OK);
+    /* An earlier attempt may have tracked it under another name. */
+    PL_TRY(pl_tracking_end(r->run.hsm, saved_key(d)));
+    report(r, d->name, news, PL_OK);
     return PL_OK;
 }
 
@@ -312,20 +357,66 @@ static bool is_all_known(const struct pl_custody *c)
     return true;
 }
 
-/* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
-static pl_err review_earlier(struct review *r, const char *name, struct pl_span known,
-                             const struct pl_bundle *backup)
+static pl_err give_up_name(struct review *r, const struct difference *d,
+                           const struct pl_custody *then)
 {
-    const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
+    PL_TRY(keep_frozen(r, then, "stays frozen, because the team's record no longer has it"));
+    PL_TRY(keep_descriptor(r, d->name, saved_key(d),
+                           d->known.n ? "names another key now" : "is a free name"));
+    return d->known.n ? track_renamed(r, d->name, saved_key(d)) : list_removed(r, d->name);
+}
+
+static pl_err take_name_back(struct review *r, const struct difference *d)
+{
+    char label[PL_HSM_NAME_MAX + sizeof(PL_DISPLACED_SUFFIX)], news[sizeof(label) + 80];
+    (void)snprintf(label, sizeof(label), "%s" PL_DISPLACED_SUFFIX, d->name);
+    (void)snprintf(news, sizeof(news),
+                   "names the backup's key again, and the other is tracked as %s", label);
+    PL_TRY(pl_review_track(r->run.hsm, d->known, label));
+    return reinstate(r, d, news);
+}
+
+/* The other key has a right to the name only if the team gave it that before the loss. One with a
+ * copy in a restored vault was created during the wait, or existed while the name was not its own.
+ * One without any copy is known only to a folder, which may be older than the backup. */
+static pl_err review_rival(struct review *r, const struct difference *d,
+                           const struct pl_custody *then)
+{
+    struct pl_custody rival PL_CLEANUP(pl_custody_close) = {0};
+    bool exists = false, intrudes = false;
+    if (!d->known.n || !pl_roster_awaits_restore(pl_anchor_roster(r->run.hsm->anchor)))
+        return give_up_name(r, d, then);
+    PL_TRY(survey(&rival, r, d->name, d->known));
+    PL_EACH_COPY(copy, &rival.plan) {
+        const bool lives = pl_copy_is_live(copy) || copy->state == PL_COPY_HIDDEN;
+        exists |= lives;
+        intrudes |= is_restored(r, copy) && (lives || copy->state == PL_COPY_DELETED);
+    }
+    if (d->cell.pins.state != PL_PINS_NONE) {
+        PL_TRY(give_up_name(r, d, then));
+        return pl_hsm_explain(
+            intrudes ? PL_FAIL(NAME_TAKEN) : PL_OK,
+            "another key was pinned to this name after the loss; the backup's key "
+            "gets it back once the quorum has deleted that one");
+    }
+    if (!exists && (intrudes || pl_was_created_before(d->known, saved_key(d))))
+        return reinstate(r, d, "names the backup's key again");
+    if (!intrudes)
+        PL_TRY(keep_frozen(r, then,
+                           "stays frozen, because it may have been deleted to free its name"));
+    return take_name_back(r, d);
+}
+
+/* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
+static pl_err review_earlier(struct review *r, const struct difference *d)
+{
+    const struct pl_span text = saved_key(d), known = d->known;
+    const char *name = d->name;
     struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
     struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
     PL_TRY(survey(&then, r, name, text));
-    if (!known.n || !pl_kin_continues(pl_kinship_of(text, known))) {
-        PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
-        PL_TRY(
-            keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name"));
-        return known.n ? track_displaced(r, name, text) : list_removed(r, name);
-    }
+    if (!known.n || !pl_kin_continues(pl_kinship_of(text, known)))
+        return review_rival(r, d, &then);
     if (!pl_plan_has_own_handles(&then.plan))
         return PL_OK;
     PL_TRY(survey(&now, r, name, (struct pl_span){0}));
@@ -340,23 +431,47 @@ static pl_err review_earlier(struct review *r, const char *name, struct pl_span 
     if (!reshared || is_usable(&now))
         return PL_OK;
     if (!why && is_all_known(&now))
-        return reinstate(r, name, backup);
+        return reinstate(r, d, "has the backup's shares again, because its newer ones are lost");
     return keep_descriptor(r, name, text, "got new shares after the backup, and too few remain");
 }
 
 /* The desk that replaced the lost vaults gave their successors its own files, however old. */
-static pl_err is_outdated(bool *out, const struct pl_register *reg, const char *name,
-                          const struct pl_bundle *backup, struct pl_span known)
+static bool is_outdated(const struct difference *d)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
-    *out = false;
-    if (!known.n || !pl_kin_continues(pl_kinship_of(known, text)))
+    struct pl_rd payload = pl_rd(d->cell.value.payload);
+    return d->known.n && pl_kin_continues(pl_kinship_of(d->known, saved_key(d))) &&
+           pl_rd_be64(&payload) <= d->backup.version;
+}
+
+/* Writes during the wait raise a record's version, so it may be outdated all the same. */
+static pl_err merge_backup(struct review *r, const struct difference *d)
+{
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    PL_TRY(open_record(&record, r, d->name));
+    if (!record || !pl_sync_is_restoring(record) || !d->known.n ||
+        pl_kinship_of(d->known, saved_key(d)) == PL_KIN_NONE)
         return PL_OK;
-    snprintf(cell.name, sizeof(cell.name), "%s", name);
-    PL_TRY(pl_register_read(reg, &cell));
-    struct pl_rd payload = pl_rd(cell.value.payload);
-    *out = pl_rd_be64(&payload) <= backup->version;
+    PL_TRY(pl_sync_pull(record));
+    PL_TRY(pl_sync_take_later(record, &d->backup));
+    return_to_maker(record, d);
+    return pl_sync_is_unsent(record) ? pl_sync_finish(record) : PL_OK;
+}
+
+/* Folders take no minimum version from a creator's record, but it can keep a key frozen. */
+static pl_err review_claim(struct review *r, const struct difference *d)
+{
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_bundled_wanted claimed PL_CLEANUP(pl_bundled_wanted_free) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    PL_TRY(pl_bundle_parse(&b, r->inventory->crypto, d->cell.value.payload));
+    if (d->cell.value.vouched || !d->known.n || !pl_bundle_wanted(&claimed, &b) ||
+        claimed.m.min_version <= 1)
+        return PL_OK;
+    PL_TRY(survey(&c, r, d->name, d->known));
+    PL_EACH_COPY(copy, &c.plan)
+        if (awaits(r, copy) && copy->min_version && copy->min_version < claimed.m.min_version)
+            return keep_frozen(
+                r, &c, "stays frozen, because its creator has retired versions that it allows");
     return PL_OK;
 }
 
@@ -390,26 +505,30 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
                             const struct pl_inherited *record, const struct pl_listed *listed)
 {
     struct pl_value value PL_CLEANUP(pl_value_free) = {0};
-    struct pl_bundle bundle PL_CLEANUP(pl_bundle_free) = {0};
+    struct difference d PL_CLEANUP(difference_free) = {.name = record->name, .maker = value.maker};
     struct pl_wr known PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_inherited_read(&value, reg, record));
-    PL_TRY(pl_bundle_parse(&bundle, reg->crypto, value.payload));
-    const struct pl_bundled *key = pl_bundle_file(&bundle, PL_STORE_KEY);
+    PL_TRY(pl_bundle_parse(&d.backup, reg->crypto, value.payload));
     PL_TRY(pl_store_path(path, r->run.hsm->folder, record->name, PL_STORE_KEY));
     const pl_err e = pl_file_read(&known, path, PL_DESCRIPTOR_MAX);
     PL_TRY(pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : pl_hsm_explain(e, "%s", path));
-    if (!key)
+    if (!pl_bundle_file(&d.backup, PL_STORE_KEY))
         return PL_OK;
-    if (pl_span_eq(pl_wr_span(&known), pl_wr_span(&key->bytes)))
-        return deliver_freeze(r, record->name, pl_bundle_file(&bundle, PL_STORE_WANTED));
-    bool outdated;
-    PL_TRY(is_outdated(&outdated, reg, record->name, &bundle, pl_wr_span(&known)));
-    r->run.synced &= !outdated;
-    if (outdated)
-        return pl_inherited_write(reg, record, listed);
-    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&bundle, reg->crypto, NULL));
-    return review_earlier(r, record->name, pl_wr_span(&known), &bundle);
+    d.known = pl_wr_span(&known);
+    memcpy(d.cell.name, record->name, sizeof(d.cell.name));
+    PL_TRY(pl_register_read(reg, &d.cell));
+    const bool same = pl_span_eq(d.known, saved_key(&d));
+    PL_TRY(same ? deliver_freeze(r, d.name, pl_bundle_file(&d.backup, PL_STORE_WANTED)) : PL_OK);
+    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&d.backup, reg->crypto, NULL));
+    if (is_outdated(&d)) {
+        r->run.synced = false;
+        PL_TRY(pl_inherited_write(reg, record, listed));
+        return merge_backup(r, &d);
+    }
+    PL_TRY(review_claim(r, &d));
+    PL_TRY(merge_backup(r, &d));
+    return same ? PL_OK : review_earlier(r, &d);
 }
 
 /* Only a record that was written again since the backup can have another descriptor. */
@@ -449,7 +568,8 @@ static void pin_names(struct review *r)
 {
     if (!pl_roster_has_annex(pl_anchor_roster(r->run.hsm->anchor)))
         return;
-    if (r->failed || pl_sync_all(r->run.hsm, &(struct pl_sync_order){.fills = true}) != PL_OK)
+    struct pl_sync_order order = {.fills = true, .pins_restored = true};
+    if (r->failed || pl_sync_all(r->run.hsm, &order) != PL_OK)
         report(r, "(records)", "may lack their pins until `pleiad repair --all` has run", PL_OK);
 }
 
@@ -459,6 +579,18 @@ static void note_failure(struct review *r, const char *subject, pl_err e)
         report(r, subject, pl_hsm_detail(), e);
 }
 
+static pl_err note_reverted(struct review *r, const struct pl_api_loss_item *item, size_t n)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(item[i].kind, PL_LOSS_REVERTED) != 0)
+            continue;
+        PL_TRY(pl_kv_entry_name(name, r->inventory->crypto, pl_span_str(item[i].name)));
+        pl_wr_str(&r->reverted, name);
+    }
+    return pl_wr_end(&r->reverted);
+}
+
 /* Makes the restored records the team's, and chooses the entry of each KV secret. Without
  * restored vaults, guarded records stay as they are, since the team may yet restore a backup. */
 static pl_err adopt_records(struct review *r, const struct pl_review_order *counted)
@@ -466,21 +598,14 @@ static pl_err adopt_records(struct review *r, const struct pl_review_order *coun
     struct pl_hsm *hsm = r->run.hsm;
     struct pl_sync_order sync = {
         .fills = true, .accept_loss = true, .confirms_restore = r->order.vaults > 0};
-    char name[PL_HSM_NAME_MAX + 1];
     note_failure(r, "(records)", pl_sync_all(hsm, &sync));
     note_failure(r, "(the loss report)", pl_loss_list_resume(&r->losses, hsm));
     PL_TRY(pl_inventory_take(&r->inventory, hsm, NULL));
     PL_TRY(pl_review_entries(&r->losses, hsm, r->inventory, counted));
-    for (size_t i = 0; i < r->losses.n; i++) {
-        if (strcmp(r->losses.item[i].kind, PL_LOSS_REVERTED) != 0)
-            continue;
-        PL_TRY(pl_kv_entry_name(name, r->inventory->crypto, pl_span_str(r->losses.item[i].name)));
-        pl_wr_str(&r->reverted, name);
-    }
     sync = (struct pl_sync_order){.accept_loss = true, .values = true};
     note_failure(r, "(records)", pl_sync_all(hsm, &sync));
     r->run.synced = !r->failed;
-    return pl_wr_end(&r->reverted);
+    return note_reverted(r, r->losses.item, r->losses.n);
 }
 
 /* A tracked item's record has no wanted state. */
@@ -517,16 +642,24 @@ static void review_owners(struct review *r)
     }
 }
 
-static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
+/* The part that depends on the folder, which each signer therefore repeats. */
+static pl_err review_folder(struct review *r, const struct pl_review_order *counted)
 {
     struct pl_each_key each = {.run = &r->run, .job = review_key, .arg = r};
     PL_TRY(review_records(r));
     PL_TRY(pl_each_key_run(&each));
+    note_failure(r, "(builds)", pl_review_retirements(r->run.hsm, r->inventory, counted));
+    pl_review_tell_holds(r->inventory, *counted);
+    return pl_review_disks(&r->run, r->inventory, counted);
+}
+
+static pl_err review_copies(struct review *r, const struct pl_review_order *counted)
+{
+    PL_TRY(review_folder(r, counted));
     for (size_t i = 0; i < r->inventory->entries; i++)
         review_tracked(r, &r->inventory->entry[i]->key);
     for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next)
         review_tracked(r, &e->key);
-    PL_TRY(pl_review_disks(&r->run, counted));
     warn_of_tracked(r);
     review_owners(r);
     return pl_review_unrecorded(r->run.hsm, counted, &r->recorded);
@@ -550,11 +683,22 @@ static pl_err report_losses(struct review *r, const struct pl_review_order *coun
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(pl_loss_list_finish(&text, &r->losses, r->run.hsm, counted));
     note_failure(r, "(the loss report)", pl_losses_store(r->run.hsm, pl_wr_span(&text)));
+    note_failure(r, "(the loss report)",
+                 pl_review_conclude(r->run.hsm, pl_wr_span(&text), !r->failed));
     if (r->order.losses) {
         *r->order.losses = pl_text_copy(pl_wr_span(&text));
         PL_REQUIRE(*r->order.losses, NO_MEMORY);
     }
     return PL_OK;
+}
+
+/* The review's order, with failures that count in r->failed. */
+static struct pl_review_order counting(struct review *r)
+{
+    struct pl_review_order counted = r->order;
+    counted.report = report;
+    counted.arg = r;
+    return counted;
 }
 
 pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
@@ -571,9 +715,7 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
     if (!is_admin(hsm))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator confirms a restore");
-    struct pl_review_order counted = r.order; /* its failures count in r.failed */
-    counted.report = report;
-    counted.arg = &r;
+    const struct pl_review_order counted = counting(&r);
     PL_TRY(adopt_records(&r, &counted));
     r.is_signed = is_signed(&r);
     PL_TRY(r.order.vaults ? review_copies(&r, &counted) : PL_OK);
@@ -582,4 +724,33 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     pl_hsm_enter();
     return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
                           "a confirmation could unfreeze keys that must stay frozen");
+}
+
+pl_err pl_review_as_signer(struct pl_hsm *hsm, struct pl_review_order order,
+                           const struct pl_api_loss_report *claimed)
+{
+    struct review r PL_CLEANUP(review_free) = {.order = order,
+                                               .lock = PTHREAD_MUTEX_INITIALIZER,
+                                               .recorded = pl_wr_heap(RECORDED_BYTES),
+                                               .reverted = pl_wr_heap(RECORDED_BYTES)};
+    struct pl_restored vault[PL_VAULTS_MAX];
+    size_t n;
+    pl_hsm_refresh_now(hsm);
+    pl_run_begin(&r.run, hsm);
+    note_failure(&r, "(vaults)", pl_backup_restored(hsm, false, vault, &n));
+    PL_TRY(r.failed ? pl_backup_restored(hsm, true, vault, &n) : PL_OK);
+    r.order.vault = vault;
+    for (size_t i = 0; i < n; i++)
+        if (!vault[i].confirmed)
+            vault[r.order.vaults++] = vault[i];
+    if (!r.order.vaults || is_signed(&r))
+        return PL_OK;
+    const struct pl_review_order counted = counting(&r);
+    note_failure(&r, "(records)", pl_sync_all(hsm, &(struct pl_sync_order){.values = true}));
+    r.run.synced = !r.failed;
+    PL_TRY(pl_inventory_take(&r.inventory, hsm, NULL));
+    PL_TRY(note_reverted(&r, claimed->items.v, claimed->items.n));
+    PL_TRY(review_folder(&r, &counted));
+    pin_names(&r);
+    return PL_OK;
 }

@@ -152,9 +152,10 @@ static pl_err add_holds(struct taking *t)
 {
     struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
     PL_TRY(pl_hsm_holds(&set, t->d.hsm, 0));
-    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap((set.n + 1) * (PL_LIMIT_HOLD_BYTES + 1));
-    for (size_t i = 0; i < set.n; i++) {
-        pl_wr_bytes(&lines, set.at[i]->text);
+    const size_t n = set.n + set.lapses;
+    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap((n + 1) * (PL_LIMIT_HOLD_BYTES + 1));
+    for (size_t i = 0; i < n; i++) {
+        pl_wr_bytes(&lines, (i < set.n ? set.at[i] : set.lapsed[i - set.n])->text);
         pl_wr_u8(&lines, '\n');
     }
     PL_TRY(pl_wr_end(&lines));

@@ -17,6 +17,10 @@ struct pl_hold_set {
     struct pl_roster *roster; /* with its annex; NULL: the team takes no holds */
     struct pl_hold **at;
     size_t n, capacity;
+    /* The retirements in the folders that a roster has ended only to make room. A
+     * restore may need them again. */
+    struct pl_hold **lapsed;
+    size_t lapses;
 };
 void pl_hold_set_free(struct pl_hold_set *set);
 const struct pl_hold *pl_hold_set_find(const struct pl_hold_set *set,
@@ -43,6 +47,8 @@ PL_CHECKED pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm, unsi
 /* The same without the set. A hold that reaches a vault only after its change was made and undone
  * there stops that copy, so this comes before a repair, as it does in an inventory. */
 PL_CHECKED pl_err pl_hsm_spread_holds(struct pl_hsm *hsm);
+/* Keeps all holds of the set, including the lapsed ones. */
+void pl_hold_set_keep(const struct pl_hold_set *set, const char *folder);
 /* The folder is only a cache, so one that cannot be written is no error. `folder` may be NULL. */
 void pl_hold_keep(const char *folder, const struct pl_hold *hold);
 
@@ -70,6 +76,8 @@ enum { PL_RETIREMENTS_KEPT = 64, PL_RETIREMENT_KEPT_S = 30 * 24 * 3600 };
  * must have answered too, since it may still hand its copies over. */
 bool pl_retirement_may_lapse(const struct pl_hold *hold, const struct pl_hold_list *list, size_t n,
                              const struct pl_roster *now);
+/* For a hold that is not in force: whether it is a retirement that may have ended in that way. */
+bool pl_retirement_has_lapsed(const struct pl_hold *hold, const struct pl_roster *now);
 
 /* ---- issue.c --------------------------------------------------------------------------------- */
 

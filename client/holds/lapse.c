@@ -19,3 +19,14 @@ bool pl_retirement_may_lapse(const struct pl_hold *hold, const struct pl_hold_li
               count_retirements(&list[i], now) > PL_RETIREMENTS_KEPT;
     return may;
 }
+
+/* A roster does not say why a hold has ended. A team with few holds has never needed room, and a
+ * build that is listed was promoted again. The halves allow for clocks and for later promotions. */
+bool pl_retirement_has_lapsed(const struct pl_hold *hold, const struct pl_roster *now)
+{
+    struct pl_build_id build;
+    return pl_hold_retires(&build, hold) && pl_span_eq(PL_ARR(hold->m.team), PL_ARR(now->team)) &&
+           now->m.date - hold->m.date > PL_RETIREMENT_KEPT_S / 2 &&
+           now->manifest.kept.n / PL_HOLD_ID > PL_RETIREMENTS_KEPT / 2 &&
+           !pl_roster_lists(now, build.application, build.sha256);
+}

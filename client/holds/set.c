@@ -22,6 +22,9 @@ void pl_hold_set_free(struct pl_hold_set *set)
 {
     for (size_t i = 0; i < set->n; i++)
         pl_hold_free(set->at[i]);
+    for (size_t i = 0; i < set->lapses; i++)
+        pl_hold_free(set->lapsed[i]);
+    free(set->lapsed);
     free(set->at);
     pl_roster_put(set->roster);
     *set = (struct pl_hold_set){0};
@@ -50,6 +53,20 @@ uint32_t pl_hold_set_flooding(const struct pl_hold_set *set)
 }
 
 enum taken { INVALID, ENDED, KNOWN, ADDED };
+
+/* Takes the hold over, unless the set has it already. */
+static pl_err add_lapsed(struct pl_hold_set *set, struct pl_hold **hold)
+{
+    for (size_t i = 0; i < set->lapses; i++)
+        if (memcmp(set->lapsed[i]->id, (*hold)->id, PL_HOLD_ID) == 0)
+            return PL_OK;
+    struct pl_hold **more = reallocarray(set->lapsed, set->lapses + 1, sizeof(struct pl_hold *));
+    PL_REQUIRE(more, NO_MEMORY);
+    set->lapsed = more;
+    set->lapsed[set->lapses++] = *hold;
+    *hold = NULL;
+    return PL_OK;
+}
 
 static pl_err take(enum taken *out, struct pl_hold_set *set, struct pl_crypto *c,
                    struct pl_span text)
@@ -94,6 +111,26 @@ void pl_hold_keep(const char *folder, const struct pl_hold *hold)
         (void)!pl_file_write(path, hold->text, 0644, PL_FILE_REPLACE);
 }
 
+void pl_hold_set_keep(const struct pl_hold_set *set, const char *folder)
+{
+    for (size_t i = 0; i < set->n; i++)
+        pl_hold_keep(folder, set->at[i]);
+    for (size_t i = 0; i < set->lapses; i++)
+        pl_hold_keep(folder, set->lapsed[i]);
+}
+
+static pl_err take_line(enum taken *out, struct pl_hold_set *set, struct pl_crypto *c,
+                        struct pl_span line)
+{
+    struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
+    PL_TRY(take(out, set, c, line));
+    PL_TRY(*out == ENDED ? pl_hold_load(&hold, c, line) : PL_OK);
+    if (!hold || !pl_retirement_has_lapsed(hold, set->roster))
+        return PL_OK;
+    *out = KNOWN;
+    return add_lapsed(set, &hold);
+}
+
 /* *out_ended: the file has nothing but holds that a roster has ended. */
 static pl_err read_file(bool *out_ended, struct pl_hold_set *set, struct pl_crypto *c,
                         const char *path)
@@ -105,7 +142,7 @@ static pl_err read_file(bool *out_ended, struct pl_hold_set *set, struct pl_cryp
         const size_t n = end ? (size_t)(end - rest.p) + 1 : rest.n;
         const struct pl_span line = pl_trimmed(pl_span(rest.p, n));
         enum taken taken = ENDED;
-        PL_TRY(line.n ? take(&taken, set, c, line) : PL_OK);
+        PL_TRY(line.n ? take_line(&taken, set, c, line) : PL_OK);
         *out_ended &= taken == ENDED;
         rest = pl_span_sub(rest, n, rest.n - n);
     }

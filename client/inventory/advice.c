@@ -1,7 +1,7 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
 #include "attest/tpm/personal.h"
 #include "client/inventory/deletions.h"
-#include "client/inventory/holds.h"
+#include "client/inventory/aftermath.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
 #include "client/inventory/vendors.h"
@@ -60,19 +60,6 @@ static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
             e->key.warning, *e->key.maker ? e->key.maker : "a former member");
     else
         say(p, "", "%s", e->key.warning);
-}
-
-static void say_lost(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    char version[32] = "";
-    if (e->value_version)
-        (void)snprintf(version, sizeof(version), "version %u is ", (unsigned)e->value_version);
-    if (!e->key.holders)
-        say(p, "", "%slost, because %s; a backup may have it", version,
-            e->lost_because ? e->lost_because : "its descriptor is gone");
-    else
-        say(p, "", "%slost, with %u of %u %s left and %u needed; a backup may have it", version,
-            pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies, e->need.to_survive);
 }
 
 /* Only its user can replace an outside descriptor, so the command runs there. */
@@ -332,6 +319,11 @@ static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
         say(p, REPAIR,
             "a restriction has missed a vault, whose copy does not serve until an administrator's "
             "repair has given it that change");
+    else if (has_unbegun_stop(e) && e->copy && e->copy->at_restored)
+        say_repeat(p,
+                   "its record has a restriction that no vault has, which the restore may have "
+                   "undone; run `pleiad key freeze`, and repeat any deletion, change of policy or "
+                   "retirement of versions since the backup, or else run `pleiad key unfreeze`");
     else if (has_unbegun_stop(e))
         say_repeat(p, "its record has a freeze or deletion that no vault has made; repeat that "
                       "command if it was meant, and otherwise run `pleiad key unfreeze`");
@@ -393,7 +385,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
     else if (e->damaged)
         say_damaged(out, e);
     else if (verdict == PL_VERDICT_LOST)
-        say_lost(out, e);
+        pl_lost_problem(out, e);
     else if (frozen_by(e, "restore"))
         say(out, "pleiad constellation confirm", "frozen until the restore is confirmed");
     else if (frozen_by(e, "configuration"))
@@ -775,6 +767,7 @@ pl_err pl_health_advise(struct pl_health *h)
     advise_on_authorities(a);
     advise_on_total_loss(a);
     advise_on_records(a);
+    pl_health_aftermath(h, add_problem, a);
     advise_on_items(a);
     for (size_t i = 0; i < h->entries; i++)
         advise_on_name(a, h->entry[i]);

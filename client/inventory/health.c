@@ -148,17 +148,6 @@ struct pl_copy_health *pl_entry_add_copy(struct pl_health_entry *e, struct pl_he
     return c;
 }
 
-/* The middle of the interval in a typed key's statement. Copies keep the original's time. */
-static int64_t creation_time(const struct pl_api_descriptor_vault *v)
-{
-    const struct pl_span statement = pl_json_member(v->statement, "statement");
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_key_statement m;
-    if (pl_parse(&parsed, PL_API_key_statement, &m, statement) != PL_OK || !m.has_created_earliest)
-        return 0;
-    return m.has_created_latest ? (m.created_earliest + m.created_latest) / 2 : m.created_earliest;
-}
-
 pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const struct pl_descriptor *d)
 {
     const size_t n = d->m.vaults.n;
@@ -185,7 +174,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     if (d->type == PL_KEY_RAW_SHARE)
         e->key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK;
     else if (n)
-        e->created_s = creation_time(d->m.vaults.v);
+        e->created_s = pl_creation_time(d->m.vaults.v);
     e->takes_cards = pl_descriptor_takes_cards(h->hsm->anchor, d);
     e->lineage = pl_descent_of(d);
     return PL_OK;

@@ -174,9 +174,10 @@ struct pl_health_entry {
     bool is_split;            /* it is a KV secret in the old format */
     uint32_t value_version;   /* of the KV secret that it is a part of */
     uint32_t last_value;      /* the highest version of a KV secret that has a value */
-    const struct pl_health_entry *kv_key; /* that this part of a KV secret needs; may be NULL */
-    struct pl_health_entry *parts, *next; /* of a KV secret, or of data owners' keys */
-    const struct pl_cohort *cohort;       /* of the latter (owners.h); otherwise NULL */
+    const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
+    const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
+    struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */
+    const struct pl_cohort *cohort;        /* of the latter (owners.h); otherwise NULL */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version, wanted_min_version;
     uint8_t wanted_policy[32];
@@ -225,12 +226,17 @@ struct pl_health {
     struct pl_build_memo *memos;      /* builds.c */
     struct pl_deletion *deletions;    /* deletions.c */
     struct pl_waiting_info *requests; /* requests.c: one for each slot; NULL without any */
+    struct {
+        const struct pl_roster *roster; /* under which the records were read; may be NULL */
+        bool followed[PL_ROSTER_MEMBERS], has_report;
+    } restore; /* aftermath.c */
     struct pl_records_health records;
     struct pl_hold_set holds;
     struct {
         struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
         struct pl_owned **key; /* by application and cohort, without those that have ended */
         size_t keys;
+        uint64_t amendments; /* the sum of the changes that owners have made to their copies */
     } owned;
     struct pl_inventory_summary summary;
     struct pl_steps steps;

@@ -1,5 +1,6 @@
 /* What an inventory says about suspensions, and about copies that a hold keeps from serving. */
 #include "client/inventory/holds.h"
+#include "private/aftermath.h"
 #include "private/holds.h"
 
 #include <stdio.h>
@@ -149,4 +150,35 @@ void pl_health_suspensions(const struct pl_health *h, pl_health_advice *add, voi
     }
     if (set->roster && h->summary.serving)
         advise_on_damage(set, add, arg);
+}
+
+/* ---- Noticing a restriction ------------------------------------------------------------------ */
+
+/* Ids and handles are random, so their first bytes can weight the terms of a sum. */
+static uint64_t weight_of(const uint8_t *id)
+{
+    uint64_t weight;
+    memcpy(&weight, id, sizeof(weight));
+    return weight | 1;
+}
+
+/* Zero for a copy that is as it was created. */
+static uint64_t restrictions_of(const struct pl_held *c)
+{
+    const struct pl_api_key_item *item = c->item;
+    const uint64_t policy = item && item->policy_version > 1 ? item->policy_version : 0;
+    const uint64_t retired = item && item->min_version > 1 ? item->min_version : 0;
+    const uint64_t deleted = item && strcmp(item->state, "deleted") == 0;
+    return policy << 16 | retired << 2 | deleted << 1 | (c->frozen_by != NULL);
+}
+
+uint64_t pl_inventory_restrictions(const struct pl_health *h)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < h->holds.n; i++)
+        sum += weight_of(h->holds.at[i]->id);
+    for (size_t i = 0; i < h->vaults; i++)
+        PL_EACH_HELD(c, h->vault[i])
+            sum += weight_of(c->digest) * restrictions_of(c);
+    return sum + h->owned.amendments;
 }

@@ -160,12 +160,38 @@ static enum pl_fate fate_of(const struct suspect *s)
 
 /* ---- Messages -------------------------------------------------------------------------------- */
 
+void pl_lost_problem(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    char version[32] = "";
+    if (e->value_version)
+        (void)snprintf(version, sizeof(version), "version %u is ", (unsigned)e->value_version);
+    if (e->earlier)
+        (void)snprintf(
+            p->text, sizeof(p->text),
+            "its present shares are lost, but the earlier ones remain as %s%s; its user "
+            "must go back to the descriptor that the reshare kept in a file *.retired-ID%s",
+            e->earlier->key.name,
+            pl_tally(e->earlier).suspended ? ", which the quorum must unfreeze" : "",
+            e->key.item_class == PL_ITEM_DISK ? ", with `pleiad luks set-descriptor DISK FILE`"
+                                              : "");
+    else if (!e->key.holders)
+        (void)snprintf(p->text, sizeof(p->text), "%slost, because %s; a backup may have it",
+                       version, e->lost_because ? e->lost_because : "its descriptor is gone");
+    else
+        (void)snprintf(p->text, sizeof(p->text),
+                       "%slost, with %u of %u %s left and %u needed; a backup may have it", version,
+                       pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies,
+                       e->need.to_survive);
+}
+
 /* Only the quorum may delete the copies that are left. */
 const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entry *e)
 {
     if (e->key.verdict != PL_VERDICT_LOST || !e->key.maker || !e->key.holders || e->value_version ||
         e->key.former || e->kv_key || pl_roster_awaits_restore(roster_of(hsm)))
         return "";
+    if (e->earlier) /* a deletion would take the earlier shares along */
+        return "; then `pleiad repair --give-up --key NAME` gives up the lost shares";
     return pl_tally(e).possible
                ? ", and otherwise the quorum deletes the rest with `pleiad key delete --key NAME`"
                : ", and otherwise `pleiad repair --give-up --key NAME` gives it up";

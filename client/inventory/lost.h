@@ -26,5 +26,7 @@ PL_CHECKED pl_err pl_lost_explain_secret(pl_err e, struct pl_hsm *hsm, struct pl
  * caller. Administrators see all copies, and other members those of the team's items. */
 bool pl_entry_is_proven_lost(const struct pl_hsm *hsm, const struct pl_health_entry *e,
                              bool of_team);
+/* Writes the text of a lost item's problem. */
+void pl_lost_problem(struct pl_problem *p, const struct pl_health_entry *e);
 
 #endif

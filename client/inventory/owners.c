@@ -93,6 +93,7 @@ pl_err pl_owners_add(struct pl_health *h, const struct pl_health_vault *v,
     if (!k)
         return PL_OK;
     take_grant(k, vault, item->data_owner.v, held->live ? live : PL_STATE_DELETED);
+    h->owned.amendments += may_be_new ? item->policy_version - 1 : 0;
     k->is.recoverable |= held->recoverable ? vault : 0;
     k->is.backed_up |= held->backed_up ? vault : 0;
     k->is.unconfirmed |= strcmp(frozen_by, "restore") == 0 ? vault : 0;

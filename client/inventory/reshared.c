@@ -87,6 +87,14 @@ static bool may_be_frozen(const struct pl_health_entry *e)
     return !e->ended && (t.suspended || !t.active);
 }
 
+static bool claims_to_succeed(const struct pl_health *h, const struct pl_health_entry *later,
+                              const struct pl_health_entry *e)
+{
+    return pl_entry_precedes(e, later) && later->key.outside &&
+           later->history.stage == PL_SPLIT_IN_USE && pl_entries_share_secret(later, e) &&
+           may_succeed(later, e) && pl_tracked_verify(h->hsm, later->key.descriptor) == PL_OK;
+}
+
 /* Returns whether there is one. Later shares that are lost or deleted replace nothing. Frozen
  * shares do not get the name of deleted ones, because they may have a policy that was withdrawn. */
 static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
@@ -95,11 +103,11 @@ static bool find_successors(const struct pl_health *h, struct pl_health_entry *e
     bool found = false;
     for (size_t i = 0; i < h->entries; i++) {
         struct pl_health_entry *later = h->entry[i];
-        if (!pl_entry_precedes(e, later) || !later->key.outside ||
-            later->history.stage != PL_SPLIT_IN_USE || (!is_frozen && later->ended) ||
-            !pl_entries_share_secret(later, e) || !may_succeed(later, e) ||
-            pl_tracked_verify(h->hsm, later->key.descriptor) != PL_OK ||
-            !is_of_same_application(h, later, e))
+        if ((!is_frozen && later->ended) || !claims_to_succeed(h, later, e))
+            continue;
+        if (!later->earlier && !e->ended && e->key.verdict != PL_VERDICT_LOST)
+            later->earlier = e;
+        if (!is_of_same_application(h, later, e))
             continue;
         found = true;
         later->is_outlasted = later->ended;

@@ -1,6 +1,7 @@
 /* Reading descriptors from the team's records and from the folder. Whatever is damaged becomes an
  * item of unknown health. It then explains no copy, so its copies count as unaccounted. */
 #include "client/inventory/sources.h"
+#include "client/inventory/aftermath.h"
 #include "client/inventory/builds.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/requests.h"
@@ -182,30 +183,10 @@ static pl_err take_file(void *arg, const struct pl_store_entry *file)
 
 /* ---- The records ----------------------------------------------------------------------------- */
 
-struct wanted {
-    struct pl_parsed file_memory, memory;
-    struct pl_api_wanted m;
-};
-
-static void wanted_free(struct wanted *w)
-{
-    pl_parsed_free(&w->file_memory);
-    pl_parsed_free(&w->memory);
-}
-
-static bool parse_wanted(struct wanted *out, const struct pl_bundle *b)
-{
-    const struct pl_bundled *f = pl_bundle_file(b, PL_STORE_WANTED);
-    struct pl_api_wanted_file file;
-    return f &&
-           pl_parse(&out->file_memory, PL_API_wanted_file, &file, pl_wr_span(&f->bytes)) == PL_OK &&
-           pl_parse(&out->memory, PL_API_wanted, &out->m, file.wanted) == PL_OK;
-}
-
 static void mention_bundle(struct pl_sources *s, struct pl_named *named, const struct pl_bundle *b)
 {
-    struct wanted w PL_CLEANUP(wanted_free) = {0};
-    if (parse_wanted(&w, b))
+    struct pl_bundled_wanted w PL_CLEANUP(pl_bundled_wanted_free) = {0};
+    if (pl_bundle_wanted(&w, b))
         mention_wanted(s, named, &w.m);
     for (const struct pl_bundled *f = b->file; f < b->file + b->n; f++)
         if (is_former_or_unfinished(pl_store_kind_of(f->suffix)))
@@ -227,7 +208,7 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
                        struct pl_bundle *b)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct wanted w PL_CLEANUP(wanted_free) = {0};
+    struct pl_bundled_wanted w PL_CLEANUP(pl_bundled_wanted_free) = {0};
     struct pl_health *h = s->report;
     const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
     const pl_err e = read_named(&d, pl_wr_span(&key->bytes), named->name);
@@ -247,7 +228,7 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
         pl_health_note_transfer(h, entry);
     if (!v->vouched && !pl_register_is_maker(&s->reader->reg.by, v->maker))
         PL_TRY(pl_bundle_distrust(b, h->crypto, NULL));
-    if (parse_wanted(&w, b) && memcmp(w.m.id, pl_wanted_id(&d), sizeof(w.m.id)) == 0)
+    if (pl_bundle_wanted(&w, b) && memcmp(w.m.id, pl_wanted_id(&d), sizeof(w.m.id)) == 0)
         pl_health_take_wanted(h, entry, &w.m, true);
     return PL_OK;
 }
@@ -349,6 +330,7 @@ static void on_newer(void *arg, const struct pl_value *v)
     struct pl_sources *s = arg;
     const pl_err e = s->failure ? s->failure : pl_sources_take(s, v);
     s->failure = e == PL_OK ? NULL : e;
+    pl_aftermath_take(s->report, &s->reader->reg, v);
     const struct pl_named *named = pl_sources_find(s, v->name);
     if (named && named->recorded)
         set_maker(named->recorded, s, v);

@@ -1,5 +1,5 @@
 /* The totals of an inventory. */
-#include "client/inventory/health.h"
+#include "client/inventory/aftermath.h"
 #include "client/records/losses.h"
 #include "client/vault_list/team.h"
 #include "policy/unlock.h"
@@ -96,6 +96,7 @@ static int tolerance_of(const struct pl_health_entry *e)
 pl_err pl_health_summarise(struct pl_health *h)
 {
     struct pl_inventory_summary *s = &h->summary;
+    pl_aftermath_supply(h);
     describe_team(h);
     PL_TRY(describe_vaults(h));
     describe_backups(h);

@@ -150,6 +150,21 @@ static pl_err check_gone(const struct pl_hsm *hsm, const struct pl_health_entry 
     return PL_OK;
 }
 
+/* The record goes on explaining the few shares that survivors have. */
+static pl_err abandon(struct pl_hsm *hsm, const struct pl_health_entry *e)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_tracked tracked;
+    (void)snprintf(cell.name, sizeof(cell.name), "%s", e->source);
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_tracked_read(&tracked, &reg, &cell));
+    PL_REQUIRE(tracked.label.n, NAME_UNKNOWN);
+    tracked.history.stage = PL_SPLIT_ABANDONED;
+    tracked.history.recorded_s = pl_app_now().latest_s;
+    return pl_tracked_write(&reg, &cell, &tracked);
+}
+
 pl_err pl_inventory_give_up(struct pl_hsm *hsm, const char *name)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
@@ -164,6 +179,8 @@ pl_err pl_inventory_give_up(struct pl_hsm *hsm, const char *name)
         if (h->entry[i]->key.outside && strcmp(h->entry[i]->key.name, name) == 0)
             item = h->entry[i];
     PL_REQUIRE(item, NAME_UNKNOWN);
+    if (item->earlier && pl_tally(item).possible && pl_entry_is_proven_lost(hsm, item, false))
+        return abandon(hsm, item);
     PL_TRY(check_gone(hsm, item));
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];

@@ -35,3 +35,27 @@ enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other)
     const struct pl_descent first = pl_descent_of(&a), second = pl_descent_of(&b);
     return pl_kinship(&first, &second);
 }
+
+/* The middle of the interval in a typed key's statement. Copies keep the original's time. */
+int64_t pl_creation_time(const struct pl_api_descriptor_vault *v)
+{
+    const struct pl_span statement = pl_json_member(v->statement, "statement");
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_statement m;
+    if (pl_parse(&parsed, PL_API_key_statement, &m, statement) != PL_OK || !m.has_created_earliest)
+        return 0;
+    return m.has_created_latest ? (m.created_earliest + m.created_latest) / 2 : m.created_earliest;
+}
+
+static int64_t creation_of(struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const bool readable = pl_descriptor_read(&d, NULL, descriptor) == PL_OK && d.m.vaults.n;
+    return readable ? pl_creation_time(d.m.vaults.v) : 0;
+}
+
+bool pl_was_created_before(struct pl_span descriptor, struct pl_span other)
+{
+    const int64_t created_s = creation_of(descriptor);
+    return created_s && created_s < creation_of(other);
+}

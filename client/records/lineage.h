@@ -25,6 +25,11 @@ enum pl_kinship pl_kinship(const struct pl_descent *known, const struct pl_desce
 /* The same for two files. Any descriptor counts as the same key as a damaged `known`. */
 enum pl_kinship pl_kinship_of(struct pl_span known, struct pl_span other);
 
+/* When a typed key was created, as its vault has signed it. 0 for a share. */
+int64_t pl_creation_time(const struct pl_api_descriptor_vault *v);
+/* False if either time is not known. */
+bool pl_was_created_before(struct pl_span descriptor, struct pl_span other);
+
 static inline bool pl_kin_continues(enum pl_kinship kin)
 {
     return kin == PL_KIN_SAME || kin == PL_KIN_LATER;

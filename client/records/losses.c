@@ -1,7 +1,9 @@
 /* The report is the labels file of a bundle without a key, which every release ignores. */
 #include "client/records/losses.h"
 #include "client/records/bundle.h"
+#include "client/records/followers.h"
 #include "client/records/kv_entry.h"
+#include "client/records/tracked.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
 
@@ -49,10 +51,11 @@ pl_err pl_losses_parse(struct pl_losses *out, struct pl_span text)
 }
 
 /* A value that no administrator wrote, or that is no report, must not stop anybody's writes. */
-pl_err pl_losses_read(struct pl_losses *out, struct pl_hsm *hsm)
+static pl_err read_record(struct pl_losses *out, struct pl_hsm *hsm, const char *name)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {.name = RECORD};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
     PL_REQUIRE(cell.newest, RECORD_FEW);
@@ -62,23 +65,107 @@ pl_err pl_losses_read(struct pl_losses *out, struct pl_hsm *hsm)
     return pl_err_code(e) == PL_E_NO_MEMORY ? e : PL_OK;
 }
 
-pl_err pl_losses_store(struct pl_hsm *hsm, struct pl_span text)
+static pl_err store_record(struct pl_hsm *hsm, const char *name, struct pl_span text)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {.name = RECORD};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
+    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
     if (pl_payload_file(cell.value.payload, PL_STORE_KEY).n)
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "a key is called " RECORD);
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "a key is called %s", name);
     PL_TRY(pl_bundle_put(&b, reg.crypto, pl_store_row(PL_STORE_LABELS)->suffix, text));
     PL_TRY(pl_bundle_write(&payload, &b));
-    PL_TRY(pl_entropy(next.id, sizeof(next.id)));
-    memcpy(next.maker, reg.by.maker, sizeof(next.maker));
-    next.payload = pl_wr_span(&payload);
-    return pl_register_swap(&reg, &cell, &next);
+    cell.committed &= pl_register_is_maker(&reg.by, cell.value.maker); /* the maker counts too */
+    return pl_memo_store(&reg, &cell, pl_wr_span(&payload));
+}
+
+pl_err pl_losses_read(struct pl_losses *out, struct pl_hsm *hsm)
+{
+    return read_record(out, hsm, RECORD);
+}
+
+pl_err pl_losses_store(struct pl_hsm *hsm, struct pl_span text)
+{
+    return store_record(hsm, RECORD, text);
+}
+
+/* ---- The signed report ----------------------------------------------------------------------- */
+
+pl_err pl_losses_store_signed(struct pl_hsm *hsm, struct pl_span text)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    char name[PL_POLICY_NAME + 1];
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_restore_group_name(name, c, text));
+    return store_record(hsm, name, text);
+}
+
+pl_err pl_losses_read_signed(struct pl_losses *out, struct pl_hsm *hsm,
+                             const struct pl_api_team_group *group)
+{
+    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
+    struct pl_wr kept PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LOSSES_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_crypto_new(&c));
+    if (hsm->folder && pl_followed_path(path, hsm->folder, group) == PL_OK &&
+        pl_file_read(&kept, path, PL_LOSSES_BYTES) == PL_OK &&
+        pl_restore_group_covers(group, c, pl_wr_span(&kept)))
+        return pl_losses_parse(out, pl_wr_span(&kept));
+    PL_TRY(read_record(out, hsm, group->name));
+    if (!pl_restore_group_covers(group, c, pl_wr_span(&out->text)))
+        pl_losses_free(out);
+    return PL_OK;
+}
+
+pl_err pl_losses_acknowledge(struct pl_hsm *hsm, const char *group)
+{
+    const struct pl_roster_member *self = pl_anchor_member(hsm->anchor, hsm->app);
+    char name[PL_HSM_NAME_MAX + 1];
+    PL_REQUIRE(self, TEAM_MEMBER);
+    (void)snprintf(name, sizeof(name), PL_FOLLOWED_RECORD "%s", self->name);
+    return store_record(hsm, name, pl_span_str(group));
+}
+
+bool pl_losses_include(const struct pl_api_loss_report *m, const struct pl_api_loss_item *item)
+{
+    for (size_t i = 0; i < m->items.n; i++) {
+        const struct pl_api_loss_item *listed = &m->items.v[i];
+        if (listed->path == item->path && listed->first <= item->first &&
+            listed->last >= item->last && strcmp(listed->name, item->name) == 0 &&
+            strcmp(listed->kind, item->kind) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool only_adds(const struct pl_api_loss_report *m, const struct pl_api_loss_report *to)
+{
+    bool kept = m->backup == to->backup && m->has_backup == to->has_backup && m->date == to->date &&
+                m->renumber == to->renumber && m->serial == to->serial && m->keys == to->keys &&
+                m->secrets == to->secrets && m->disks == to->disks && m->unread == to->unread &&
+                m->omitted >= to->omitted;
+    for (size_t i = 0; kept && i < to->items.n; i++)
+        kept = pl_losses_include(m, &to->items.v[i]);
+    return kept;
+}
+
+/* Signers add the losses that only they know to RECORD, which counts while it has all that the
+ * quorum has signed. */
+static pl_err read_confirmed(struct pl_losses *out, struct pl_hsm *hsm,
+                             const struct pl_api_team_group *group)
+{
+    struct pl_losses covered PL_CLEANUP(pl_losses_free) = {0};
+    PL_TRY(pl_losses_read(out, hsm));
+    PL_TRY(group ? pl_losses_read_signed(&covered, hsm, group) : PL_OK);
+    if (!group || only_adds(&out->m, &covered.m))
+        return PL_OK;
+    pl_losses_free(out);
+    *out = covered;
+    covered = (struct pl_losses){0};
+    return PL_OK;
 }
 
 /* ---- What a pl_hsm remembers ----------------------------------------------------------------- */
@@ -162,7 +249,7 @@ static pl_err recall(const struct pl_losses **out, struct pl_hsm *hsm)
         *out = &known->report;
         return PL_OK;
     }
-    PL_TRY(pl_losses_read(&report, hsm));
+    PL_TRY(read_confirmed(&report, hsm, pl_restore_group(roster)));
     if (!known || !pl_span_eq(pl_wr_span(&known->report.text), pl_wr_span(&report.text))) {
         known = calloc(1, sizeof(*known));
         PL_REQUIRE(known, NO_MEMORY);
@@ -183,7 +270,8 @@ const struct pl_losses *pl_losses_confirmed(struct pl_hsm *hsm)
     return l->m.serial <= roster_of(hsm)->m.serial ? l : NULL;
 }
 
-/* One administrator can write the record, so its time counts only up to the signed roster's. */
+/* An earlier release's report is not signed, so its time counts only up to the roster's. That time
+ * also stands in for a signed report that somebody has removed. */
 pl_err pl_kv_renumber_time(int64_t *out_s, const struct pl_kv_entry *entry)
 {
     const struct pl_losses *l;
@@ -192,6 +280,8 @@ pl_err pl_kv_renumber_time(int64_t *out_s, const struct pl_kv_entry *entry)
     if (l && l->m.has_renumber) {
         const int64_t signed_s = roster_of(entry->hsm)->m.date;
         *out_s = l->m.renumber < signed_s ? l->m.renumber : signed_s;
+    } else if (l && !l->text.n && pl_restore_group(roster_of(entry->hsm))) {
+        *out_s = roster_of(entry->hsm)->m.date;
     }
     return PL_OK;
 }
@@ -236,8 +326,8 @@ pl_err pl_losses_say(pl_err e, const struct pl_losses *l, const struct pl_api_lo
                           item->name, item->first == item->last ? "was" : "were", date);
 }
 
-/* The report cannot name what only the lost vaults knew, and one administrator can change it. The
- * signed roster therefore decides. A path whose removal is still recorded was not lost. */
+/* The report cannot name what only the lost vaults knew, so the roster decides.
+ * A path whose removal is still recorded was not lost. */
 static pl_err check_unused(const struct pl_kv_entry *entry, const struct pl_losses *l)
 {
     char date[PL_TIME_LEN + 1];

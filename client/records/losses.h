@@ -13,6 +13,8 @@
 #define PL_LOSS_OWNERS    "owners"   /* `last` keys of an application's data owners remain */
 #define PL_LOSS_RENAMED   "renamed"  /* another key has its name; it is tracked with this suffix: */
 #define PL_RENAMED_SUFFIX "@restored"
+/* Of a key that has given its name back to a restored one. */
+#define PL_DISPLACED_SUFFIX "@displaced"
 
 enum { PL_LOSSES_BYTES = 64 * 1024, PL_LOSSES_ITEMS = 1024 };
 
@@ -29,6 +31,16 @@ PL_CHECKED pl_err pl_losses_parse(struct pl_losses *out, struct pl_span text);
 /* Reads the record, whose report may still await its roster. Free a zeroed *out in any case. */
 PL_CHECKED pl_err pl_losses_read(struct pl_losses *out, struct pl_hsm *hsm);
 PL_CHECKED pl_err pl_losses_store(struct pl_hsm *hsm, struct pl_span text);
+/* Stores a report in the record that is named by its digest; see followers.h. */
+PL_CHECKED pl_err pl_losses_store_signed(struct pl_hsm *hsm, struct pl_span text);
+/* Reads the report that the group covers, from the folder or the records. A zeroed *out stays empty
+ * if neither has it. Free it in any case. */
+PL_CHECKED pl_err pl_losses_read_signed(struct pl_losses *out, struct pl_hsm *hsm,
+                                        const struct pl_api_team_group *group);
+/* Records that the caller has followed the restore with this group. */
+PL_CHECKED pl_err pl_losses_acknowledge(struct pl_hsm *hsm, const char *group);
+/* Whether the report has this loss already. */
+bool pl_losses_include(const struct pl_api_loss_report *m, const struct pl_api_loss_item *item);
 /* The report of the last confirmed restore, which lives as long as `hsm`. NULL if there is none, or
  * if it cannot be read. It blocks once for each roster, and may change the thread's detail. */
 const struct pl_losses *pl_losses_confirmed(struct pl_hsm *hsm);

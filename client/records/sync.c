@@ -388,7 +388,8 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     /* If another key fails to lift the pins, pins of its own would leave the name disputed. So it
      * gets those with the next write. */
     const bool replaces = leaves_pinned_key(r, next.payload);
-    r->cell.pinning = replaces ? PL_PIN_AT_PINS : PL_PIN_AT_HOLDERS;
+    const bool waits = r->reg.by.awaiting && !r->pins_restored;
+    r->cell.pinning = replaces || waits ? PL_PIN_AT_PINS : PL_PIN_AT_HOLDERS;
     const pl_err e = swap(r, &next);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && pl_sync_follow(r) == PL_OK)
         return pl_sync_overtaken(r);

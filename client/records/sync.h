@@ -89,6 +89,8 @@ struct pl_sync_order {
     bool fills; /* as an administrator: pl_register_fill() */
     bool accept_loss;
     bool confirms_restore;
+    /* A pin is final, so none is added while a restore is awaited, until its review sets this. */
+    bool pins_restored;
     bool dry_run;     /* write to no vault */
     bool only_listed; /* do not look for files that have changed */
     bool values;      /* also the split keys that hold the values of pleiad/kv.h */
@@ -101,6 +103,7 @@ struct pl_sync_order {
     /* Set by the caller: no record is written only to pin it at a successor that awaits its copy.
      */
     bool before_repair;
+    _Atomic bool unfinished; /* a name was busy, or has failed for a reason that may pass */
 };
 /* Pulls the records that have changed, and uploads the files that have. It goes on after a key has
  * failed, and returns the first error. */

@@ -37,9 +37,18 @@ static void pass_free(struct pass **s)
     free(*s);
 }
 
+static void note_skipped(struct pass *s, pl_err e)
+{
+    if (e == PL_OK)
+        return;
+    s->skipped = true;
+    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || pl_err_may_pass(e))
+        s->order->unfinished = true;
+}
+
 static void note(struct pass *s, pl_err e)
 {
-    s->skipped |= e != PL_OK;
+    note_skipped(s, e);
     if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || s->failure)
         return;
     s->failure = e;
@@ -95,6 +104,7 @@ static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
     PL_TRY(pl_store_path(path, s->cache.folder, name, PL_STORE_KEY));
     PL_TRY(pl_sync_open_in(out, s->hsm, &s->cache, name, PATIENCE_MS));
     (*out)->reg.accept_loss = s->order->accept_loss;
+    (*out)->pins_restored = s->order->pins_restored;
     return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
 }
 
@@ -159,7 +169,8 @@ static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *list
 static pl_err upload(struct pass *s, struct pl_sync *r)
 {
     /* The review of a restore may yet replace this folder's descriptor, and a pin is final. */
-    const bool pins = s->order->fills && !s->order->confirms_restore && pl_sync_needs_pins(r);
+    const bool may_pin = r->reg.by.awaiting ? r->pins_restored : !s->order->confirms_restore;
+    const bool pins = s->order->fills && may_pin && pl_sync_needs_pins(r);
     if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
         return PL_OK;
     PL_TRY(pl_sync_keep(r));
@@ -189,10 +200,8 @@ static pl_err sync_listed(void *arg, struct pl_register *reg, size_t item)
 {
     struct pass *s = arg;
     const pl_err e = sync_name(s, reg, s->listing.name[item]->name);
-    if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
-        return e;
-    s->skipped = true;
-    return PL_OK;
+    note_skipped(s, e);
+    return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
 }
 
 static void sync_names(struct pass *s)

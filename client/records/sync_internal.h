@@ -48,10 +48,11 @@ struct pl_sync {
     bool removing;  /* a missing descriptor is not restored */
     bool overruled; /* the files follow the pins, and the newest value does not */
     bool held, deferred;
-    bool restricts;   /* pl_sync_restrict() by an administrator */
-    bool overrides;   /* and it has waited for a creator's lease */
-    bool interleaved; /* another desk has written between two writes of this handle */
-    uint64_t written; /* the version of its last write; 0: none */
+    bool pins_restored; /* as in struct pl_sync_order */
+    bool restricts;     /* pl_sync_restrict() by an administrator */
+    bool overrides;     /* and it has waited for a creator's lease */
+    bool interleaved;   /* another desk has written between two writes of this handle */
+    uint64_t written;   /* the version of its last write; 0: none */
     int64_t renewed_s;
     pl_err failure; /* of pl_sync_keep(); NULL: none */
     char detail[PL_DETAIL_SIZE];
@@ -70,14 +71,22 @@ PL_CHECKED pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r);
 PL_CHECKED pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
                                    const struct pl_bundle *next, bool other_key);
 
+/* ---- sync_restored.c ------------------------------------------------------------------------- */
+
+/* Whether the folder may know more than the records, because it has yet to follow a restore. */
+bool pl_sync_predates_restore(const struct pl_sync *r);
+/* Whether the caller is an administrator of a team that awaits a restore. */
+bool pl_sync_is_restoring(const struct pl_sync *r);
+/* If the folder predates a restore, gives `next` what its files know beyond that. */
+PL_CHECKED pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
+                                     const struct pl_bundle *local);
+/* Gives the folder's wanted state what `other` knows beyond it. */
+PL_CHECKED pl_err pl_sync_take_later(struct pl_sync *r, const struct pl_bundle *other);
+/* Whether a restore has taken the name from this key, which is tracked instead. */
+bool pl_sync_is_displaced(const struct pl_sync *r, struct pl_span descriptor);
+
 /* ---- sync_trust.c ---------------------------------------------------------------------------- */
 
-/* While a restore is awaited, the record of a key whose vaults were all lost is from some member's
- * folder, and may lack a freeze or deletion. The first says whether an administrator's files have
- * one. The second gives it to `next`, unless that shows a later unfreeze. */
-bool pl_sync_has_lost_freeze(const struct pl_sync *r, const struct pl_bundle *local);
-PL_CHECKED pl_err pl_sync_keep_freeze(struct pl_bundle *next, const struct pl_sync *r,
-                                      const struct pl_bundle *local);
 /* Checks a descriptor against the anchor and the record's name. */
 PL_CHECKED pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor);
 /* Asks the key's vaults. PL_TRUE if it is deleted or destroyed, or the caller has no right to it.

@@ -1,6 +1,11 @@
 /* The functions of pleiad/key.h that use a team's records, and keys that follow theirs. */
+#include "client/holds/holds.h"
+#include "client/records/followers.h"
+#include "client/records/losses.h"
 #include "client/records/sync_internal.h"
+#include "client/vault_list/team.h"
 #include "pleiad/team.h"
+#include "private/aftermath.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -66,12 +71,49 @@ static pl_err sync_record(struct pl_sync *r)
     return known && r->displaced ? pl_sync_overtaken(r) : PL_OK;
 }
 
+/* A name that fails for good has a problem of its own in the status, and does not hold this up. */
+static pl_err follow_restore(struct pl_hsm *hsm, const struct pl_anchor *anchor)
+{
+    struct pl_losses report PL_CLEANUP(pl_losses_free) = {0};
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    const struct pl_api_team_group *group = pl_restore_group(roster);
+    const struct pl_roster_member *self = pl_anchor_member(anchor, hsm->app);
+    char path[PL_HSM_PATH_SIZE];
+    if (!self || !pl_register_exists(hsm) || !pl_folder_must_follow(hsm->folder, anchor))
+        return PL_OK;
+    PL_TRY(pl_hsm_spread_holds(hsm));
+    struct pl_sync_order order = {0};
+    const pl_err e = pl_sync_all(hsm, &order);
+    PL_TRY(e != PL_OK && pl_err_may_pass(e) ? e : PL_OK);
+    PL_REQUIRE(!order.unfinished, DESCRIPTOR_BUSY); /* a repair may have a key's lease */
+    PL_TRY(pl_losses_read_signed(&report, hsm, group));
+    if (pl_roster_in_group(roster, self, pl_span_str(group->name)))
+        PL_TRY(pl_losses_acknowledge(hsm, group->name));
+    PL_TRY(pl_followed_path(path, hsm->folder, group));
+    /* A read-only folder caches no records, so it has nothing to give a second time. */
+    (void)!pl_file_write(path, pl_wr_span(&report.text), 0600, PL_FILE_REPLACE);
+    return PL_OK;
+}
+
+pl_err pl_hsm_follow_restore(struct pl_hsm *hsm, uint64_t *serial)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    const struct pl_roster *roster = anchor ? pl_anchor_roster(anchor) : NULL;
+    if (!roster || roster->m.serial == *serial)
+        return PL_OK;
+    pl_hsm_enter();
+    PL_TRY(follow_restore(hsm, anchor));
+    *serial = roster->m.serial;
+    return PL_OK;
+}
+
 pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
 {
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     if (pl_sync_has_cache(hsm))
         pl_hsm_refresh(hsm);
+    (void)!pl_hsm_follow_restore(hsm, &(uint64_t){0}); /* the status shows a failure */
     PL_TRY(pl_sync_all(
         hsm, &(struct pl_sync_order){.only_listed = hsm->records_synced, .steps = steps}));
     hsm->records_synced = true;

@@ -63,7 +63,7 @@ static pl_err next_files(struct pl_bundle *out, const struct pl_sync *r, const s
     const bool merges = pl_bundle_file(&s->next, PL_STORE_KEY) && !other_key &&
                         key_in(&s->local).n && agree(&r->cached.bundle, &s->local, PL_STORE_KEY);
     PL_TRY(merges ? merge(out, r, s) : PL_OK);
-    return pl_sync_keep_freeze(out, r, &s->local);
+    return pl_sync_keep_later(out, r, &s->local);
 }
 
 static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
@@ -141,12 +141,29 @@ static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
     return PL_OK;
 }
 
+/* The folder has a higher version of the record than the vaults. Until a restore is confirmed, its
+ * files become the team's. Afterwards the team has moved on, and takes only its wanted state. */
+static pl_err follow_older(struct pl_sync *r, const struct sides *s, enum pl_kinship kin)
+{
+    if (!r->cell.newest)
+        return rolled_back(r, s);
+    r->lacking = r->reg.accept_loss || (pl_sync_is_restoring(r) && kin == PL_KIN_SAME);
+    if (r->lacking)
+        return pl_sync_is_restoring(r) ? pl_sync_take_later(r, &s->next) : PL_OK;
+    const bool is_chosen =
+        !r->reg.by.awaiting || (pl_sync_is_restoring(r) && r->cell.pins.state == PL_PINS_AGREE);
+    return kin != PL_KIN_NONE && is_chosen && pl_sync_predates_restore(r)
+               ? install(r, s, pl_kin_is_reshared(kin))
+               : rolled_back(r, s);
+}
+
 /* Both have a key. */
 static pl_err follow_key(struct pl_sync *r, const struct sides *s, bool older)
 {
     const enum pl_kinship kin = pl_kinship_of(key_in(&s->local), key_in(&s->next));
     if (!pl_kin_continues(kin) && !(kin == PL_KIN_EARLIER && r->cell.pins.state == PL_PINS_AGREE)) {
-        const enum pl_tri gone = pl_key_is_gone(r, key_in(&s->local));
+        const struct pl_span own = key_in(&s->local);
+        const enum pl_tri gone = pl_sync_is_displaced(r, own) ? PL_TRUE : pl_key_is_gone(r, own);
         if (gone == PL_TRUE && (r->cell.newest || !older))
             return install(r, s, true);
         if (!older)
@@ -154,8 +171,7 @@ static pl_err follow_key(struct pl_sync *r, const struct sides *s, bool older)
     }
     if (!older) /* a reader can have changed the secret, so the old shares are noted */
         return install(r, s, pl_kin_is_reshared(kin));
-    r->lacking = (r->reg.accept_loss || pl_sync_has_lost_freeze(r, &s->local)) && r->cell.newest;
-    return r->lacking ? PL_OK : rolled_back(r, s);
+    return follow_older(r, s, kin);
 }
 
 /* A value that was not known to be committed gives way to the newest that is. */

@@ -16,19 +16,13 @@
 
 /* ---- A bundle's wanted state ----------------------------------------------------------------- */
 
-struct parsed_wanted {
-    struct pl_api_wanted m;
-    struct pl_parsed file_memory, memory;
-};
-
-static void parsed_free(struct parsed_wanted *w)
+void pl_bundled_wanted_free(struct pl_bundled_wanted *w)
 {
     pl_parsed_free(&w->file_memory);
     pl_parsed_free(&w->memory);
 }
 
-/* Returns whether the bundle has a readable one. */
-static bool parse_wanted(struct parsed_wanted *out, const struct pl_bundle *b)
+bool pl_bundle_wanted(struct pl_bundled_wanted *out, const struct pl_bundle *b)
 {
     const struct pl_bundled *f = pl_bundle_file(b, PL_STORE_WANTED);
     struct pl_api_wanted_file file;
@@ -37,7 +31,7 @@ static bool parse_wanted(struct parsed_wanted *out, const struct pl_bundle *b)
            pl_parse(&out->memory, PL_API_wanted, &out->m, file.wanted) == PL_OK;
 }
 
-static pl_err put_wanted(struct pl_bundle *b, struct pl_crypto *c, struct pl_api_wanted m)
+pl_err pl_bundle_put_wanted(struct pl_bundle *b, struct pl_crypto *c, struct pl_api_wanted m)
 {
     struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
@@ -126,16 +120,16 @@ static void keep_known(struct pl_api_wanted *kept, struct pl_api_former_copy *fo
 static pl_err put_harmless(struct pl_bundle *b, struct pl_crypto *c, const struct pl_api_wanted *m,
                            const struct pl_bundle *local)
 {
-    struct parsed_wanted known PL_CLEANUP(parsed_free) = {0};
+    struct pl_bundled_wanted known PL_CLEANUP(pl_bundled_wanted_free) = {0};
     struct pl_api_wanted kept = harmless_wanted(m);
-    if (!local || !parse_wanted(&known, local) || memcmp(known.m.id, m->id, sizeof(m->id)) != 0)
-        return put_wanted(b, c, kept);
+    if (!local || !pl_bundle_wanted(&known, local) || memcmp(known.m.id, m->id, sizeof(m->id)) != 0)
+        return pl_bundle_put_wanted(b, c, kept);
     struct pl_api_former_copy *formers PL_CLEANUP(pl_heap_cleanup) =
         calloc(known.m.formers.n + 1, sizeof(*formers));
     PL_REQUIRE(formers, NO_MEMORY);
     kept.min_version = known_min_version(m, &known.m, local);
     keep_known(&kept, formers, m, &known.m);
-    return put_wanted(b, c, kept);
+    return pl_bundle_put_wanted(b, c, kept);
 }
 
 /* A name of an application's has never been anybody else's, and the loop checks that former shares
@@ -164,7 +158,7 @@ static struct pl_bundled *find_deleting(const struct pl_bundle *b, const struct 
 
 pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct pl_bundle *local)
 {
-    struct parsed_wanted wanted PL_CLEANUP(parsed_free) = {0};
+    struct pl_bundled_wanted wanted PL_CLEANUP(pl_bundled_wanted_free) = {0};
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_HAND_OVER));
     pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_REPLICATE));
     for (struct pl_bundled *f; (f = find_deleting(b, local));) {
@@ -175,7 +169,7 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c, const struct
         pl_bundle_remove(b, f);
         PL_TRY(pl_bundle_put(b, c, suffix, pl_wr_span(&bytes)));
     }
-    if (!parse_wanted(&wanted, b) || put_harmless(b, c, &wanted.m, local) != PL_OK)
+    if (!pl_bundle_wanted(&wanted, b) || put_harmless(b, c, &wanted.m, local) != PL_OK)
         pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_WANTED));
     return PL_OK;
 }
@@ -186,59 +180,6 @@ void pl_bundle_keep_lasting(struct pl_bundle *b)
     for (size_t i = b->n; i-- > 0;)
         if (strncmp(b->file[i].suffix, "key.", strlen("key.")) == 0)
             pl_bundle_remove(b, &b->file[i]);
-}
-
-/* ---- Records from after the loss of a key's vaults ------------------------------------------- */
-
-static bool is_stopped(const struct pl_api_wanted *m)
-{
-    return has_state(m, "freeze") || is_removed(m);
-}
-
-/* A key is often frozen before its deletion, and that freeze must not replace the deletion. */
-static bool prevails(const struct pl_api_wanted *theirs, const struct pl_api_wanted *own)
-{
-    if (is_removed(theirs) || (is_stopped(theirs) && !is_removed(own)))
-        return true;
-    return (is_stopped(theirs) || has_state(theirs, "unfreeze")) && pl_wanted_is_later(theirs, own);
-}
-
-/* Whether the folder has stopped the key of `b`, and none of its vaults is left to show that. */
-static bool has_lost_freeze(struct parsed_wanted *out, const struct pl_sync *r,
-                            const struct pl_bundle *local, const struct pl_bundle *b)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
-    if (!r->reg.by.awaiting || !r->reg.by.admin || !key || !parse_wanted(out, local) ||
-        !is_stopped(&out->m) || pl_descriptor_read(&d, NULL, pl_wr_span(&key->bytes)) != PL_OK)
-        return false;
-    for (size_t i = 0; i < d.m.vaults.n; i++)
-        if (pl_roster_vault(pl_anchor_roster(r->reg.anchor), d.m.vaults.v[i].vault_id))
-            return false;
-    return memcmp(out->m.id, pl_wanted_id(&d), sizeof(out->m.id)) == 0;
-}
-
-bool pl_sync_has_lost_freeze(const struct pl_sync *r, const struct pl_bundle *local)
-{
-    struct parsed_wanted own PL_CLEANUP(parsed_free) = {0};
-    return has_lost_freeze(&own, r, local, local);
-}
-
-pl_err pl_sync_keep_freeze(struct pl_bundle *next, const struct pl_sync *r,
-                           const struct pl_bundle *local)
-{
-    struct parsed_wanted own PL_CLEANUP(parsed_free) = {0};
-    struct parsed_wanted theirs PL_CLEANUP(parsed_free) = {0};
-    if (!has_lost_freeze(&own, r, local, next))
-        return PL_OK;
-    if (!parse_wanted(&theirs, next) || memcmp(theirs.m.id, own.m.id, sizeof(own.m.id)) != 0)
-        return put_wanted(next, r->reg.crypto, own.m);
-    if (prevails(&theirs.m, &own.m))
-        return PL_OK;
-    theirs.m.has_state = true;
-    theirs.m.state = own.m.state;
-    theirs.m.state_due = own.m.state_due;
-    return put_wanted(next, r->reg.crypto, theirs.m);
 }
 
 /* ---- Descriptors ----------------------------------------------------------------------------- */

@@ -169,6 +169,18 @@ static pl_err keep_record(const struct pl_wanted *w)
     return w->urgent && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
 }
 
+/* The serial orders the decisions that different folders remember after a restore. Rotations and
+ * repairs do not count, or they would make an outdated folder look like the latest. */
+static bool is_new_decision(struct pl_span was, struct pl_span is)
+{
+    static const char *const decided[] = {"change", "min_version", "state", "state_due"};
+    for (size_t i = 0; i < sizeof(decided) / sizeof(*decided); i++)
+        if (!pl_span_eq(pl_json_member(was, decided[i]), pl_json_member(is, decided[i])))
+            return true;
+    const struct pl_span policy = pl_json_member(was, "policy"); /* a repair notes a missing one */
+    return policy.n && !pl_span_eq(policy, pl_json_member(is, "policy"));
+}
+
 static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
 {
     struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
@@ -178,7 +190,7 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
     PL_TRY(pl_api_write_wanted(&wanted, m));
     if (pl_span_eq(pl_wr_span(&wanted), pl_wr_span(&w->written)))
         return PL_OK;
-    m->serial++;
+    m->serial += is_new_decision(pl_wr_span(&w->written), pl_wr_span(&wanted));
     wanted.n = 0;
     PL_TRY(pl_api_write_wanted(&wanted, m));
     file.wanted = pl_wr_span(&wanted);
@@ -213,9 +225,8 @@ pl_err pl_wanted_write(struct pl_wanted *w)
         m = (struct pl_api_wanted){.has_change = m.has_change, .change = m.change};
         memcpy(m.id, w->m.id, sizeof(m.id));
     }
-    /* After the loss of all vaults, nothing else shows that a restored policy was replaced. */
-    const bool remembers_policy = w->restorable && w->exists && m.has_policy;
-    if (pl_wanted_is_writable(w) && (remembers_policy || !is_empty(&m))) {
+    /* A restore needs the policy, and a serial that never starts again. */
+    if (pl_wanted_is_writable(w) && ((w->restorable && w->exists) || !is_empty(&m))) {
         PL_TRY(write_file(w, &m));
     } else if (pl_wanted_is_writable(w) && w->exists) {
         PL_TRY(keep_record(w));

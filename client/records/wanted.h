@@ -52,10 +52,21 @@ static inline bool pl_wanted_is_writable(const struct pl_wanted *w)
     return w->manages || !w->is_signed;
 }
 /* Stores w->m durably, unless it is stored already or the caller may not replace the record. A key
- * of which nothing is wanted beyond its descriptor has no file, unless a restore may need its
- * policy. */
+ * of which nothing is wanted beyond its descriptor has no file, unless a restore may need it. */
 PL_CHECKED pl_err pl_wanted_write(struct pl_wanted *w);
 void pl_wanted_free(struct pl_wanted *w);
+
+/* sync_trust.c: the wanted state among the files of a team's record. */
+struct pl_bundle;
+struct pl_bundled_wanted {
+    struct pl_api_wanted m;
+    struct pl_parsed file_memory, memory;
+};
+void pl_bundled_wanted_free(struct pl_bundled_wanted *w);
+/* Returns whether the bundle has a readable one. Free a zeroed *out in any case. */
+bool pl_bundle_wanted(struct pl_bundled_wanted *out, const struct pl_bundle *b);
+PL_CHECKED pl_err pl_bundle_put_wanted(struct pl_bundle *b, struct pl_crypto *c,
+                                       struct pl_api_wanted m);
 
 /* What the change of policy notes of the key at this vault; NULL: nothing. */
 const struct pl_api_change_vault *pl_change_noted(const struct pl_api_change_journal *m,
@@ -65,16 +76,17 @@ bool pl_change_replaces(const struct pl_api_change_journal *m,
                         const struct pl_api_change_vault *noted, uint64_t policy_version,
                         const uint8_t common_sha256[static 32]);
 
-/* Released programs refuse further fields and files but keep the serial, which nothing reads. The
+/* Released programs refuse further fields and files but keep the serial without reading it. The
  * derived versions are therefore stored in its high bits. */
 struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m);
 void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived);
-/* Whether `m` has counted more changes. The count starts again if the file is removed. */
+/* Whether `m` has counted more decisions. The counter wraps, so it is compared as in RFC 1982. */
 static inline bool pl_wanted_is_later(const struct pl_api_wanted *m,
                                       const struct pl_api_wanted *than)
 {
-    const unsigned counts = 1U << PL_WANTED_COUNTER_BITS;
-    return m->serial % counts > than->serial % counts;
+    const unsigned counts = 1U << (PL_WANTED_COUNTER_BITS - 1);
+    const uint64_t ahead = (m->serial - than->serial) % counts;
+    return ahead > 0 && ahead < counts / 2;
 }
 
 #endif

@@ -1,4 +1,5 @@
 /* The paths of a folder's files, by the name of their key. */
+#include "client/store/stored.h"
 #include "client/store/app_names.h"
 
 #include <errno.h>
@@ -144,14 +145,28 @@ pl_err pl_hsm_folder_new_key(char out[PL_HSM_PATH_SIZE], const char *folder, con
     return pl_store_create(folder, false);
 }
 
-pl_err pl_store_write(const char *folder, const char *name, const char *suffix,
-                      const uint8_t *kept_digest, struct pl_span contents)
+static pl_err path_of(char out[static PL_HSM_PATH_SIZE], const char *folder, const char *name,
+                      const char *suffix, const uint8_t *kept_digest)
 {
-    char own[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE], kept[PL_SUFFIX_SIZE] = ".kept-";
+    char own[PL_HSM_PATH_SIZE], kept[PL_SUFFIX_SIZE] = ".kept-";
     if (kept_digest)
         pl_hex(kept + strlen(kept), pl_span(kept_digest, PL_STORE_ID_BYTES));
     PL_TRY(pl_hsm_folder_file(own, folder, name, suffix));
-    PL_TRY(pl_hsm_join(path, own, kept_digest ? kept : ""));
+    return pl_hsm_join(out, own, kept_digest ? kept : "");
+}
+
+bool pl_store_has_kept(const char *folder, const char *name, const char *suffix,
+                       const uint8_t *digest)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return path_of(path, folder, name, suffix, digest) == PL_OK && pl_file_there(path);
+}
+
+pl_err pl_store_write(const char *folder, const char *name, const char *suffix,
+                      const uint8_t *kept_digest, struct pl_span contents)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(path_of(path, folder, name, suffix, kept_digest));
     const unsigned mode = pl_store_row(pl_store_kind_of(suffix))->mode;
     return pl_hsm_explain(pl_file_write(path, contents, mode, PL_FILE_REPLACE), "%s", path);
 }

@@ -28,4 +28,8 @@ PL_CHECKED pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text);
 PL_CHECKED pl_err pl_stored_confirm(const struct pl_stored *s);
 void pl_stored_close(struct pl_stored *s);
 
+/* Whether pl_store_write() has set a file with this digest aside. */
+bool pl_store_has_kept(const char *folder, const char *name, const char *suffix,
+                       const uint8_t *digest);
+
 #endif

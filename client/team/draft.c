@@ -1,5 +1,6 @@
 /* The draft of a team's next roster. */
 #include "client/approvals/roster_request.h"
+#include "client/records/followers.h"
 #include "client/team/builds.h"
 #include "client/team/documents.h"
 #include "client/custodians/custodian.h"
@@ -601,6 +602,21 @@ static pl_err change_restored(struct pl_team *team, const struct pl_team_change 
     return PL_OK;
 }
 
+static pl_err add_report(struct pl_team *team, struct pl_span report)
+{
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    struct pl_roster_draft *d = team->draft;
+    char group[PL_POLICY_NAME + 1];
+    for (size_t g = d->m.groups.n; g-- > 0;)
+        if (pl_is_restore_group(d->group[g].name))
+            PL_TRY(remove_group(d, d->group[g].name, NULL));
+    PL_TRY(pl_restore_group_name(group, team->app->crypto, report));
+    for (size_t i = 0; find_group(d, group) < LIST_MAX && i < now->m.members.n; i++)
+        if (pl_member_must_follow(now, i) && find_member(d, now->member[i].name) < d->m.members.n)
+            PL_TRY(join_group(d, group, now->member[i].name));
+    return add_document(d, report);
+}
+
 static pl_err change_restore(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_roster_draft *d = team->draft;
@@ -608,10 +624,9 @@ static pl_err change_restore(struct pl_team *team, const struct pl_team_change *
     if (!c->restores && !c->losses)
         return PL_OK;
     PL_TRY(change_restored(team, c));
-    PL_TRY(c->losses ? add_document(d, pl_span_str(c->losses)) : PL_OK);
-    return find_group(d, PL_GROUP_AWAITING) < d->m.groups.n
-               ? remove_group(d, PL_GROUP_AWAITING, NULL)
-               : PL_OK;
+    if (find_group(d, PL_GROUP_AWAITING) < d->m.groups.n)
+        PL_TRY(remove_group(d, PL_GROUP_AWAITING, NULL));
+    return c->losses ? add_report(team, pl_span_str(c->losses)) : PL_OK;
 }
 
 static pl_err change_numbers(struct pl_api_roster *m, const struct pl_team_change *c)

@@ -351,7 +351,6 @@ pl_err pl_team_give_holds(const struct pl_team *team, const char *backup)
         return PL_OK;
     PL_TRY(pl_hold_set_open(&set, from, now));
     PL_TRY(pl_hold_set_read(&set, from.app->crypto, backup));
-    for (size_t i = 0; backup && i < set.n; i++)
-        pl_hold_keep(from.folder, set.at[i]);
+    pl_hold_set_keep(&set, backup ? from.folder : NULL);
     return set.n || now->manifest.kept.n ? pl_hold_set_exchange(&set, from) : PL_OK;
 }

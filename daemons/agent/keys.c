@@ -226,6 +226,8 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
     if (listing && was_denied(name, stamp))
         return PL_OK;
     const pl_err e = load(out, name);
+    /* A failed call reads the record, which removes the file of a key that was given up. */
+    PL_REQUIRE(pl_err_code(e) != PL_E_RESTORE_LOST || stat(path, &file) == 0, NAME_UNKNOWN);
     if (e == PL_OK || pl_err_code(e) == PL_E_DENIED)
         remember(name, *out, &file, e == PL_OK ? 0 : stamp);
     return e;

@@ -1,10 +1,11 @@
 /* The agent's handle on the constellation. A pl_hsm follows the vault list by itself, but keeps its
  * anchor, roots and credentials, so a thread replaces it: on request, when no vault answered, and
  * every hour. Calls in flight finish on the old handle, and it stays in use if a new one cannot be
- * opened. */
+ * opened. The same thread has the agent follow a restore. */
 #include "daemons/agent/internal.h"
 #include "pleiad/access.h"
 #include "pleiad/restore.h"
+#include "private/aftermath.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -12,7 +13,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { RELOAD_S = 3600, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
+enum { RELOAD_S = 3600, FOLLOW_S = 5, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* orders get against a replacement */
 static struct agent_session *_Atomic current;
@@ -129,11 +130,25 @@ static pl_err open_session(const struct agent_config *config)
     return PL_OK;
 }
 
+static void await_reload(void)
+{
+    const time_t due = time(NULL) + RELOAD_S;
+    time_t pause_s = FOLLOW_S;
+    uint64_t followed = 0;
+    while (time(NULL) < due &&
+           sem_timedwait(&wake, &(struct timespec){.tv_sec = time(NULL) + pause_s}) != 0) {
+        const pl_err e = agent_sdk(pl_hsm_follow_restore(current->hsm, &followed));
+        if (e != PL_OK && pause_s == FOLLOW_S)
+            pl_event_error("restore-not-followed", agent_detail(), e);
+        pause_s = e == PL_OK ? FOLLOW_S : RETRY_MS / 1000;
+    }
+}
+
 static void *reload(void *arg)
 {
     const struct agent *agent = arg;
     for (;;) {
-        sem_timedwait(&wake, &(struct timespec){.tv_sec = time(NULL) + RELOAD_S});
+        await_reload();
         if (!running)
             return NULL;
         const pl_err e = open_session(agent->config);

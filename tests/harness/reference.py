@@ -101,6 +101,11 @@ class Reference:
             raise Failed(done.returncode, done.stderr, who)
         return json.loads(done.stdout)
 
+    def follow_restore(self):
+        """Has each folder follow a confirmed restore, as the status advises."""
+        for who in *self.admins, 'maintainer', *AGENTS:
+            self.at(who, 'status')
+
     def untrack(self, disk):
         """Removes the record of a disk, which an application of release 0.2.0 would not have written."""
         self.does('ann', 'key', 'track', disk)

@@ -56,6 +56,8 @@ const struct pl_key_health *tool_tracked_find(const struct tool *t, const struct
     for (size_t i = 0; (item = pl_health_key(h, i)); i++) {
         if (!fits(item, name))
             continue;
+        if (item->verdict == PL_VERDICT_LOST && strcmp(item->name, name) == 0)
+            return item; /* the shares that outlast it answer to its name too */
         found = item;
         fitting++;
     }

@@ -1,5 +1,6 @@
 /* pleiad constellation recover --backup, and pleiad constellation confirm. */
 #include "pleiad/restore.h"
+#include "private/aftermath.h"
 #include "tools/team/restore.h"
 #include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
@@ -60,7 +61,7 @@ const struct tool_opt tool_confirm_opts[] = {
     {.name = "backup",
      .arg = TOOL_DIR,
      .meta = "FOLDER",
-     .help = "also report as lost what only the index of the newest backup there names"},
+     .help = "take the holds of the backups there, and report what only the newest one has"},
     {.name = "force",
      .arg = TOOL_FLAG,
      .help = "confirm although a vault is down or still restoring, or a key cannot be checked"},
@@ -123,6 +124,8 @@ static int propose(struct confirmation *c)
     char *losses PL_CLEANUP(tool_text_free) = NULL;
     const char *backup = tool_text(c->t, "backup");
     pl_err e = backup ? pl_backup_index_read(&c->index, c->hsm, backup) : PL_OK;
+    if (e == PL_OK && backup)
+        e = pl_hsm_keep_holds_of(c->hsm, backup);
     if (e != PL_OK)
         return tool_use_fail(c->t, backup, e);
     e = pl_backup_review(c->hsm,

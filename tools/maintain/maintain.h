@@ -41,9 +41,12 @@ struct maintainer {
     struct chore repair, backup, verify, inventory, requests;
     /* The monotonic time at which it could again take a full burst of backups; see pass.c. */
     int64_t refilled_ms;
-    bool is_limiting;    /* it has said that backups wait for that */
-    int64_t keys_read_s; /* when the keys of waiting requests were last read */
-    bool has_requests;   /* the last inventory has shown a waiting request */
+    int64_t reserve_refilled_ms; /* the same for the further backups that restrictions may cause */
+    uint64_t restrictions;       /* pl_inventory_restrictions() of the last inventory */
+    bool has_restriction;        /* that has changed, and no backup has followed */
+    bool is_limiting;            /* it has said that backups wait for that */
+    int64_t keys_read_s;         /* when the keys of waiting requests were last read */
+    bool has_requests;           /* the last inventory has shown a waiting request */
 
     bool failing[STEPS];
     uint64_t failures[STEPS];

@@ -1,6 +1,7 @@
 /* What the maintainer does when. */
 #include "platform/platform.h"
 #include "pleiad/repair.h"
+#include "private/aftermath.h"
 #include "private/cleanup.h"
 #include "private/requests.h"
 #include "tools/approve/attend.h"
@@ -81,8 +82,12 @@ static bool take_inventory(struct maintainer *m)
     pl_err e = pl_inventory_take(&h, m->use.hsm, NULL);
     if (e == PL_OK)
         e = maintain_report_inventory(m, h);
-    if (e == PL_OK)
+    if (e == PL_OK) {
+        const uint64_t restrictions = pl_inventory_restrictions(h);
+        m->has_restriction |= restrictions != m->restrictions;
+        m->restrictions = restrictions;
         m->has_requests = pl_inventory_request(h, 0) != NULL;
+    }
     for (size_t i = 0; e == PL_OK && i < pl_inventory_summary(h)->pieces; i++)
         m->repair.wanted |= pl_inventory_summary(h)->advice[i]->repairs;
     return maintain_outcome(m, STEP_INVENTORY, e, pl_hsm_detail());
@@ -101,17 +106,25 @@ static bool attend_requests(struct maintainer *m)
     return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 
-/* Takes the backup that is due, unless there have been too many. */
+static bool allows_backup(int64_t *refilled_ms, int64_t now_ms)
+{
+    *refilled_ms = *refilled_ms < now_ms ? now_ms : *refilled_ms;
+    return *refilled_ms - now_ms <= (int64_t)(BACKUP_BURST - 1) * BACKUP_PERIOD_MS;
+}
+
+/* Takes the backup that is due, unless there have been too many. A restore would undo a restriction
+ * that waits, so those have a reserve, which new keys and versions cannot use up. */
 static bool attend_backup(struct maintainer *m)
 {
     const int64_t now_ms = pl_clock_mono_ms();
-    if (m->refilled_ms <= now_ms) {
-        m->refilled_ms = now_ms;
-        m->is_limiting = false;
-    }
-    if (m->refilled_ms - now_ms <= (int64_t)(BACKUP_BURST - 1) * BACKUP_PERIOD_MS) {
+    int64_t *refilled_ms = &m->refilled_ms;
+    m->is_limiting &= m->refilled_ms > now_ms;
+    if (m->has_restriction && !allows_backup(refilled_ms, now_ms))
+        refilled_ms = &m->reserve_refilled_ms;
+    if (allows_backup(refilled_ms, now_ms)) {
         const bool attempted = attend(m, &m->backup, 0, maintain_back_up);
-        m->refilled_ms += attempted ? BACKUP_PERIOD_MS : 0;
+        *refilled_ms += attempted ? BACKUP_PERIOD_MS : 0;
+        m->has_restriction &= m->backup.wanted;
         return attempted;
     }
     if (m->backup.wanted && !m->is_limiting)

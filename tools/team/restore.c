@@ -70,6 +70,18 @@ static void warn_of_freezes(const struct tool *t, const char *folder, struct pl_
 
 /* ---- The confirmation ------------------------------------------------------------------------ */
 
+static bool may_know_changes(const char *folder)
+{
+    static const char *const files[] = {"keys/*.key", "disks/*.key", "holds/*"};
+    char pattern[PATH_MAX];
+    glob_t found PL_CLEANUP(globfree) = {0};
+    for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
+        (void)snprintf(pattern, sizeof(pattern), "%s/%s", folder, files[i]);
+        (void)glob(pattern, i ? GLOB_APPEND : 0, NULL, &found);
+    }
+    return found.gl_pathc > 0;
+}
+
 static int review_folder(struct tool *t, const char *folder, struct pl_bytes report)
 {
     struct pl_hsm_result *lines PL_CLEANUP(pl_result_cleanup) = NULL;
@@ -84,15 +96,19 @@ static int review_folder(struct tool *t, const char *folder, struct pl_bytes rep
         tool_note(t, "the report was not compared with your folder: %s",
                   pl_error_message(e, pl_hsm_detail()));
     if (text && n)
-        fprintf(stderr, "Your folder and the vaults show further losses:\n%.*s\n", (int)n,
-                (const char *)text);
+        fprintf(stderr, "Your folder and the vaults show further losses or changes:\n%.*s\n",
+                (int)n, (const char *)text);
     if (checked || !pl_json_member(pl_span(report.p, report.n), "backup").n ||
-        !name_freezes(t, folder, NULL) || (tool_takes(t, "force") && tool_flag(t, "force")))
+        !may_know_changes(folder))
+        return -1;
+    (void)name_freezes(t, folder, NULL);
+    if (tool_takes(t, "force") && tool_flag(t, "force"))
         return -1;
     tool_fail_as(t, folder, PL_FAIL(KEYS_SOME),
-                 "nothing was signed, because the confirmation could undo these changes. Repeat "
-                 "this when all vaults answer, after `pleiad join` if their addresses are new. Or "
-                 "have another administrator run those commands, and then give --force");
+                 "nothing was signed, because the confirmation could undo changes that this folder "
+                 "knows. Repeat this when the errors above are gone, after `pleiad join` if the "
+                 "vaults' addresses are new. If they last, have another administrator repeat those "
+                 "changes, and then use `pleiad approval sign --force`");
     return TOOL_REFUSED;
 }
 

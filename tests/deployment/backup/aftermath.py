@@ -13,6 +13,7 @@ def restore(team, lost=4):
     team.recover()
     team.does('ann', 'constellation', 'confirm', *team.quorum())
     repair(team)
+    team.follow_restore()
 
 
 def repair(team):

@@ -356,6 +356,7 @@ def frozen_elsewhere():
 def taken_name():
     team = Team()
     team.create('cy', 'release')
+    public = team.does('cy', 'key', 'public', '--key', 'release')
     team.does('cy', 'constellation', 'backup', 'backups')
     team.lose(list(vaults()))
     done = team.at('agent1', 'key', 'create', '--type', 'ed25519', '--name', 'release')
@@ -363,11 +364,15 @@ def taken_name():
     done = team.at('ann', 'key', 'create', '--type', 'ed25519', '--name', 'release')
     ok('an administrator is warned', done.returncode == 0 and 'awaits a restore' in done.stderr, said(done))
     team.recover()
-    done = team.confirm()
-    ok('the quorum reads of both keys', done.returncode == 0 and 'RENAMED   release' in done.stderr, said(done))
     team.at('ann', 'repair', '--all')
+    done = team.at('ben', 'constellation', 'confirm', *team.quorum('ben'))
+    ok('the requester reads of both keys', done.returncode == 0 and 'release@displaced' in done.stderr, said(done))
+    team.at('ann', 'repair', '--all')
+    ok('the restored key has its name in every folder, and signs',
+       all(team.does(who, 'key', 'public', '--key', 'release') == public for who in team.admins) and
+       team.at('cy', 'sign', '--key', 'release', input='text').returncode == 0)
     verdicts = {item['name']: item['verdict'] for item in team.status('ben')['items']}
-    ok('the team keeps both', all(verdicts.get(name, 'lost') != 'lost' for name in ('release', 'release@restored')),
+    ok('the team keeps both', all(verdicts.get(name, 'lost') != 'lost' for name in ('release', 'release@displaced')),
        verdicts)
 
 

@@ -21,6 +21,12 @@ foreach story : ['empty', 'faulty', 'newer', 'fork', 'one_survivor', 'two_surviv
   test('restore_' + story, simulated, args: [files('leading.py'), story], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
 endforeach
+foreach story : ['participants', 'stale', 'late', 'report', 'pinned', 'lapsed', 'disk', 'disk_survivor', 'creator',
+    'creator_survivor']
+  test('backup_restrictions_' + story, simulated, args: [files('restrictions.py'), story],
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()}, suite: ['e2e', 'plain', 'long'],
+    depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 900)
+endforeach
 test('backup_contested', simulated, args: files('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)

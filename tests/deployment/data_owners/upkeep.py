@@ -1,14 +1,18 @@
 #!/usr/bin/python3
 """The team looks after its data owners' keys while the owners are offline. The argument names the story."""
 import contextlib
+import glob
 import json
 import os
 import shutil
 import sys
+import time
 
-from harness.reference import (CUSTODIANS, HOME, PLEIAD, Host, constellation, end, ok, play, read, said, until,
+from harness.reference import (CUSTODIANS, HOME, PLEIAD, Host, constellation, end, ok, play, read, said, skip, until,
                                vault_host, write)
+from harness.maintainer import Service
 from harness.parcel import copies
+from harness.simulator_control import IS_SIMULATED
 from users import V1, PasskeyUser, Provider, User, use_fake_time
 
 
@@ -188,6 +192,31 @@ def destroyed():
     done = team.confirm()
     ok('until the last grant is applied again',
        done.returncode == 0 and alice.readable() and not bob.readable(), said(done))
+
+
+def limited_backups():
+    if not IS_SIMULATED:
+        return skip('restrictions while backups are limited', 'waiting for minutes needs the simulator')
+    team = Operated()
+    alice, bob = (PasskeyUser(team, name).enrol() for name in ('alice', 'bob'))
+    team.does('ann', 'key', 'create', '--type=ed25519', '--name=release')
+    service = Service(team, '--backup=backups')
+    while 'backups are now 120 s apart' not in service.log():
+        team.does('ann', 'key', 'rotate', '--key=release')
+        time.sleep(3)
+    earlier = bob.grant
+    for what, restrict in (('a freeze', lambda: team.does('cy', 'key', 'freeze', '--key=release')),
+                           ('a hold', lambda: team.does('cy', 'team', 'suspend', 'agent1')),
+                           ("an owner's freeze", lambda: bob.decides(state='frozen'))):
+        time.sleep(10)
+        before = set(glob.glob('backups/2*'))
+        restrict()
+        time.sleep(10)
+        ok(f'{what} gets a backup despite the limit', set(glob.glob('backups/2*')) - before, service.log())
+    service.kill()
+    team.lose(list(constellation.vaults()))
+    team.restore()
+    ok("the owner's key stays frozen", alice.readable() and is_refused_everywhere(team, bob, earlier, 'frozen'))
 
 
 def restored_rival():

@@ -1,0 +1,17 @@
+/* What keeps restrictions in force through a restore; see docs/protocols/backups.md. */
+#ifndef PL_PRIVATE_AFTERMATH_H
+#define PL_PRIVATE_AFTERMATH_H
+
+#include "pleiad/inventory.h"
+
+/* A number that changes whenever a hold, or the state, policy or minimum version of a copy does.
+ * New keys and versions leave it as it is. */
+uint64_t pl_inventory_restrictions(const struct pl_health *inventory);
+/* Adds the holds of a backup, or of each backup in a folder, to the caller's folder. */
+pl_err pl_hsm_keep_holds_of(struct pl_hsm *hsm, const char *backups);
+/* If the folder has yet to follow a confirmed restore, gives the vaults its holds and wanted
+ * states, and records that. It does nothing under the roster *serial, which success updates.
+ * Blocks. */
+pl_err pl_hsm_follow_restore(struct pl_hsm *hsm, uint64_t *serial);
+
+#endif

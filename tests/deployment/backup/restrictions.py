@@ -1,0 +1,302 @@
+#!/usr/bin/python3
+"""A restore undoes no restriction that anybody in it has seen, and the status says what is left to do."""
+import glob
+import hashlib
+import json
+import os
+import re
+import shutil
+import struct
+import subprocess
+import sys
+import time
+
+from losses import Team
+from harness import holds
+from harness.constellation import holders, vaults
+from harness.desks import canonical
+from harness.reference import APP, end, ok, play, policy, read, refused, said, until, works, write
+
+
+def signs(team, key):
+    return team.at('ann', 'sign', '--key', key, input='text').returncode == 0
+
+
+def by_quorum(team, admin, *command):
+    file = team.new_name('request')
+    team.does(admin, *command, '--out', file)
+    team.does('ben' if admin == 'cy' else 'cy', 'approval', 'sign', file, '--yes', '--out', file + '.signed')
+    return team.at(admin, *command, '--approval', file + '.signed', *['--yes'] * ('destroy' in command))
+
+
+def laptop(team, admin):
+    """A folder that `pleiad dev` does not know, and so never consults."""
+    return shutil.copytree(team.folder(admin), team.new_name(admin))
+
+
+def lose_all(team):
+    team.lose(list(vaults()))
+    team.recover()
+
+
+def finish(team, *options):
+    shown = works('the restore is confirmed', team.confirm(*options))
+    team.at('ann', 'repair', '--all')
+    return shown
+
+
+def problems(team, who='ann'):
+    return '\n'.join(piece['text'] for piece in team.status(who)['advice'] if piece['status'] != 'ok')
+
+
+def ends_well(team):
+    team.follow_restore()
+    team.at('ann', 'repair', '--all')
+    works('all is well', team.at('ann', 'status'))
+
+
+def overwrite(team, name, files, *options):
+    parts = [text.encode() for file in files.items() for text in file]
+    payload = struct.pack('>Q24x', 1000) + b''.join(struct.pack('>I', len(part)) + part for part in parts)
+    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('cy'), name, *options], input=payload, check=True)
+
+
+def participants(team):
+    """The leader's folder is empty, and only the signer's knows of the changes. Its files look old."""
+    for key in 'frozen', 'narrowed', 'retired', 'rotated', 'destroyed', 'same':
+        team.create('ann', key)
+    team.does('ann', 'key', 'rotate', '--key', 'retired')
+    team.back_up()
+    cy = laptop(team, 'cy')
+    team.does(cy, 'key', 'freeze', '--key', 'frozen')
+    team.does(cy, 'key', 'disallow', '--key', 'narrowed', '--to', 'ann', '--op', 'sign')
+    team.does(cy, 'key', 'rotate', '--key', 'retired', '--min-version', '2')
+    team.does(cy, 'key', 'rotate', '--key', 'rotated', '--fresh')
+    for verb in 'delete', 'destroy':
+        command = 'key', verb, '--key', 'destroyed'
+        team.does(cy, *command, '--yes', *team.approval(cy, *command))
+    team.does(cy, 'team', 'suspend', 'agent1')
+    shutil.rmtree(team.folder('ann') + '/keys')
+    for file in glob.glob(cy + '/keys/*'):
+        os.utime(file, (0, 0))
+    lose_all(team)
+    team.does('ann', 'constellation', 'confirm', '--out', 'request')
+    shown = works('Cy approves', team.at(cy, 'approve', 'request', '--yes'))
+    for key in 'frozen', 'narrowed', 'retired', 'destroyed':
+        ok(f'the key that was {key} stays frozen', f'{key} stays frozen' in shown and not signs(team, key), shown)
+    ok('an unchanged key signs', signs(team, 'same'))
+    ok('the hold is listed', 'cy suspended agent1' in shown, shown)
+    refused('and in force', team.at('agent1', 'kv', 'list', 'secret/'), 'suspended')
+    ok('neither a signer nor a suspended agent is awaited', awaited(team) == {'ben', 'agent2', 'maintainer'},
+       problems(team))
+    shown = said(team.at('ann', 'key', 'rotate', '--key', 'rotated', '--fresh', '--json'))
+    ok('the lost number gets no second key', re.search('"version": ?3', shown), shown)
+
+
+def awaited(team):
+    found = re.search('(.*): not known to have followed', problems(team))
+    return set(found[1].split(', ')) if found else set()
+
+
+def stale(team):
+    """The leader and the signer have missed the last changes before the backup."""
+    for key in 'thawed', 'widened', 'relabelled', 'reused':
+        team.create('ann', key)
+    team.does('ann', 'key', 'split', '--name', 'secret', input='text')
+    for key in 'thawed', 'relabelled', 'secret':
+        team.does('ann', 'key', 'freeze', '--key', key)
+    team.status('ben')
+    for who in 'ann', 'ben':
+        shutil.copytree(team.folder(who) + '/keys', who + '.keys')
+    time.sleep(10)
+    for *command, key in (('unfreeze', 'thawed'), ('unfreeze', 'relabelled'), ('unfreeze', 'secret'),
+                          ('allow', '--to=ben', '--op=sign', 'widened'), ('delete', 'reused'), ('destroy', 'reused')):
+        works(f'{command[0]} {key}', by_quorum(team, 'ann', 'key', *command, '--key', key))
+    team.create('ann', 'reused')
+    team.back_up()
+    for who in 'ann', 'ben':
+        shutil.rmtree(team.folder(who) + '/keys')
+        shutil.copytree(who + '.keys', team.folder(who) + '/keys', copy_function=shutil.copy)
+    lose_all(team)
+    for note in range(4):  # This record gets a higher version than the backup's.
+        write(team.folder('ann') + '/keys/relabelled.labels', json.dumps({'note': str(note)}))
+        team.status()
+    shown = finish(team)
+    for key in 'thawed', 'widened', 'relabelled', 'reused':
+        ok(f'{key} signs', signs(team, key), shown)
+    works('the secret opens', team.at('ann', 'key', 'recover', '--key', 'secret'))
+    ends_well(team)
+
+
+def late(team):
+    """Cy, the maintainer and the agents take no part."""
+    agent = team.agent()
+    for key in 'frozen', 'narrowed':
+        team.create('ann', key)
+    agent.http('POST', '/v1/transit/keys/tokens', '{"type": "ed25519"}')
+    team.back_up()
+    cy = laptop(team, 'cy')
+    team.does(cy, 'key', 'freeze', '--key', 'frozen')
+    team.does(cy, 'key', 'disallow', '--key', 'narrowed', '--to', 'ann', '--op', 'sign')
+    team.does('maintainer', 'maintain', '--once')
+    first = agent.http('POST', '/v1/transit/keys/tokens/rotate', '{}')[1]['data']['keys']['2']['public_key']
+    lose_all(team)
+    finish(team)
+    until(lambda: 'agent1' not in awaited(team))
+    ok('a running agent follows by itself', awaited(team) == {'cy', 'agent2', 'maintainer'}, problems(team))
+    ok('the status is not well', team.at('ann', 'status').returncode == 1)
+    response = agent.http('POST', '/v1/transit/keys/tokens/rotate', '{}')
+    ok('a version that only the agent knew gets no second key',
+       response[0] == 200 and response[1]['data']['keys'].get('2', {}).get('public_key') in (first, None), response)
+    group = re.search('--group ([^ ]+)', problems(team))[1]
+    overwrite(team, 'pleiad.followed.agent2', {'labels': group})
+    ok("another member's record does not count", 'agent2' in awaited(team))
+    team.does('ann', 'team', 'remove', '--group', group, 'agent2', *team.quorum())
+    team.at('maintainer', 'maintain', '--once')
+    ok('the maintainer follows, and the quorum excuses', awaited(team) == {'cy'}, problems(team))
+    team.at('ann', 'repair', '--all')
+    ok('what the maintainer has seen is a problem',
+       'frozen, narrowed: its record has a restriction' in problems(team), problems(team))
+    team.does('ann', 'key', 'freeze', '--key', 'frozen')
+    works('which can also be dismissed', team.at('ann', 'key', 'unfreeze', '--key', 'narrowed'))
+    works('after the last folder, all is well', team.at(cy, 'status'))
+    ok('and the freeze is in force', not signs(team, 'frozen'))
+
+
+def report(team):
+    team.create('ann', 'saved')
+    team.back_up()
+    cy = laptop(team, 'cy')
+    team.create(cy, 'unsaved')
+    time.sleep(1)
+    team.does(cy, 'constellation', 'backup', 'newer')
+    lose_all(team)
+    team.does('ann', 'constellation', 'confirm', '--backup', 'newer', '--out', 'request')
+    request = json.loads(read('request'))
+    losses, = (document for document in request['policies'] if 'omitted' in document)
+    others = [document for document in request['policies'] if document is not losses]
+    for how, documents in ('changed', [{**losses, 'items': []}]), ('removed', []):
+        done = team.at('ben', 'approval', 'sign', '--yes',
+                       write(how, json.dumps({**request, 'policies': others + documents})))
+        ok(f'nobody signs if the report is {how}', done.returncode and 'report of losses' in done.stderr, said(done))
+    write('mailed', '\ufeff' + json.dumps(request, indent=1).replace('\n', '\r\n'))
+    team.does('ben', 'approval', 'sign', 'mailed', '--yes', '--out', 'signed')
+    shown = works('Ann stores another report', team.at('ann', 'constellation', 'confirm', '--out', 'unsigned'))
+    ok('which omits the loss', 'unsaved' not in shown, shown)
+    team.does('ann', 'team', 'apply', 'signed')
+    team.does('ann', 'constellation', 'confirm')
+    ok('the status has the signed one', 'LOST      unsaved' in team.at('ben', 'status').stdout)
+    overwrite(team, re.search('--group ([^ ]+)', problems(team, 'ben'))[1], {'labels': canonical(losses)[:-1]})
+    ok('its removal is a problem', 'removed the report' in problems(team, 'cy'), problems(team, 'cy'))
+    team.status('ben')
+    ok('until a folder gives it back', 'LOST      unsaved' in team.at('cy', 'status').stdout)
+    ends_well(team)
+
+
+def pinned(team):
+    """A program that pins a new key during the wait does not take the name either."""
+    team.create('ann', 'release')
+    public = team.does('ann', 'key', 'public', '--key', 'release')
+    team.back_up()
+    shutil.rmtree(team.folder('ann') + '/keys')
+    lose_all(team)
+    team.create('cy', 'release')
+    overwrite(team, 'release', {'key': read(team.folder('cy') + '/keys/release.key')}, '--pin')
+    done = team.confirm()
+    ok('nothing is confirmed', done.returncode and 'pinned to this name' in done.stderr, said(done))
+    team.does('cy', 'constellation', 'confirm', '--force', '--out', 'forced')
+    refused('nor signed', team.at('ben', 'approve', 'forced', '--yes'), 'pinned to this name')
+    works('the quorum deletes the new key', by_quorum(team, 'ann', 'key', 'delete', '--key', 'release'))
+    finish(team)
+    works('and unfreezes the restored one', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', 'release'))
+    ends_well(team)
+    ok('which has its name', team.does('cy', 'key', 'public', '--key', 'release') == public and signs(team, 'release'))
+
+
+def lapsed(team):
+    """The backup is older than a retirement, which a roster has since ended to make room."""
+    def retire(name, digest, **more):
+        hold = holds.Signer(team, 'cy').hold('build', application='billing', build=name, profile=digest, **more)
+        for vault in vaults().values():
+            holds.deliver(vault['endpoint'], hold)
+
+    def reads():
+        return team.at(APP, 'key', 'recover', '--descriptor', 'cookie.key')
+
+    team.does(APP, 'key', 'split', '--name=cookie', '--descriptor=cookie.key', '--grant', policy('secret'), input='a')
+    works('the build reads its secret', reads())
+    team.back_up()
+    for verb in 'delete', 'destroy':
+        works(verb, by_quorum(team, 'ann', 'key', verb, '--descriptor', 'cookie.key'))
+    team.does('ann', 'team', 'remove', '--policy', 'disk', 'secret', 'signing', 'encryption', *team.quorum())
+    profile = json.loads(read(policy('secret')))['profiles']['billing-v1']
+    retire('billing-v1', hashlib.sha256(canonical(profile).encode()).hexdigest(),
+           date=time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(time.time() - 31 * 24 * 3600)))
+    for number in range(64):
+        retire(f'recent-{number}', os.urandom(32).hex())
+    shown = said(team.at('ann', 'team', 'add', 'guest=' + team.join('guest'), *team.quorum()))
+    ok('the retirement lapses', 'END the old retirement of the build billing-v1' in shown, shown)
+    team.back_up('newer')
+    lose_all(team)
+    for who in team.admins:
+        shutil.rmtree(team.folder(who) + '/holds', ignore_errors=True)
+    shown = finish(team, '--backup', 'newer')
+    ok('the confirmation renews it once', shown.count('billing-v1 of billing is retired again') == 1, shown)
+    refused('the build reads nothing', reads(), 'retired')
+
+
+def disk(team, survivors=0):
+    team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', 'disk.img')
+    team.back_up()
+    team.does(APP, 'luks', 'reshare', 'disk.img')
+    if not survivors:
+        team.does('ben', 'key', 'status', '--key', 'disk.img')
+    team.lose(list(vaults())[survivors:])
+    team.recover()
+    finish(team)
+    team.follow_restore()
+    advice = problems(team)
+    ok('the status says that the disk needs its earlier descriptor', 'luks set-descriptor' in advice, advice)
+    name, earlier = re.search('(.*): its present shares.* remain as ([^,;]+)', advice).groups()
+    if 'must unfreeze' in advice:
+        works('the quorum unfreezes those shares', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', earlier))
+    team.does(APP, 'luks', 'set-descriptor', 'disk.img', *glob.glob('disk.img.token0.retired-*'))
+    team.does('ann', 'repair', '--give-up', '--key', name)
+    ends_well(team)
+    works('and the disk opens', team.at(APP, 'luks', 'open', '--test', 'disk.img'))
+
+
+def disk_survivor(team):
+    disk(team, survivors=1)
+
+
+def creator(team, survives=False):
+    """A creator retires a version after the backup. Any survivor has its record, but no copy."""
+    team.create('agent1', 'cards', 'aes256_gcm', '--replicas=3', '--policy', policy('transit'))
+    blob = team.does('agent1', 'wrap', '--key', 'cards', input='data')
+    team.does('agent1', 'key', 'rotate', '--key', 'cards')
+    team.status()
+    team.back_up()
+    team.does('agent1', 'key', 'rotate', '--key', 'cards', '--min-version', '2')
+    team.lose(list(holders('cards') if survives else vaults()))
+    team.recover()
+    shown = finish(team)
+    if survives:
+        ok('the key stays frozen', 'its creator has retired versions' in shown, shown)
+    else:
+        team.follow_restore()
+        team.at('ann', 'repair', '--all')
+        ok('the creator reports it', 'cards: its record has a restriction' in problems(team), problems(team))
+        team.does('ann', 'key', 'rotate', '--key', 'cards', '--min-version', '2')
+        team.does('ann', 'key', 'unfreeze', '--key', 'cards')
+        ends_well(team)
+    done = team.at('agent2', 'unwrap', '--key', 'cards', input=blob)
+    ok('the retired version decrypts nothing', done.returncode == 1, said(done), problems(team))
+
+
+def creator_survivor(team):
+    creator(team, survives=True)
+
+
+STORIES = participants, stale, late, report, pinned, lapsed, disk, disk_survivor, creator, creator_survivor
+play(lambda: {story.__name__: story for story in STORIES}[sys.argv[1]](Team()), end)
