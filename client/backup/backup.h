@@ -5,6 +5,7 @@
  *     instance.json        see instance.h; older backups lack it
  *     VAULT_ID.backup      a line with the signed_parts, and a line for each backup_page
  *     index, ledger        see index.c and ledger.c; older backups have neither
+ *     secrets              see secrets.c; older backups and those without KV secrets lack it
  *     needed-since         see retention.c
  */
 #ifndef PL_CLIENT_BACKUP_BACKUP_H
@@ -20,6 +21,7 @@
 
 #define PL_MANIFEST_FILE "/backup.json"
 #define PL_INDEX_FILE    "/index"
+#define PL_SECRETS_FILE "/secrets"
 #define PL_UNFINISHED    "/.unfinished" /* a backup that is being written or removed */
 enum { PL_MANIFEST_BYTES = 256 * 1024, PL_MANIFEST_FILES = 260, PL_BACKUP_REQUEST_MS = 20000 };
 
@@ -108,7 +110,7 @@ struct pl_index_draft {
     uint8_t contents[PL_VAULTS_MAX][32];
     size_t lacking, changing;     /* the items that make it incomplete; those that may yet settle */
     char example[PL_DETAIL_SIZE]; /* the first that is lacking */
-    struct pl_wr plain, ledger;   /* the caller frees them */
+    struct pl_wr plain, ledger, secrets; /* the caller frees them */
 };
 void pl_index_clear(struct pl_index_draft *index); /* before the first item */
 void pl_index_add(struct pl_index_draft *index, const struct pl_backup_item *item);
@@ -118,6 +120,9 @@ PL_CHECKED pl_err pl_index_write(struct pl_index_draft *index, const struct pl_b
 /* Once it is settled which vaults' files stay, because a ledger must not count on any other. */
 PL_CHECKED pl_err pl_index_write_ledger(struct pl_index_draft *index,
                                         const struct pl_backup_set *set, const struct pl_hsm *hsm);
+
+PL_CHECKED pl_err pl_index_write_secrets(struct pl_index_draft *index,
+                                         const struct pl_backup_set *set, const struct pl_hsm *hsm);
 
 /* What anybody can read, and so also forge. Zeroed: there is no index. */
 struct pl_index_head {
@@ -130,7 +135,10 @@ PL_CHECKED pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl
 PL_CHECKED pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set);
 PL_CHECKED pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set);
 
-enum pl_sealed_file { PL_SEALED_INDEX, PL_SEALED_LEDGER };
+/* False if the backup has the file of secrets.c, and that is damaged. A full restore ignores it. */
+bool pl_secrets_are_intact(const struct pl_backup_set *set);
+
+enum pl_sealed_file { PL_SEALED_INDEX, PL_SEALED_LEDGER, PL_SEALED_SECRETS };
 /* Decrypts one of those files. Free a zeroed *out in any case. */
 PL_CHECKED pl_err pl_sealed_read(struct pl_wr *out, struct pl_index_head *out_head,
                                  enum pl_sealed_file kind, const struct pl_backup_set *set,
@@ -160,6 +168,14 @@ void pl_ledger_end(struct pl_wr *ledger);
 /* Reads the next entry, which borrows from the ledger. False after the last; `r` is then bad unless
  * the ledger was whole. */
 bool pl_ledger_next(struct pl_saved_material *out, struct pl_rd *r);
+
+/* ---- secrets.c ------------------------------------------------------------------------------- */
+
+struct pl_value;
+void pl_secrets_add(struct pl_wr *secrets, const struct pl_value *record);
+/* Sets the name, policy and payload of *out, which borrows from `secrets`. NAME_UNKNOWN,
+ * BACKUP_DAMAGED. */
+PL_CHECKED pl_err pl_secrets_find(struct pl_value *out, struct pl_span secrets, const char *name);
 
 /* ---- folder.c: the caller has locked the folder ---------------------------------------------- */
 
@@ -197,9 +213,9 @@ enum pl_backup_grade pl_backup_open_graded(struct pl_backup_set *set,
 /* Removes the backups that this new and verified one makes unnecessary. */
 PL_CHECKED pl_err pl_backup_prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
                                   const struct pl_roster *roster, const char *backup);
-/* For a full disk. If the newest good backup verifies, this removes the backups that have expired,
- * and those of which later ones have everything. */
-PL_CHECKED pl_err pl_backup_make_room(const struct pl_backup_order *order, const struct pl_hsm *hsm,
+/* For a full disk. If the newest good backup verifies, this removes the backups that have expired
+ * both by this machine's clock and by a vault's, and those of which later ones have everything. */
+PL_CHECKED pl_err pl_backup_make_room(const struct pl_backup_order *order, struct pl_hsm *hsm,
                                       const struct pl_roster *roster);
 
 /* ---- fetch.c --------------------------------------------------------------------------------- */

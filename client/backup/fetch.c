@@ -216,6 +216,11 @@ static void add_material(void *index, const struct pl_saved_material *material)
     pl_ledger_add(&((struct pl_index_draft *)index)->ledger, material);
 }
 
+static void add_secret(void *index, const struct pl_value *record)
+{
+    pl_secrets_add(&((struct pl_index_draft *)index)->secrets, record);
+}
+
 static pl_err complete(struct fetching *f)
 {
     struct pl_index_draft *index = &f->d->index;
@@ -230,6 +235,7 @@ static pl_err complete(struct fetching *f)
                                                .awaits_reshares = attempt <= RESHARE_ATTEMPTS,
                                                .each = add_item,
                                                .material = add_material,
+                                               .guarded = add_secret,
                                                .arg = index}));
         if (!index->changing || attempt == ATTEMPTS)
             return PL_OK;

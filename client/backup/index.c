@@ -8,7 +8,8 @@
  *     for each of 64 vaults: 32 the chained digests of its batches' contents
  *     for each item: vec name, vec record, u8 class, u8 is a path, u32 version, u8 lack
  *
- * Both names end with a NUL. The ledger (ledger.c) has the same head, with its own first line. */
+ * Both names end with a NUL. The files of ledger.c and secrets.c have the same head, each with its
+ * own first line. */
 #include "client/records/register.h"
 #include "client/backup/backup.h"
 
@@ -31,7 +32,8 @@ _Static_assert(PL_VAULTS_MAX == 64, "the format has that many digests");
 static const struct {
     const char magic[sizeof(MAGIC)], *name;
 } files[] = {[PL_SEALED_INDEX] = {MAGIC, PL_INDEX_FILE},
-             [PL_SEALED_LEDGER] = {"pleiad-backup-items-1\n", "/ledger"}};
+             [PL_SEALED_LEDGER] = {"pleiad-backup-items-1\n", "/ledger"},
+             [PL_SEALED_SECRETS] = {"pleiad-backup-paths-1\n", PL_SECRETS_FILE}};
 
 static const uint8_t zero_iv[PL_GCM_IV_BYTES];
 
@@ -70,6 +72,8 @@ void pl_index_clear(struct pl_index_draft *index)
     pl_wr_zeros(&index->plain, CONTENTS_BYTES);
     pl_wr_free(&index->ledger);
     index->ledger = pl_wr_heap(INDEX_BYTES);
+    pl_wr_free(&index->secrets);
+    index->secrets = pl_wr_heap(INDEX_BYTES);
     index->lacking = index->changing = 0;
 }
 
@@ -124,6 +128,15 @@ pl_err pl_index_write_ledger(struct pl_index_draft *index, const struct pl_backu
     pl_ledger_end(&index->ledger);
     PL_TRY(pl_wr_end(&index->ledger));
     return write_sealed(PL_SEALED_LEDGER, pl_wr_span(&index->ledger), index, set, hsm);
+}
+
+pl_err pl_index_write_secrets(struct pl_index_draft *index, const struct pl_backup_set *set,
+                              const struct pl_hsm *hsm)
+{
+    PL_TRY(pl_wr_end(&index->secrets));
+    if (!index->secrets.n)
+        return PL_OK;
+    return write_sealed(PL_SEALED_SECRETS, pl_wr_span(&index->secrets), index, set, hsm);
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -194,6 +207,14 @@ pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(pl_index_peek(out, set));
     return out->vaults ? explain(read_file(&file, out, PL_SEALED_INDEX, set), set) : PL_OK;
+}
+
+bool pl_secrets_are_intact(const struct pl_backup_set *set)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_index_head head;
+    return !pl_hsm_has_file(set->path, PL_SECRETS_FILE) ||
+           read_file(&file, &head, PL_SEALED_SECRETS, set) == PL_OK;
 }
 
 static const char *read_name(struct pl_rd *r)

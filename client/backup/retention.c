@@ -49,7 +49,10 @@ struct pruning {
     struct period period[PERIODS];
     struct kept {
         enum pl_backup_grade grade; /* unreadable unless it stays */
-        enum pl_tri is_intact;
+        /* The vaults' files that verify, once `is_verified`. */
+        bool is_verified, is_damaged;
+        size_t intact;
+        uint8_t vault_id[PL_VAULTS_MAX][PL_ID_BYTES];
     } *kept;
     /* A subject and its values -> struct range. The second has only the good backups. */
     struct pl_map later[2];
@@ -69,40 +72,53 @@ static void pruning_free(struct pruning **pruning)
 
 /* ---- The vaults' files ----------------------------------------------------------------------- */
 
-/* Verifies the file of this vault, or with NULL every file that the backup has. */
-static bool is_intact(const char *path, const uint8_t *vault_id)
+/* Verifies a backup's files, at most once. The caller has verified those of the first backup. */
+static const struct kept *verified(struct pruning *p, size_t at)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
-    struct pl_backup_event event = {0};
-    if (pl_backup_open(&set, path) != PL_OK)
-        return false;
-    for (size_t i = 0; !event.error && i < (vault_id ? 1 : set.roster->m.vaults.n); i++) {
-        const uint8_t *id = vault_id ? vault_id : set.roster->m.vaults.v[i].vault_id;
-        if (vault_id || pl_backup_has_vault(path, id))
+    char path[PL_HSM_PATH_SIZE];
+    struct kept *k = &p->kept[at];
+    if (k->is_verified)
+        return k;
+    k->is_verified = true;
+    k->is_damaged = pl_backup_list_path(path, &p->folder.list, at) != PL_OK ||
+                    pl_backup_open(&set, path) != PL_OK;
+    const size_t vaults = k->is_damaged ? 0 : set.roster->m.vaults.n;
+    k->is_damaged = k->is_damaged || !pl_secrets_are_intact(&set);
+    for (size_t i = 0; i < vaults; i++) {
+        const uint8_t *id = set.roster->m.vaults.v[i].vault_id;
+        struct pl_backup_event event = {0};
+        if (!pl_backup_has_vault(path, id))
+            continue;
+        if (at != p->first)
             pl_backup_check(&event, &set, id);
+        if (event.error)
+            k->is_damaged = true;
+        else
+            memcpy(k->vault_id[k->intact++], id, PL_ID_BYTES);
     }
-    return !event.error;
+    return k;
 }
 
-/* The first backup has just been verified, but any other may have been damaged since. */
-static bool is_whole(struct pruning *p, size_t at)
+static bool is_whole(struct pruning *p, size_t at) { return !verified(p, at)->is_damaged; }
+
+static bool has_intact_file(struct pruning *p, size_t at, const uint8_t *vault_id)
 {
     char path[PL_HSM_PATH_SIZE];
-    enum pl_tri *known = &p->kept[at].is_intact;
-    if (at != p->first && *known == PL_UNKNOWN)
-        *known = pl_backup_list_path(path, &p->folder.list, at) == PL_OK && is_intact(path, NULL)
-                     ? PL_TRUE
-                     : PL_FALSE;
-    return at == p->first || *known == PL_TRUE;
+    if (pl_backup_list_path(path, &p->folder.list, at) != PL_OK ||
+        !pl_backup_has_vault(path, vault_id))
+        return false;
+    const struct kept *k = verified(p, at);
+    for (size_t i = 0; i < k->intact; i++)
+        if (memcmp(k->vault_id[i], vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
 }
 
-static bool is_superseded(const struct pruning *p, size_t at, const uint8_t *vault_id)
+static bool is_superseded(struct pruning *p, size_t at, const uint8_t *vault_id)
 {
-    char path[PL_HSM_PATH_SIZE];
     for (size_t i = p->first; i < at; i++)
-        if (p->kept[i].grade >= p->kept[at].grade &&
-            pl_backup_list_path(path, &p->folder.list, i) == PL_OK &&
-            pl_backup_has_vault(path, vault_id) && (i == p->first || is_intact(path, vault_id)))
+        if (p->kept[i].grade >= p->kept[at].grade && has_intact_file(p, i, vault_id))
             return true;
     return false;
 }
@@ -118,7 +134,7 @@ static bool is_restored(const struct pl_roster *roster, const uint8_t *vault_id,
 }
 
 /* Backups of successors must not displace the one that the custodians are about to restore. */
-static bool is_last_of_a_vault(const struct pruning *p, size_t at, const struct pl_backup_set *set)
+static bool is_last_of_a_vault(struct pruning *p, size_t at, const struct pl_backup_set *set)
 {
     const struct pl_api_roster *m = &set->roster->m;
     struct pl_backup_event event;
@@ -249,7 +265,8 @@ static void note_need(const struct pruning *p, const struct pl_backup_set *set, 
         p->order->needed(p->order->arg, set->path, c.example, c.lacking, since_s + needed_for_s(p));
 }
 
-/* A removed secret seems merely overwritten once its path is used again, so that ends no need. */
+/* A destroyed version seems merely overwritten once the secret has a later one, so that ends no
+ * need. */
 static bool is_needed(const struct pruning *p, const struct pl_backup_set *set, struct comparison c)
 {
     const int64_t since_s = c.lacking || c.overwritten ? read_needed_since(set) : 0;
@@ -315,7 +332,7 @@ static pl_err judge(struct pruning *p, size_t at)
     if (grade == PL_GRADE_UNREADABLE ||
         memcmp(set.m.team, p->roster->team, sizeof(set.m.team)) != 0)
         return PL_OK;
-    p->kept[at] = (struct kept){grade, PL_UNKNOWN};
+    p->kept[at].grade = grade;
     p->now_s = p->now_s ? p->now_s : agreed_date(&set);
     read_ledger(&ledger, p, &set);
     if (stays(p, at, &set, pl_wr_span(&ledger)))
@@ -327,9 +344,9 @@ static pl_err judge(struct pruning *p, size_t at)
     return pl_backup_remove(unfinished);
 }
 
-/* `full_s` is the present time if the disk is full, and otherwise 0. */
+/* If `now_s` is 0, the date of `backup` counts as the present time. */
 static pl_err prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
-                    const struct pl_roster *roster, const char *backup, int64_t full_s)
+                    const struct pl_roster *roster, const char *backup, bool is_full, int64_t now_s)
 {
     struct pruning *p PL_CLEANUP(pruning_free) = calloc(1, sizeof(*p));
     uint64_t seed[2];
@@ -337,8 +354,8 @@ static pl_err prune(const struct pl_backup_order *order, const struct pl_hsm *hs
     p->order = order;
     p->hsm = hsm;
     p->roster = roster;
-    p->is_full = full_s != 0;
-    p->now_s = full_s;
+    p->is_full = is_full;
+    p->now_s = now_s;
     p->period[0] = (struct period){.length_s = HOUR_S, .kept = order->keep_hours};
     p->period[1] = (struct period){.length_s = DAY_S, .kept = order->keep_days};
     PL_TRY(pl_entropy(seed, sizeof(seed)));
@@ -360,10 +377,34 @@ static pl_err prune(const struct pl_backup_order *order, const struct pl_hsm *hs
 pl_err pl_backup_prune(const struct pl_backup_order *order, const struct pl_hsm *hsm,
                        const struct pl_roster *roster, const char *backup)
 {
-    return prune(order, hsm, roster, backup, 0);
+    return prune(order, hsm, roster, backup, false, 0);
 }
 
-pl_err pl_backup_make_room(const struct pl_backup_order *order, const struct pl_hsm *hsm,
+/* The latest clock among the vaults' hosts, or 0 if none tells its time. */
+static int64_t ask_vaults_for_time(struct pl_hsm *hsm, const struct pl_roster *roster)
+{
+    struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = pl_backup_vaults(hsm, roster);
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault,
+                                                   .vaults = pl_first_vaults(roster->m.vaults.n),
+                                                   .method = "GET",
+                                                   .path = "/v1/status",
+                                                   .as = PL_AS_OWNER};
+    int64_t latest_s = 0;
+    if (!vault || pl_round_run(&r, hsm) != PL_OK)
+        return 0;
+    for (size_t i = 0; i < roster->m.vaults.n; i++) {
+        struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+        const struct pl_hsm_result *a = r.answer[i];
+        struct pl_api_status m;
+        if (a->error == PL_OK &&
+            pl_parse(&memory, PL_API_status, &m, pl_span(a->bytes, a->n)) == PL_OK && m.health.n &&
+            m.health.v->clock > latest_s)
+            latest_s = m.health.v->clock;
+    }
+    return latest_s;
+}
+
+pl_err pl_backup_make_room(const struct pl_backup_order *order, struct pl_hsm *hsm,
                            const struct pl_roster *roster)
 {
     struct pl_good_backup good;
@@ -371,5 +412,6 @@ pl_err pl_backup_make_room(const struct pl_backup_order *order, const struct pl_
     PL_TRY(pl_clock_wall(&now_s));
     PL_TRY(pl_backup_newest(&good, order->folder));
     PL_TRY(pl_backup_verify(&PL_BACKUP_ORDER(.folder = good.path)));
-    return prune(order, hsm, roster, good.path, now_s);
+    const int64_t vaults_s = ask_vaults_for_time(hsm, roster);
+    return prune(order, hsm, roster, good.path, true, vaults_s < now_s ? vaults_s : now_s);
 }

@@ -45,6 +45,7 @@ static void taking_free(struct taking **taking)
     }
     pl_wr_free(&t->d.index.plain);
     pl_wr_free(&t->d.index.ledger);
+    pl_wr_free(&t->d.index.secrets);
     pl_crypto_free(t->d.crypto);
     free(t->d.vault);
     free(t);
@@ -252,6 +253,7 @@ static pl_err check(struct taking *t)
         PL_TRY(pl_backup_rehearse_set(&(struct pl_rehearsed){0}, d->vaults, d->hsm, &set,
                                       &PL_BACKUP_ORDER(.report = on_rehearsed, .arg = t)));
     PL_TRY(remove_faulty(t));
+    PL_TRY(is_indexed(d) ? pl_index_write_secrets(&d->index, &set, d->hsm) : PL_OK);
     return is_indexed(d) ? pl_index_write_ledger(&d->index, &set, d->hsm) : PL_OK;
 }
 
@@ -330,17 +332,28 @@ static pl_err explain_faults(const struct taking *t)
     return PL_OK;
 }
 
+/* Whether the folder ends with a backup that is faulty, or whose upload has not succeeded. */
+static bool has_failed_attempt(const char *folder)
+{
+    struct pl_backup_folder f PL_CLEANUP(pl_backup_folder_free) = {0};
+    struct pl_backup_set newest PL_CLEANUP(pl_backup_close) = {0};
+    return pl_backup_folder_read(&f, folder) == PL_OK && f.list.n > 0 &&
+           pl_backup_open_graded(&newest, &f, 0) < PL_GRADE_SUFFICIENT;
+}
+
 static pl_err store(struct taking *t)
 {
     const struct pl_backup_order *order = &t->order;
     const bool faultless = explain_faults(t) == PL_OK;
     const bool suffices = is_indexed(&t->d) && !t->d.index.lacking && !*t->unrehearsed;
+    const bool is_retry = order->stored && has_failed_attempt(order->folder);
     PL_TRY(pl_backup_name(t->path, order->folder, t->manifest.date));
     PL_TRY(pl_backup_publish(order->folder, t->path, !order->stored && !*t->unrehearsed));
     t->published = true;
     if (order->stored && (faultless || suffices)) {
         /* Failed or killed uploads must not pile up. A fault here is reported by the next call. */
-        (void)!pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
+        if (is_retry)
+            (void)!pl_backup_prune(order, t->d.hsm, t->d.roster, t->path);
         pl_hsm_enter();
         PL_TRY(order->stored(order->arg, t->path));
         PL_TRY(pl_backup_confirm(order->folder, t->path, true));

@@ -34,8 +34,6 @@ static pl_err keep_value(struct pl_saved *s, const struct pl_value *v)
     const uint8_t guarded = *v->policy != '\0';
     const struct pl_span named[] = {pl_span(&guarded, 1), pl_span_str(v->name)};
     uint8_t key[PL_MAP_KEY_BYTES];
-    if (guarded && pl_kv_name_kind(named[1]) != PL_KV_ENTRY)
-        return PL_OK;
     PL_TRY(pl_sha256(s->reader->reg.crypto, key, named, 2));
     PL_TRY(pl_map_reserve(&s->values, key, 0));
     struct pl_value *copy = malloc(sizeof(*copy) + v->sets.n + v->payload.n);
@@ -172,7 +170,18 @@ static pl_err add_vaults(struct pl_health *h, const struct pl_saved *s, uint64_t
     return PL_OK;
 }
 
-static pl_err add_records(struct pl_sources *sources, const struct pl_saved *s)
+static pl_err add_record(struct pl_sources *sources, const struct pl_value *v,
+                         const struct pl_saved_order *order)
+{
+    if (*v->policy && !v->removed)
+        order->guarded(order->arg, v);
+    if (*v->policy && pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY)
+        return PL_OK;
+    return pl_sources_take(sources, v);
+}
+
+static pl_err add_records(struct pl_sources *sources, const struct pl_saved *s,
+                          const struct pl_saved_order *order)
 {
     const uint8_t *key;
     void *value;
@@ -182,7 +191,7 @@ static pl_err add_records(struct pl_sources *sources, const struct pl_saved *s)
             s->guarded.name[i]->holders = 0;
     for (size_t part = 0; part < PL_MAP_PARTS; part++)
         for (size_t at = 0; pl_map_next(&s->values, part, &at, &key, &value);)
-            PL_TRY(pl_sources_take(sources, *(struct pl_value **)value));
+            PL_TRY(add_record(sources, *(struct pl_value **)value, order));
     return PL_OK;
 }
 
@@ -290,14 +299,16 @@ static pl_err report_secret(struct pl_crypto *c, const struct pl_named *path, st
                             const struct pl_saved_order *order)
 {
     struct pl_saved_material m = {.name = path->path};
-    uint8_t digest[PL_SHA256_BYTES], counted[4];
+    uint8_t digest[PL_SHA256_BYTES], counted[4], created[8];
     struct pl_wr w = pl_wr_fixed(counted, sizeof(counted));
     PL_EACH_SLOT(slot, &path->slots)
         m.newest = slot->version > gaps.last ? path->version : m.newest;
     pl_wr_be32(&w, gaps.parts);
     PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(path->values), PL_ARR(counted)}, 2));
     memcpy(m.values, digest, sizeof(m.values));
-    PL_TRY(pl_sha256_one(c, digest, pl_span_str(path->path)));
+    w = pl_wr_fixed(created, sizeof(created));
+    pl_wr_be64(&w, path->created_us);
+    PL_TRY(pl_sha256(c, digest, (struct pl_span[]){PL_ARR(created), pl_span_str(path->path)}, 2));
     memcpy(m.subject, digest, sizeof(m.subject));
     order->material(order->arg, &m);
     return PL_OK;
@@ -375,7 +386,7 @@ pl_err pl_saved_judge(struct pl_saved *s, const struct pl_saved_order *order)
     sources.listing.vaults = order->vaults;
     s->judgements++;
     PL_TRY(add_vaults(h, s, order->vaults));
-    PL_TRY(add_records(&sources, s));
+    PL_TRY(add_records(&sources, s, order));
     PL_TRY(pl_sources_add_items(&sources));
     PL_REQUIRE(!h->no_memory, NO_MEMORY);
     for (size_t i = 0; i < h->entries; i++)

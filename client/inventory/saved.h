@@ -6,6 +6,7 @@
 #include "client/inventory/health.h"
 #include "pleiad/backup.h"
 
+struct pl_value;
 struct pl_saved;
 /* Vaults are numbered as in `roster`. RECORD_ROSTER unless that is the newest of `hsm`. Free *out
  * in any case. */
@@ -19,7 +20,8 @@ PL_CHECKED pl_err pl_saved_add(struct pl_saved *s, size_t vault, struct pl_span 
 /* Something that the backup can restore. */
 struct pl_saved_material {
     const char *name; /* "" for a copy that no record names */
-    /* A key's handle or split, or a digest of such a copy or of a KV secret's path. */
+    /* A key's handle or split, or a digest of such a copy or of a KV secret's path and time of
+     * creation. */
     uint8_t subject[16];
     uint8_t values[16];      /* a digest of a KV secret's values; otherwise zeros */
     uint32_t oldest, newest; /* the usable versions; 0: there are none, or they are not known */
@@ -30,6 +32,7 @@ struct pl_saved_order {
     bool awaits_reshares; /* a ceremony that has not advanced still counts as running */
     void (*each)(void *arg, const struct pl_backup_item *item); /* in the order of their names */
     void (*material)(void *arg, const struct pl_saved_material *material);
+    void (*guarded)(void *arg, const struct pl_value *record); /* of a KV secret or of a part */
     void *arg;
 };
 /* Each vault must have added all its changes since the last judgement. A gap that is still the same

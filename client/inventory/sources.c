@@ -278,6 +278,9 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     if (named->guarded)
         condense(s, &s->reader->slots);
     named->added_s = s->reader->added_s;
+    const struct pl_span created = pl_json_member(pl_wr_span(&s->reader->metadata), "created");
+    if (pl_undecimal(&named->created_us, created) != PL_OK)
+        named->created_us = 0;
     named->path = pl_health_copy(s->report, pl_health_make_text(s->reader->path),
                                  strlen(s->reader->path) + 1);
     named->sets = (struct pl_span){pl_health_copy(s->report, v->sets.p, v->sets.n), v->sets.n};

@@ -26,6 +26,7 @@ struct pl_named {
     struct pl_kv_slots settled;      /* as they were before the vaults were asked */
     uint32_t version;                /* of its newest value */
     uint8_t values[PL_SHA256_BYTES]; /* a digest of all its values, which `slots` may not have */
+    uint64_t created_us; /* it tells a secret from a removed one at that path; 0: not known */
     bool guarded;
     int64_t added_s;
 };

@@ -81,6 +81,8 @@ struct kv_secret {
 };
 void kv_secret_free(struct kv_secret *s);
 
+/* Reads an entry's metadata. Free a zeroed *out in any case. */
+PL_CHECKED pl_err kv_secret_parse(struct kv_secret *out, const struct pl_kv_entry *entry);
 /* Free both results in any case. */
 PL_CHECKED pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,
                                  const struct kv_exchange *x, const char *path);

@@ -58,7 +58,7 @@ static bool parse_document(struct kv_secret *out, json_t *document)
     return valid;
 }
 
-static pl_err parse(struct kv_secret *out, const struct pl_kv_entry *entry)
+pl_err kv_secret_parse(struct kv_secret *out, const struct pl_kv_entry *entry)
 {
     const struct pl_bytes text = pl_kv_metadata(entry);
     if (!text.n) {
@@ -103,14 +103,14 @@ pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,
                       const struct kv_exchange *x, const char *path)
 {
     PL_TRY(agent_sdk(pl_kv_read(out_entry, x->store, path)));
-    return parse(out, *out_entry);
+    return kv_secret_parse(out, *out_entry);
 }
 
 pl_err kv_secret_read_for(struct kv_secret *out, struct pl_kv_entry **out_entry,
                           const struct kv_exchange *x, uint32_t version)
 {
     PL_TRY(agent_sdk(pl_kv_read_for(out_entry, x->store, x->path, version)));
-    return parse(out, *out_entry);
+    return kv_secret_parse(out, *out_entry);
 }
 
 static const char *settings_path(char out[static PL_KV_PATH_MAX + 1], const struct kv_exchange *x)
@@ -122,7 +122,7 @@ static const char *settings_path(char out[static PL_KV_PATH_MAX + 1], const stru
 pl_err kv_settings_beside(struct kv_settings *out, const struct pl_kv_entry *entry)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    PL_TRY(pl_kv_beside(entry) ? parse(&s, pl_kv_beside(entry)) : PL_OK);
+    PL_TRY(pl_kv_beside(entry) ? kv_secret_parse(&s, pl_kv_beside(entry)) : PL_OK);
     *out = s.settings;
     return PL_OK;
 }
@@ -147,7 +147,7 @@ struct editor {
 static pl_err edit_secret(const struct editor *editor, struct pl_kv_entry *entry)
 {
     struct kv_secret s PL_CLEANUP(kv_secret_free) = {0};
-    PL_TRY(parse(&s, entry));
+    PL_TRY(kv_secret_parse(&s, entry));
     PL_TRY(editor->edit(editor->arg, &s, entry));
     if (s.exists)
         return store(entry, &s);

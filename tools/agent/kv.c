@@ -2,6 +2,7 @@
 #include "daemons/agent/kv.h"
 #include "base/message.h"
 #include "private/cleanup.h"
+#include "private/saved_secret.h"
 #include "tools/agent/command.h"
 #include "tools/cli/input.h"
 
@@ -187,16 +188,17 @@ static pl_err read_object(struct pl_wr *out, const char *file)
                            e == PL_OK ? "it is empty" : agent_detail());
 }
 
-static pl_err write_value(struct command *c, struct pl_span value)
+/* `cas` is the version that must be the current one, or NULL. */
+static pl_err write_value(struct command *c, struct pl_span value, const uint64_t *cas)
 {
     const bool versioned = c->mount.kv_version == 2;
-    if (tool_text(c->t, "cas") && !versioned)
+    if (cas && !versioned)
         return TRANSIT_INVALID("this secret has no versions; leave out --cas");
     c->body = pl_wr_heap((size_t)2 * INPUT_MAX);
     pl_wr_str(&c->body, versioned ? "{\"options\":{" : "");
-    if (tool_text(c->t, "cas")) {
+    if (cas) {
         pl_wr_str(&c->body, "\"cas\":");
-        pl_wr_decimal(&c->body, tool_number(c->t, "cas", 0));
+        pl_wr_decimal(&c->body, *cas);
     }
     pl_wr_str(&c->body, versioned ? "},\"data\":" : "");
     pl_wr_bytes(&c->body, value);
@@ -207,18 +209,8 @@ static pl_err write_value(struct command *c, struct pl_span value)
     return versioned ? kv_write(&c->x) : kv_write_v1(&c->x);
 }
 
-static pl_err put(struct command *c)
+static pl_err print_written(const struct command *c)
 {
-    struct pl_wr value PL_CLEANUP(pl_wr_free) = {0};
-    const char *file = tool_text(c->t, "in"), *field = tool_text(c->t, "field");
-    bool exists;
-    PL_TRY(require_policy(c));
-    PL_TRY(field ? read_field(&value, file, field)
-                 : read_object(&value, file ? file : "/dev/stdin"));
-    PL_TRY(follow_secret(&exists, c));
-    if (tool_flag(c->t, "unversioned"))
-        c->mount.kv_version = 1;
-    PL_TRY(write_value(c, pl_wr_span(&value)));
     const struct pl_span written = c->x.data.n ? pl_wr_span(&c->x.data) : PL_LIT("{}");
     if (c->t->json)
         return tool_json(c->t, written);
@@ -230,6 +222,22 @@ static pl_err put(struct command *c)
     else
         puts(" is stored");
     return PL_OK;
+}
+
+static pl_err put(struct command *c)
+{
+    struct pl_wr value PL_CLEANUP(pl_wr_free) = {0};
+    const char *file = tool_text(c->t, "in"), *field = tool_text(c->t, "field");
+    const uint64_t cas = tool_number(c->t, "cas", 0);
+    bool exists;
+    PL_TRY(require_policy(c));
+    PL_TRY(field ? read_field(&value, file, field)
+                 : read_object(&value, file ? file : "/dev/stdin"));
+    PL_TRY(follow_secret(&exists, c));
+    if (tool_flag(c->t, "unversioned"))
+        c->mount.kv_version = 1;
+    PL_TRY(write_value(c, pl_wr_span(&value), tool_text(c->t, "cas") ? &cas : NULL));
+    return print_written(c);
 }
 
 static pl_err delete_secret(struct command *c)
@@ -244,6 +252,58 @@ static pl_err delete_secret(struct command *c)
     tool_put(stdout, c->x.path);
     puts(removes ? " is removed" : " is deleted; its versions stay until you add --all");
     return PL_OK;
+}
+
+/* ---- restore --------------------------------------------------------------------------------- */
+
+static pl_err restore_metadata(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
+{
+    const struct kv_secret *saved = arg;
+    (void)entry;
+    if (s->exists)
+        return PL_OK;
+    kv_secret_create(s);
+    s->settings = saved->settings;
+    s->custom = json_incref(saved->custom);
+    return PL_OK;
+}
+
+static pl_err check_replaceable(const struct tool *t, const struct kv_secret *live)
+{
+    if (tool_flag(t, "force") || !kv_version_is_readable(kv_version_find(live, live->current)))
+        return PL_OK;
+    if (live->unversioned)
+        return TRANSIT_INVALID(
+            "the secret exists, and keeps no earlier values; --force overwrites it");
+    if (!tool_text(t, "version"))
+        return TRANSIT_INVALID(
+            "the secret exists; name the --version that is to become the current one");
+    return PL_OK;
+}
+
+/* The metadata goes first, so that its settings apply to the value, and an interrupted command can
+ * be repeated. */
+static pl_err restore(struct command *c)
+{
+    struct pl_saved_secret found PL_CLEANUP(pl_saved_secret_free) = {0};
+    struct kv_secret live PL_CLEANUP(kv_secret_free) = {0}, saved PL_CLEANUP(kv_secret_free) = {0};
+    struct pl_kv_entry *entry PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    PL_TRY(require_policy(c));
+    PL_TRY(kv_secret_read(&live, &entry, &c->x, c->x.path));
+    PL_TRY(check_replaceable(c->t, &live));
+    PL_TRY(agent_sdk(pl_saved_secret_read(&found, c->x.store, tool_text(c->t, "from"), c->x.path,
+                                          (uint32_t)tool_number(c->t, "version", 0))));
+    PL_TRY(kv_secret_parse(&saved, found.entry));
+    PL_REQUIRE(kv_value_is_valid(agent_result_span(found.value)), RECORD_ALTERED);
+    const bool versioned = !(live.exists ? live.unversioned : saved.unversioned);
+    const uint64_t current = live.current;
+    c->mount.kv_version = versioned ? 2 : 1;
+    if (versioned && !live.exists)
+        PL_TRY(kv_secret_change(&c->x, PL_LIT(""), restore_metadata, &saved));
+    PL_TRY(write_value(c, agent_result_span(found.value), versioned ? &current : NULL));
+    tool_note(c->t, "the value is that of version %u in %s",
+              (unsigned)pl_hsm_result_version(found.value), found.backup);
+    return print_written(c);
 }
 
 /* ---- migrate --------------------------------------------------------------------------------- */
@@ -289,11 +349,9 @@ int tool_kv_run(struct tool *t)
         const char *word;
         bool takes_folder;
         pl_err (*run)(struct command *c);
-    } verbs[] = {{"get", false, get},
-                 {"put", false, put},
-                 {"list", true, list},
-                 {"delete", false, delete_secret},
-                 {"migrate", true, migrate}};
+    } verbs[] = {{"get", false, get},         {"put", false, put},
+                 {"list", true, list},        {"delete", false, delete_secret},
+                 {"restore", false, restore}, {"migrate", true, migrate}};
     struct command c PL_CLEANUP(command_free) = {
         .t = t,
         .x = {.http = &c.http, .mount = &c.mount, .data = pl_wr_heap(TRANSIT_RESPONSE_MAX)}};

@@ -9,6 +9,9 @@
 #define DEADLINE_OPT \
     {.name = "deadline", .arg = TOOL_NUMBER, .meta = "MS", .min = 1, .max = 3600000, \
      .help = "how long to wait for the vaults in each step (default: 15000)"}
+#define MOUNT_OPT \
+    {.name = "mount", .arg = TOOL_TEXT, .meta = "PATH", \
+     .help = "the agents' mount, whose settings apply (default: the path's first segment)"}
 /* clang-format on */
 
 static const struct tool_opt get_opts[] = {
@@ -38,10 +41,7 @@ static const struct tool_opt put_opts[] = {
      .meta = "N",
      .max = INT32_MAX,
      .help = "write only if this is the current version; 0 stands for a new secret"},
-    {.name = "mount",
-     .arg = TOOL_TEXT,
-     .meta = "PATH",
-     .help = "the agents' mount, whose settings apply (default: the path's first segment)"},
+    MOUNT_OPT,
     {.name = "unversioned",
      .arg = TOOL_FLAG,
      .help = "create the secret for a mount that agents serve with --kv-v1"},
@@ -63,6 +63,26 @@ static const struct tool_opt delete_opts[] = {
     {0},
 };
 
+static const struct tool_opt restore_opts[] = {
+    {.name = "from",
+     .arg = TOOL_DIR,
+     .meta = "FOLDER",
+     .required = true,
+     .help = "the team's backups, or one of them"},
+    {.name = "version",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = UINT32_MAX,
+     .help = "the version to bring back (default: the last one that was backed up)"},
+    {.name = "force", .arg = TOOL_FLAG, .help = "write even if the secret has a current value"},
+    MOUNT_OPT,
+    POLICY_OPT,
+    DEADLINE_OPT,
+    TOOL_HOME_OPT,
+    {0},
+};
+
 static const struct tool_opt migrate_opts[] = {POLICY_OPT, DEADLINE_OPT, TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_kv[] = {
@@ -74,6 +94,8 @@ const struct tool_cmd tool_kv[] = {
      "pleiad kv list secret", tool_kv_run},
     {"delete", "delete the current version of a secret, or all of it", "MOUNT/PATH", 1, 1,
      delete_opts, "pleiad kv delete secret/db --all", tool_kv_run},
+    {"restore", "bring a secret back from a backup, as a new version", "MOUNT/PATH", 1, 1,
+     restore_opts, "pleiad kv restore secret/db --from backups", tool_kv_run},
     {"migrate", "convert a mount to the new format, or to the newest version of its key", "MOUNT",
      1, 1, migrate_opts, "pleiad kv migrate secret", tool_kv_run},
     {0},

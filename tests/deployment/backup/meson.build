@@ -30,9 +30,11 @@ endforeach
 test('backup_contested', simulated, args: files('contested.py'),
   env: custody_env + reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
   suite: ['e2e', 'plain', 'long'], depends: custodian_programs + [overwrite_record], protocol: 'tap', timeout: 900)
+test('backup_one_secret', simulated, args: files('one_secret.py'), env: reference_env, suite: ['e2e', 'long'],
+  depends: reference_programs, protocol: 'tap', timeout: 900)
 take_backup = executable('take_backup', 'take_backup.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs, link_args: '-Wl,--wrap=pl_round_run,--wrap=pl_api_write')
-foreach part : ['vanished', 'ages', 'hours', 'rate', 'restrictions', 'off_site']
+foreach part : ['vanished', 'ages', 'hours', 'rate', 'full_disk', 'restrictions', 'off_site']
   test('backup_retention_' + part, simulated, args: [files('retention.py'), part], suite: ['e2e', 'plain', 'long'],
     protocol: 'tap', env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)

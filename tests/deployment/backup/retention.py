@@ -8,6 +8,7 @@ import sys
 import time
 from pathlib import Path
 
+from harness import simulator_control as control
 from harness.constellation import vaults
 from harness.maintainer import Service
 from harness.reference import Reference, end, ok, play, policy, refused, said, skip, works
@@ -90,6 +91,8 @@ def vanished(team):
                 'part of secret/db')
     check_stays(team, 'a secret is removed and written again', replace_secret, 'part of secret/db')
     check_goes(team, 'the new secret outgrows the removed one', lambda: [write_secret() for _ in range(4)])
+    check_stays(team, 'a secret is removed and rewritten to a higher version',
+                lambda: [replace_secret(), *(write_secret() for _ in range(6))], 'part of secret/db')
 
     team.does('ann', 'key', 'create', '--type=p256', '--name=outside', '--descriptor=outside.key')
     team.untrack('outside.key')
@@ -166,6 +169,32 @@ def rate(team):
     service.kill()
 
 
+def full_disk(team):
+    if not IS_SIMULATED:
+        return skip('a full disk and a wrong clock', 'waiting for hours needs the simulator')
+
+    def maintain():
+        return said(team.at('maintainer', 'maintain', '--once', '--backup=backups', '--keep=1',
+                            env=control.on_node('keeper')))
+
+    create(team, 'orders')
+    needed = take(days_ago=40).good
+    team.does('agent1', 'key', 'delete', '--key=orders')
+    maintain()
+    create(team, 'invoices')
+    since = time.gmtime(time.time() + 120 - 30 * 24 * HOUR_S)
+    Path(needed, 'needed-since').write_text(time.strftime('%FT%TZ', since))
+    control.arm('full-disk on=keeper for=900000')
+    control.arm('clock-skew on=keeper by=240000 for=900000')
+    told = maintain()
+    ok("a full disk costs no backup that has expired only by the maintainer's clock",
+       'DISK_FULL' in told and needed in kept(), told)
+    time.sleep(180)
+    told = maintain()
+    ok("it goes once the vaults' clocks agree", needed not in kept() and len(kept()) == 1, told, kept())
+    control.end_faults()
+
+
 def restrictions(team):
     def takes_backup():
         return 'complete and rehearsed' in said(team.at('maintainer', 'maintain', '--once', '--backup=backups'))
@@ -199,5 +228,5 @@ def off_site(team):
     refused('but not a file that it once had', verify(), 'BACKUP_PARTIAL', '1 of 2 backups')
 
 
-PARTS = vanished, ages, hours, rate, restrictions, off_site
+PARTS = vanished, ages, hours, rate, full_disk, restrictions, off_site
 play(lambda: {part.__name__: part for part in PARTS}[sys.argv[1]](Reference()), end)
