@@ -258,6 +258,10 @@ static const struct tool_opt follow_opts[] = {
 };
 static const struct tool_opt read_opts[] = {
     HISTORY_OPTS,
+    {.name = "archive",
+     .arg = TOOL_DIR,
+     .meta = "FOLDER",
+     .help = "also read and verify this archive, which a maintainer has kept"},
     {.name = "save",
      .arg = TOOL_FILE,
      .meta = "FOLDER",

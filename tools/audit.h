@@ -49,7 +49,7 @@ int audit_read(struct tool *t);
 int audit_verify(struct tool *t);
 int audit_verify_key(struct tool *t);
 
-/* audit/merged.c: `read` and `follow` with several keys, --all, --since or --by. */
+/* audit/merged.c: `read` and `follow` with several keys, --all, --since, --by or --archive. */
 bool audit_is_merged(const struct tool *t);
 int audit_merged(struct tool *t, bool follows);
 

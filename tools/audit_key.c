@@ -1,4 +1,5 @@
 #include "tools/audit_key.h"
+#include "private/archive.h"
 
 #include <stdlib.h>
 
@@ -12,6 +13,14 @@ static int begin(struct audit_key *k, struct tool *t)
     return code < 0 ? tool_seats_attach(t, &k->s) : code;
 }
 
+pl_err audit_note_gap(void *tool, const struct pl_audit_gap *gap)
+{
+    char id[9];
+    pl_hex(id, pl_span(gap->vault_id, 4));
+    tool_note(tool, "vault %s: %s [%s]", id, gap->text, gap->problem);
+    return PL_OK;
+}
+
 int audit_key_open(struct audit_key *k, struct tool *t)
 {
     k->t = t;
@@ -21,7 +30,10 @@ int audit_key_open(struct audit_key *k, struct tool *t)
         return code;
     k->options.size = sizeof(k->options);
     k->options.patience_s = (unsigned)tool_number(t, "patience", k->options.patience_s);
-    const pl_err e = pl_audit_open(&k->reader, k->s.admin, &k->options);
+    pl_err e = pl_audit_open(&k->reader, k->s.admin, &k->options);
+    if (e == PL_OK)
+        e = pl_archive_read_as(k->s.admin,
+                               &(struct pl_archive_order){.gap = audit_note_gap, .arg = t});
     if (e != PL_OK)
         return tool_app_fail(t, k->s.j.app, tool_text(t, "descriptor"), e);
     k->info = pl_admin_key(k->s.admin);

@@ -33,6 +33,10 @@ PL_CHECKED pl_err audit_key_read(struct audit_key *k, size_t i, audit_take *take
 /* Reads every vault. KEYS_SOME unless all were read to the end. */
 PL_CHECKED pl_err audit_key_read_all(struct audit_key *k, audit_take *take, void *ctx);
 
+/* For pl_archive_order.gap: prints it on standard error. `tool` is the struct tool. */
+struct pl_audit_gap;
+PL_CHECKED pl_err audit_note_gap(void *tool, const struct pl_audit_gap *gap);
+
 /* The options that audit_key_open reads. */
 #define AUDIT_KEY_OPTS(needed) TOOL_KEY_OPT(needed), AUDIT_CALLER_OPTS
 #define AUDIT_CALLER_OPTS                                                                          \

@@ -1,5 +1,6 @@
 /* Reading a key's entries from a vault, and checking them against its signed log. */
 #include "client/admin/audit.h"
+#include "client/admin/archive.h"
 #include "client/hsm/round.h"
 #include "platform/tlog/tlog.h"
 
@@ -85,7 +86,12 @@ pl_err pl_audit_open(struct pl_audit_reader **out, struct pl_admin *admin,
     return e;
 }
 
-void pl_audit_close(struct pl_audit_reader *reader) { free(reader); }
+void pl_audit_close(struct pl_audit_reader *reader)
+{
+    if (reader && reader->all_keys)
+        pl_admin_close(reader->admin);
+    free(reader);
+}
 
 const struct pl_audit_position *pl_audit_tell(const struct pl_audit_reader *reader, size_t vault)
 {
@@ -132,21 +138,15 @@ static pl_err get(const struct visit *x, const char *path, struct pl_answer *out
 /* Reads the log's key from the vault's signed key list. The vault must be the one that signed for
  * the handle, or the log would be that of whichever key somebody wrote into the descriptor. At a
  * successor, the path names the key's owner instead. */
-static pl_err learn_key(const struct visit *x)
+static pl_err take_key_list(const struct visit *x, struct pl_span key_list)
 {
-    struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_audit_vault *v = x->v;
     struct pl_wr text = pl_wr_fixed(v->position.log_key, sizeof(v->position.log_key) - 1);
     struct pl_vault_self self;
-    struct pl_api_identity m;
     uint8_t signer[32];
-    if (v->trust.logs)
-        return PL_OK;
-    PL_TRY(get(x, "/v1/identity", &answer));
-    PL_TRY(pl_parse(&parsed, PL_API_identity, &m, pl_span(answer.body, answer.n)));
-    PL_REQUIRE(memcmp(m.vault_id, v->place.vault_id, PL_ID_BYTES) == 0, VAULT_ANSWER);
-    PL_TRY(pl_key_list_read(x->c, &self, v->place.vault_id, m.key_list));
+    PL_TRY(pl_key_list_read(x->c, &self, v->place.vault_id, key_list));
+    (void)snprintf(v->key_list, sizeof(v->key_list), "%.*s", (int)key_list.n,
+                   (const char *)key_list.p);
     PL_TRY(pl_pub_sha256(x->c, signer, &self.use[PL_USE_ATTESTATION]));
     if (x->reader->all_keys)
         memcpy(x->reader->admin->info.vault[x->i].signer_sha256, signer, sizeof(signer));
@@ -160,6 +160,19 @@ static pl_err learn_key(const struct visit *x)
     v->trust.logs = 1;
     pl_note_key_write(&text, &v->trust.log[0]);
     return pl_wr_end(&text);
+}
+
+static pl_err learn_key(const struct visit *x)
+{
+    struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_identity m;
+    if (x->v->trust.logs)
+        return PL_OK;
+    PL_TRY(get(x, "/v1/identity", &answer));
+    PL_TRY(pl_parse(&parsed, PL_API_identity, &m, pl_span(answer.body, answer.n)));
+    PL_REQUIRE(memcmp(m.vault_id, x->v->place.vault_id, PL_ID_BYTES) == 0, VAULT_ANSWER);
+    return take_key_list(x, m.key_list);
 }
 
 static pl_err check_receipt(const struct visit *x, const struct pl_api_key_log_entry *m)
@@ -243,6 +256,21 @@ static pl_err read_entries(const struct visit *x)
     for (bool more = true; more;) {
         PL_TRY(read_page(x, &more));
         PL_REQUIRE(!more || pl_clock_mono_ms() < x->until_ms, AUDIT_TIME);
+    }
+    return PL_OK;
+}
+
+static pl_err replay(const struct visit *x, struct pl_span key_list, struct pl_span lines)
+{
+    PL_TRY(take_key_list(x, key_list));
+    while (lines.n) {
+        struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+        struct pl_api_key_log_entry m;
+        bool more;
+        PL_TRY(pl_parse(&parsed, PL_API_key_log_entry, &m, pl_archive_line(&lines)));
+        PL_REQUIRE(m.has_receipt, VAULT_ANSWER);
+        m.has_build = false; /* it is taken from the payload again */
+        PL_TRY(take_page(x, &(struct pl_api_key_log){.entries = {&m, 1}}, &more));
     }
     return PL_OK;
 }
@@ -345,14 +373,23 @@ pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault)
     return visit(reader, vault, verify, NULL, NULL);
 }
 
-pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
-                           const struct pl_place *vault, const struct pl_audit_options *options,
-                           pl_audit_callback *each, void *arg)
+pl_err pl_audit_replay(struct pl_audit_reader *reader, struct pl_span key_list,
+                       struct pl_span lines, pl_audit_callback *each, void *arg)
+{
+    struct pl_admin *a = reader->admin;
+    PL_TRY(pl_admin_enter(a));
+    const struct visit x = {
+        .reader = reader, .v = reader->vault, .c = a->app->crypto, .each = each, .arg = arg};
+    return pl_admin_leave(a, replay(&x, key_list, lines));
+}
+
+pl_err pl_audit_open_vault(struct pl_audit_reader **out, struct pl_hsm *hsm,
+                           const struct pl_place *vault, const struct pl_audit_options *options)
 {
     struct pl_audit_reader *r PL_CLEANUP(pl_audit_cleanup) =
         calloc(1, sizeof(*r) + sizeof(*r->vault));
-    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = r ? calloc(1, sizeof(*admin)) : NULL;
-    *out_archived_s = 0;
+    struct pl_admin *admin = r ? calloc(1, sizeof(*admin)) : NULL;
+    *out = NULL;
     PL_REQUIRE(admin, NO_MEMORY);
     admin->hsm = hsm;
     admin->app = hsm->app;
@@ -363,6 +400,18 @@ pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
     r->all_keys = true;
     r->vault[0] = (struct pl_audit_vault){.place = *vault, .prefix = "/v1"};
     PL_TRY(pl_hsm_copy_sized(&r->options, sizeof(r->options), options));
+    *out = r;
+    r = NULL;
+    return PL_OK;
+}
+
+pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
+                           const struct pl_place *vault, const struct pl_audit_options *options,
+                           pl_audit_callback *each, void *arg)
+{
+    struct pl_audit_reader *r PL_CLEANUP(pl_audit_cleanup) = NULL;
+    *out_archived_s = 0;
+    PL_TRY(pl_audit_open_vault(&r, hsm, vault, options));
     const pl_err e = pl_audit_read(r, 0, each, arg);
     *out_archived_s = r->vault[0].position.archived_s;
     return e;

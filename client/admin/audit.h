@@ -18,6 +18,7 @@ struct pl_audit_vault {
     struct pl_head proved;     /* the largest checkpoint in a receipt */
     struct pl_head kept;       /* the last checkpoint of the public log; size 0: none */
     struct pl_audit_position position;
+    char key_list[PL_KEY_LIST_BYTES + 1]; /* from which `trust` was read */
 };
 
 struct pl_audit_reader {
@@ -27,6 +28,15 @@ struct pl_audit_reader {
     struct pl_log_trust log_policy;
     struct pl_audit_vault vault[]; /* admin->info.vaults */
 };
+
+/* Opens a reader of all keys at one vault, which is its vault 0. */
+PL_CHECKED pl_err pl_audit_open_vault(struct pl_audit_reader **out, struct pl_hsm *hsm,
+                                      const struct pl_place *vault,
+                                      const struct pl_audit_options *options);
+/* For such a reader: verifies and delivers stored entries without asking the vault. Each line must
+ * be a proved key_log_entry, under the log key in that vault's signed list. */
+PL_CHECKED pl_err pl_audit_replay(struct pl_audit_reader *reader, struct pl_span key_list,
+                                  struct pl_span lines, pl_audit_callback *each, void *arg);
 
 /* The handle in the entry's payload; zeros if it has none. */
 void pl_entry_read_handle(uint8_t out[static PL_HANDLE_BYTES],

@@ -3,14 +3,17 @@
  *     {"certificate":B64U, "custodian":team_custodian, "name":NAME, "role":ROLE, "team":ID,
  *      "typ":"pleiad-reply-1"}
  *
- * of which only a custodian's has the first two members. */
+ * of which only a custodian's has the first two members. A maintainer's may also have
+ * "auditor":B64U, which is its second key. */
 #include "attest/carrier.h"
 #include "client/approvals/roster_request.h"
 #include "client/custodians/custodian.h"
 #include "client/identity/signing_key.h"
 #include "platform/input/input.h"
+#include "private/archive.h"
 #include "private/founding.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +31,8 @@ struct pl_reply {
     char name[PL_POLICY_NAME + 1], role[ROLE_SIZE];
     uint8_t key[PL_SPKI_MAX], certificate[CERTIFICATE_BYTES];
     size_t certificate_n;
+    char auditor[PL_POLICY_NAME + 1];
+    uint8_t auditor_key[PL_SPKI_MAX];
     struct pl_span entry_text; /* empty unless the sender is a custodian */
     struct pl_api_team_custodian entry;
     struct pl_parsed memory;
@@ -52,6 +57,8 @@ const struct pl_reply_info *pl_reply_about(const struct pl_reply *reply) { retur
 
 static bool read_member(struct pl_reply *r, struct pl_json *j, struct pl_span key)
 {
+    if (pl_span_is(key, "auditor"))
+        return pl_json_b64u(j, r->auditor_key, sizeof(r->auditor_key), &r->info.auditor_key.n);
     if (pl_span_is(key, "certificate"))
         return pl_json_b64u(j, r->certificate, sizeof(r->certificate), &r->certificate_n);
     if (pl_span_is(key, "custodian"))
@@ -97,6 +104,16 @@ static pl_err refuse_other_file(struct pl_span text)
     return REFUSE("this is no reply to an invitation, or it is incomplete; " AGAIN);
 }
 
+static pl_err read_auditor(struct pl_reply *r, struct pl_crypto *c)
+{
+    if (!is(r->role, PL_ROLE_MAINTAINER))
+        return REFUSE("only a maintainer's reply may have a second key; " AGAIN);
+    (void)snprintf(r->auditor, sizeof(r->auditor), "%.25s-audit", r->name);
+    r->info.auditor = r->auditor;
+    r->info.auditor_key.p = r->auditor_key;
+    return pl_sha256_one(c, r->info.auditor_sha256, pl_span_of(r->info.auditor_key));
+}
+
 static pl_err read_reply(struct pl_reply *r, struct pl_bytes file)
 {
     struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
@@ -113,6 +130,7 @@ static pl_err read_reply(struct pl_reply *r, struct pl_bytes file)
             "the reply's signature does not verify, so it was damaged or altered; " AGAIN);
     if (e != PL_OK || !read_statement(r, statement))
         return refuse_other_file(pl_wr_span(&r->text));
+    PL_TRY(r->info.auditor_key.n ? read_auditor(r, c) : PL_OK);
     r->info.name = r->name;
     r->info.role = r->role;
     r->info.key = (struct pl_bytes){r->key, pl_pub_to_spki(r->key, &signer)};
@@ -175,6 +193,21 @@ static pl_err check_place(const struct pl_roster *r, const char *name, const cha
                : PL_OK;
 }
 
+/* A maintainer whose machine was lost replaces its second key too, but no other member's. */
+static pl_err check_auditor(const struct pl_roster *r, const struct pl_reply *reply)
+{
+    const struct pl_roster_member *named = pl_roster_named(r, pl_span_str(reply->auditor));
+    if (named && pl_roster_named(r, pl_span_str(reply->name)) && is(role_of(r, named), "user") &&
+        pl_roster_in_group(r, named, PL_LIT(PL_AUDITORS)))
+        return PL_OK;
+    if (named || is(reply->name, reply->auditor))
+        return REFUSE(
+            "this maintainer would archive the logs as %s, which is another member's name; "
+            "remove that member, or join with another --name",
+            reply->auditor);
+    return check_place(r, reply->auditor, "user", reply->info.auditor_sha256);
+}
+
 pl_err pl_reply_check(const struct pl_reply *reply, const struct pl_team *team,
                       pl_keyring_verify_fn *verify)
 {
@@ -187,6 +220,7 @@ pl_err pl_reply_check(const struct pl_reply *reply, const struct pl_team *team,
                       id);
     PL_TRY(check_place(pl_anchor_roster(team->anchor), reply->name, reply->role,
                        reply->info.key_sha256));
+    PL_TRY(reply->info.auditor ? check_auditor(pl_anchor_roster(team->anchor), reply) : PL_OK);
     if (!reply->entry_text.n)
         return PL_OK;
     PL_REQUIRE(verify, CALL_ARGUMENT);
@@ -269,6 +303,8 @@ pl_err pl_reply_make(const struct pl_team *team, const struct pl_reply_spec *spe
                       "choose one with --name");
     PL_TRY(check_place(r, name, role, key_sha256));
     pl_jw_open(&j, '{');
+    if (spec->auditor.n)
+        pl_jw_put_b64u(&j, "auditor", pl_span_of(spec->auditor));
     PL_TRY(spec->openpgp ? put_custodian(&j, team, spec) : PL_OK);
     pl_jw_put_text(&j, "name", name);
     pl_jw_put_text(&j, "role", role);

@@ -25,6 +25,7 @@ struct pl_reply_spec {
     const struct pl_openpgp *openpgp;
     struct pl_custodian_name custodian;
     struct pl_bytes certificate; /* binary */
+    struct pl_bytes auditor; /* the SubjectPublicKeyInfo of a maintainer's second key, or empty */
 };
 /* TEAM_CHANGE, and the errors of the key and of OpenPGP. */
 pl_err pl_reply_make(const struct pl_team *team, const struct pl_reply_spec *spec,
@@ -36,6 +37,10 @@ struct pl_reply_info {
     const char *name, *role;
     struct pl_bytes key;                /* a SubjectPublicKeyInfo */
     struct pl_custodian_name custodian; /* NULLs if the sender is none */
+    /* The member as whom a maintainer archives the logs, and that member's key. NULL: none. */
+    const char *auditor;
+    struct pl_bytes auditor_key;
+    uint8_t auditor_sha256[32];
 };
 /* Parses an untrusted file, which may have been reformatted, and verifies the signature of the
  * sender's key. TEAM_CHANGE, with the cause. */

@@ -266,6 +266,25 @@ groups:
           summary: "A stored backup on {{ $labels.instance }} was found damaged. Check that host's disk."
           runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadbackupdamaged
 
+      # A maintainer that has made room succeeds again at once, so only the counter shows that.
+      - alert: PleiadBackupDiskLow
+        expr: >-
+          pleiad_maintain_room_backups < 100
+          or (predict_linear(pleiad_maintain_room_backups[6h], 86400) < 0 and pleiad_maintain_room_backups < 2000)
+          or increase(pleiad_maintain_disk_full_total[6h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk for backups on {{ $labels.instance }} is filling up. Read the journal of pleiad-maintain."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadbackupdisklow
+
+      - alert: PleiadArchiveFailing
+        expr: pleiad_maintain_failing{step="archive"} == 1 or pleiad_maintain_archive_behind == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit archive on {{ $labels.instance }} is not up to date. Read the journal of pleiad-maintain."
+          runbook_url: file:///usr/share/doc/pleiad/docs/RUNBOOK.md#pleiadarchivefailing
+
       - alert: PleiadBackupStale
         expr: time() - pleiad_maintain_backup_timestamp_seconds > 26 * 3600
         for: 30m

@@ -1,8 +1,11 @@
 /* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items and
- * as a ledger. */
+ * as a ledger and as saved secrets. They are also read as the other things that a maintainer
+ * stores: a file of the audit archive, and the record of vaults that leave. */
 #include "fuzz.h"
 
+#include "client/admin/archive.h"
 #include "client/backup/backup.h"
+#include "client/records/register.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -52,10 +55,28 @@ static void read_ledger(struct pl_span input)
     FUZZ_CHECK(r.bad || pl_wr_end(&again) == PL_OK);
 }
 
+static void read_secrets(struct pl_span input)
+{
+    struct pl_value v;
+    FUZZ_CHECK(pl_secrets_find(&v, input, "kv") != PL_OK ||
+               (strcmp(v.name, "kv") == 0 && *v.policy && v.payload.n < input.n));
+}
+
+static void read_archive(struct pl_span input)
+{
+    static struct pl_segment s;
+    static struct pl_departures d;
+    FUZZ_CHECK(pl_segment_parse(&s, input) != PL_OK ||
+               (s.head.from <= s.head.next && s.head.entries <= s.lines.n));
+    FUZZ_CHECK(pl_departures_parse(&d, (struct pl_bytes){input.p, input.n}) || d.n == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     read_head(pl_span(data, size));
     read_items(pl_span(data, size));
     read_ledger(pl_span(data, size));
+    read_secrets(pl_span(data, size));
+    read_archive(pl_span(data, size));
     return 0;
 }

@@ -96,6 +96,31 @@ pl_err audit_events_move(struct audit_events *to, struct audit_events *from)
     return e;
 }
 
+static int by_content(const void *a, const void *b)
+{
+    const struct audit_event *x = a, *y = b;
+    int order = strcmp(x->json, y->json);
+    order = order ? order : memcmp(x->vault_id, y->vault_id, PL_ID_BYTES);
+    return order ? order : ORDER(x->index, y->index);
+}
+
+/* An entry about a whole vault is read once for each of its keys, and an archive repeats the
+ * live log. */
+static void drop_duplicates(struct audit_events *all)
+{
+    size_t kept = 1;
+    for (size_t i = 1; i < all->n; i++) {
+        struct audit_event *event = &all->event[i];
+        if (by_content(event, &all->event[kept - 1]) != 0) {
+            all->event[kept++] = *event;
+            continue;
+        }
+        free(event->json);
+        free(event->caller);
+    }
+    all->n = kept;
+}
+
 static int by_entry(const void *a, const void *b)
 {
     const struct audit_event *x = a, *y = b;
@@ -108,6 +133,7 @@ pl_err audit_events_move_new(struct audit_events *to, struct audit_events *from)
     if (from->n == 0)
         return PL_OK;
     qsort(from->event, from->n, sizeof(*from->event), by_entry);
+    drop_duplicates(from);
     for (size_t i = 0; i < to->n; i++) {
         struct audit_event *same =
             bsearch(&to->event[i], from->event, from->n, sizeof(*same), by_entry);
@@ -128,14 +154,6 @@ void audit_events_free(struct audit_events *all)
 }
 
 /* ---- Merging --------------------------------------------------------------------------------- */
-
-static int by_content(const void *a, const void *b)
-{
-    const struct audit_event *x = a, *y = b;
-    int order = strcmp(x->json, y->json);
-    order = order ? order : memcmp(x->vault_id, y->vault_id, PL_ID_BYTES);
-    return order ? order : ORDER(x->index, y->index);
-}
 
 static int by_act(const void *a, const void *b)
 {
@@ -183,22 +201,6 @@ static bool form_act(struct queue *queue, size_t n)
         part[i]->act_s = part[parts - 1]->when_s;
     }
     return true;
-}
-
-/* An entry about a whole vault is read once for each of its keys. */
-static void drop_duplicates(struct audit_events *all)
-{
-    size_t kept = 1;
-    for (size_t i = 1; i < all->n; i++) {
-        struct audit_event *event = &all->event[i];
-        if (by_content(event, &all->event[kept - 1]) != 0) {
-            all->event[kept++] = *event;
-            continue;
-        }
-        free(event->json);
-        free(event->caller);
-    }
-    all->n = kept;
 }
 
 void audit_events_merge(struct audit_events *all)

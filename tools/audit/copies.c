@@ -91,6 +91,12 @@ static int by_place_and_serial(const void *a, const void *b)
     return order ? order : (x->serial > y->serial) - (x->serial < y->serial);
 }
 
+void audit_copies_sort(struct audit_copies *all)
+{
+    if (all->n)
+        qsort(all->copy, all->n, sizeof(*all->copy), by_place_and_serial);
+}
+
 pl_err audit_copies_finish(struct audit_copies *all, const struct tool *t, struct pl_hsm *hsm,
                            const struct pl_health *inventory)
 {
@@ -99,8 +105,7 @@ pl_err audit_copies_finish(struct audit_copies *all, const struct tool *t, struc
     for (size_t i = 0; i < kept.n; i++)
         PL_TRY(add_former(all, hsm, &kept.file[i]));
     PL_TRY(inventory ? add_deleted(all, hsm, inventory) : PL_OK);
-    if (all->n)
-        qsort(all->copy, all->n, sizeof(*all->copy), by_place_and_serial);
+    audit_copies_sort(all);
     return PL_OK;
 }
 
@@ -121,6 +126,18 @@ const struct audit_copy *audit_copies_match(struct audit_copies *all,
     if (found)
         found->shown = true;
     return found;
+}
+
+static int by_handle(const void *handle, const void *element)
+{
+    const struct audit_copy *copy = element;
+    return memcmp(handle, copy->handle, sizeof(copy->handle));
+}
+
+const struct audit_copy *audit_copies_with_handle(const struct audit_copies *all,
+                                                  const uint8_t *handle)
+{
+    return all->n ? bsearch(handle, all->copy, all->n, sizeof(*all->copy), by_handle) : NULL;
 }
 
 bool audit_copies_shown(const struct audit_copies *all, const struct pl_descriptor_place *copy)

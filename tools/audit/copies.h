@@ -25,6 +25,12 @@ PL_CHECKED pl_err audit_copies_add(struct audit_copies *all, const char *name,
  * deleted keys in the inventory, which may be NULL. It then prepares the list for searching. */
 PL_CHECKED pl_err audit_copies_finish(struct audit_copies *all, const struct tool *t,
                                       struct pl_hsm *hsm, const struct pl_health *inventory);
+/* Only prepares the list for searching. */
+void audit_copies_sort(struct audit_copies *all);
+/* A copy with this handle at any vault, or NULL. A successor keeps the handles that it takes over.
+ */
+const struct audit_copy *audit_copies_with_handle(const struct audit_copies *all,
+                                                  const uint8_t *handle);
 /* The copy that an entry of this vault is about, which is then `shown`. NULL unless the vault has
  * signed a descriptor's statement about it, since any member can invent a descriptor. */
 const struct audit_copy *audit_copies_match(struct audit_copies *all,

@@ -3,7 +3,9 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "pleiad/team.h"
+#include "private/archive.h"
 #include "tools/audit.h"
+#include "tools/audit/archived.h"
 #include "tools/audit/copies.h"
 #include "tools/audit/positions.h"
 #include "tools/audit/sources.h"
@@ -352,11 +354,7 @@ static pl_err open_source(struct reading *r)
                          s->named && !name ? s->name : name));
     s->generation = pl_admin_key(r->admin)->generation;
     memcpy(s->key_id, pl_admin_key(r->admin)->key_id, sizeof(s->key_id));
-    (void)snprintf(r->name, sizeof(r->name), "%s", s->name);
-    /* Freezing or deleting retired shares does not affect the secret, so they have another name. */
-    if (s->retired && pl_admin_key(r->admin)->k > 1)
-        (void)snprintf(r->name, sizeof(r->name), "%s@%llu", s->name,
-                       (unsigned long long)s->generation);
+    audit_name_generation(r->name, s->name, pl_admin_key(r->admin), s->retired);
     return pl_audit_open(&r->reader, r->admin, &PL_AUDIT_OPTIONS(.patience_s = patience_s));
 }
 
@@ -395,35 +393,38 @@ static pl_err report_reshares(struct history *h)
 struct whole_log {
     struct history *h;
     struct pl_descriptor_info key; /* of the current entry, with only this vault */
+    struct audit_events *named;
     pl_err fatal;
 };
+
+/* `copy` is NULL if no descriptor names the entry's. */
+static pl_err add_any(struct whole_log *w, const struct pl_audit_entry *m,
+                      const struct audit_copy *copy)
+{
+    struct history *h = w->h;
+    char handle[PL_B64U_LEN(16) + 2] = "#";
+    const bool selected = is_selected(h->t, m);
+    PL_TRY(audit_paths_learn(&h->paths, m, selected));
+    if (!selected)
+        return PL_OK;
+    pl_b64u(handle + 1, pl_span(m->handle, 16));
+    h->matched = true;
+    w->key.k = copy ? copy->k : !m->operation;
+    PL_REQUIRE(w->named->n + h->unnamed.n < EVENTS_MAX, AUDIT_LONG);
+    return audit_events_add(copy ? w->named : &h->unnamed, m, copy ? copy->name : handle, &w->key);
+}
 
 static bool take_any(void *arg, const struct pl_audit_entry *m)
 {
     struct whole_log *w = arg;
-    struct history *h = w->h;
-    const struct audit_copy *copy = audit_copies_match(&h->copies, w->key.vault->place.vault_id, m);
-    char handle[PL_B64U_LEN(16) + 2] = "#";
-    const bool selected = is_selected(h->t, m);
-    w->fatal = audit_paths_learn(&h->paths, m, selected);
-    if (!selected || w->fatal != PL_OK)
-        return w->fatal == PL_OK;
-    pl_b64u(handle + 1, pl_span(m->handle, 16));
-    h->matched = true;
-    w->key.k = copy ? copy->k : !m->operation;
-    if (h->ready.n + h->unnamed.n >= EVENTS_MAX)
-        w->fatal = PL_FAIL(AUDIT_LONG);
-    else if (copy)
-        w->fatal = audit_events_add(&h->ready, m, copy->name, &w->key);
-    else
-        w->fatal = audit_events_add(&h->unnamed, m, handle, &w->key);
+    w->fatal = add_any(w, m, audit_copies_match(&w->h->copies, w->key.vault->place.vault_id, m));
     return w->fatal == PL_OK;
 }
 
 /* Whatever a vault does not give here is asked for key by key, which also reports why. */
 static pl_err read_whole_log(struct history *h, const struct pl_place *place)
 {
-    struct whole_log w = {.h = h, .key.vault[0].place = *place, .fatal = PL_OK};
+    struct whole_log w = {.h = h, .key.vault[0].place = *place, .named = &h->ready, .fatal = PL_OK};
     struct vault *v = vault_of(h, place->vault_id);
     const unsigned patience_s = (unsigned)tool_number(h->t, "patience", 0);
     int64_t archived_s;
@@ -459,6 +460,64 @@ static pl_err read_whole_logs(struct history *h)
         PL_TRY(read_whole_log(h, place));
     }
     return PL_OK;
+}
+
+/* ---- The archive, and vaults that have left -------------------------------------------------- */
+
+static pl_err take_archived(void *arg, const uint8_t *vault_id, const struct pl_audit_entry *m)
+{
+    struct whole_log *w = arg;
+    const struct audit_copy *copy = audit_copies_match(&w->h->copies, vault_id, m);
+    copy = copy ? copy : audit_copies_with_handle(&w->h->copies, m->handle);
+    memcpy(w->key.vault->place.vault_id, vault_id, PL_ID_BYTES);
+    return copy || m->of_vault || tool_flag(w->h->t, "all") ? add_any(w, m, copy) : PL_OK;
+}
+
+static pl_err report_gap(void *arg, const struct pl_audit_gap *gap)
+{
+    struct history *h = ((struct whole_log *)arg)->h;
+    h->incomplete |= gap->error != NULL;
+    return report(h, NULL, gap->vault_id, gap->problem, gap->text);
+}
+
+static pl_err report_unnamed(void *arg, const char *path)
+{
+    struct history *h = arg;
+    char text[AUDIT_WORDS];
+    h->incomplete = true;
+    (void)snprintf(text, sizeof(text),
+                   "%s is missing or damaged, so a key may lack events; use another copy of it",
+                   path);
+    return report(h, NULL, NULL, pl_code_name(PL_E_AUDIT_TILE), text);
+}
+
+static pl_err name_archived(struct history *h, const char *archive)
+{
+    const bool has_sources = h->copies.n > 0;
+    for (size_t i = 0; !has_sources && i < h->sources.n; i++)
+        PL_TRY(name_copies(h, &h->sources.source[i]));
+    PL_TRY(audit_archive_add_names(
+        &h->copies, &(struct audit_naming){archive, h->hsm, &h->sources, report_unnamed, h}));
+    audit_copies_sort(&h->copies);
+    return PL_OK;
+}
+
+/* Adds what the live logs have not given, and reports what the history still lacks. */
+static pl_err read_archive(struct history *h)
+{
+    struct audit_events archived PL_CLEANUP(audit_events_free) = {0};
+    struct whole_log w = {.h = h, .named = &archived};
+    const struct pl_archive_order order = {.folder = tool_text(h->t, "archive"),
+                                           .since_s = tool_time(h->t, "since", 0),
+                                           .each = take_archived,
+                                           .gap = report_gap,
+                                           .arg = &w};
+    PL_TRY(order.folder ? name_archived(h, order.folder) : PL_OK);
+    const pl_err e = pl_archive_read(h->hsm, &order);
+    h->incomplete |= e != PL_OK;
+    if (e != PL_OK)
+        PL_TRY(report(h, NULL, NULL, pl_error_name(e), pl_error_message(e, pl_hsm_detail())));
+    return audit_events_move_new(&h->ready, &archived);
 }
 
 /* ---- The commands ---------------------------------------------------------------------------- */
@@ -505,6 +564,7 @@ static pl_err read_pass(struct history *h)
             PL_TRY(print_ready(h));
     }
     tool_progress_end(h->t);
+    PL_TRY(h->follows ? PL_OK : read_archive(h));
     PL_TRY(audit_events_move_new(&h->ready, &h->unnamed));
     PL_TRY(h->whole ? PL_OK : report_reshares(h));
     return print_ready(h);
@@ -523,6 +583,7 @@ static pl_err follow(struct history *h)
     const struct timespec pause = {.tv_sec = (time_t)tool_number(h->t, "every", EVERY_S)};
     const char *state = tool_text(h->t, "state");
     PL_TRY(audit_positions_load(&h->positions, state));
+    PL_TRY(pl_archive_read(h->hsm, &(struct pl_archive_order){.gap = audit_note_gap, .arg = h->t}));
     for (;;) {
         const uint64_t before = distance_read(h);
         PL_TRY(read_pass(h));
@@ -539,7 +600,8 @@ static pl_err follow(struct history *h)
 
 bool audit_is_merged(const struct tool *t)
 {
-    return tool_flag(t, "all") || tool_text(t, "since") || tool_text(t, "by") || tool_many_keys(t);
+    return tool_flag(t, "all") || tool_text(t, "since") || tool_text(t, "by") ||
+           tool_many_keys(t) || tool_nth_if_taken(t, "archive", 0);
 }
 
 static int begin(struct history *h)
@@ -548,7 +610,7 @@ static int begin(struct history *h)
     if (tool_flag(t, "all") && tool_key_given(t))
         return tool_usage(t, "give either --key or --all");
     if (tool_nth_if_taken(t, "save", 0))
-        return tool_usage(t, "--save takes one key, without --since and --by");
+        return tool_usage(t, "--save takes one key, without --since, --by and --archive");
     pl_err e = tool_flag(t, "all") ? PL_OK : tool_key_items_read(&h->sources.items, t);
     if (e != PL_OK)
         return tool_fail(t, "--key", e);
@@ -571,13 +633,16 @@ int audit_merged(struct tool *t, bool follows)
         tool_note(t, "no entry that was read names %s as its caller or approver",
                   tool_text(t, "by"));
     (void)fflush(stdout);
-    if (h.whole)
+    if (tool_nth_if_taken(t, "archive", 0))
+        tool_note(t, "the archive has only the keys that the group auditors may audit");
+    else if (h.whole)
         tool_note(t, "this history lacks vaults that have left, and destroyed keys that you could "
                      "not audit");
     else
         tool_note(
             t, "this history lacks destroyed keys and vaults that have left, and may lack copies "
-               "that have moved; only a running `pleiad audit follow` keeps those");
+               "that have moved; a maintainer's archive or a running `pleiad audit follow` keeps "
+               "those");
     if (!h.incomplete)
         return TOOL_DONE;
     tool_note(t, "this history is incomplete, because some logs could not be read");

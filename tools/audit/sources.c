@@ -27,6 +27,15 @@ void audit_sources_free(struct audit_sources *s)
     tool_key_items_free(&s->items);
 }
 
+void audit_name_generation(char out[static AUDIT_WORDS], const char *name,
+                           const struct pl_descriptor_info *key, bool retired)
+{
+    if (retired && key->k > 1)
+        (void)snprintf(out, AUDIT_WORDS, "%s@%llu", name, (unsigned long long)key->generation);
+    else
+        (void)snprintf(out, AUDIT_WORDS, "%s", name);
+}
+
 enum origin { OUTSIDE, NAMED, RETIRED };
 
 static pl_err add(struct audit_sources *s, const char *name, struct pl_span descriptor,

@@ -3,6 +3,7 @@
 #define PL_TOOLS_AUDIT_SOURCES_H
 
 #include "tools/audit/acts.h"
+#include "tools/audit_key.h"
 #include "tools/cli/keys.h"
 #include "tools/cli/retired.h"
 
@@ -35,5 +36,10 @@ struct audit_sources {
 PL_CHECKED pl_err audit_sources_update(struct audit_sources *s, const struct tool *t,
                                        struct pl_hsm *hsm);
 void audit_sources_free(struct audit_sources *s);
+
+/* The name under which a descriptor is shown. Freezing or deleting retired shares does not affect
+ * the secret, so those are NAME@GENERATION. */
+void audit_name_generation(char out[static AUDIT_WORDS], const char *name,
+                           const struct pl_descriptor_info *key, bool retired);
 
 #endif

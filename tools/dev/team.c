@@ -3,7 +3,9 @@
  * The file `founding` exists from the first step on, and is renamed to `reference` after the last.
  * Every step can be repeated, so the next `dev up` finishes an interrupted one. */
 #include "platform/platform.h"
+#include "private/archive.h"
 #include "tools/dev/dev.h"
+#include "tools/team/founding.h"
 #include "tools/team/team.h"
 
 #include <errno.h>
@@ -218,6 +220,17 @@ static pl_err add_member(struct dev *d, struct pl_team *team, const struct perso
                           &PL_TEAM_CHANGE(.member = p->name, .role = p->role, .key = {spki, n}));
 }
 
+static pl_err add_auditor(struct dev *d, struct pl_team *team)
+{
+    struct pl_team_change change =
+        PL_TEAM_CHANGE(.member = "maintainer-audit", .group = PL_AUDITORS);
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    char path[PATH_MAX];
+    tool_path(path, &d->h, "maintainer/" PL_AUDITOR_KEY_FILE);
+    PL_TRY(tool_dev_about(d, path, tool_auditor_key(&change.key, spki, path)));
+    return pl_team_change(team, &change);
+}
+
 /* Policies for secrets and disks are equal, and a roster takes equal ones for one application. */
 static pl_err rename_rule(struct dev *d, const char *file, struct pl_wr *policy)
 {
@@ -252,6 +265,7 @@ static pl_err complete(struct dev *d)
         PL_TRY(people[i].role ? add_member(d, team.team, &people[i]) : PL_OK);
     /* New policies name this group, so a console that joins it later sees every key. */
     PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.member = "ann", .group = "auditors")));
+    PL_TRY(add_auditor(d, team.team));
     PL_TRY(tool_team_commit_now(d->t, &team));
     for (size_t i = 0; i < POLICIES; i++) {
         tool_progress(d->t, "setting up the team", PEOPLE + i, PEOPLE + POLICIES);
@@ -271,9 +285,12 @@ int tool_dev_team_complete(struct dev *d)
 pl_err tool_dev_team_maintain(struct dev *d)
 {
     char self[PATH_MAX], home[PATH_MAX], backups[PATH_MAX], metrics[PATH_MAX], log[PATH_MAX],
-        pid[PATH_MAX];
-    const char *const argv[] = {self,       "maintain", "--json",    "--interval=2", "--dir", home,
-                                "--backup", backups,    "--metrics", metrics,        NULL};
+        pid[PATH_MAX], archive[PATH_MAX];
+    /* The folder of an earlier release has no such key, and its command ends before this option. */
+    const char *archives = has_file(d, "maintainer/" PL_AUDITOR_KEY_FILE) ? "--archive" : NULL;
+    const char *const argv[] = {self,     "maintain", "--json", "--interval=2", "--dir",
+                                home,     "--backup", backups,  "--metrics",    metrics,
+                                archives, archive,    NULL};
     unsigned stopped = 0;
     if (!has_file(d, "reference") || !has_file(d, "maintainer"))
         return PL_OK;
@@ -289,6 +306,7 @@ pl_err tool_dev_team_maintain(struct dev *d)
     PL_TRY(tool_dev_about(d, "pleiad", tool_program(self, "pleiad")));
     tool_path(home, &d->h, "maintainer");
     tool_path(backups, &d->h, "backups");
+    tool_path(archive, &d->h, "archive");
     tool_path(metrics, &d->h, "maintainer/metrics.prom");
     tool_path(log, &d->h, "log/maintainer.log");
     return tool_dev_start(d, &d->started[TOOL_DEV_MAINTAINER][0],
@@ -302,7 +320,7 @@ void tool_dev_team_print(const struct dev *d)
                "  ben, cy          administrators; two of the three must agree\n"
                "  custodian1 to 3  custodians; two of them can open the vaults and their backups\n"
                "  agent1, agent2   agents, with policies/kv.json and policies/transit.json\n"
-               "  maintainer       repairs the vaults, and backs them up to backups/\n"
+               "  maintainer       repairs the vaults, and keeps backups/ and the audit archive/\n"
                "  app              the attested application billing, with the other policies\n",
                tool_home_name(d->t));
 }

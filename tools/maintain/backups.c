@@ -7,6 +7,11 @@
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+/* At the highest rate, so many backups take over two hours. The alert has the same number. */
+enum { SCARCE_BACKUPS = 100 };
 
 struct marker {
     char path[PATH_MAX], text[NAME_MAX + 16];
@@ -73,6 +78,36 @@ bool maintain_backup_is_due(struct maintainer *m)
     return due;
 }
 
+/* Its subfolders have only a few small files. */
+static uint64_t size_of(const char *backup)
+{
+    DIR *folder = opendir(backup);
+    uint64_t bytes = 0;
+    struct stat st;
+    for (struct dirent *one; folder && (one = readdir(folder));)
+        if (fstatat(dirfd(folder), one->d_name, &st, 0) == 0 && S_ISREG(st.st_mode))
+            bytes += (uint64_t)st.st_size;
+    if (folder)
+        closedir(folder);
+    return bytes;
+}
+
+void maintain_measure_room(struct maintainer *m)
+{
+    const bool was_scarce = m->room.is_known && m->room.backups < SCARCE_BACKUPS;
+    const uint64_t each = size_of(m->good.path);
+    struct statvfs disk;
+    m->room.is_known = each && statvfs(m->folder, &disk) == 0 && disk.f_blocks > 0;
+    if (!m->room.is_known)
+        return;
+    m->room.backups = (uint64_t)disk.f_bavail * disk.f_frsize / each;
+    if (m->room.backups < SCARCE_BACKUPS && !was_scarce)
+        maintain_say(m, "room", NULL,
+                     "%s has room for only %u more backups, and each deleted key can keep one for "
+                     "%d days; enlarge the disk",
+                     m->folder, (unsigned)m->room.backups, TOOL_MAINTAINED_DAYS);
+}
+
 struct attempt {
     struct maintainer *m;
     bool uploads; /* it has come as far as that */
@@ -136,6 +171,7 @@ bool maintain_back_up(struct maintainer *m)
                            pl_hsm_detail());
     if (unrehearsed || a.uploads)
         (void)maintain_outcome(m, STEP_REHEARSAL, unrehearsed ? e : PL_OK, pl_hsm_detail());
+    m->room.times_full += pl_err_code(e) == PL_E_DISK_FULL;
     if (a.uploads)
         (void)maintain_outcome(m, STEP_UPLOAD, a.upload, NULL);
     find_newest(m);

@@ -10,6 +10,7 @@ enum { INTERVAL_S = 10 };
 
 static void maintainer_end(struct maintainer *m)
 {
+    pl_hsm_close(m->archive.hsm);
     tool_use_end(&m->use);
     pl_wr_free(&m->advice);
     pl_wr_free(&m->totals);
@@ -36,7 +37,7 @@ static int serve(struct maintainer *m)
         if (e != PL_OK && !complained)
             maintain_say(m, "metrics", e, "%s", pl_error_message(e, metrics));
         complained = e != PL_OK;
-        if (tool_flag(m->t, "once"))
+        if (tool_flag(m->t, "once") && (!m->archive.is_behind || exit_status(m) != TOOL_DONE))
             return complained ? TOOL_REFUSED : exit_status(m);
     }
 }
@@ -46,6 +47,7 @@ static int maintain(struct tool *t)
     struct maintainer m PL_CLEANUP(maintainer_end) = {
         .t = t,
         .folder = tool_text(t, "backup"),
+        .archive.folder = tool_text(t, "archive"),
         .interval_ms = 1000 * (int64_t)tool_number(t, "interval", INTERVAL_S)};
     if (!m.folder && (tool_text(t, "after") || tool_text(t, "keep")))
         return tool_usage(t, "--after and --keep need --backup");
@@ -57,6 +59,7 @@ static int maintain(struct tool *t)
     const int code = tool_use_connect(t, &m.use, true, tool_text(t, "identity"));
     if (code >= 0)
         return code;
+    maintain_begin(&m);
     if (m.folder)
         (void)maintain_backup_is_due(&m); /* for the metrics, even if no vault answers */
     if (!tool_flag(t, "once") || !m.folder)
@@ -84,6 +87,10 @@ static const struct tool_opt maintain_opts[] = {
      .min = 1,
      .max = 10000,
      .help = "how many backups stay, besides one for each of the last 30 days (default: 7)"},
+    {.name = "archive",
+     .arg = TOOL_DIR,
+     .meta = "FOLDER",
+     .help = "keep the proved entries of the vaults' logs in this folder"},
     {.name = "metrics",
      .arg = TOOL_FILE,
      .meta = "FILE",

@@ -1,9 +1,11 @@
-/* pleiad maintain. Only the backups outlive the process, so it may be killed at any time. */
+/* pleiad maintain. Only the backups and the archive outlive the process, so it may be killed at any
+ * time. */
 #ifndef PL_TOOLS_MAINTAIN_MAINTAIN_H
 #define PL_TOOLS_MAINTAIN_MAINTAIN_H
 
 #include "pleiad/backup.h"
 #include "pleiad/changes.h"
+#include "private/archive.h"
 #include "tools/status/status.h"
 
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
@@ -18,7 +20,20 @@ enum step {
     STEP_VERIFY,
     STEP_INVENTORY,
     STEP_REQUESTS,
+    STEP_ARCHIVE,
     STEPS,
+};
+
+/* How often a chore may run, besides resting for nine times as long as it has worked. */
+struct pace {
+    /* After a success it rests at most this long, or as long as it has worked. 0: no such bound. */
+    int64_t rest_max_ms;
+    /* After so many runs in quick succession, it runs once in each period. 0: no such limit. */
+    int64_t burst, period_ms;
+    int64_t refilled_ms;         /* the monotonic time at which a full burst is possible again */
+    int64_t reserve_refilled_ms; /* the same for a second allowance, which only urgent work uses */
+    bool is_urgent;
+    bool is_limiting; /* work has had to wait since the first was last full */
 };
 
 /* Work that recurs. */
@@ -29,6 +44,24 @@ struct chore {
     /* Monotonic times. It runs again only after both: the first limits its share of the time, and
      * the second is the pause after a failure. */
     int64_t rested_ms, retry_ms;
+    struct pace pace;
+};
+
+struct archive {
+    const char *folder; /* NULL: none is kept */
+    struct chore chore;
+    struct pl_hsm *hsm; /* with the auditor's key */
+    uint64_t serial;    /* of the roster under which that was opened */
+    uint8_t key_sha256[32];
+    struct pl_departures departures;
+    bool is_current; /* no record has changed since `departures` was read */
+    bool has_names;  /* no key has changed since the descriptors were stored */
+    bool is_behind;  /* a vault has more entries than the last run took */
+    /* For each vault of `hsm`, where its log ended when a request was first seen. */
+    struct goal {
+        uint32_t asked;
+        uint64_t end;
+    } goal[PL_VAULTS_MAX];
 };
 
 struct maintainer {
@@ -39,14 +72,15 @@ struct maintainer {
     struct pl_changes now;
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
     struct chore repair, backup, verify, inventory, requests;
-    /* The monotonic time at which it could again take a full burst of backups; see pass.c. */
-    int64_t refilled_ms;
-    int64_t reserve_refilled_ms; /* the same for the further backups that restrictions may cause */
-    uint64_t restrictions;       /* pl_inventory_restrictions() of the last inventory */
-    bool has_restriction;        /* that has changed, and no backup has followed */
-    bool is_limiting;            /* it has said that backups wait for that */
-    int64_t keys_read_s;         /* when the keys of waiting requests were last read */
-    bool has_requests;           /* the last inventory has shown a waiting request */
+    struct archive archive;
+    struct room {
+        bool is_known;
+        uint64_t backups; /* how many more of the newest one's size fit on the disk */
+        uint64_t times_full;
+    } room;
+    uint64_t restrictions; /* pl_inventory_restrictions() of the last inventory */
+    int64_t keys_read_s;   /* when the keys of waiting requests were last read */
+    bool has_requests;     /* the last inventory has shown a waiting request */
 
     bool failing[STEPS];
     uint64_t failures[STEPS];
@@ -55,7 +89,9 @@ struct maintainer {
     struct pl_wr advice; /* what that inventory advised */
 };
 
-/* pass.c: does whatever is due. */
+/* pass.c */
+void maintain_begin(struct maintainer *m);
+/* Does whatever is due. */
 void maintain_pass(struct maintainer *m);
 
 /* backups.c: each returns whether it has succeeded. */
@@ -63,6 +99,13 @@ bool maintain_back_up(struct maintainer *m);
 bool maintain_verify(struct maintainer *m);
 /* Updates m->good, and compares it with m->now. */
 bool maintain_backup_is_due(struct maintainer *m);
+/* Updates m->room, and warns when it becomes scarce. */
+void maintain_measure_room(struct maintainer *m);
+
+/* archive.c */
+bool maintain_archive(struct maintainer *m); /* returns whether it has succeeded */
+/* Whether an administrator waits to remove a vault. */
+bool maintain_archive_is_awaited(struct maintainer *m);
 
 /* report.c */
 /* Prints one line. `e` is NULL unless it is about a failure. */

@@ -1,1 +1,1 @@
-tool_sources += files('backups.c', 'command.c', 'pass.c', 'report.c')
+tool_sources += files('archive.c', 'backups.c', 'command.c', 'pass.c', 'report.c')

@@ -12,15 +12,12 @@
 
 enum {
     REST_FACTOR = 9, /* so each chore takes at most a tenth of the time */
-    BACKUP_REST_MS = 20 * 1000,
-    /* Whoever changes keys causes backups, so after a burst there is only one in each period. */
-    BACKUP_BURST = 20,
-    BACKUP_PERIOD_MS = 120 * 1000,
     RETRY_MAX_MS = 15 * 60 * 1000,
     PROMPT_REPAIRS = 4, /* attempts that do not rest, since keys may be lacking copies */
     CLOCK_SKEW_S = 300,
     LINES_MAX = 50,
     REQUESTS_S = 60,
+    ARCHIVE_S = 60,
     REQUESTED_KEYS_S = 15 * 60, /* the vaults log each read */
 };
 
@@ -30,12 +27,40 @@ bool maintain_is_older(int64_t then_s, int64_t seconds)
     return age_s >= seconds || age_s < -CLOCK_SKEW_S;
 }
 
-/* New keys wait for the next backup, so backups may take up to half of the time. */
-static int64_t rest_ms(const struct maintainer *m, const struct chore *c, int64_t worked_ms)
+/* New keys wait for the next backup, so backups may take up to half of the time. Whoever changes
+ * keys causes backups, so their rate is limited. The archive may take half of the time to catch up.
+ */
+void maintain_begin(struct maintainer *m)
 {
-    if (c != &m->backup || c->failures || REST_FACTOR * worked_ms < BACKUP_REST_MS)
+    m->backup.pace = (struct pace){.rest_max_ms = 20000, .burst = 20, .period_ms = 120000};
+    m->archive.chore.pace.rest_max_ms = 5000;
+}
+
+static int64_t rest_ms(const struct chore *c, int64_t worked_ms)
+{
+    const int64_t max_ms = c->pace.rest_max_ms;
+    if (!max_ms || c->failures || REST_FACTOR * worked_ms < max_ms)
         return REST_FACTOR * worked_ms;
-    return worked_ms > BACKUP_REST_MS ? worked_ms : BACKUP_REST_MS;
+    return worked_ms > max_ms ? worked_ms : max_ms;
+}
+
+static bool take_allowance(int64_t *refilled_ms, const struct pace *p, int64_t now_ms)
+{
+    *refilled_ms = *refilled_ms < now_ms ? now_ms : *refilled_ms;
+    if (*refilled_ms - now_ms > (p->burst - 1) * p->period_ms)
+        return false;
+    *refilled_ms += p->period_ms;
+    return true;
+}
+
+/* Counts a run, unless there have been too many. */
+static bool admit(struct pace *p, int64_t now_ms)
+{
+    p->is_limiting &= p->refilled_ms > now_ms;
+    const bool admitted = take_allowance(&p->refilled_ms, p, now_ms) ||
+                          (p->is_urgent && take_allowance(&p->reserve_refilled_ms, p, now_ms));
+    p->is_limiting |= !admitted;
+    return admitted;
 }
 
 /* Does the work if it is wanted or `period_s` has passed, unless it has to pause. */
@@ -44,7 +69,8 @@ static bool attend(struct maintainer *m, struct chore *c, int64_t period_s,
 {
     const int64_t began_ms = pl_clock_mono_ms();
     c->wanted |= period_s && maintain_is_older(c->done_s, period_s);
-    if (!c->wanted || began_ms < c->rested_ms || began_ms < c->retry_ms)
+    if (!c->wanted || began_ms < c->rested_ms || began_ms < c->retry_ms ||
+        !admit(&c->pace, began_ms))
         return false;
     m->lines = 0;
     c->wanted = !work(m);
@@ -52,7 +78,7 @@ static bool attend(struct maintainer *m, struct chore *c, int64_t period_s,
     const int64_t pause_ms = m->interval_ms << (c->failures < 10 ? c->failures : 10) >> 1;
     c->failures = c->wanted ? c->failures + 1 : 0;
     c->done_s = time(NULL);
-    c->rested_ms = ended_ms + rest_ms(m, c, ended_ms - began_ms);
+    c->rested_ms = ended_ms + rest_ms(c, ended_ms - began_ms);
     c->retry_ms = c->wanted ? ended_ms + (pause_ms < RETRY_MAX_MS ? pause_ms : RETRY_MAX_MS) : 0;
     return true;
 }
@@ -84,7 +110,8 @@ static bool take_inventory(struct maintainer *m)
         e = maintain_report_inventory(m, h);
     if (e == PL_OK) {
         const uint64_t restrictions = pl_inventory_restrictions(h);
-        m->has_restriction |= restrictions != m->restrictions;
+        /* A restore would undo a restriction that waits for its backup. */
+        m->backup.pace.is_urgent |= restrictions != m->restrictions;
         m->restrictions = restrictions;
         m->has_requests = pl_inventory_request(h, 0) != NULL;
     }
@@ -106,34 +133,6 @@ static bool attend_requests(struct maintainer *m)
     return maintain_outcome(m, STEP_REQUESTS, e, pl_hsm_detail());
 }
 
-static bool allows_backup(int64_t *refilled_ms, int64_t now_ms)
-{
-    *refilled_ms = *refilled_ms < now_ms ? now_ms : *refilled_ms;
-    return *refilled_ms - now_ms <= (int64_t)(BACKUP_BURST - 1) * BACKUP_PERIOD_MS;
-}
-
-/* Takes the backup that is due, unless there have been too many. A restore would undo a restriction
- * that waits, so those have a reserve, which new keys and versions cannot use up. */
-static bool attend_backup(struct maintainer *m)
-{
-    const int64_t now_ms = pl_clock_mono_ms();
-    int64_t *refilled_ms = &m->refilled_ms;
-    m->is_limiting &= m->refilled_ms > now_ms;
-    if (m->has_restriction && !allows_backup(refilled_ms, now_ms))
-        refilled_ms = &m->reserve_refilled_ms;
-    if (allows_backup(refilled_ms, now_ms)) {
-        const bool attempted = attend(m, &m->backup, 0, maintain_back_up);
-        *refilled_ms += attempted ? BACKUP_PERIOD_MS : 0;
-        m->has_restriction &= m->backup.wanted;
-        return attempted;
-    }
-    if (m->backup.wanted && !m->is_limiting)
-        maintain_say(m, "backup", NULL, "keys change so often that backups are now %d s apart",
-                     BACKUP_PERIOD_MS / 1000);
-    m->is_limiting |= m->backup.wanted;
-    return false;
-}
-
 /* ---- Watching the vaults --------------------------------------------------------------------- */
 
 /* What has failed before may succeed now. */
@@ -141,7 +140,9 @@ static void start_afresh(struct maintainer *m)
 {
     m->repair = (struct chore){.wanted = true};
     m->inventory = (struct chore){.wanted = true};
-    m->backup = (struct chore){.wanted = m->backup.wanted};
+    m->backup = (struct chore){.wanted = m->backup.wanted, .pace = m->backup.pace};
+    m->archive.chore.retry_ms = 0;
+    m->archive.is_current = false;
 }
 
 static void note_changes(struct maintainer *m, const struct pl_changes *before)
@@ -155,6 +156,7 @@ static void note_changes(struct maintainer *m, const struct pl_changes *before)
         if (is->material > was->material)
             m->backup.retry_ms = 0;
         m->inventory.wanted |= is->changed != was->changed;
+        m->archive.is_current &= is->changed == was->changed;
     }
 }
 
@@ -185,13 +187,34 @@ static bool look_after(struct maintainer *m)
         return repaired;
     m->backup.wanted |= maintain_backup_is_due(m);
     (void)attend(m, &m->verify, HOUR_S, maintain_verify);
-    return attend_backup(m) || repaired;
+    const bool was_limited = m->backup.pace.is_limiting;
+    const bool backed_up = attend(m, &m->backup, 0, maintain_back_up);
+    m->backup.pace.is_urgent &= m->backup.wanted;
+    if (m->backup.pace.is_limiting && !was_limited)
+        maintain_say(m, "backup", NULL, "keys change so often that backups are now %d s apart",
+                     (int)(m->backup.pace.period_ms / 1000));
+    maintain_measure_room(m);
+    return backed_up || repaired;
+}
+
+/* While an administrator waits, earlier failures cause no pause. */
+static void attend_archive(struct maintainer *m)
+{
+    struct chore *c = &m->archive.chore;
+    const bool is_awaited = maintain_archive_is_awaited(m);
+    c->wanted |= is_awaited || m->archive.is_behind;
+    if (is_awaited)
+        c->retry_ms = 0;
+    (void)attend(m, c, ARCHIVE_S, maintain_archive);
 }
 
 void maintain_pass(struct maintainer *m)
 {
-    if (ask_vaults(m) && !m->now.awaiting_restore && look_after(m))
+    const bool answers = ask_vaults(m);
+    if (answers && !m->now.awaiting_restore && look_after(m))
         m->inventory = (struct chore){.wanted = true};
+    if (answers && m->archive.folder)
+        attend_archive(m);
     if (m->now.maintains)
         (void)attend(m, &m->inventory, HOUR_S, take_inventory);
     if (m->now.maintains && (m->has_requests || m->requests.wanted) && !m->now.awaiting_restore)

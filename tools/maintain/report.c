@@ -11,9 +11,9 @@
 enum { LINE_BYTES = 20 * 1024, ADVICE_BYTES = 8 << 20, METRICS_BYTES = 256 << 20 };
 
 static const char *const step_name[STEPS] = {
-    [STEP_VAULTS] = "vaults",       [STEP_REPAIR] = "repair",    [STEP_BACKUP] = "backup",
-    [STEP_REHEARSAL] = "rehearsal", [STEP_UPLOAD] = "upload",    [STEP_VERIFY] = "verify",
-    [STEP_INVENTORY] = "inventory", [STEP_REQUESTS] = "requests"};
+    [STEP_VAULTS] = "vaults",       [STEP_REPAIR] = "repair",     [STEP_BACKUP] = "backup",
+    [STEP_REHEARSAL] = "rehearsal", [STEP_UPLOAD] = "upload",     [STEP_VERIFY] = "verify",
+    [STEP_INVENTORY] = "inventory", [STEP_REQUESTS] = "requests", [STEP_ARCHIVE] = "archive"};
 
 static void print_json(const struct tool *t, const char *event, pl_err e, const char *text)
 {
@@ -101,6 +101,14 @@ pl_err maintain_write_metrics(const struct maintainer *m, const char *path)
     if (m->folder)
         pl_metric(&w, "pleiad_maintain_backup_timestamp_seconds", "gauge",
                   "when the last good backup began", (uint64_t)m->good.date_s);
+    if (m->archive.folder)
+        pl_metric(&w, "pleiad_maintain_archive_behind", "gauge",
+                  "1 while the archive has a backlog", m->archive.is_behind);
+    if (m->room.is_known)
+        pl_metric(&w, "pleiad_maintain_room_backups", "gauge",
+                  "how many more backups fit on the disk", m->room.backups);
+    pl_metric(&w, "pleiad_maintain_disk_full_total", "counter", "backups that found the disk full",
+              m->room.times_full);
     pl_metric(&w, "pleiad_maintain_awaiting_restore", "gauge", "1 until a restore is confirmed",
               m->now.awaiting_restore);
     put_steps(&w, "pleiad_maintain_failing", "gauge", "1 if the last attempt of a step failed",

@@ -43,6 +43,9 @@ int tool_replies_check(struct tool *t, const struct tool_replies *all,
  * draft has the group of that name. */
 int tool_replies_draft(struct tool *t, const struct tool_replies *all, struct tool_team *team,
                        bool auditors);
+/* The public half of a maintainer's second key, which is generated unless its file exists. */
+PL_CHECKED pl_err tool_auditor_key(struct pl_bytes *out,
+                                   uint8_t spki[static PL_PUBLIC_KEY_SPKI_MAX], const char *path);
 /* Prints what the sender and the signer compare, as one line. */
 void tool_reply_print(FILE *f, const struct pl_reply *reply);
 

@@ -1,4 +1,5 @@
 /* The replies that an administrator has collected, and what they add to the next roster. */
+#include "private/archive.h"
 #include "platform/name.h"
 #include "tools/team/commands.h"
 #include "tools/team/founding.h"
@@ -19,12 +20,25 @@ void tool_reply_print(FILE *f, const struct pl_reply *reply)
     pl_hex(key, PL_ARR(r->key_sha256));
     if (!has_role(r, PL_REPLY_CUSTODIAN))
         (void)fprintf(f, "%s, %s, key %s%s", r->name, r->role, key, r->custodian.name ? "; " : "");
+    if (r->auditor) {
+        pl_hex(key, PL_ARR(r->auditor_sha256));
+        (void)fprintf(f, "%s%s, auditor, key %s%s", r->custodian.name ? "" : "; ", r->auditor, key,
+                      r->custodian.name ? "; " : "");
+    }
     if (r->custodian.name) {
         tool_put(f, PL_NAME_SHOWN(r->custodian.name));
         (void)fputs(", custodian, OpenPGP key ", f);
         tool_put(f, r->custodian.fingerprint);
     }
     (void)fputc('\n', f);
+}
+
+pl_err tool_auditor_key(struct pl_bytes *out, uint8_t spki[static PL_PUBLIC_KEY_SPKI_MAX],
+                        const char *path)
+{
+    out->p = spki;
+    PL_TRY(tool_exists(path) ? PL_OK : tool_key_new(path));
+    return pl_public_key_read(spki, &out->n, path);
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -37,6 +51,13 @@ void tool_replies_free(struct tool_replies *all)
 }
 
 /* What two replies must not have in common; NULL if they differ in all of it. */
+static bool takes_name(const struct pl_reply_info *a, const struct pl_reply_info *b)
+{
+    return a->auditor && strcmp(a->name, b->name) != 0 &&
+           (strcmp(a->auditor, b->name) == 0 ||
+            (b->auditor && strcmp(a->auditor, b->auditor) == 0));
+}
+
 static const char *shared_by(const struct pl_reply_info *a, const struct pl_reply_info *b)
 {
     const bool both_join = !has_role(a, PL_REPLY_CUSTODIAN) && !has_role(b, PL_REPLY_CUSTODIAN);
@@ -45,6 +66,8 @@ static const char *shared_by(const struct pl_reply_info *a, const struct pl_repl
     if (a->custodian.name && b->custodian.name &&
         strcmp(a->custodian.fingerprint, b->custodian.fingerprint) == 0)
         return "custodian";
+    if (takes_name(a, b) || takes_name(b, a))
+        return "name for an auditor";
     return both_join && strcmp(a->name, b->name) == 0 ? "name" : NULL;
 }
 
@@ -103,6 +126,9 @@ static pl_err draft_one(struct pl_team *team, const struct pl_reply *reply)
 {
     const struct pl_reply_info *r = pl_reply_about(reply);
     PL_TRY(r->custodian.name ? pl_reply_draft_custodian(reply, team) : PL_OK);
+    if (r->auditor)
+        PL_TRY(pl_team_change(team, &PL_TEAM_CHANGE(.member = r->auditor, .key = r->auditor_key,
+                                                    .group = PL_AUDITORS)));
     if (has_role(r, PL_REPLY_CUSTODIAN) || pl_team_member(team, r->key_sha256))
         return PL_OK;
     if (has_role(r, PL_REPLY_AGENT))

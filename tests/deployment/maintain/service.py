@@ -51,15 +51,19 @@ def uploads(team):
     service = Service(team, *options)
     ok("a person's backup does not take the place of an uploaded one",
        eventually(lambda: 'complete and rehearsed' in service.log()) and len(read('uploaded').split()) == 2)
-    good = backups()[-1]
+    good = backups()
     for script, cause in ('exit 7', 'status 7'), ('sleep 600', 'within 3 s'):
         write('upload', script)
         create(team)
         ok(f'an upload with `{script}` is reported',
            eventually(lambda: cause in service.log()) and service.fails('upload'), service.log())
     ok('the new keys count as at risk', team.status()['not_backed_up'] == 2)
-    ok('the last good backup stays, beside the last attempt',
-       verifies(team, good) and len([each for each in backups() if each >= good]) <= 3, backups())
+    write('upload', 'echo backups/2* > during; echo "$1" >> during; mv during listed; exit 1')
+    create(team)
+    eventually(lambda: os.path.exists('listed'))
+    *present, attempt = read('listed').split()
+    ok('the good backups stay, and of the attempts only the last',
+       verifies(team, good[-1]) and present == [*good, attempt], good, present)
     write('upload', works)
     ok('the service recovers by itself',
        eventually(lambda: service.metric('maintain_failing', 'upload') == 0) and is_safe(team), service.log())
@@ -90,6 +94,9 @@ def full_disk(team):
     service = Service(team, '--backup=small', '--keep=1')
     eventually(lambda: service.metric('maintain_backup_timestamp_seconds'))
     good, = backups('small')
+    ok('scarce room is reported before anything fails', 'has room for only' in service.log() and
+       0 < service.metric('maintain_room_backups') < 100 and not service.metric('maintain_disk_full_total'),
+       service.log())
     run('cp', '/dev/zero', 'small/filler')
     os.truncate('small/filler', os.path.getsize('small/filler') - 32768)
     create(team)
@@ -105,8 +112,8 @@ def full_disk(team):
 
 
 def makes_room(team):
-    def maintain():
-        return team.at('maintainer', 'maintain', '--once', '--backup=small')
+    def maintain(*options):
+        return team.at('maintainer', 'maintain', '--once', '--backup=small', *options)
 
     team.does('agent1', 'key', 'create', '--type=aes256_gcm', '--name=orders', '--policy', policy('transit'))
     maintain()
@@ -118,9 +125,11 @@ def makes_room(team):
     needed, *_, newest = backups('small')
     run('cp', '/dev/zero', 'small/filler')
     create(team)
-    done = maintain()
+    done = maintain('--metrics=once', '--archive=small/archive')
     ok('a full disk costs only the backups of which a later one has everything',
        'DISK_FULL' in said(done) and backups('small') == [needed, newest], said(done), backups('small'))
+    ok('it is counted for an alert', 'disk_full_total 1' in read('once'))
+    ok('the archive does not take that room', 'leaves the rest of its disk' in said(done), said(done))
     ok('which makes room for the next', maintain().returncode == 0 and is_safe(team))
 
 

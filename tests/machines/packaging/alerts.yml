@@ -260,6 +260,46 @@ tests:
         eval_time: 40m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_room_backups{job="node", instance="bad"}', values: 99+0x40}
+      - {series: 'pleiad_maintain_room_backups{job="node", instance="good"}', values: 100+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupDiskLow", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_room_backups{job="node", instance="bad"}', values: 900-1x40}
+      - {series: 'pleiad_maintain_room_backups{job="node", instance="good"}', values: 900+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupDiskLow", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_disk_full_total{job="node", instance="bad"}', values: 0+0x20 1+0x20}
+      - {series: 'pleiad_maintain_disk_full_total{job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadBackupDiskLow", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_failing{step="archive", job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_failing{step="archive", job="node", instance="good"}', values: 0+0x37 1+0x2}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadArchiveFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_maintain_archive_behind{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_maintain_archive_behind{job="node", instance="good"}', values: 0+0x37 1+0x2}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadArchiveFailing", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
     input_series: # new damage, and old
       - {series: 'pleiad_maintain_failures_total{step="verify", job="node", instance="bad"}', values: 0+0x400 1+0x20}
       - {series: 'pleiad_maintain_failures_total{step="verify", job="node", instance="good"}', values: 1+0x420}
