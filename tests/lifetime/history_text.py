@@ -71,7 +71,7 @@ class History:
     steps: tuple = ()
     seed: int = 1
     pace: int = 200  # microseconds for each step of the scheduler
-    maintainer: str = 'never'  # when it starts: first, after the faults (`late`), or never
+    maintainer: str = 'never'  # it starts first, after the faults (`late`), before the set-up (`archiving`), or never
     clients: str = 'present'  # or `released`, or `mixed`
     checks: str = 'all'  # or `restrictions`, `ended` or `quorum`
     deployment: str = 'reference'  # or `by-hand`
@@ -80,7 +80,7 @@ class History:
     agents: str = 'running'  # or `none`
     name: str = field(default='', compare=False)
 
-    SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late'),
+    SETTINGS = {'seed': int, 'pace': int, 'maintainer': ('never', 'first', 'late', 'archiving'),
                 'clients': ('present', 'released', 'mixed'), 'checks': ('all', 'restrictions', 'ended', 'quorum'),
                 'deployment': ('reference', 'by-hand'), 'failures': ('judged', 'none'),
                 'quorum': ('requests', 'files'), 'agents': ('running', 'none')}

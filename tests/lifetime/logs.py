@@ -1,11 +1,13 @@
 """The check `log`: witnessed logs never fork, and contain every acknowledged use."""
 import json
+import os
 from collections import Counter
 
 from user_model import ACTIVE, Violation
 from harness.reference import Failed, said
 
 AUDITOR = 'ann'
+ARCHIVE = 'archive'
 
 
 def entries(team, *command):
@@ -36,6 +38,20 @@ def witness_before_rollback(life):
         life.record(violation)
 
 
+def start_archive(life):
+    life.team.start_maintainer('--archive', ARCHIVE)
+    life.team.rest()
+
+
+def check_departed_are_named(team, lines):
+    """Returns the vaults that have left. Released programs do not name them."""
+    departed = set().union(*(team.predecessors.get(host, ()) for host in team.hosts))
+    unnamed = departed - {line['vault_id'] for line in lines if line.get('problem') == 'LEFT'}
+    if unnamed and team.program_of(AUDITOR) == team.program:
+        raise Violation('log', None, f'the history does not say that it lacks the vaults {sorted(unnamed)}')
+    return departed
+
+
 def logs_are_whole(life):
     things = [thing for thing in life.model.having(ACTIVE) if thing.logged_as]
     if not life.is_over or not things or AUDITOR not in life.team.admins:
@@ -44,10 +60,15 @@ def logs_are_whole(life):
     if life.troubles.has_lost_entries:  # A vault may forget the uses that no witness has seen.
         return
     logged = Counter()
-    for act in entries(life.team, 'read', '--json'):
+    archive = ('--archive', ARCHIVE) if os.path.isdir(ARCHIVE) else ()
+    lines = entries(life.team, 'read', '--json', *archive)
+    lacks_vaults = check_departed_are_named(life.team, lines) and not archive
+    for act in lines:
         if act.get('kind') == 'USE' and not act.get('reason'):
             logged[act['key'].split('@')[0], act['op']] += len(act['vaults'])
     for thing in things:
+        if lacks_vaults and thing.threshold() == 1:  # Only one vault has logged each use.
+            continue
         entries_each = 1 if life.troubles.changed or not thing.holders() else thing.threshold()
         if (found := logged[thing.label, thing.logged_as]) < thing.uses * entries_each:
             raise Violation('log', thing, f'{thing.uses} uses were acknowledged, and the logs have {found} entries')

@@ -192,11 +192,11 @@ class Operators(Reference):
         self.agent_services[who].stop()
         self.agent_services[who] = Service(who, self.start_agent)
 
-    def start_maintainer(self):
+    def start_maintainer(self, *options):
         def start(who):
             command = 'maintain', '--json', '--interval=4', '--dir', self.folder(who), '--backup', HOME + '/backups'
             with open('maintainer.log', 'a') as log:
-                return subprocess.Popen([self.program_of(who), *command], env=control.on_node(who),
+                return subprocess.Popen([self.program_of(who), *command, *options], env=control.on_node(who),
                                         stdout=log, stderr=log)
         self.maintainer = Service('maintainer', start)
 

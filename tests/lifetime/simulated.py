@@ -33,6 +33,8 @@ def abandon(_, error, *rest):
 
 def live(life, history):
     """Returns whether the faults stayed within what the product tolerates."""
+    if history.maintainer == 'archiving':
+        logs.start_archive(life)
     life.run(history.lane(SETUP))
     if history.maintainer == 'first':
         life.team.start_maintainer()

@@ -1,4 +1,5 @@
 /* pleiad join: a folder from an invitation, and the reply to it. */
+#include "private/archive.h"
 #include "private/cleanup.h"
 #include "tools/restore/restore.h"
 #include "tools/team/commands.h"
@@ -52,6 +53,12 @@ static int write_reply(struct pl_reply **out, struct tool *t, const struct tool_
         spec.custodian = pgp->who[0];
         spec.certificate = pgp->certificate;
     }
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    tool_path(key_name, &team->h, PL_AUDITOR_KEY_FILE);
+    if (spec.role && strcmp(spec.role, "maintainer") == 0)
+        e = tool_auditor_key(&spec.auditor, spki, key_name);
+    if (e != PL_OK)
+        return tool_use_fail(t, key_name, e);
     e = pl_reply_make(team->team, &spec, &result);
     if (e != PL_OK)
         return pgp ? pgp->fail(pgp, path, e) : tool_use_fail(t, path, e);

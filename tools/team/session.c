@@ -10,6 +10,7 @@
 #include "tools/cli/input.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
+#include "tools/team/leaving.h"
 #include "tools/team/team.h"
 
 #include <stdlib.h>
@@ -213,6 +214,8 @@ pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
     struct pl_approval *request PL_CLEANUP(pl_approval_cleanup) = NULL;
     PL_TRY(pl_team_request(team->team, NULL, &request));
     PL_TRY(request ? sign_request(request, t, team) : PL_OK);
+    if (request)
+        tool_record_leaving(t, team, request);
     return pl_team_apply(team->team, request, NULL);
 }
 
@@ -297,8 +300,13 @@ static bool gives_up_backup(const struct pl_approval *request)
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request)
 {
     static struct pl_report report;
-    if (request)
+    const int code = request ? tool_await_archive(t, team, request) : -1;
+    if (code >= 0)
+        return code;
+    if (request) {
+        tool_record_leaving(t, team, request);
         tool_team_share_policies(t, team, request);
+    }
     const pl_err e = pl_team_apply(team->team, request, &report);
     tool_report_failures(t, &report);
     if (e != PL_OK)

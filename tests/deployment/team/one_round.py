@@ -112,7 +112,8 @@ def founding(team):
        sorted(c['fingerprint'] for c in roster['custodians'] if 'signature' in c) ==
        sorted(key.fingerprint for key in team.keys.values()), roster)
     ok('everybody has the role of their reply', {m['name']: m['role'] for m in roster['members']} ==
-       {**dict.fromkeys(ADMINS, 'admin'), 'keeper': 'user', 'shop': 'creator', 'dan': 'user'}, roster)
+       {**dict.fromkeys(ADMINS, 'admin'), 'keeper': 'user', 'keeper-audit': 'user', 'shop': 'creator', 'dan': 'user'},
+       roster)
     ok("the agent starts and serves, without the founder's folder", agent.starts() and serves(agent), read(agent.log))
     ok("the group of auditors can inspect the agents' keys",
        'auditors' in json.loads(read(HOME + '/policies/kv.json'))['principals']['auditors'])
