@@ -205,7 +205,8 @@ pl_err pl_archive_read(struct pl_hsm *hsm, const struct pl_archive_order *order)
 pl_err pl_archive_read_as(struct pl_admin *admin, const struct pl_archive_order *order)
 {
     struct pl_hsm *borrowed PL_CLEANUP(pl_hsm_cleanup) = NULL;
-    if (!admin->hsm)
-        PL_TRY(pl_hsm_borrow(&borrowed, admin->app, admin->key.anchor, NULL, 0));
-    return pl_archive_read(borrowed ? borrowed : admin->hsm, order);
+    if (admin->hsm)
+        return pl_archive_read(admin->hsm, order);
+    PL_TRY(pl_hsm_borrow(&borrowed, admin->app, admin->key.anchor, NULL, 0));
+    return pl_archive_read(borrowed, order);
 }
