@@ -4,6 +4,7 @@ from typing import Callable, NamedTuple
 import checks
 import on_agents
 import on_builds
+import on_disasters
 import on_hosts
 import on_names
 import on_people
@@ -198,6 +199,14 @@ EVENTS = {
     'wait': of_all(on_hosts.wait, keeps_backup=True),
     # `update` and `wait` know only simulated machines.
     'rent': of_all(renting.rent, whole, includes=REPAIR, is_toured=False),
+
+    'go-away': of_all(on_disasters.go_away, is_toured=False),
+    'upload': of_all(on_disasters.upload, is_toured=False),
+    'regroup-late': of_all(on_disasters.regroup_late, is_toured=False),
+    'burn': of_all(on_disasters.burn, is_toured=False),
+    'burn-laptop': of_all(on_disasters.burn_laptop, is_toured=False),
+    'lead-restore': of_all(on_disasters.lead_restore(0), is_toured=False),
+    'lead-killed-restore': of_all(on_disasters.lead_restore(on_disasters.KILLS_MAX), is_toured=False),
 
     'measure-builds': of_list(on_builds.measure),
     'stage-build': of_list(on_builds.stage),

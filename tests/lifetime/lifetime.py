@@ -29,6 +29,7 @@ parser.add_argument('--seeds', type=seeds, metavar='FIRST[-LAST]', help='draw a 
 parser.add_argument('--restrictions', action='store_true', help='draw histories in which a vault misses restrictions')
 parser.add_argument('--requests', action='store_true', help='draw histories with rival requests and a tamperer')
 parser.add_argument('--builds', action='store_true', help='draw histories in which a list of builds changes')
+parser.add_argument('--disasters', action='store_true', help='draw histories that end with a restore')
 parser.add_argument('--sweep', metavar='all|NAME[/kill|delay/N]', help='kill or delay a change at each of its requests')
 parser.add_argument('--stride', type=int, default=1, metavar='N', help='let sweeps take only every Nth request')
 parser.add_argument('--tour', metavar='all|THING', help='take things through every event, without faults')
@@ -69,6 +70,7 @@ from harness.reference import ok, play, skip  # noqa: E402
 
 from harness import simulator_launch as launch  # noqa: E402
 import build_plans  # noqa: E402
+import disaster_plans  # noqa: E402
 import plans  # noqa: E402
 import request_plans  # noqa: E402
 import restriction_plans  # noqa: E402
@@ -105,6 +107,8 @@ def scenario(path):
 
 
 def drawn(seed):
+    if options.disasters:
+        return disaster_plans.drawn(seed)
     if options.builds:
         return build_plans.drawn(seed)
     if options.requests:
@@ -189,7 +193,8 @@ def test():
         return [expect(runner, history) for history in scenarios]
     tours = [(history, name) for history in plans.tours() for name in [history.name.removeprefix('tour of ')]
              if options.tour in ('all', name)]
-    flags = ['--' + flag for flag in ('calm', 'restrictions', 'requests', 'builds') if getattr(options, flag)]
+    flags = ['--' + flag for flag in ('calm', 'restrictions', 'requests', 'builds', 'disasters')
+             if getattr(options, flag)]
     cases = [*((history, [history.name]) for history in scenarios),
              *((drawn(seed), ['--seeds', str(seed), *flags]) for seed in options.seeds or ()),
              *((history, ['--sweep', history.name]) for history in (swept(runner) if options.sweep else ())),
@@ -210,7 +215,8 @@ def test():
         ok('the fault of each case has fired', not idle, *idle)
     if options.seeds and len(options.seeds) > 1 and options.only is None and not options.calm:
         kind_of = (build_plans.outage_of if options.builds else request_plans.main_kind if options.requests else
-                   restriction_plans.outage_of if options.restrictions else plans.main_kind)
+                   restriction_plans.outage_of if options.restrictions else
+                   disaster_plans.main_kind if options.disasters else plans.main_kind)
         campaign.require_faults(list(dict.fromkeys(map(kind_of, options.seeds))))
         campaign.require_tolerance()
     if options.tour == 'all' and len(campaign.outcomes) == len(cases):

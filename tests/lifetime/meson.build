@@ -7,6 +7,7 @@ lifetime_runs = {
   'lifetime_restrictions': [['--restrictions', '--seeds', '1-16', '--resume'], ['long']],
   'lifetime_requests': [['--requests', '--seeds', '1-12', '--resume'], ['long']],
   'lifetime_builds': [['--builds', '--seeds', '1-10', '--resume'], ['long']],
+  'lifetime_disasters': [['--disasters', '--seeds', '1-8', '--resume'], ['long']],
   'lifetime_tours': [['--tour', 'all', '--resume'], ['release']],
   'lifetime_scenarios': [[meson.current_source_dir() / 'scenarios', '--resume'], ['long']],
   'lifetime_sweeps': [['--sweep', 'all', '--stride', '17', '--resume'], ['long']],

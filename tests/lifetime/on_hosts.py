@@ -335,10 +335,10 @@ def maintain(life, _, admin):
         note_backup(life)
 
 
-def maintainers_pass(life):
+def maintainers_pass(life, *options):
     """Like a repair, it must leave lost keys to people."""
     try:
-        life.team.does('maintainer', 'maintain', '--once', '--json', '--backup', 'backups')
+        life.team.does('maintainer', 'maintain', '--once', '--json', '--backup', 'backups', *options)
     except Failed as failure:
         lines = [json.loads(line) for line in failure.text.splitlines() if line.startswith('{')]
         left = {line['text'].split(':')[0].split('@')[0] for line in lines

@@ -108,6 +108,9 @@ class Model:
     old_records: list = field(default_factory=list)  # what the tamperer has read of waiting requests
     unrepaired: int = 0  # vaults that have left since the last repair
     backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable
+    unsaved_group: str | None = None  # one of `groups` that was added after the last upload
+    informed: set = field(default_factory=set)  # the administrators whose folders have that group, and any 'survivor'
+    spare_keys: dict = field(default_factory=dict)  # of the administrators who have lost their folders
     awaits_restore: bool = False
     is_spoiled: bool = False  # The deployment as a whole has broken an invariant, so the history ends.
 

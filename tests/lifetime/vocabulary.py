@@ -31,6 +31,8 @@ def check_step(step):
         require(step.thing, f'{step.event} of a', [kind for kind in ALL_THINGS if EVENTS[step.event].concerns(kind)])
     if step.event in LIST_CHANGES:
         require(step.thing, 'build', BUILDS)
+    if step.event.startswith('lead-'):
+        require(step.thing, 'approver', ADMINS)
     if step.event.endswith('-as'):
         require(step.thing, 'thing of a build', LISTED_THINGS)
         require(step.person, 'build', BUILDS)
