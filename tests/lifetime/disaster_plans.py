@@ -16,12 +16,13 @@ def main_kind(seed):
 
 class DisasterDrawing(Drawing):
     def draw_things(self):
-        """Returns those that stay active."""
+        """Returns those that stay active. One is left for the backup, since an empty one is not restored."""
         active = []
         for kind in dict.fromkeys(self.pick(KINDS) for _ in range(2)):
             self.add(SETUP, 'create', kind, self.dice.choice(ADMINS))
             events = self.pick({events: weight for events, weight in CHANGES.items()
-                                if all(EVENTS[event].concerns(kind) for event in events)})
+                                if all(EVENTS[event].concerns(kind) for event in events) and
+                                (active or 'delete' not in events)})
             for event in events:
                 self.add(SETUP, event, kind, self.dice.choice(ADMINS))
             active += [kind] * (not {'freeze', 'delete'} & set(events))
