@@ -30,10 +30,10 @@ def upload(life, _, admin):
 
 
 def regroup_late(life, _, admin):
-    """A change of the roster that no backup has. Only its two signers are sure to know it."""
+    """A change of the roster that no backup has. Only its approver is sure to know it."""
     on_requests.regroup(life, None, admin)
     life.model.unsaved_group = list(life.model.groups)[-1]
-    life.model.informed = {admin, life.team.colleague(admin)}
+    life.model.informed = {life.team.colleague(admin)}
 
 
 def burn(life, _, admin):
