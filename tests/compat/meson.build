@@ -36,6 +36,8 @@ test('compat_holds', simulated, args: files('holds.py'), env: compat_env, depend
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_backup_ledger', simulated, args: files('backup_ledger.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_archive', simulated, args: files('archive.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_waiting', simulated, args: files('waiting_requests.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_build_lists', simulated, args: files('build_lists.py'), env: compat_env, depends: compat_depends,

@@ -1,0 +1,61 @@
+#!/usr/bin/python3
+"""An audit archive, its record, and a backup's KV secrets, as commit 97004085 stored them. TAP.
+
+    archive.py            opens 97004085/archive.tar.gz
+    archive.py --write    wrote it, with the programs of that commit; never write it again
+
+The secret was removed after the backup.
+"""
+import json
+import os
+import subprocess
+import sys
+import time
+
+from harness.e2e_scene import ok, play, work
+from harness.gnupg import Holder, keyring, stop_agents
+from released import Commands, Folder
+
+ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "97004085", "archive.tar.gz")
+
+
+def write(c):
+    custodians = keyring(c.path("custodians.asc"), Holder("Dee"), Holder("Eli"))
+    c.must("team", "init", "--no-passphrase", "ann", "--custodians", custodians)
+    c.must("dev", "up", "--vaults", "2")
+    c.must("team", "invite", "--out", "team.json")
+    for name, role in ("keeper", "maintainer"), ("shop", "agent"):
+        c.must("join", "team.json", "--dir", name, "--no-passphrase", "--role", role, "--out", name + ".reply")
+        c.must("team", "add", name + ".reply")
+    c.must("key", "create", "--type", "p256", "--name", "ca", "--replicas", "2")
+    c.must("kv", "put", "secret/db", "--field", "v", "--dir", "shop", stdin=b"saved")
+    time.sleep(12)
+    c.must("maintain", "--once", "--dir", "keeper", "--backup", "backups", "--archive", "archive")
+    c.must("kv", "delete", "secret/db", "--all", "--dir", "shop")
+    c.must("dev", "down")
+    c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
+    os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
+                    "--exclude=gnupg-*", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+
+
+def test():
+    done = f.run("audit", "read", "--key", "ca", "--archive", "archive")
+    ok("the archive verifies without a vault", b"created" in done.stdout and b"AUDIT_TILE" not in done.stderr, done)
+    f.must("dev", "up")
+    f.must("team", "add", "keeper.reply")
+    f.must("kv", "restore", "secret/db", "--from", "backups", "--dir", "shop")
+    ok("the secret returns", f.must("kv", "get", "secret/db", "--field", "v", "--dir", "shop").stdout == b"saved")
+    done = f.run("maintain", "--once", "--dir", "keeper", "--archive", "archive")
+    ok("the maintainer continues the archive", done.returncode == 0, done)
+
+
+if sys.argv[1:] == ["--write"]:
+    try:
+        with Commands(work, os.environ["PLEIAD"]) as commands:
+            write(commands)
+    finally:
+        stop_agents()
+else:
+    f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
+    play(test, lambda: f.run("dev", "down"))
