@@ -41,6 +41,8 @@ def check_maintainer(what):
     ok(what + ' backs up every key',
        eventually(lambda: 'is complete and rehearsed' in read('keeper/journal')) and eventually(is_backed_up),
        read('keeper/journal'), attempt('Cy', 'pleiad status'))
+    listing = 'keeper', 'grep -l receipt /var/lib/pleiad-backup/archive/*/*.jsonl'
+    ok(what + ' archives the logs', eventually(lambda: attempt(*listing)[0] == 0), read('keeper/journal'))
 
 
 def the_guide():
@@ -50,7 +52,7 @@ def the_guide():
     approval, = (screen for (_, command), screen in zip(commands, screens) if ' approve ' in command)
     ok('one approval brings the vaults into service', 'all 4 vaults serve' in approval, approval)
     shown = re.findall(r'key (\w{40,64})', ' '.join(re.findall(r'^reply .*', ''.join(screens), re.M)))
-    ok("the signer has seen every sender's fingerprints", len(shown) == 8 and all(one in approval for one in shown),
+    ok("the signer has seen every sender's fingerprints", len(shown) == 9 and all(one in approval for one in shown),
        shown, approval)
     ok('it took one round', (roster()['serial'], roster()['quorum']) == (2, 2), roster())
     ok('the key is a threshold key', 'a 2-of-4 threshold key' in screens[-2], screens[-2])
