@@ -232,7 +232,8 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
 static void inspect_all(struct restoring *r)
 {
     const struct pl_roster *then = r->set.roster;
-    const uint64_t dispensable = then ? pl_backup_dispensable(&r->set) : 0;
+    /* pl_backup_restore() promises to refuse a backup without every lost vault. */
+    const uint64_t dispensable = then && !r->custodian ? pl_backup_dispensable(&r->set) : 0;
     for (size_t i = 0; then && i < then->m.vaults.n; i++)
         if (!(dispensable >> i & 1) ||
             pl_backup_has_vault(r->set.path, then->m.vaults.v[i].vault_id))
@@ -378,9 +379,8 @@ static pl_err make_plan(struct pl_restore_plan *out, struct restoring *r)
     memcpy(out->path, r->set.path, sizeof(out->path));
     out->has_index = r->set.roster && pl_index_check(&head, &r->set) == PL_OK && head.vaults;
     out->has_instance = pl_jcs(&instance, pl_wr_span(&file)) == PL_OK;
-    pl_wr_free(&out->backup);
-    out->backup = pl_wr_heap(PL_TEAM_STATE_BYTES);
-    struct pl_jw j = pl_jw(&out->backup);
+    out->backup->n = 0;
+    struct pl_jw j = pl_jw(out->backup);
     pl_jw_open(&j, '{');
     if (out->has_instance)
         pl_jw_put_raw(&j, "instance", pl_wr_span(&instance));
@@ -389,7 +389,7 @@ static pl_err make_plan(struct pl_restore_plan *out, struct restoring *r)
         pl_jw_raw(&j, r->target[i].parts.text);
     pl_jw_close(&j, ']');
     pl_jw_close(&j, '}');
-    return pl_wr_end(&out->backup);
+    return pl_wr_end(out->backup);
 }
 
 pl_err pl_restore_plan(struct pl_restore_plan *out, struct pl_team *team,

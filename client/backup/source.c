@@ -42,12 +42,13 @@ static pl_err examine(struct pl_backup_source *source, const uint8_t *team)
     PL_TRY(pl_backup_open(&set, source->path));
     if (memcmp(set.m.team, team, sizeof(set.m.team)) != 0)
         return pl_hsm_explain(PL_FAIL(ROSTER_TEAM), "%s is a backup of another team", set.path);
-    source->date_s = set.m.date;
     memcpy(source->config, set.roster->m.config, sizeof(source->config));
     const uint64_t dispensable = pl_backup_dispensable(&set);
     for (size_t i = 0; i < set.roster->m.vaults.n; i++)
         if (!(dispensable >> i & 1))
             PL_TRY(examine_file(source, &set, set.roster->m.vaults.v[i].vault_id));
+        else
+            source->lacks_vaults = true;
     PL_TRY(pl_index_check(&head, &set));
     if (head.incomplete)
         return pl_hsm_explain(PL_FAIL(BACKUP_PARTIAL), "%s lacks items that the vaults had",

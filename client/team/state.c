@@ -158,7 +158,7 @@ pl_err pl_team_state_parse(struct pl_team_state **out, struct pl_span text)
     PL_TRY(pl_wr_end(&s->text));
     const struct pl_span file = pl_wr_span(&s->text);
     s->info.is_restore_file = pl_is_restore_file(file);
-    s->info.backup = pl_json_member(file, "backup");
+    s->info.backup = pl_bytes_of(pl_json_member(file, "backup"));
     if (!s->info.is_restore_file &&
         !pl_span_is(pl_json_member(file, "typ"), "\"pleiad-invitation-1\""))
         return pl_hsm_explain(PL_FAIL(TEAM_INVITATION),

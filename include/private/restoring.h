@@ -3,26 +3,27 @@
 #ifndef PL_PRIVATE_RESTORING_H
 #define PL_PRIVATE_RESTORING_H
 
-#include "base/base.h"
 #include "pleiad/backup.h"
+
+struct pl_span;
+struct pl_wr;
 
 struct pl_backup_source {
     char path[PL_HSM_PATH_SIZE];
-    int64_t date_s;
+    bool lacks_vaults;  /* they were down, and no recorded item needs them */
     uint64_t serial;    /* of the newest roster that one of its vaults says it had */
     uint8_t config[32]; /* the root that its roster names */
 };
 /* Verifies the newest backup in order->folder, without a vault. If that is faulty or is not this
  * team's, the detail names the fault and the newest whole backup. With order->force, only another
  * team's backup is an error. BACKUP_*, ROSTER_TEAM, FILE_*. */
-PL_CHECKED pl_err pl_backup_examine(struct pl_backup_source *out,
-                                    const struct pl_backup_order *order,
-                                    const uint8_t team[static 32]);
+pl_err pl_backup_examine(struct pl_backup_source *out, const struct pl_backup_order *order,
+                         const uint8_t team[static 32]);
 /* pl_team_state_learn() from the backups in order->folder, or from one backup and those beside it.
  * Unreadable rosters are skipped. ROSTER_FORK if the first has another history than the folder;
  * for any other backup, that is only reported as an event. */
-PL_CHECKED pl_err pl_backup_learn(const char *folder, const struct pl_backup_order *order,
-                                  const uint8_t team[static 32]);
+pl_err pl_backup_learn(const char *folder, const struct pl_backup_order *order,
+                       const uint8_t team[static 32]);
 
 /* Whether the roster has replaced lost vaults, and confirms no restore of them. */
 bool pl_restore_is_due(const struct pl_team *team);
@@ -30,20 +31,19 @@ bool pl_restore_is_due(const struct pl_team *team);
 struct pl_restore_plan {
     char path[PL_HSM_PATH_SIZE]; /* of the backup that is restored */
     bool has_index, has_instance;
-    struct pl_wr backup; /* public JSON with all that the custodians need; the caller frees it */
+    struct pl_wr *backup; /* the caller's; it gets public JSON with all that the custodians need */
 };
 /* Chooses and verifies the backup for the successors that this request names. No vault is asked. */
-PL_CHECKED pl_err pl_restore_plan(struct pl_restore_plan *out, struct pl_team *team,
-                                  const struct pl_approval *request,
-                                  const struct pl_backup_order *order);
+pl_err pl_restore_plan(struct pl_restore_plan *out, struct pl_team *team,
+                       const struct pl_approval *request, const struct pl_backup_order *order);
 /* The same for the roster in force. It also sends the pages to each successor that has enough
  * parts, and reports an event for each successor. */
-PL_CHECKED pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
-                                    const struct pl_backup_order *order);
+pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
+                         const struct pl_backup_order *order);
 /* Sends the custodian's parts of a plan's backup, and gives their folder the instance id if it
  * lacks that. order->folder only names the plan in events, which have no numbers of keys. An event
  * has as many shares as its quorum once the successor has opened the backup. */
-PL_CHECKED pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
-                                  const struct pl_backup_order *order);
+pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
+                       const struct pl_backup_order *order);
 
 #endif

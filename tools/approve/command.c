@@ -130,7 +130,7 @@ static pl_err write_file(const struct review *v, const struct pl_waiting *w)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_WAITING_FILE_BYTES);
     if (v->r->restore)
         return restore_write(v->r->t, v->path, pl_waiting_roster(w),
-                             pl_team_state_about(v->r->restore)->backup);
+                             tool_span(pl_team_state_about(v->r->restore)->backup));
     PL_TRY(pl_waiting_write(&text, w));
     return pl_file_write(v->path, pl_wr_span(&text), 0644, PL_FILE_REPLACE);
 }

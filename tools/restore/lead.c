@@ -26,13 +26,14 @@ struct lead {
     struct pl_backup_order order;
     struct pl_backup_source source;
     struct pl_restore_plan plan;
-    unsigned missing; /* custodians */
+    struct pl_wr parts; /* plan.backup */
+    unsigned missing;   /* custodians */
 };
 
 static void lead_free(struct lead *l)
 {
     pl_team_state_free(&l->file);
-    pl_wr_free(&l->plan.backup);
+    pl_wr_free(&l->parts);
 }
 
 static void on_event(void *arg, const struct pl_backup_event *event)
@@ -70,6 +71,11 @@ static int verify_sources(struct lead *l)
     pl_err e = pl_backup_examine(&l->source, &l->order, l->team);
     if (e != PL_OK)
         return tool_use_fail(t, l->order.folder, e);
+    if (l->source.lacks_vaults)
+        tool_note(t,
+                  "a vault was down when %s was taken. It has every recorded item, but an "
+                  "earlier backup may have more copies of untracked ones",
+                  l->source.path);
     e = tool_exists(l->path) ? pl_team_state_read(&l->file, l->path, l->team) : PL_OK;
     if (e != PL_OK)
         return tool_use_fail(t, l->path, e);
@@ -157,47 +163,92 @@ static bool is_same_change(const struct pl_approval *a, const struct pl_approval
            pl_waiting_add(&y, b, NULL, false) == PL_OK && pl_waiting_is_same(x, y);
 }
 
+/* The restore file's request, if it still waits for signatures; otherwise NULL. */
+static const struct pl_approval *waiting_request(const struct lead *l, const struct tool_team *team)
+{
+    const struct pl_team_state_info *file = l->file ? pl_team_state_about(l->file) : NULL;
+    const bool waits = file && file->request && file->serial == pl_team_about(team->team)->serial &&
+                       pl_team_missing(file->request, NULL) &&
+                       pl_approval_about(file->request)->expires_s > time(NULL);
+    return waits ? file->request : NULL;
+}
+
+static int ask_signers(const struct lead *l, const struct pl_approval *request)
+{
+    const char *who;
+    const unsigned missing = pl_team_missing(request, &who);
+    return restore_say_next(l->t, "approve",
+                            "%u more of %s must sign request %s. Send them %s, for `pleiad approve "
+                            "%s`.",
+                            missing, who, pl_approval_about(request)->code, l->path, l->path);
+}
+
 /* A repeated command keeps the earlier request, which colleagues may be signing. A request with its
  * quorum is written too, since nobody else could resume without its configuration. */
 static int leave_request(void *arg, struct tool_team *team, const struct pl_approval *request)
 {
     struct lead *l = arg;
-    const struct pl_approval *earlier = l->file ? pl_team_state_about(l->file)->request : NULL;
-    const char *who;
-    if (earlier && pl_team_missing(request, NULL) && pl_team_missing(earlier, NULL) &&
-        pl_approval_about(earlier)->expires_s > time(NULL) && is_same_change(earlier, request))
+    const struct pl_approval *earlier = waiting_request(l, team);
+    if (earlier && pl_team_missing(request, NULL) && is_same_change(earlier, request))
         request = earlier;
-    pl_err e = l->plan.backup.n ? PL_OK : pl_restore_plan(&l->plan, team->team, request, &l->order);
+    pl_err e = l->parts.n ? PL_OK : pl_restore_plan(&l->plan, team->team, request, &l->order);
     if (e != PL_OK)
         return tool_use_fail(l->t, l->order.folder, e);
     e = pl_team_keep_rosters(team->team);
     if (e == PL_OK)
-        e = restore_write(l->t, l->path, request, pl_wr_span(&l->plan.backup));
+        e = restore_write(l->t, l->path, request, pl_wr_span(&l->parts));
     if (e != PL_OK)
         return tool_use_fail(l->t, l->path, e);
     if (!l->plan.has_instance && pl_team_require_instance(l->h.dir) != PL_OK)
         tool_note(l->t, "this older backup lacks the team's instance id, so one participant needs "
                         "their folder, or you need any invitation for --from");
-    const unsigned missing = pl_team_missing(request, &who);
-    if (!missing)
-        return -1;
-    return restore_say_next(l->t, "approve",
-                            "To restore %s, %u more of %s must sign request %s. Send them %s, for "
-                            "`pleiad approve %s`.",
-                            l->plan.path, missing, who, pl_approval_about(request)->code, l->path,
-                            l->path);
+    tool_note(l->t, "this restores %s", l->plan.path);
+    return pl_team_missing(request, NULL) ? ask_signers(l, request) : -1;
 }
 
 /* ---- 2. The vaults --------------------------------------------------------------------------- */
 
+/* Whether a new vault is expected at this member's address. */
+static bool is_rebuilt(const struct tool *t, const struct member *m)
+{
+    char endpoint[128];
+    for (unsigned i = 1; i < t->n_args; i++)
+        if (endpoint_of(endpoint, t->args[i]) && strcmp(endpoint, m->endpoint) == 0)
+            return true;
+    return t->n_args == 1;
+}
+
+/* A vault that is locked, or that this folder cannot verify, may have later keys than any backup.
+ */
+static int check_lost(const struct lead *l, const struct member *m)
+{
+    const enum pl_code why = pl_err_code(m->unseen);
+    if (pl_code_topic(why) == PL_TOPIC_NETWORK || why == PL_E_VAULT_OTHER || is_rebuilt(l->t, m) ||
+        l->order.force)
+        return -1;
+    (void)tool_fail(l->t, m->endpoint, m->unseen);
+    tool_note(l->t, "nothing was changed, because the vault there may not be lost; correct that "
+                    "error, or give the vault up by stopping it or with --force");
+    return TOOL_REFUSED;
+}
+
 static int replace_lost(struct lead *l, struct constellation *c)
 {
+    const struct pl_approval *waiting = waiting_request(l, &c->team);
     const char *lost[MEMBERS_MAX];
     const size_t named = l->t->n_args - 1;
     size_t n = 0;
-    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
-        if (m->unseen)
-            lost[n++] = m->endpoint;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        if (!m->unseen)
+            continue;
+        /* The colleague who enrolled that host has an authority that only their request names. */
+        if (waiting && pl_err_code(m->unseen) == PL_E_UNTRUSTED_ROOT)
+            return ask_signers(l, waiting);
+        const int code = check_lost(l, m);
+        if (code >= 0)
+            return code;
+        lost[n++] = m->endpoint;
+    }
     if (named && named < n && !l->order.force)
         return tool_usage(l->t, "%zu vaults are lost, and each needs a new host", n);
     if (!named)
@@ -242,7 +293,7 @@ static int upload(struct lead *l, const struct tool_team *team)
     const bool lacks_instance = pl_team_require_instance(l->h.dir) != PL_OK;
     if (!l->missing && !lacks_instance)
         return -1;
-    e = restore_write(l->t, l->path, NULL, pl_wr_span(&l->plan.backup));
+    e = restore_write(l->t, l->path, NULL, pl_wr_span(&l->parts));
     if (e != PL_OK)
         return tool_use_fail(l->t, l->path, e);
     if (l->missing)
@@ -295,6 +346,8 @@ int restore_lead(struct tool *t)
                                                   bring_up_vaults, restore_keys};
     struct lead l PL_CLEANUP(lead_free) = {
         .t = t, .path = tool_text(t, "out") ? tool_text(t, "out") : "restore.json"};
+    l.parts = pl_wr_heap(PL_TEAM_STATE_BYTES);
+    l.plan.backup = &l.parts;
     l.order = PL_BACKUP_ORDER(.folder = t->args[0], .force = tool_flag(t, "force"),
                               .report = on_event, .arg = &l);
     int code = -1;

@@ -3,6 +3,7 @@
 #include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
 #include "tools/restore/restore.h"
+#include "tools/seats.h"
 
 struct opening {
     struct tool *t;
@@ -83,7 +84,7 @@ static int pass_on(const struct opening *o)
     const bool waits = pl_team_about(o->c.team.team)->serial == file->serial;
     pl_err e = pl_team_keep_rosters(o->c.team.team);
     if (e == PL_OK)
-        e = restore_write(o->t, o->path, waits ? file->request : NULL, file->backup);
+        e = restore_write(o->t, o->path, waits ? file->request : NULL, tool_span(file->backup));
     if (e != PL_OK)
         return tool_use_fail(o->t, o->path, e);
     if (o->missing)
@@ -110,7 +111,7 @@ int restore_open(struct tool *t)
     if (code >= 0)
         return code;
     const pl_err e = pl_restore_open(
-        o.c.custodian, pl_team_state_about(o.file)->backup,
+        o.c.custodian, tool_span(pl_team_state_about(o.file)->backup),
         &PL_BACKUP_ORDER(.folder = o.path, .force = tool_flag(t, "force"), .report = on_vault,
                          .show = show_vault, .agrees = agrees, .arg = &o));
     if (e != PL_OK)

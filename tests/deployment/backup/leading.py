@@ -14,6 +14,7 @@ from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
 from harness.reference import (CUSTODIANS, HOME, Reference, end, ok, path, play, policy, read, refused, said, until,
                                works, write)
+from stepped import once, take
 
 FILE = 'restore.json'
 
@@ -35,10 +36,10 @@ class Disaster(Reference):
     def lose(self, count=4):
         self.does('ann', 'dev', 'lose', *[str(vault['number']) for vault in vaults().values()][:count])
 
-    def add_dan(self, role):
+    def add_dan(self):
         """Only Cy's folder learns of this change."""
         self.does('cy', 'identity', 'new', '--no-passphrase', '--out', 'dan.pem')
-        self.does('cy', 'team', 'add', '--role', role, 'dan=dan.pem.pub', *self.quorum('cy'))
+        self.does('cy', 'team', 'add', 'dan=dan.pem.pub', *self.quorum('cy'))
 
     def lead(self, who, *options, backups='backups', **more):
         laptop = () if who in self.folders else ('--team', self.id, '--identity', self.folder('cy') + '/identity.pem')
@@ -79,6 +80,8 @@ def empty():
     instance = json.loads(read(HOME + '/team.json'))['instance_id']
     os.makedirs(team.folder('maintainer') + '/roots/tpm')
     team.does('elsewhere', 'tpm', 'ca', '--out', team.folder('maintainer') + '/roots/tpm/loose.pem')
+    team.does('ann', 'team', 'suspend', 'agent2')
+    team.add_dan()  # Its annex keeps the suspension, so the new vaults need both.
     backup = team.back_up()
     ok('a backup has no instance id in the clear', not any(instance in read(f) for f in glob.glob(backup + '/*.json')))
     refused('vaults that serve are not restored', team.lead('ann'), 'have their quorum')
@@ -110,6 +113,7 @@ def empty():
     ok('the running agent serves again', until(lambda: agent.http('GET', '/v1/secret/data/db')[0] == 200))
     team.check_keys()
     turn('done', team.lead('laptop'))
+    refused('the suspension is still in force', team.at('agent2', 'kv', 'get', 'secret/db'), 'suspend')
     works('`dev up` follows the new vaults', team.at('ann', 'dev', 'up'))
     ok('and has four', len(vaults()) == 4, vaults())
 
@@ -117,7 +121,7 @@ def empty():
 def faulty():
     team = Disaster()
     whole = team.back_up()
-    team.add_dan('user')
+    team.add_dan()
     newest = team.back_up()
     team.lose()
     file = glob.glob(newest + '/*.backup')[0]
@@ -146,13 +150,15 @@ def newer():
     team = Disaster()
     team.does('ben', 'team', 'show')
     team.back_up()
-    team.add_dan('admin')
+    take('overtaken', first=once(team.add_dan))
+    team.does('cy', 'team', 'add', '--role=admin', 'dan=dan.pem.pub', *team.quorum('cy'))
     addresses = [vault['endpoint'] for vault in vaults().values()]
     team.lose()
     team.does('ben', 'constellation', 'add', *addresses, *('--replace=' + a for a in addresses), '--yes', '--out=add')
     for command in ('approve', 'add'), ('approval', 'sign', 'add', '--out=signed'):
-        refused(f'{command[0]} exports a newer roster', team.at('cy', *command, '--yes'), 'ROSTER_STALE', '--from team-')
+        refused(f'{command[0]} exports a newer roster', team.at('cy', *command, '--yes'), 'ROSTER_STALE', 'team-')
         os.remove(*glob.glob('team-*.json'))
+    refused("a roster below the vaults' serial is refused", team.lead('laptop', backups='overtaken'), 'no source has')
     turn('approve', team.lead('laptop'))
     refused('a colleague who knows a newer roster refuses', team.approve('cy'), 'ROSTER_STALE')
     export, = glob.glob('team-*.json')
@@ -169,7 +175,7 @@ def fork():
     """No signer knows of the last change."""
     team = Disaster()
     team.back_up()
-    team.add_dan('user')
+    team.add_dan()
     team.join(CUSTODIANS[1], 'cy')
     team.does('cy', 'constellation', 'backup', 'withheld')
     team.lose()
@@ -191,7 +197,8 @@ def fork():
     for who, file in ('cy', invitation), (CUSTODIANS[1], FILE):
         done = team.at(who, 'join', file, '--abandon', '0' * 16)
         refused(f'{file} shows what was undone', done, 'ROSTER_FORK', 'dan')
-        works('the right digest abandons it', team.at(who, 'join', file, *re.search(r'(--abandon) (\w+)', done.stderr).groups()))
+        digest = re.search(r'--abandon (\w+)', done.stderr)[1]
+        works('the right digest abandons it', team.at(who, 'join', file, '--abandon', digest))
         ok('and keeps a copy', not team.has_dan(who) and glob.glob(team.folder(who) + '/abandoned.*'))
     works('the member works again', team.at('cy', 'key', 'freeze', '--key=data'))
 
@@ -199,7 +206,7 @@ def fork():
 def with_survivors(count):
     team = Disaster()
     team.back_up()
-    team.add_dan('user')
+    team.add_dan()
     team.lose(4 - count)
     turn('approve', team.lead('laptop'))
     team.finish('laptop')
@@ -223,7 +230,7 @@ def outage():
     stop(next(iter(vaults())))
     ok('the last backup lacks a vault', len(glob.glob(team.back_up() + '/*.backup')) == 3)
     team.lose()
-    turn('approve', team.lead('laptop'))
+    ok('the leader is told', 'a vault was down' in said(team.lead('laptop')))
     team.finish('laptop')
     ok('it is restored', team.does('ann', 'key', 'recover', '--key=late') == 'a secret')
     turn('done', team.lead('laptop'))
@@ -236,8 +243,12 @@ def elsewhere():
     team.does('cy', 'constellation', 'set', '--allow', '1' * 64, '--yes', *team.quorum('cy'))
     write('invitation.json', team.does('cy', 'team', 'invite'))
     hosts = [spare['endpoint'] for spare in json.loads(team.does('ann', 'dev', 'status', '--json'))['spares']]
+    team.does('ann', 'dev', 'build')
     for vault in vaults():
         stop(vault)
+    team.does('ann', 'dev', 'update', '1')
+    refused('a locked vault is not given up', team.lead('laptop', *hosts), 'may not be lost')
+    stop(next(iter(vaults())))
     done = team.lead('laptop', *hosts[:3])
     ok('each lost vault needs a host', done.returncode == 2 and 'each needs' in done.stderr, said(done))
     done = team.lead('laptop', *hosts, '--from=invitation.json')

@@ -17,10 +17,6 @@ foreach story : ['policy', 'policy_survivor', 'versions', 'given_up', 'moved', '
     suite: ['e2e', 'plain', story == 'policy_survivor' ? 'release' : 'long'], depends: reference_programs,
     protocol: 'tap', timeout: 900)
 endforeach
-foreach story : ['empty', 'faulty', 'newer', 'fork', 'one_survivor', 'two_survivors', 'outage', 'elsewhere', 'kills']
-  test('restore_' + story, simulated, args: [files('leading.py'), story], env: reference_env,
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 900)
-endforeach
 foreach story : ['participants', 'stale', 'late', 'report', 'pinned', 'lapsed', 'disk', 'disk_survivor', 'creator',
     'creator_survivor']
   test('backup_restrictions_' + story, simulated, args: [files('restrictions.py'), story],
@@ -38,6 +34,11 @@ foreach part : ['vanished', 'ages', 'hours', 'rate', 'full_disk', 'restrictions'
   test('backup_retention_' + part, simulated, args: [files('retention.py'), part], suite: ['e2e', 'plain', 'long'],
     protocol: 'tap', env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
     depends: custodian_programs + reference_programs + [take_backup], timeout: 900)
+endforeach
+foreach story : ['empty', 'faulty', 'newer', 'fork', 'one_survivor', 'two_survivors', 'outage', 'elsewhere', 'kills']
+  test('restore_' + story, simulated, args: [files('leading.py'), story], suite: ['e2e', 'plain', 'long'],
+    env: custody_env + reference_env + {'TAKE_BACKUP': take_backup.full_path()},
+    depends: reference_programs + [take_backup], protocol: 'tap', timeout: 900)
 endforeach
 foreach name, run : {'keeping': ['keeping.py', []], 'outage': ['keeping.py', ['--long']],
     'writes': ['writes.py', []], 'load': ['writes.py', ['--load']]}
