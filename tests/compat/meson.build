@@ -38,6 +38,10 @@ test('compat_backup_ledger', simulated, args: files('backup_ledger.py'), env: co
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_archive', simulated, args: files('archive.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+foreach commit : ['bbe2c74c', 'b91f6dae', '52b3173b']
+  test('compat_restore_' + commit, simulated, args: [files('restore.py'), commit], env: compat_env,
+    depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+endforeach
 test('compat_waiting', simulated, args: files('waiting_requests.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_build_lists', simulated, args: files('build_lists.py'), env: compat_env, depends: compat_depends,

@@ -4,6 +4,7 @@
 
 #include "attest/intel/intel.h"
 #include "client/backup/backup.h"
+#include "private/team_state.h"
 
 /* ---- A vault's file of a backup -------------------------------------------------------------- */
 
@@ -39,6 +40,22 @@ static void read_backup(struct pl_span in)
         FUZZ_CHECK(event.quorum >= 2);
 }
 
+/* ---- A restore file -------------------------------------------------------------------------- */
+
+static void read_restore_file(struct pl_span in)
+{
+    struct pl_team_state *state PL_CLEANUP(pl_team_state_free) = NULL;
+    struct pl_team_state *again PL_CLEANUP(pl_team_state_free) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEAM_STATE_BYTES);
+    if (pl_team_state_parse(&state, in) != PL_OK)
+        return;
+    const struct pl_team_state_info *info = pl_team_state_about(state);
+    FUZZ_CHECK(pl_team_state_write(&text, state, info->request, pl_span_of(info->backup), true) ==
+               PL_OK);
+    FUZZ_CHECK(pl_team_state_parse(&again, pl_wr_span(&text)) == PL_OK);
+    FUZZ_CHECK(pl_team_state_about(again)->serial == info->serial);
+}
+
 /* ---- Two revocation lists -------------------------------------------------------------------- */
 
 static bool has_every_serial(const struct pl_crl *crl, struct pl_span entries)
@@ -67,10 +84,14 @@ static void read_crls(struct pl_span in)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct fuzz_parser parsers[] = {
-        {'b', read_backup},          {'c', read_crls},
-        {'m', fuzz_read_ml_dsa},     {'t', fuzz_read_token_key},
-        {'o', fuzz_read_clear_text}, {'s', fuzz_read_sentences},
-        {'h', fuzz_read_header},     {0}};
+    static const struct fuzz_parser parsers[] = {{'b', read_backup},
+                                                 {'c', read_crls},
+                                                 {'m', fuzz_read_ml_dsa},
+                                                 {'t', fuzz_read_token_key},
+                                                 {'o', fuzz_read_clear_text},
+                                                 {'s', fuzz_read_sentences},
+                                                 {'h', fuzz_read_header},
+                                                 {'r', read_restore_file},
+                                                 {0}};
     return fuzz_one_of(parsers, data, size);
 }

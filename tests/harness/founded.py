@@ -32,7 +32,7 @@ user=$(setting User)
 set -af
 eval "$(setting Environment)"
 . "$(setting EnvironmentFile)"
-eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|')"
+eval "set -- $(setting ExecStart | sed 's|/usr/bin/|/usr/local/bin/|; s|\${[A-Z_]*}|"&"|g')"
 set -- sh -c 'echo $$ > "$0"; exec "$@"' "/run/$unit.pid" \
     setpriv --reuid "$user" --regid "$user" --clear-groups env -C / "$@"
 rm -f "/run/$unit.pid"

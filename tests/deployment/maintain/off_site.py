@@ -1,17 +1,16 @@
 #!/usr/bin/python3
-"""The guide's commands copy backups to an S3 server, and restore from there after the whole site is lost.
-
-rclone is also the server, which needs a newer one than Debian's: $RCLONE_PREFIX, or else conda-forge's.
-"""
+"""The guide's commands copy backups to an S3 server, and restore from there after the whole site is lost."""
 import glob
 import os
 import re
 import shutil
-import subprocess
 
-GUIDE = os.path.abspath(os.path.dirname(__file__) + '/../../../docs/guides/maintenance.md')
-from harness.reference import (CUSTODIANS, Reference, end, ok, path, play, policy, read, run, said, skip,  # noqa: E402
-                               write)
+from harness import hosts, object_storage
+from harness.object_storage import from_guide
+
+if not object_storage.install():
+    hosts.skip_all('micromamba is not installed')
+from harness.reference import CUSTODIANS, Reference, end, ok, play, policy, said, skip  # noqa: E402
 from harness.constellation import stop, vaults  # noqa: E402
 from harness.maintainer import Service, eventually, is_safe  # noqa: E402
 from harness.agents import isolate, must, start  # noqa: E402
@@ -19,19 +18,8 @@ from harness.agents import isolate, must, start  # noqa: E402
 ADDRESS = '127.0.0.1:9000'
 
 
-def from_guide(pattern):
-    return re.search(pattern, read(GUIDE), re.M | re.S)[1]
-
-
-def start_server():
-    server = start('rclone', 'serve', 's3', '--addr', ADDRESS, '--auth-key', 'ACCESS_KEY,SECRET_KEY',
-                   '--dir-cache-time=0', 'objects', stderr=subprocess.DEVNULL)
-    eventually(lambda: run('rclone', 'lsd', 'offsite:').returncode == 0)
-    return server
-
-
 def back_up(team):
-    server = start_server()
+    server = object_storage.serve(start, ADDRESS)
     team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"password": "kept"}')
     service = Service(team, '--backup=backups', '--after', from_guide("^PLEIAD_AFTER='(.*?)'$"))
     ok('a backup is uploaded', eventually(lambda: is_safe(team)) and glob.glob('objects/*/*/*.backup'), service.log())
@@ -39,7 +27,7 @@ def back_up(team):
     team.does('cy', 'key', 'split', '--name=db', input='a secret')
     team.does('ben', 'key', 'create', '--type=aes256_gcm', '--name=data')
     ok('new keys are at risk while the server is down', service.fails('upload') and not is_safe(team), service.log())
-    start_server()
+    object_storage.serve(start, ADDRESS)
     ok('they are uploaded when it returns', eventually(lambda: is_safe(team)), service.log())
     return service
 
@@ -77,18 +65,9 @@ def restore(team):
 
 
 def test():
-    prefix = os.environ.get('RCLONE_PREFIX', path('rclone'))
-    if not os.path.isdir(prefix):
-        if not shutil.which('micromamba'):
-            return skip('backups in object storage', 'micromamba is not installed')
-        subprocess.run(['micromamba', 'create', '-qy', '-p', prefix, '-c', 'conda-forge', 'rclone>=1.65'],
-                       check=True, stdout=subprocess.DEVNULL, env={**os.environ, 'HOME': path()})
     if not isolate():
         return skip('backups in object storage', 'no network of its own can be made here')
-    os.makedirs('objects/pleiad-backups')
-    remote = from_guide(r'^(\[offsite\].*?)^```').replace('https://s3.example.net', 'http://' + ADDRESS)
-    os.environ.update(PATH=f'{prefix}/bin:{os.environ["PATH"]}', RCLONE_CONFIG=write(path('rclone.conf'), remote),
-                      RCLONE_RETRIES='1', RCLONE_LOW_LEVEL_RETRIES='1', RCLONE_CACHE_DIR=path('cache'))
+    object_storage.configure(ADDRESS)
     team = Reference()
     service = back_up(team)
     blob = team.does('ben', 'wrap', '--key=data', input='text')

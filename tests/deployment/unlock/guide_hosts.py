@@ -49,11 +49,6 @@ def follow(section, number=0, person=None, awaits_quorum=False):
     return block, done
 
 
-def request_of(done):
-    """The file that a command wrote when it stopped for the quorum."""
-    return re.search(r'roster-\d+\.json', done.stderr)[0]
-
-
 class Team(Reference):
     """The folders of the people and the maintainer."""
 
@@ -161,14 +156,15 @@ class Hosts:
         must('rm -rf backups; cp -r maintained backups; pleiad constellation backup --verify backups')
 
     def restore(self, first, second):
+        """tests/deployment/hosts/disaster.py follows the guide, in which the administrators are the custodians."""
         lose(*HOSTS[:4])
-        follow('Restore a backup')
-        follow('Restore a backup', 1, BEN)
-        self.team.does('ann', 'join', 'invitation.json')
-        follow('Restore a backup', 2, first)
-        follow('Restore a backup', 2, second)
-        _, done = follow('Restore a backup', 3, awaits_quorum=True)
-        self.team.does('ben', 'approve', request_of(done), '--yes')
+        self.team.does('ann', 'restore', 'backups', '--ssh', '--yes')
+        self.team.does('ben', 'approve', 'restore.json', '--yes')
+        for custodian in first, second:
+            done = custodian.at('restore', '--open', 'restore.json', '--yes')
+            ok('a custodian sends their parts', done.returncode == 0, said(done))
+        self.team.does('ann', 'restore', 'backups')
+        self.team.does('ben', 'approve', 'restore.json', '--yes')
         self.await_maintainer('the maintainer backs up the restored vaults')
 
     def check_lost_host(self):
