@@ -1,94 +1,57 @@
 #!/usr/bin/env bash
-# disaster: a team's keys survive an update of every host, the loss of two hosts, and then the loss of all four
+# disaster: a team loses all four hosts and its founder's key, and the others restore everything in six commands
 packages=locksmith
 . "$(dirname "$0")/lib.sh"
 
-app() { pleiad sim run --as billing --measured anchor.json -- pleiad "$@" --anchor anchor.json; }
-measure() { pleiad sim measure --as billing --measured anchor.json -- pleiad; }
-# as NAME ARGUMENT...: runs pleiad with a custodian's GnuPG and folder, which stand for their machine.
-as() { GNUPGHOME=$work/gnupg-$1 PLEIAD_HOME=$work/$1 pleiad "${@:2}"; }
-clean_up() {
-    local home
-    for home in "$work"/gnupg-*; do [[ ! -d $home ]] || gpgconf --homedir "$home" --kill all; done
+team=$PLEIAD_HOME
+clean_up() { [[ -z ${PLEIAD_AGENT_PID-} ]] || kill "$PLEIAD_AGENT_PID"; }
+# as NAME ARGUMENT...: runs pleiad with that person's folder and GnuPG, which stand for their computer.
+as() { GNUPGHOME=$team/$1/gnupg PLEIAD_HOME=$team/$1 pleiad "${@:2}"; }
+# types REGEX NAME ARGUMENT...: shows that command, which must succeed, and the lines of its output that match.
+types() {
+    echo "    $2\$ pleiad ${*:3}"
+    quietly as "${@:2}"
+    grep -E "$1" "$work/said" > "$work/shown" || die "the output lacks $1: $(cat "$work/said")"
+    quote < "$work/shown"
 }
-# numbers: the numbers of the present vaults, one on each line.
-numbers() { pleiad dev status | sed -n 's/^vault-\([0-9]*\) .*/\1/p' || true; }
-# lose NUMBER...: these hosts burn down, and new ones take their place.
-lose() {
-    local pid options=() number
-    for number; do
-        options+=(--replace "$number")
-        read -r pid _ < "$PLEIAD_HOME/run/vault-$number.pid"
-        kill -KILL "$pid"
-    done
-    quietly pleiad dev up "${options[@]}"
-}
-everything_works() {
-    expect 0 'opens with the recovered key' app luks open --test disk.img
-    pleiad sign --key release message | cmp -s - signature || die "the signature differs"
-    pleiad unwrap --key orders order.blob | cmp -s - message || die "the ciphertext does not open"
-    measure | cmp -s - billing.profile || die "the application's measurement has changed"
-    say "The signing key makes the same signature, the first ciphertext opens, and the application's measurement is" \
-        "still $(grep -oE '[0-9a-f]{64}' billing.profile | cut -c 1-16)."
-}
+app() { pleiad sim run --as billing --measured "$team/anchor.json" -- pleiad "$@" --anchor "$team/anchor.json"; }
+api() { curl -sS --fail-with-body --unix-socket run/transit.sock "http://localhost/v1/$1" "${@:2}"; }
 
-step "Ann founds a team with four vaults. Dee, Eli and Fay are its custodians, and two of them are a quorum"
-for name in dee eli fay; do
-    mkdir -m 700 "gnupg-$name"
-    quietly gpg --homedir "gnupg-$name" --batch --passphrase '' --quick-generate-key "${name^} <$name@example.org>" \
-        future-default
-    gpg --homedir "gnupg-$name" --export --armor >> custodians.asc
-done
-quietly pleiad team init ann --name acme --no-passphrase --custodians custodians.asc --custodian-quorum 2
-quietly pleiad dev up --witnesses
-expect 0 'peers, custodians' pleiad constellation status
+step "A team has four vaults, three administrators and three custodians. Two of each are a quorum"
+run pleiad dev up --team --no-maintainer
+id=$(sed 's/.*"team":"\([0-9a-f]*\)".*/\1/' "$team/team.json")
 
-step "An application gets an encrypted disk, and Ann a signing key and an encryption key"
-cp .pleiad/anchor.json .
-measure > billing.profile
-pleiad policy new disk --app billing.profile > disk.json
-quietly pleiad team add --policy disk.json disk
-expect 0 2-of-4 app luks format --grant disk.json -k 2 -n 4 --size 17 disk.img
-quietly pleiad key create --type ed25519 --name release
-quietly pleiad key create --type aes256_gcm --name orders
-echo 'order 1' > message
-pleiad sign --key release message > signature
-pleiad wrap --key orders message > order.blob
-everything_works
+step "An application gets an encrypted disk, an agent stores a secret, and Ben encrypts an order"
+run app luks format --grant .pleiad/policies/disk.json --size 17 disk.img
+eval "$(as agent1 agent --policy "$team/policies/transit.json" --kv secret --kv-policy "$team/policies/kv.json" \
+    --socket-dir run --detach 2> agent.log)"
+run api secret/data/db -d '{"data":{"password":"swordfish"}}'
+quietly as ben key create --type aes256_gcm --name orders
+echo 'order 1' | as ben wrap --key orders > order.blob
 
-step "All four hosts are updated in place, one after another"
-pleiad dev build > next.profile
-# shellcheck disable=SC2016 # the update sets that variable
-expect 0 '4 of 4 vaults are serving' pleiad constellation update --build next.profile \
-    --run 'pleiad dev update $PLEIAD_ENDPOINT'
-say "Each vault started locked, and the other three opened it, because the roster accepts its new build."
-everything_works
+step "The maintainer takes a backup, which only the custodians can open. Ben then creates one more key"
+types 'is complete' maintainer maintain --backup backups --once
+quietly as ben key create --type ed25519 --name latecomer
 
-step "Two hosts are lost. The others have no quorum until Ann confirms the loss"
-quietly pleiad key track disk.img
-lose 1 2
-quietly pleiad repair --all
-expect 0 OK pleiad drill --all
-everything_works
+step "All four hosts are lost, and empty ones get their addresses. Ann's key is lost too, and Cy has only a key left"
+run pleiad dev lose 1 2 3 4
+mv "$team/cy/identity.pem" cy.pem
+rm -r "$team/identity.pem" "$team/cy"
 
-step "A backup goes to a folder that anybody may read. Ann creates one more key, and then all four hosts are lost"
-expect 0 . pleiad constellation backup backups
-quietly pleiad key create --type ed25519 --name latecomer
-# shellcheck disable=SC2046 # a list of numbers
-lose $(numbers)
-expect 1 'a backup may have it' pleiad sign --key release message
+step "Cy leads the restore from an empty laptop, and Ben approves the new vaults"
+types 'newest known|must sign' cy restore backups --team "$id" --identity cy.pem --yes
+types 'vaults serve|custodians, for' ben approve restore.json --yes
 
-step "Two of the three custodians restore the backup on the new hosts"
-pleiad team invite > invitation.json
-for name in dee fay; do
-    quietly as "$name" join invitation.json --no-passphrase
-    echo "    $name\$ pleiad constellation recover --backup backups"
-    expect_output 0 . as "$name" constellation recover --backup backups --yes
-done
-say "The keys are back, but frozen until the team's quorum has read what is lost, and confirmed the restore."
-expect 0 'LOST' pleiad constellation confirm
-expect 1 'latecomer was lost' pleiad sign --key latecomer message
-quietly pleiad repair --key release
-quietly pleiad repair --key orders
-everything_works
-printf '\nNo update and no loss of hosts has cost a key that was backed up.\n'
+step "Two custodians open the backup for those vaults"
+types 'gets the backup|more custodian' custodian1 restore --open restore.json --yes
+types 'is open' custodian3 restore --open restore.json --yes
+
+step "Cy sends the backup. Ben reads what is lost and confirms, which also repairs the keys"
+types 'Restored|must sign' cy restore backups
+types 'latecomer|repaired|is complete' ben approve restore.json --yes
+
+step "Everything that the backup had works again, and the agent was never restarted"
+expect 0 'opens with the recovered key' app luks open --test disk.img
+expect 0 swordfish api secret/data/db --retry 10
+expect 0 'order 1' as ben unwrap --key orders order.blob
+printf '\nThe loss of every host has cost no key that was backed up.\n'
