@@ -1,4 +1,7 @@
 #include "client/backup/instance.h"
+#include "client/records/register.h"
+#include "client/team/state.h"
+#include "private/restoring.h"
 
 #include <string.h>
 
@@ -78,4 +81,19 @@ pl_err pl_instance_open(uint8_t out[static 32], struct pl_custodian *custodian, 
         return open_with(out, custodian->team, keys, &m);
     }
     return PL_FAIL(UNLOCK_HOLDER);
+}
+
+pl_err pl_restore_check_instance(struct pl_hsm *hsm)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_listing all PL_CLEANUP(pl_listing_free) = {0};
+    pl_hsm_enter();
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_register_list(&reg, &all));
+    for (size_t i = 0; !all.inheritances && i < all.strays; i++)
+        if (all.stray[i].altered)
+            return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                                  "its instance id opens none of the restored records, so nothing "
+                                  "was confirmed; " PL_INSTANCE_REMEDY);
+    return PL_OK;
 }

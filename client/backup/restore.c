@@ -163,6 +163,13 @@ static pl_err check_descent(const struct restoring *r, const struct pl_parts *pa
                           "added from a folder that had missed a change of the team");
 }
 
+static pl_err refuse_second_backup(const struct target *t)
+{
+    char date[PL_TIME_LEN + 1];
+    pl_time_format(date, t->status.date);
+    return pl_hsm_explain(PL_FAIL(BACKUP_RESTORED), "it has opened the backup of %s", date);
+}
+
 static pl_err inspect(const struct restoring *r, struct target *t, struct pl_span parts)
 {
     pl_parts_free(&t->parts);
@@ -183,8 +190,8 @@ static pl_err inspect(const struct restoring *r, struct target *t, struct pl_spa
         return PL_OK;
     pl_listed_place(&t->vault.place, pl_vault_list_find(r->team->anchor->list, next->vault_id));
     PL_TRY(exchange(r, t, "/v1/restore", (struct pl_span){0}));
-    PL_REQUIRE(!t->status.has_date || memcmp(t->status.parts, t->parts.sha256, 32) == 0,
-               BACKUP_RESTORED);
+    if (t->status.has_date && memcmp(t->status.parts, t->parts.sha256, 32) != 0)
+        return refuse_second_backup(t);
     return r->custodian ? fetch_import_key(r, t) : PL_OK;
 }
 
@@ -368,6 +375,58 @@ static pl_err read_instance(struct pl_wr *out, const struct pl_backup_set *set)
     return PL_OK;
 }
 
+/* Without the instance id, no ledger can show whether a backup's records are worth a restore. */
+static pl_err refuse_keyless(const struct restoring *r)
+{
+    uint64_t keys = 0;
+    for (size_t i = 0; i < r->targets; i++)
+        keys += r->target[i].event.keys;
+    if (keys || r->order.force || r->team->anchor->has_instance)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(BACKUP_PARTIAL),
+                          "%s has no key of a lost vault, and a vault takes only one restore; name "
+                          "another backup, or give a member's invitation with --from so that its "
+                          "records can be checked",
+                          r->set.path);
+}
+
+/* How many of the vaults with these statuses have parts of this backup. */
+static size_t count_begun(const struct restoring *r, const struct pl_api_restore_status *status,
+                          const char *path)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    const size_t files = pl_backup_open(&set, path) == PL_OK ? set.roster->m.vaults.n : 0;
+    size_t n = 0;
+    for (size_t i = 0; i < files; i++) {
+        struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
+        const uint8_t *id = set.roster->m.vaults.v[i].vault_id;
+        const struct pl_api_team_vault *next = successor_of(r->roster, id);
+        const struct pl_api_restore_status *s = next ? &status[next - r->roster->m.vaults.v] : NULL;
+        n += s && !s->confirmed && pl_backup_reader_open(&file, &set, id) == PL_OK &&
+             memcmp(s->parts, file.parts.sha256, sizeof(s->parts)) == 0;
+    }
+    return n;
+}
+
+/* The folder may have gained a backup since the custodians began. Two vaults must name theirs, so
+ * that a faulty one cannot choose an old backup. */
+static bool find_begun(char out[static PL_HSM_PATH_SIZE], struct restoring *r)
+{
+    struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
+    struct pl_api_restore_status status[PL_VAULTS_MAX] = {0};
+    struct target *scratch = &r->target[0];
+    for (size_t i = 0; i < r->roster->m.vaults.n; i++) {
+        pl_listed_place(&scratch->vault.place, &r->team->anchor->list->m.vaults.v[i]);
+        if (exchange(r, scratch, "/v1/restore", (struct pl_span){0}) == PL_OK)
+            status[i] = scratch->status;
+    }
+    (void)!pl_backup_list(&list, r->order.folder);
+    for (size_t i = 0; i < list.n; i++)
+        if (pl_backup_list_path(out, &list, i) == PL_OK && count_begun(r, status, out) >= 2)
+            return true;
+    return false;
+}
+
 /* The plan's JSON is {"instance": that file, "parts": [signed_parts, ...]}. */
 static pl_err make_plan(struct pl_restore_plan *out, struct restoring *r)
 {
@@ -375,6 +434,7 @@ static pl_err make_plan(struct pl_restore_plan *out, struct restoring *r)
     struct pl_wr instance PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_INSTANCE_FILE_BYTES);
     struct pl_index_head head;
     PL_TRY(find_targets(r));
+    PL_TRY(refuse_keyless(r));
     PL_TRY(read_instance(&file, &r->set));
     memcpy(out->path, r->set.path, sizeof(out->path));
     out->has_index = r->set.roster && pl_index_check(&head, &r->set) == PL_OK && head.vaults;
@@ -408,7 +468,11 @@ pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
                          const struct pl_backup_order *order)
 {
     struct restoring *r PL_CLEANUP(restoring_free) = NULL;
+    char begun[PL_HSM_PATH_SIZE];
     PL_TRY(restoring_new(&r, team, order));
+    if (find_begun(begun, r))
+        r->order.folder = begun;
+    pl_hsm_enter();
     PL_TRY(make_plan(out, r));
     return restore_all(r);
 }

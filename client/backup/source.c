@@ -25,13 +25,24 @@ static pl_err find_first(char out[static PL_HSM_PATH_SIZE], const char *folder)
 
 /* ---- Verifying ------------------------------------------------------------------------------- */
 
-static pl_err examine_file(struct pl_backup_source *out, const struct pl_backup_set *set,
-                           const uint8_t *vault_id)
+static uint64_t highest_serial(const struct pl_backup_set *set)
 {
-    struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
-    PL_TRY(pl_backup_reader_open(&file, set, vault_id));
-    out->serial = file.parts.m.serial > out->serial ? file.parts.m.serial : out->serial;
-    return pl_backup_reader_end(&(struct pl_backup_event){0}, &file);
+    uint64_t serial = 0;
+    for (size_t i = 0; i < set->roster->m.vaults.n; i++) {
+        struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
+        (void)!pl_backup_reader_open(&file, set, set->roster->m.vaults.v[i].vault_id);
+        if (pl_parts_are_backup(&file.parts, set->m.team) && file.parts.m.serial > serial)
+            serial = file.parts.m.serial;
+    }
+    pl_hsm_enter();
+    return serial;
+}
+
+static pl_err examine_file(const struct pl_backup_set *set, const uint8_t *vault_id)
+{
+    struct pl_backup_event file;
+    pl_backup_check(&file, set, vault_id);
+    return file.error ? file.error : PL_OK;
 }
 
 /* Verifies the backup at source->path, and sets the other members. */
@@ -42,11 +53,12 @@ static pl_err examine(struct pl_backup_source *source, const uint8_t *team)
     PL_TRY(pl_backup_open(&set, source->path));
     if (memcmp(set.m.team, team, sizeof(set.m.team)) != 0)
         return pl_hsm_explain(PL_FAIL(ROSTER_TEAM), "%s is a backup of another team", set.path);
+    source->serial = highest_serial(&set);
     memcpy(source->config, set.roster->m.config, sizeof(source->config));
     const uint64_t dispensable = pl_backup_dispensable(&set);
     for (size_t i = 0; i < set.roster->m.vaults.n; i++)
         if (!(dispensable >> i & 1))
-            PL_TRY(examine_file(source, &set, set.roster->m.vaults.v[i].vault_id));
+            PL_TRY(examine_file(&set, set.roster->m.vaults.v[i].vault_id));
         else
             source->lacks_vaults = true;
     PL_TRY(pl_index_check(&head, &set));

@@ -1,13 +1,16 @@
 /* Bringing a member's folder up to date from a team's state, without the vaults. */
 #include "client/approvals/approval.h"
+#include "client/approvals/roster_display.h"
 #include "client/holds/holds.h"
 #include "client/team/state.h"
 #include "platform/input/input.h"
 #include "policy/config.h"
 
+#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { TEXT_BYTES = 64 * 1024 };
 
@@ -72,6 +75,18 @@ pl_err pl_team_set_instance(const char *folder, const uint8_t instance[static 32
     return write_anchor(folder, &a.m);
 }
 
+static pl_err check_instance(const char *folder, const struct pl_team_state *s)
+{
+    struct anchor a PL_CLEANUP(anchor_free) = {0};
+    PL_TRY(read_anchor(&a, folder));
+    if (!s->has_instance || !a.m.has_instance_id ||
+        pl_ct_eq(a.m.instance_id, s->instance, sizeof(s->instance)))
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(TEAM_FOLDER),
+        "it has another instance id than your folder, so one is false; " PL_INSTANCE_REMEDY);
+}
+
 /* ---- Histories ------------------------------------------------------------------------------- */
 
 pl_err pl_chains_agree(const struct pl_chain *a, const struct pl_chain *b)
@@ -111,6 +126,7 @@ static pl_err check_history(const char *folder, const struct pl_team_state *s)
     struct pl_vault_list *own PL_CLEANUP(pl_vault_list_free) = NULL;
     struct pl_vault_list *other PL_CLEANUP(pl_vault_list_free) = NULL;
     PL_TRY(read_own(&own, folder, s));
+    PL_TRY(check_instance(folder, s));
     PL_TRY(signed_rosters(&other, s));
     return pl_chains_agree(&own->chain, &other->chain);
 }
@@ -193,11 +209,11 @@ static struct pl_span word_of(struct pl_span object, const char *name)
     return pl_json_plain(&j, &word) ? word : PL_LIT("");
 }
 
-static pl_err trust_root(const char *folder, struct pl_span root)
+static pl_err set_root(const char *folder, struct pl_span root, bool trusted)
 {
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     const struct pl_span tee = word_of(root, "tee"), label = word_of(root, "label");
-    char path[256] = "/authority/root.pem";
+    char path[256] = "/authority/root.pem", file[PL_HSM_PATH_SIZE];
     uint8_t der[PL_CERT_MAX];
     struct pl_json j;
     size_t n = 0;
@@ -207,27 +223,57 @@ static pl_err trust_root(const char *folder, struct pl_span root)
     pl_json_init(&j, pl_json_member(root, "cert"));
     PL_REQUIRE(pl_json_b64u(&j, der, sizeof(der), &n) && pl_folder_is_trusted_path(path),
                CONFIG_VALUE);
+    PL_TRY(pl_hsm_join(file, folder, path));
+    if (!trusted)
+        return unlink(file) == 0 || errno == ENOENT
+                   ? PL_OK
+                   : pl_hsm_explain(pl_file_err(errno), "%s", file);
     pl_wr_pem(&pem, pl_span(der, n), "CERTIFICATE");
     PL_TRY(pl_wr_end(&pem));
     return pl_folder_write_trusted(folder, path, pl_wr_span(&pem));
+}
+
+static pl_err set_roots(const char *folder, struct pl_span config, bool trusted)
+{
+    struct pl_span root;
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(config, "roots"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &root);)
+        PL_TRY(set_root(folder, root, trusted));
+    return PL_OK;
+}
+
+static struct pl_span newest_config(const struct pl_team_state *s)
+{
+    struct pl_span config = {0};
+    for (size_t i = s->list->chain.n; !config.n && i-- > 0;)
+        config = find_config(s, s->list->chain.roster[i]);
+    return config;
 }
 
 /* The loose roots in a backup are only the word of whoever took it, whereas the quorum has signed
  * those of the configuration. Collateral is verified under a root when it is used. */
 static pl_err trust_hardware(const char *folder, const struct pl_team_state *s)
 {
-    struct pl_span config = {0}, root;
     struct pl_state_file file;
-    struct pl_json j;
-    for (size_t i = s->list->chain.n; !config.n && i-- > 0;)
-        config = find_config(s, s->list->chain.roster[i]);
-    pl_json_init(&j, pl_json_member(config, "roots"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &root);)
-        PL_TRY(trust_root(folder, root));
+    PL_TRY(set_roots(folder, newest_config(s), true));
     for (struct pl_rd files = pl_rd(pl_wr_span(&s->files)); pl_state_next_file(&file, &files);)
         if (pl_is_collateral_path(file.path))
             PL_TRY(pl_folder_write_trusted(folder, file.path, file.content));
     return PL_OK;
+}
+
+/* A folder that is still being made from such states takes the roots of each newer one instead. */
+static pl_err renew_trust(const char *folder, const struct pl_team_state *s)
+{
+    struct pl_team_state *own PL_CLEANUP(pl_team_state_free) = NULL;
+    if (!lacks_instance(folder) || !find_config(s, pl_chain_head(&s->list->chain)).n)
+        return PL_OK;
+    PL_TRY(pl_team_state_read(&own, folder, NULL));
+    if (s->info.serial <= own->info.serial && pl_hsm_has_file(folder, "/configs"))
+        return PL_OK;
+    PL_TRY(set_roots(folder, newest_config(own), false));
+    return trust_hardware(folder, s);
 }
 
 /* ---- The whole ------------------------------------------------------------------------------- */
@@ -252,12 +298,29 @@ pl_err pl_team_state_learn(const char *folder, const struct pl_team_state *state
     if (is_new && pl_hsm_has_file(folder, "/owner.pem"))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's folder", folder);
     PL_TRY(is_new ? PL_OK : check_history(folder, state));
-    if (is_new || (lacks_instance(folder) && !pl_hsm_has_file(folder, "/configs")))
-        PL_TRY(trust_hardware(folder, state));
+    PL_TRY(is_new ? trust_hardware(folder, state) : renew_trust(folder, state));
     PL_TRY(keep_files(folder, state));
     memcpy(first.team, state->info.team, sizeof(first.team));
     PL_TRY(is_new ? write_anchor(folder, &first) : PL_OK);
     return state->has_instance ? pl_team_set_instance(folder, state->instance) : PL_OK;
+}
+
+/* A member's folder has one hold in each file. */
+static void tell_ended_holds(struct pl_wr *out, const struct pl_team_state *own,
+                             const struct pl_roster *was, const struct pl_roster *is)
+{
+    struct pl_state_file file;
+    size_t ended = 0;
+    for (struct pl_rd files = pl_rd(pl_wr_span(&own->files)); pl_state_next_file(&file, &files);) {
+        struct pl_hold *hold PL_CLEANUP(pl_hold_cleanup) = NULL;
+        ended += pl_hold_load(&hold, own->crypto, pl_trimmed(file.content)) == PL_OK &&
+                 pl_hold_check(hold, was) == PL_OK && pl_hold_check(hold, is) != PL_OK;
+    }
+    if (ended)
+        pl_display_line(out,
+                        "It may END %zu of the suspensions, freezes and retirements that your "
+                        "folder knows. Check them with `pleiad status` afterwards.",
+                        ended);
 }
 
 pl_err pl_team_state_compare(struct pl_wr *out, const struct pl_team_state *own,
@@ -269,7 +332,9 @@ pl_err pl_team_state_compare(struct pl_wr *out, const struct pl_team_state *own,
     PL_TRY(offer_annex(own, was));
     PL_TRY(offer_annex(own, is));
     PL_TRY(offer_annex(other, is));
-    return pl_roster_compare(out, own->crypto, was, is);
+    PL_TRY(pl_roster_compare(out, own->crypto, was, is));
+    tell_ended_holds(out, own, was, is);
+    return pl_wr_end(out);
 }
 
 /* The rosters come last, so that an interrupted command still finds the fork. */

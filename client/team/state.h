@@ -5,6 +5,8 @@
 #include "client/team/documents.h"
 #include "private/team_state.h"
 
+#define PL_INSTANCE_REMEDY "whoever has made their folder during this restore must run `pleiad join` with an invitation from an older folder, and delete the restore file"
+
 struct pl_team_state {
     struct pl_team_state_info info;
     struct pl_crypto *crypto;

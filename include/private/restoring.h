@@ -36,8 +36,9 @@ struct pl_restore_plan {
 /* Chooses and verifies the backup for the successors that this request names. No vault is asked. */
 pl_err pl_restore_plan(struct pl_restore_plan *out, struct pl_team *team,
                        const struct pl_approval *request, const struct pl_backup_order *order);
-/* The same for the roster in force. It also sends the pages to each successor that has enough
- * parts, and reports an event for each successor. */
+/* The same for the roster in force, but a backup that the custodians have begun to open is
+ * preferred. It also sends the pages to each successor that has enough parts, and reports an event
+ * for each successor. */
 pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
                          const struct pl_backup_order *order);
 /* Sends the custodian's parts of a plan's backup, and gives their folder the instance id if it
@@ -45,5 +46,9 @@ pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
  * has as many shares as its quorum once the successor has opened the backup. */
 pl_err pl_restore_open(struct pl_custodian *custodian, struct pl_span backup,
                        const struct pl_backup_order *order);
+/* Nobody vouches for the instance id in a backup or a restore file, and a review under a false one
+ * would drop the team's records as unreadable. TEAM_FOLDER if some records do not open with the
+ * folder's id, and no restored one does. */
+pl_err pl_restore_check_instance(struct pl_hsm *hsm);
 
 #endif

@@ -41,7 +41,8 @@ pl_err pl_team_state_write(struct pl_wr *out, const struct pl_team_state *state,
 
 /* Adds to a folder what it lacks. A directory that is no team's folder becomes one, and trusts the
  * roots of the team's configuration. ROSTER_FORK, before any change, if the folder and the state
- * have different histories; a request counts for that once its quorum has signed. TEAM_FOLDER. */
+ * have different histories; a request counts for that once its quorum has signed. TEAM_FOLDER if
+ * they have different teams or instance ids. */
 pl_err pl_team_state_learn(const char *folder, const struct pl_team_state *state);
 /* Appends a line for each change that a member with the state `own` would see under `other`. */
 pl_err pl_team_state_compare(struct pl_wr *out, const struct pl_team_state *own,

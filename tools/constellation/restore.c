@@ -5,6 +5,7 @@
 #include "tools/cli/keys.h"
 #include "tools/constellation/backup.h"
 #include "platform/platform.h"
+#include "private/restoring.h"
 #include "private/team_state.h"
 #include "tools/constellation/constellation.h"
 
@@ -201,6 +202,8 @@ static int confirm(struct confirmation *c)
         e = pl_hsm_open(&c->hsm, &PL_HSM_CONFIG(.folder = c->team.h.dir, .as_owner = true));
     if (e == PL_OK)
         e = ask_vaults(c);
+    if (e == PL_OK && c->vaults && !tool_flag(c->t, "force"))
+        e = pl_restore_check_instance(c->hsm);
     if (e != PL_OK)
         return tool_use_fail(c->t, c->team.h.dir, e);
     const bool awaited = pl_hsm_awaits_restore(c->hsm);

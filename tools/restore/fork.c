@@ -6,7 +6,12 @@
 
 #include <string.h>
 
-enum { NAME_SIZE = 48, DIGITS_MIN = 16, DIFFERENCE_BYTES = 4 << 20 };
+enum {
+    NAME_SIZE = 48,
+    PREFIX_BYTES = 8,
+    DIGEST_SIZE = 4 * PREFIX_BYTES + 1,
+    DIFFERENCE_BYTES = 4 << 20
+};
 
 /* Nobody has agreed to anything yet, so the file lacks the instance id. */
 static bool export(char name[static NAME_SIZE], const struct tool *t,
@@ -47,6 +52,19 @@ void restore_export_if_newer(const struct tool *t, const struct pl_team *team,
     (void)pl_hsm_explain(why, "%s", detail);
 }
 
+/* It names both rosters, so that it accepts only the history that the member has been shown. */
+static void name_fork(char out[static DIGEST_SIZE], const struct pl_team_state_info *own,
+                      const struct pl_team_state_info *other)
+{
+    const bool is_signed = other->request && !pl_team_missing(other->request, NULL);
+    uint8_t both[2 * PREFIX_BYTES];
+    memcpy(both, own->roster_sha256, PREFIX_BYTES);
+    memcpy(both + PREFIX_BYTES,
+           is_signed ? pl_approval_about(other->request)->challenge : other->roster_sha256,
+           PREFIX_BYTES);
+    pl_hex(out, PL_ARR(both));
+}
+
 static int abandon(struct tool *t, const struct pl_team_state *other, const char *digest)
 {
     const pl_err e = pl_team_state_abandon(tool_home_name(t), other);
@@ -64,20 +82,20 @@ int restore_settle_fork(struct tool *t, const char *path, const struct pl_team_s
     struct pl_wr difference PL_CLEANUP(pl_wr_free) = pl_wr_heap(DIFFERENCE_BYTES);
     struct pl_team_state *own PL_CLEANUP(pl_team_state_free) = NULL;
     const char *given = tool_nth_if_taken(t, "abandon", 0);
-    char digest[65], name[NAME_SIZE];
+    char digest[DIGEST_SIZE], name[NAME_SIZE];
     pl_err e = pl_team_state_read(&own, tool_home_name(t), NULL);
     if (e == PL_OK)
         e = pl_team_state_compare(&difference, own, other);
     if (e != PL_OK)
         return tool_use_fail(t, tool_home_name(t), e);
-    pl_hex(digest, PL_ARR(pl_team_state_about(own)->roster_sha256));
+    name_fork(digest, pl_team_state_about(own), pl_team_state_about(other));
     (void)fprintf(stderr, "%.*s\n", (int)difference.n, (const char *)difference.p);
-    if (given && strlen(given) >= DIGITS_MIN && strncmp(given, digest, strlen(given)) == 0)
+    if (given && strcmp(given, digest) == 0)
         return abandon(t, other, digest);
     tool_fail_as(t, path, PL_FAIL(ROSTER_FORK),
                  "it has another history of the team than your folder, so nothing was changed; ask "
                  "the administrators in person which is right, because former ones can forge a "
-                 "history. To give up yours, run `pleiad join %s --abandon %.16s`",
+                 "history. To give up yours, run `pleiad join %s --abandon %s`",
                  path, digest);
     if (export(name, t, own))
         tool_note(t,

@@ -93,8 +93,8 @@ static int fill_folder(struct lead *l)
     e = pl_backup_learn(l->h.dir, &l->order, l->team);
     if (e != PL_OK)
         return tool_use_fail(l->t, l->order.folder, e);
-    const int code = l->file ? restore_follow(l->t, l->path, l->file) : -1;
-    return code < 0 ? read_colleagues(l, true) : code;
+    const int code = read_colleagues(l, true);
+    return code < 0 && l->file ? restore_follow(l->t, l->path, l->file) : code;
 }
 
 /* Survivors may have a newer roster, and so may the new hosts, if a colleague has gone ahead. */
@@ -146,6 +146,11 @@ static int find_roster(struct lead *l)
                               "its vaults had roster %llu, which no source has; give a colleague's "
                               "invitation or folder with --from, or undo that change with --force",
                               (unsigned long long)l->source.serial);
+    if (now->serial < l->source.serial)
+        tool_note(l->t,
+                  "WARNING: the vaults had roster %llu, which no source has, so this UNDOES a "
+                  "change of the team; a colleague's invitation for --from may have it",
+                  (unsigned long long)l->source.serial);
     pl_hex(digest, pl_span(now->roster_sha256, 8));
     tool_note(l->t, "the newest known roster of the team %s is %llu (%s)", now->name,
               (unsigned long long)now->serial, digest);
@@ -310,7 +315,9 @@ static int upload(struct lead *l, const struct tool_team *team)
 
 /* ---- 4. The confirmation --------------------------------------------------------------------- */
 
-/* Runs `pleiad constellation confirm` with those of this command's options that it has too. */
+/* Runs `pleiad constellation confirm` with those of this command's options that it has too. Whoever
+ * accepts a damaged backup with --force has not agreed to undo a freeze, so that one is left out.
+ */
 static int confirm(struct lead *l)
 {
     struct tool_cmd command = *l->t->cmd;
@@ -319,11 +326,17 @@ static int confirm(struct lead *l)
     inner.cmd = &command;
     for (unsigned i = 0; i < inner.n_given; i++)
         for (const struct tool_opt *option = command.opts; option->name; option++)
-            if (strcmp(option->name, inner.given[i].opt->name) == 0)
+            if (strcmp(option->name, inner.given[i].opt->name) == 0 &&
+                strcmp(option->name, "force") != 0)
                 inner.given[i].opt = option;
     const char *indexed = l->order.force ? l->plan.path : l->order.folder;
-    const int code = l->plan.has_index ? tool_default(&inner, "backup", indexed) : -1;
-    return code < 0 ? tool_confirm_by(&inner, (struct tool_courier){leave_request, l}) : code;
+    int code = l->plan.has_index ? tool_default(&inner, "backup", indexed) : -1;
+    if (code < 0)
+        code = tool_confirm_by(&inner, (struct tool_courier){leave_request, l});
+    if (code > TOOL_DONE && l->order.force)
+        tool_note(l->t, "--force does not apply to the confirmation; `pleiad constellation "
+                        "confirm` has its own, for a vault or a key that cannot be checked");
+    return code;
 }
 
 static int restore_keys(struct lead *l)

@@ -159,6 +159,7 @@ def newer():
         refused(f'{command[0]} exports a newer roster', team.at('cy', *command, '--yes'), 'ROSTER_STALE', 'team-')
         os.remove(*glob.glob('team-*.json'))
     refused("a roster below the vaults' serial is refused", team.lead('laptop', backups='overtaken'), 'no source has')
+    ok('--force warns of that', 'UNDOES' in said(team.lead('laptop', '--force', '--out=forced', backups='overtaken')))
     turn('approve', team.lead('laptop'))
     refused('a colleague who knows a newer roster refuses', team.approve('cy'), 'ROSTER_STALE')
     export, = glob.glob('team-*.json')
@@ -178,9 +179,14 @@ def fork():
     team.add_dan()
     team.join(CUSTODIANS[1], 'cy')
     team.does('cy', 'constellation', 'backup', 'withheld')
+    team.does('cy', 'team', 'set', '--replicas=4', *team.quorum('cy'))
+    team.does('cy', 'team', 'suspend', 'agent2')
     team.lose()
     turn('approve', team.lead('laptop'))
     works('the restore begins', team.approve())
+    shown = team.at('cy', 'join', FILE)
+    refused('a member sees that a suspension would end', shown, 'END 1 of the suspensions')
+    outdated = re.search(r'--abandon (\w+)', shown.stderr)[1]
     refused('a custodian who knows of it sends nothing', team.open(CUSTODIANS[1]), 'ROSTER_FORK', 'dan', 'team-')
     team.join(CUSTODIANS[0], 'ben')
     refused('nor does anybody for a backup that has it',
@@ -195,7 +201,7 @@ def fork():
     ok('a forked member does not follow silently', team.has_dan('cy'))
     invitation = write('invitation.json', team.does('ben', 'team', 'invite'))
     for who, file in ('cy', invitation), (CUSTODIANS[1], FILE):
-        done = team.at(who, 'join', file, '--abandon', '0' * 16)
+        done = team.at(who, 'join', file, '--abandon', outdated)
         refused(f'{file} shows what was undone', done, 'ROSTER_FORK', 'dan')
         digest = re.search(r'--abandon (\w+)', done.stderr)[1]
         works('the right digest abandons it', team.at(who, 'join', file, '--abandon', digest))
@@ -262,6 +268,53 @@ def elsewhere():
     for who in 'ann', 'agent1':
         team.does(who, 'join', FILE)
     team.check_keys()
+
+
+def misled():
+    """The restore file brings a false instance id, and a newer backup appears in the middle."""
+    team = Disaster()
+    opened = team.back_up()
+    late = team.back_up()
+    os.rename(late, 'late')
+    team.lose(2)
+    turn('open', team.lead('laptop', *team.quorum()))
+    forged = json.loads(read(FILE))
+    forged['anchor']['instance_id'] = 'A' * 43
+    turn('open', team.open(CUSTODIANS[0]))
+    turn('restore', team.open(CUSTODIANS[1]))
+    os.rename('late', late)
+    write(FILE, json.dumps(forged))
+    refused('a folder refuses another instance id', team.lead('ben'), 'another instance id')
+    refused('a false one confirms nothing, even with --force', team.lead('laptop', '--force'), 'opens none')
+    team.does('laptop', 'join', HOME + '/invitation.json')
+    os.remove(FILE)
+    refused('another backup is refused', team.lead('laptop', backups=late), 'has opened the backup of')
+    ok('the one that is open is restored', 'this restores ' + opened in said(team.lead('laptop')))
+    works('the quorum confirms', team.approve())
+    team.check_keys()
+
+
+def roots():
+    """The team has no keys, and replaces a root of trust after its backup."""
+    def trust(label):
+        pem = team.does(label, 'tpm', 'ca')
+        cert = ''.join(pem.splitlines()[1:-1]).translate(str.maketrans('+/', '-_', '='))
+        listed = [*first, {'cert': cert, 'label': label, 'tee': 'tpm', 'trust': 'custom'}]
+        team.does('ann', 'constellation', 'set', '--with', write('with.json', json.dumps({'roots': listed})), '--yes',
+                  *team.quorum())
+
+    team = Reference()
+    first = json.loads(read(HOME + '/config.json'))['config']['roots']
+    trust('old')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    named, = glob.glob('backups/2*')
+    trust('new')
+    team.does('ann', 'constellation', 'backup', 'backups')
+    team.does('ann', 'dev', 'lose', *'1234')
+    done = team.at('laptop', 'restore', named, '--team', json.loads(read(HOME + '/team.json'))['team'], '--identity',
+                   HOME + '/identity.pem', '--yes')
+    refused('an empty laptop plans no restore without keys', done, 'has no key')
+    ok('it trusts the roots of the newest configuration', os.listdir('laptop/roots/tpm') == ['new.pem'])
 
 
 def kills():
