@@ -44,10 +44,23 @@ static bool is_by_administrator(const struct pl_hsm *hsm, const struct pl_hold *
     return false;
 }
 
+/* A former administrator can still sign a hold and backdate it, so a person decides about theirs.
+ */
 static pl_err retire_again(struct pl_hsm *hsm, const struct pl_review_order *order,
-                           struct pl_hold_set *set, const struct pl_build_id *build)
+                           struct pl_hold_set *set, const struct pl_hold *lapsed,
+                           const struct pl_build_id *build)
 {
     char away[9], text[256];
+    if (!pl_hold_signer(lapsed, set->roster)) {
+        const pl_err e =
+            pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                           "a restored key admits the build %s of %s, which a former administrator "
+                           "has retired; if that is right, freeze that application's keys until "
+                           "you have retired it again, and in either case use --force",
+                           build->name, build->application);
+        order->report(order->arg, "(builds)", pl_hsm_detail(), e);
+        return PL_OK;
+    }
     PL_TRY(
         pl_hold_issue(away, hsm, pl_hold_retiring(build->application, build->name, build->sha256)));
     (void)snprintf(text, sizeof(text),
@@ -76,7 +89,7 @@ static pl_err review_policy(struct pl_hsm *hsm, const struct pl_review_order *or
         if (pl_hold_retires(&build, set->lapsed[i]) &&
             pl_policy_profiles_with(s.at->policy, build.sha256) &&
             !pl_hold_set_retirement(set, &build) && is_by_administrator(hsm, set->lapsed[i]))
-            PL_TRY(retire_again(hsm, order, set, &build));
+            PL_TRY(retire_again(hsm, order, set, set->lapsed[i], &build));
     return PL_OK;
 }
 

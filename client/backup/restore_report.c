@@ -291,7 +291,7 @@ pl_err pl_review_conclude(struct pl_hsm *hsm, struct pl_span report, bool comple
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_restore_group_name(group, c, report));
     PL_TRY(pl_losses_store_signed(hsm, report));
-    return complete ? pl_losses_acknowledge(hsm, group) : PL_OK;
+    return complete ? pl_losses_acknowledge(NULL, hsm, group) : PL_OK;
 }
 
 /* ---- A signer's own findings ----------------------------------------------------------------- */

@@ -501,6 +501,21 @@ static pl_err deliver_freeze(struct review *r, const char *name, const struct pl
     return PL_OK;
 }
 
+/* A creator's record in the backup keeps its policy, since nothing else shows that a folder's is
+ * outdated. A false one only keeps the key frozen. */
+static pl_err distrust_backup(struct pl_bundle *b, struct pl_crypto *c)
+{
+    struct pl_bundled_wanted claimed PL_CLEANUP(pl_bundled_wanted_free) = {0};
+    struct pl_bundled_wanted kept PL_CLEANUP(pl_bundled_wanted_free) = {0};
+    const bool has_policy = pl_bundle_wanted(&claimed, b) && claimed.m.has_policy;
+    PL_TRY(pl_bundle_distrust(b, c, NULL));
+    if (!has_policy || !pl_bundle_wanted(&kept, b) || kept.m.has_change)
+        return PL_OK;
+    kept.m.has_policy = true;
+    memcpy(kept.m.policy, claimed.m.policy, sizeof(kept.m.policy));
+    return pl_bundle_put_wanted(b, c, kept.m);
+}
+
 static pl_err review_record(struct review *r, const struct pl_register *reg,
                             const struct pl_inherited *record, const struct pl_listed *listed)
 {
@@ -520,7 +535,7 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
     PL_TRY(pl_register_read(reg, &d.cell));
     const bool same = pl_span_eq(d.known, saved_key(&d));
     PL_TRY(same ? deliver_freeze(r, d.name, pl_bundle_file(&d.backup, PL_STORE_WANTED)) : PL_OK);
-    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&d.backup, reg->crypto, NULL));
+    PL_TRY(value.vouched ? PL_OK : distrust_backup(&d.backup, reg->crypto));
     if (is_outdated(&d)) {
         r->run.synced = false;
         PL_TRY(pl_inherited_write(reg, record, listed));

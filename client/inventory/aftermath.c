@@ -56,8 +56,8 @@ void pl_aftermath_supply(struct pl_health *h)
     if (!group || !self || pl_folder_must_follow(h->hsm->folder, h->hsm->anchor))
         return;
     if (is_awaited(h, self))
-        h->restore.followed[self - roster->member] =
-            pl_losses_acknowledge(h->hsm, group->name) == PL_OK;
+        (void)!pl_losses_acknowledge(&h->restore.followed[self - roster->member], h->hsm,
+                                     group->name);
     if (!h->restore.has_report && self->admin_bit &&
         pl_losses_read_signed(&report, h->hsm, group) == PL_OK && report.text.n)
         h->restore.has_report = pl_losses_store_signed(h->hsm, pl_wr_span(&report.text)) == PL_OK;

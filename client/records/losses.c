@@ -120,13 +120,17 @@ pl_err pl_losses_read_signed(struct pl_losses *out, struct pl_hsm *hsm,
     return PL_OK;
 }
 
-pl_err pl_losses_acknowledge(struct pl_hsm *hsm, const char *group)
+pl_err pl_losses_acknowledge(bool *out_stored, struct pl_hsm *hsm, const char *group)
 {
     const struct pl_roster_member *self = pl_anchor_member(hsm->anchor, hsm->app);
     char name[PL_HSM_NAME_MAX + 1];
     PL_REQUIRE(self, TEAM_MEMBER);
     (void)snprintf(name, sizeof(name), PL_FOLLOWED_RECORD "%s", self->name);
-    return store_record(hsm, name, pl_span_str(group));
+    const pl_err e = store_record(hsm, name, pl_span_str(group));
+    const enum pl_code code = pl_err_code(e);
+    if (out_stored)
+        *out_stored = e == PL_OK;
+    return code == PL_E_NAME_TAKEN || code == PL_E_RECORD_DENIED ? PL_OK : e;
 }
 
 bool pl_losses_include(const struct pl_api_loss_report *m, const struct pl_api_loss_item *item)

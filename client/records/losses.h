@@ -37,8 +37,9 @@ PL_CHECKED pl_err pl_losses_store_signed(struct pl_hsm *hsm, struct pl_span text
  * if neither has it. Free it in any case. */
 PL_CHECKED pl_err pl_losses_read_signed(struct pl_losses *out, struct pl_hsm *hsm,
                                         const struct pl_api_team_group *group);
-/* Records that the caller has followed the restore with this group. */
-PL_CHECKED pl_err pl_losses_acknowledge(struct pl_hsm *hsm, const char *group);
+/* Records that the caller has followed the restore with this group. Any creator can occupy that
+ * record, so that is no error; the member then needs to be excused. `out_stored` may be NULL. */
+PL_CHECKED pl_err pl_losses_acknowledge(bool *out_stored, struct pl_hsm *hsm, const char *group);
 /* Whether the report has this loss already. */
 bool pl_losses_include(const struct pl_api_loss_report *m, const struct pl_api_loss_item *item);
 /* The report of the last confirmed restore, which lives as long as `hsm`. NULL if there is none, or

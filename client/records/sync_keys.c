@@ -88,7 +88,7 @@ static pl_err follow_restore(struct pl_hsm *hsm, const struct pl_anchor *anchor)
     PL_REQUIRE(!order.unfinished, DESCRIPTOR_BUSY); /* a repair may have a key's lease */
     PL_TRY(pl_losses_read_signed(&report, hsm, group));
     if (pl_roster_in_group(roster, self, pl_span_str(group->name)))
-        PL_TRY(pl_losses_acknowledge(hsm, group->name));
+        PL_TRY(pl_losses_acknowledge(NULL, hsm, group->name));
     PL_TRY(pl_followed_path(path, hsm->folder, group));
     /* A read-only folder caches no records, so it has nothing to give a second time. */
     (void)!pl_file_write(path, pl_wr_span(&report.text), 0600, PL_FILE_REPLACE);

@@ -38,6 +38,9 @@ bool pl_sync_is_displaced(const struct pl_sync *r, struct pl_span descriptor)
 
 /* ---- Two wanted states ----------------------------------------------------------------------- */
 
+/* A key that gives up its name has no further serial, so that change counts as this many. */
+enum { END_STEP = 512 };
+
 enum stop { RUNNING, FROZEN, REMOVED };
 
 static enum stop stop_of(const struct pl_api_wanted *m)
@@ -79,21 +82,50 @@ static void add_restrictions(struct pl_api_wanted *m, const struct pl_api_wanted
         m->min_version = other->min_version;
 }
 
-/* Once the restore is confirmed, the team may have decided anew, so nothing is undone. A repair
+/* A folder drops most of a creator's record but keeps its serial, so a later state undoes only what
+ * it mentions. One that mentions nothing must not lend its serial to an earlier policy either. */
+static struct pl_api_wanted in_order(const struct pl_api_wanted *earlier,
+                                     const struct pl_api_wanted *later)
+{
+    struct pl_api_wanted m = later->has_state || later->has_policy ? *later : *earlier;
+    if (!later->has_state && stop_of(earlier) != RUNNING)
+        take_state(&m, earlier);
+    if (!m.has_policy)
+        take_policy(&m, earlier);
+    m.min_version = later->min_version ? later->min_version : earlier->min_version;
+    return m;
+}
+
+static void take_decisions(struct pl_api_wanted *m, struct pl_api_wanted other)
+{
+    take_state(m, &other);
+    take_policy(m, &other);
+    m->min_version = other.min_version;
+    m->serial = other.serial;
+}
+
+/* Once the restore is confirmed, the team may have decided again, so nothing is undone. A repair
  * would forget a policy or minimum version that no copy has, so a freeze stands in for that. */
 static void take_later(struct pl_api_wanted *m, const struct pl_api_wanted *later, bool confirmed)
 {
-    m->serial = later->serial;
     if (!confirmed) {
-        take_state(m, later);
-        take_policy(m, later);
-        m->min_version = later->min_version;
+        take_decisions(m, in_order(m, later));
         return;
     }
+    m->serial = later->serial;
     if ((later->min_version > 1 && later->min_version > m->min_version) ||
         (later->has_policy && memcmp(m->policy, later->policy, sizeof(m->policy)) != 0))
         freeze(m);
     add_restrictions(m, later);
+}
+
+static void take_earlier(struct pl_api_wanted *m, const struct pl_api_wanted *earlier,
+                         bool confirmed)
+{
+    if (!confirmed)
+        take_decisions(m, in_order(earlier, m));
+    else if (!m->has_state && stop_of(earlier) != RUNNING)
+        take_state(m, earlier);
 }
 
 /* Two states with one serial differ if a folder has distrusted part of a creator's record. */
@@ -145,11 +177,12 @@ static struct pl_api_wanted merged(const struct side *base, const struct side *o
     struct pl_api_wanted m = base->m;
     if (!other->has_wanted || !pl_kin_continues(kin))
         return m;
-    if (kin == PL_KIN_LATER || !base->has_wanted || pl_wanted_is_later(&other->m, &m)) {
+    if (kin == PL_KIN_LATER || !base->has_wanted || pl_wanted_is_later(&other->m, &m))
         take_later(&m, &other->m, confirmed);
-    } else if (!pl_wanted_is_later(&m, &other->m)) {
+    else if (pl_wanted_is_later(&m, &other->m))
+        take_earlier(&m, &other->m, confirmed);
+    else
         take_equal(&m, &other->m, confirmed);
-    }
     m.version = highest->version;
     pl_wanted_set_derived(&m, pl_wanted_derived(highest));
     return m;
@@ -199,8 +232,12 @@ pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
         return PL_OK;
     struct pl_api_wanted m =
         read_side(&own, local) ? merged(&theirs, &own, !r->reg.by.awaiting) : theirs.m;
-    if (has_seen_end(r, next, &theirs, &own))
+    if (has_seen_end(r, next, &theirs, &own)) {
+        const struct pl_derived derived = pl_wanted_derived(&m);
         freeze(&m);
+        m.serial += END_STEP;
+        pl_wanted_set_derived(&m, derived);
+    }
     return put_merged(next, r, &theirs, m);
 }
 

@@ -128,6 +128,10 @@ static pl_err put_harmless(struct pl_bundle *b, struct pl_crypto *c, const struc
         calloc(known.m.formers.n + 1, sizeof(*formers));
     PL_REQUIRE(formers, NO_MEMORY);
     kept.min_version = known_min_version(m, &known.m, local);
+    if (pl_wanted_is_later(&known.m, m)) { /* or else a backup could outrank later decisions */
+        kept.serial = known.m.serial;
+        pl_wanted_set_derived(&kept, pl_wanted_derived(m));
+    }
     keep_known(&kept, formers, m, &known.m);
     return pl_bundle_put_wanted(b, c, kept);
 }

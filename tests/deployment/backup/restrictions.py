@@ -128,6 +128,49 @@ def stale(team):
     ends_well(team)
 
 
+def distrusted(team):
+    """An agent writes the records last, so the folders that fetch them keep only their serials."""
+    def retire_version(key):
+        team.does('agent1', 'key', 'rotate', '--key', key)
+        team.does('agent1', 'key', 'rotate', '--key', key, '--min-version', '2')
+
+    def narrow(who, key, op):
+        team.does(who, 'key', 'disallow', '--key', key, '--to', 'pleiad.agents', '--op', op)
+
+    for key in 'narrowed', 'saved', 'pleiad.followed.ann':
+        team.create('agent1', key, 'ed25519', '--policy', policy('transit'))
+    team.create('ann', 'ended')
+    cy = laptop(team, 'cy')
+    team.at(cy, 'repair', '--all')
+    stale_files = shutil.copytree(cy + '/keys', 'stale-keys')
+    narrow('ann', 'saved', 'verify')
+    retire_version('saved')
+    team.back_up()
+    narrow(cy, 'narrowed', 'sign')
+    for file in 'saved.key.wanted', '.records/saved':
+        shutil.copy(f'{stale_files}/{file}', f'{cy}/keys/{file}')
+    retire_version('narrowed')
+    team.does('ann', 'key', 'freeze', '--key', 'ended')
+    works('a freeze ends', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', 'ended'))
+    team.status()
+    requester, ben = laptop(team, 'ann'), laptop(team, 'ben')
+    for verb in 'delete', 'destroy':
+        works(verb, by_quorum(team, ben, 'key', verb, '--key', 'ended'))
+    for who in team.admins:
+        shutil.rmtree(team.folder(who) + '/keys', ignore_errors=True)
+    lose_all(team)
+    team.at('ann', 'repair', '--all')
+    for folder in ben, requester:
+        team.join(folder)
+        team.status(folder)
+    works("a key with the name of Ann's record stops nothing",
+          team.at(requester, 'constellation', 'confirm', '--out', 'request'))
+    shown = works('Cy approves', team.at(cy, 'approve', 'request', '--yes'))
+    ok("a higher serial without a policy does not undo the signer's", 'narrowed stays frozen' in shown, shown)
+    ok('an earlier unfreeze does not undo a destruction', not signs(team, 'ended'), shown)
+    works('an outdated policy freezes nothing', team.at('agent1', 'sign', '--key', 'saved', input='text'))
+
+
 def late(team):
     """Cy, the maintainer and the agents take no part."""
     agent = team.agent()
@@ -152,6 +195,9 @@ def late(team):
     overwrite(team, 'pleiad.followed.agent2', {'labels': group})
     ok("another member's record does not count", 'agent2' in awaited(team))
     team.does('ann', 'team', 'remove', '--group', group, 'agent2', *team.quorum())
+    for version in '234':  # The record gets a higher serial than the freeze has.
+        team.does('ann', 'key', 'rotate', '--key', 'frozen')
+        team.does('ann', 'key', 'rotate', '--key', 'frozen', '--min-version', version)
     team.at('maintainer', 'maintain', '--once')
     ok('the maintainer follows, and the quorum excuses', awaited(team) == {'cy'}, problems(team))
     team.at('ann', 'repair', '--all')
@@ -213,7 +259,7 @@ def pinned(team):
     ok('which has its name', team.does('cy', 'key', 'public', '--key', 'release') == public and signs(team, 'release'))
 
 
-def lapsed(team):
+def lapsed(team, signer_leaves=False):
     """The backup is older than a retirement, which a roster has since ended to make room."""
     def retire(name, digest, **more):
         hold = holds.Signer(team, 'cy').hold('build', application='billing', build=name, profile=digest, **more)
@@ -236,13 +282,23 @@ def lapsed(team):
         retire(f'recent-{number}', os.urandom(32).hex())
     shown = said(team.at('ann', 'team', 'add', 'guest=' + team.join('guest'), *team.quorum()))
     ok('the retirement lapses', 'END the old retirement of the build billing-v1' in shown, shown)
+    if signer_leaves:
+        team.does('ann', 'team', 'remove', 'cy', *team.quorum())
     team.back_up('newer')
     lose_all(team)
     for who in team.admins:
         shutil.rmtree(team.folder(who) + '/holds', ignore_errors=True)
+    if signer_leaves:
+        done = team.confirm('--backup', 'newer')
+        return ok('a person decides', done.returncode and 'former administrator' in done.stderr and
+                  'is retired again' not in done.stderr, said(done))
     shown = finish(team, '--backup', 'newer')
     ok('the confirmation renews it once', shown.count('billing-v1 of billing is retired again') == 1, shown)
     refused('the build reads nothing', reads(), 'retired')
+
+
+def lapsed_leaver(team):
+    lapsed(team, signer_leaves=True)
 
 
 def disk(team, survivors=0):
@@ -298,5 +354,4 @@ def creator_survivor(team):
     creator(team, survives=True)
 
 
-STORIES = participants, stale, late, report, pinned, lapsed, disk, disk_survivor, creator, creator_survivor
-play(lambda: {story.__name__: story for story in STORIES}[sys.argv[1]](Team()), end)
+play(lambda: globals()[sys.argv[1]](Team()), end)
