@@ -1,5 +1,5 @@
-/* What a folder knows about disks and other tracked items. Their wanted states are in no record, so
- * nothing shows that one is outdated, and every restriction in them counts. */
+/* What a folder knows about disks and other tracked items, whose wanted states are in no record. */
+#include "client/backup/position.h"
 #include "client/custody/custody.h"
 #include "client/backup/unrecorded.h"
 #include "client/backup/restore_report.h"
@@ -36,6 +36,9 @@ static pl_err review_file(struct pl_run *run, const struct pl_review_order *orde
                                                       .insists = true,
                                                       .as = PL_AS_OWNER}));
     PL_TRY(pl_wanted_read(&wanted, c.crypto, run->hsm->app, run->anchor, path, pl_wr_span(&c.ids)));
+    const bool finished = !wanted.m.state_due.n && !wanted.m.versions_due.n && !wanted.m.has_change;
+    if (finished && pl_position_is_saved(path, pl_anchor_roster(run->anchor), order))
+        return PL_OK;
     PL_TRY(pl_custody_survey(&c));
     pl_custody_take_state(&c, &wanted.m);
     PL_EACH_COPY(copy, &c.plan) {

@@ -74,10 +74,26 @@ static const char *name_awaited(struct pl_health *h)
     return n > NAMES_SHOWN ? pl_health_text(h, "%s and %zu more", names, n - NAMES_SHOWN) : names;
 }
 
+/* It is only a note, since the hosts may yet return. */
+static void mention_restore(const struct pl_health *h, pl_health_advice *add, void *arg)
+{
+    static const struct pl_problem note = {
+        .status = PL_HEALTH_OK,
+        .text = "most vaults cannot be reached; only if their hosts are lost for good, bring the "
+                "keys back from a backup with `pleiad restore`"};
+    size_t absent = 0;
+    for (size_t i = 0; i < h->summary.members; i++)
+        absent +=
+            pl_vault_is_silent(h->vault[i]) || pl_err_code(h->vault[i]->error) == PL_E_VAULT_OTHER;
+    if (h->summary.custodians && !h->summary.awaiting_restore && 2 * absent > h->summary.members)
+        add(arg, &note);
+}
+
 void pl_health_aftermath(struct pl_health *h, pl_health_advice *add, void *arg)
 {
     const struct pl_api_team_group *group = group_of(h);
     struct pl_problem p = {.status = PL_HEALTH_DEGRADED};
+    mention_restore(h, add, arg);
     if (!group)
         return;
     const char *awaited = name_awaited(h);

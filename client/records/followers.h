@@ -12,6 +12,7 @@
 #include "policy/roster.h"
 
 #define PL_FOLLOWED_RECORD "pleiad.followed."
+#define PL_POSITION_SUFFIX ".position" /* see client/backup/position.h */
 
 bool pl_is_restore_group(const char *name);
 /* NULL if the roster is NULL or has no such group. */

@@ -1,4 +1,5 @@
 #include "client/identity/signing_key.h"
+#include "client/records/followers.h"
 #include "client/records/sync.h"
 #include "client/records/wanted.h"
 #include "client/records/application.h"
@@ -181,12 +182,24 @@ static bool is_new_decision(struct pl_span was, struct pl_span is)
     return policy.n && !pl_span_eq(policy, pl_json_member(is, "policy"));
 }
 
+/* Without a record, a restriction that is repeated after another folder has undone it leaves the
+ * file as it was. It is a later decision all the same. */
+static pl_err forget_position(const struct pl_wanted *w)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (w->record || !w->restorable)
+        return PL_OK;
+    PL_TRY(pl_hsm_join(path, w->descriptor, PL_POSITION_SUFFIX));
+    return pl_file_there(path) ? pl_hsm_explain(pl_remove_file(path), "%s", path) : PL_OK;
+}
+
 static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
 {
     struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     struct pl_api_wanted_file file = {.has_signature = w->owner != NULL};
     struct message signed_part;
+    PL_TRY(forget_position(w));
     PL_TRY(pl_api_write_wanted(&wanted, m));
     if (pl_span_eq(pl_wr_span(&wanted), pl_wr_span(&w->written)))
         return PL_OK;

@@ -2,6 +2,7 @@
 #ifndef PL_PRIVATE_AFTERMATH_H
 #define PL_PRIVATE_AFTERMATH_H
 
+#include "pleiad/changes.h"
 #include "pleiad/inventory.h"
 
 /* A number that changes whenever a hold, or the state, policy or minimum version of a copy does.
@@ -13,5 +14,9 @@ pl_err pl_hsm_keep_holds_of(struct pl_hsm *hsm, const char *backups);
  * states, and records that. It does nothing under the roster *serial, which success updates.
  * Blocks. */
 pl_err pl_hsm_follow_restore(struct pl_hsm *hsm, uint64_t *serial);
+/* Notes beside each changed wanted state in the folder's disks/ how long the vaults' logs are, so
+ * that a restore can tell whether its backup is later. It calls `ask` at most once. */
+typedef void pl_changes_source(struct pl_changes *out, const char *folder);
+pl_err pl_disks_note_positions(const char *folder, pl_changes_source *ask);
 
 #endif

@@ -397,4 +397,5 @@ def restore(life, _, admin):
             thing.unsaved += thing.results[saved:]
             thing.version = 1  # The backup may lack the last rotations.
     report_is_true(life, admin, shown)
+    team.follow_restore()
     repair(life, None, admin)

@@ -1,4 +1,5 @@
 #include "tools/cli/each_key.h"
+#include "private/aftermath.h"
 #include "tools/cli/failures.h"
 #include "pleiad/changes.h"
 #include "pleiad/mounts.h"
@@ -305,8 +306,22 @@ pl_err tool_each_add_retired(struct tool_each *e)
     return add_earlier_generations(e);
 }
 
+static void ask_for_changes(struct pl_changes *out, const char *folder)
+{
+    enum { DEADLINE_MS = 2000 };
+    struct pl_hsm *hsm;
+    if (pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true,
+                                         .deadline_ms = DEADLINE_MS)) != PL_OK)
+        return;
+    (void)!pl_hsm_changes(out, hsm);
+    pl_hsm_close(hsm);
+}
+
 void tool_each_end(struct tool_each *e)
 {
+    /* Without a position, a restore only keeps the disk frozen. */
+    if (e->t && e->keys && pl_team_is_folder(tool_home_name(e->t)))
+        (void)!pl_disks_note_positions(tool_home_name(e->t), ask_for_changes);
     for (size_t i = 0; i < e->texts; i++)
         free(e->text[i]);
     free(e->text);

@@ -13,7 +13,7 @@ import time
 
 from losses import Team
 from harness import holds
-from harness.constellation import holders, vaults
+from harness.constellation import holders, stop, vaults
 from harness.desks import canonical
 from harness.reference import APP, end, ok, play, policy, read, refused, said, until, works, write
 
@@ -31,7 +31,7 @@ def by_quorum(team, admin, *command):
 
 def laptop(team, admin):
     """A folder that `pleiad dev` does not know, and so never consults."""
-    return shutil.copytree(team.folder(admin), team.new_name(admin))
+    return shutil.copytree(team.folder(admin), team.new_name(admin), ignore=shutil.ignore_patterns('machine-*', 'S.*'))
 
 
 def lose_all(team):
@@ -135,7 +135,7 @@ def distrusted(team):
         team.does('agent1', 'key', 'rotate', '--key', key, '--min-version', '2')
 
     def narrow(who, key, op):
-        team.does(who, 'key', 'disallow', '--key', key, '--to', 'pleiad.agents', '--op', op)
+        team.does(who, 'key', 'disallow', '--key', key, '--to', 'agents', '--op', op)
 
     for key in 'narrowed', 'saved', 'pleiad.followed.ann':
         team.create('agent1', key, 'ed25519', '--policy', policy('transit'))
@@ -320,6 +320,23 @@ def disk(team, survivors=0):
     team.does('ann', 'repair', '--give-up', '--key', name)
     ends_well(team)
     works('and the disk opens', team.at(APP, 'luks', 'open', '--test', 'disk.img'))
+
+
+def stale_disk(team):
+    for image in 'thawed.img', 'frozen.img':
+        team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', image)
+        team.does('ann', 'key', 'freeze', '--key', image)
+        works('Ben unfreezes a disk', by_quorum(team, 'ben', 'key', 'unfreeze', '--key', image))
+    team.back_up()
+    team.does('ann', 'key', 'freeze', '--key', 'frozen.img')
+    for vault in vaults():
+        stop(vault)
+    ok('without vaults, the status names the restore', 'pleiad restore' in team.at('ann', 'status').stdout)
+    team.does('ann', 'dev', 'up', *(f'--replace={number}' for number in '1234'))
+    team.recover()
+    finish(team)
+    works('an earlier freeze stays undone', team.at(APP, 'luks', 'open', '--test', 'thawed.img'))
+    refused('a later one is in force', team.at(APP, 'luks', 'open', '--test', 'frozen.img'), 'frozen')
 
 
 def disk_survivor(team):
