@@ -108,7 +108,7 @@ static pl_err read_auditor(struct pl_reply *r, struct pl_crypto *c)
 {
     if (!is(r->role, PL_ROLE_MAINTAINER))
         return REFUSE("only a maintainer's reply may have a second key; " AGAIN);
-    (void)snprintf(r->auditor, sizeof(r->auditor), "%.25s-audit", r->name);
+    (void)snprintf(r->auditor, sizeof(r->auditor), PL_AUDITOR_NAME, r->name);
     r->info.auditor = r->auditor;
     r->info.auditor_key.p = r->auditor_key;
     return pl_sha256_one(c, r->info.auditor_sha256, pl_span_of(r->info.auditor_key));

@@ -8,6 +8,7 @@
 
 /* A maintainer may not audit, so its folder has this second key, which is a member of the group. */
 #define PL_AUDITOR_KEY_FILE "auditor.pem"
+#define PL_AUDITOR_NAME     "%.25s-audit" /* of a maintainer's second key, from its own name */
 #define PL_AUDITORS         "auditors"
 
 /* ---- Writing --------------------------------------------------------------------------------- */

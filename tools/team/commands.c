@@ -1,6 +1,8 @@
 /* pleiad team and pleiad join: the verbs, and the simple changes of a roster. */
 #include "platform/platform.h"
 #include "pleiad/data_owner.h"
+#include "policy/roster.h"
+#include "private/archive.h"
 #include "private/cleanup.h"
 #include "tools/team/logins.h"
 #include "tools/console/send.h"
@@ -103,6 +105,28 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
                   PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));
 }
 
+static bool is_in_group(const struct tool_team *team, const char *name, const char *group)
+{
+    char quoted[NAME_SIZE];
+    (void)snprintf(quoted, sizeof(quoted), "\"%.64s\"", name);
+    return pl_span_contains(pl_json_member(tool_team_find(team, "groups", group), "members"),
+                            quoted);
+}
+
+/* Removes a maintainer's second key, which is on the same machine and would go on reading logs. */
+static int remove_auditor(struct tool *t, struct tool_team *team, const char *maintainer)
+{
+    char name[NAME_SIZE];
+    (void)snprintf(name, sizeof(name), PL_AUDITOR_NAME, maintainer);
+    for (unsigned i = 0; i < t->n_args; i++)
+        if (strcmp(t->args[i], name) == 0)
+            return -1;
+    return is_in_group(team, maintainer, PL_GROUP_MAINTAINERS) &&
+                   is_in_group(team, name, PL_AUDITORS)
+               ? change(t, team, name, PL_TEAM_CHANGE(.remove = true, .member = name))
+               : -1;
+}
+
 static int remove_one(struct tool *t, struct tool_team *team, const char *name)
 {
     struct pl_team_change c = PL_TEAM_CHANGE(.remove = true, .group = tool_text(t, "group"));
@@ -113,9 +137,11 @@ static int remove_one(struct tool *t, struct tool_team *team, const char *name)
         c.group = name;
     else
         c.member = name;
-    if (c.member && !c.group)
-        tool_team_warn_of_authorities(t, team, name);
-    return change(t, team, name, c);
+    if (!c.member || c.group)
+        return change(t, team, name, c);
+    tool_team_warn_of_authorities(t, team, name);
+    const int code = remove_auditor(t, team, name);
+    return code < 0 ? change(t, team, name, c) : code;
 }
 
 static size_t count_vaults(const struct tool_team *team)

@@ -105,6 +105,7 @@ static pl_err ask_and_wait(struct tool *t, struct pl_hsm *hsm, struct pl_departu
     return PL_OK;
 }
 
+/* On success, `leaving` has only the vaults for which it has waited. */
 static pl_err await(struct tool *t, const struct tool_team *team, struct pl_departures *leaving)
 {
     struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
@@ -112,8 +113,9 @@ static pl_err await(struct tool *t, const struct tool_team *team, struct pl_depa
     PL_TRY(connect_to_vaults(&hsm, team));
     const pl_err e = pl_departures_read(&stored, hsm);
     if (e == PL_OK && pl_span_zero(PL_ARR(stored.archivist)))
-        return PL_OK;
-    keep_serving(leaving, hsm);
+        leaving->n = 0;
+    else
+        keep_serving(leaving, hsm);
     if (!leaving->n)
         return PL_OK;
     return e == PL_OK ? ask_and_wait(t, hsm, &stored, leaving) : e;
@@ -125,8 +127,8 @@ int tool_await_archive(struct tool *t, const struct tool_team *team,
     struct pl_departures leaving = {0};
     list_leaving(&leaving, team, request, true);
     const pl_err e = leaving.n ? await(t, team, &leaving) : PL_OK;
-    if (e == PL_OK)
-        return -1;
+    if (e == PL_OK) /* keys may have been created during the wait */
+        return leaving.n ? tool_check_losses(t, team, request) : -1;
     if (tool_takes(t, "force") && tool_flag(t, "force")) {
         tool_note(t, "the audit archive may lack the last events of a vault that leaves [%s]",
                   pl_error_name(e));
@@ -136,7 +138,7 @@ int tool_await_archive(struct tool *t, const struct tool_team *team,
         return tool_use_fail(t, "the record of the audit archive", e);
     tool_fail_as(t, NULL, e,
                  "nothing was changed, because the maintainer has not archived the log of a vault "
-                 "that leaves; "
-                 "check its service and repeat the command, or give up those entries with --force");
+                 "that leaves; check its service and repeat the command. To give up those entries, "
+                 "stop that vault first, or remove the maintainer's auditor from the team");
     return TOOL_UNREACHABLE;
 }

@@ -5,6 +5,7 @@ import json
 import os
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness.constellation import vaults
@@ -169,6 +170,14 @@ def replacing(team):
 
     (first, _), (second, endpoint), *_ = serving().items()
     new = new_host()
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(replace, first, new)
+        time.sleep(30)
+        team.does('cy', 'key', 'create', '--type=p256', '--name=meanwhile', '--replicas=1', '--vault', first[:16])
+        service = Service(team, '--archive=archive')
+        refused('a key that is created during the wait stops the removal', waiting.result(), 'to archive', 'meanwhile')
+    service.kill()
+    team.does('cy', 'key', 'replicate', '--key=meanwhile', '--to', second[:16])
     done = replace(first, new)
     ok('without the maintainer, a running vault stays',
        done.returncode == 3 and 'has not archived' in done.stderr and first in serving(), said(done))
@@ -177,7 +186,8 @@ def replacing(team):
     next(host for host in team.hosts if host.endpoint == endpoint).switch_off()
     ok('nobody waits for a dead vault', 'to archive' not in works('a dead one leaves', replace(second, new_host())))
     team.does('ann', 'repair', '--all')
-    team.does('ann', 'team', 'remove', 'maintainer-audit', *team.quorum())
+    team.does('ann', 'team', 'remove', 'maintainer', *team.quorum())
+    ok("the maintainer's second key leaves with it", 'maintainer-audit' not in team.does('ann', 'team', 'show'))
     done = replace(next(iter(serving())), new_host())
     ok('nor for an archivist who was removed', done.returncode == 0 and 'to archive' not in done.stderr, said(done))
 
