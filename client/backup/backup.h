@@ -135,8 +135,8 @@ PL_CHECKED pl_err pl_index_parse_head(struct pl_index_head *out, const struct pl
 PL_CHECKED pl_err pl_index_peek(struct pl_index_head *out, const struct pl_backup_set *set);
 PL_CHECKED pl_err pl_index_check(struct pl_index_head *out, const struct pl_backup_set *set);
 
-/* False if the backup has the file of secrets.c, and that is damaged. A full restore ignores it. */
-bool pl_secrets_are_intact(const struct pl_backup_set *set);
+/* Verifies the file of secrets.c, if the backup has one. A full restore ignores that file. */
+PL_CHECKED pl_err pl_secrets_check(const struct pl_backup_set *set);
 
 enum pl_sealed_file { PL_SEALED_INDEX, PL_SEALED_LEDGER, PL_SEALED_SECRETS };
 /* Decrypts one of those files. Free a zeroed *out in any case. */

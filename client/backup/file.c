@@ -293,7 +293,9 @@ static pl_err verify_index(const struct pl_backup_order *order, const struct pl_
     struct pl_backup_event event = {.path = set->path, .team = set->m.team};
     struct pl_index_head head;
     pl_hsm_enter();
-    const pl_err e = pl_index_check(&head, set);
+    pl_err e = pl_index_check(&head, set);
+    if (e == PL_OK)
+        e = pl_secrets_check(set);
     pl_backup_fail(&event, e == PL_OK && head.incomplete ? PL_FAIL(BACKUP_INCOMPLETE) : e);
     return event.error ? pl_backup_report(order, &event) : PL_OK;
 }

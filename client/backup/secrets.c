@@ -118,11 +118,12 @@ pl_err pl_saved_secret_read(struct pl_saved_secret *out, struct pl_kv *kv, const
     if (out->value)
         return PL_OK;
     return pl_hsm_explain(
-        PL_FAIL(NAME_UNKNOWN), "no backup in %s has this %s; %s", folder,
+        PL_FAIL(NAME_UNKNOWN),
+        "no backup in %s has this %s; check the path, or give older backups%s", folder,
         version ? "version" : "secret",
         searched < list.n
-            ? "only a full restore reads old mounts, or backups without the file `secrets`"
-            : "check the path, or give older backups");
+            ? ". Only a full restore reads old mounts, or backups without the file `secrets`"
+            : "");
 }
 
 void pl_saved_secret_free(struct pl_saved_secret *s)

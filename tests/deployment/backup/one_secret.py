@@ -61,6 +61,7 @@ def test():
     file = Path(newer, 'secrets')
     file.write_bytes(file.read_bytes()[:-1])
     refused('a damaged backup is named, and not passed over', restore('db', '--version=1'), str(file), 'DAMAGED')
+    refused('verifying it finds that too', team.at('ann', 'constellation', 'backup', '--verify', newer), str(file))
     works('one backup can be named', restore('db', '--version=1', folder=older))
 
     key = json.loads(team.does('agent1', 'kv', 'migrate', 'secret', '--json'))['key']

@@ -177,7 +177,8 @@ def replacing(team):
         service = Service(team, '--archive=archive')
         refused('a key that is created during the wait stops the removal', waiting.result(), 'to archive', 'meanwhile')
     service.kill()
-    team.does('cy', 'key', 'replicate', '--key=meanwhile', '--to', second[:16])
+    deletion = 'key', 'delete', '--key=meanwhile'
+    team.does('cy', *deletion, *team.approval('cy', *deletion))
     done = replace(first, new)
     ok('without the maintainer, a running vault stays',
        done.returncode == 3 and 'has not archived' in done.stderr and first in serving(), said(done))
