@@ -89,11 +89,13 @@ pl_err pl_restore_check_instance(struct pl_hsm *hsm)
     struct pl_listing all PL_CLEANUP(pl_listing_free) = {0};
     pl_hsm_enter();
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    PL_TRY(pl_register_list(&reg, &all));
+    const pl_err e = pl_register_list(&reg, &all);
+    bool is_false = pl_err_code(e) == PL_E_RECORD_ALTERED; /* no vault's mark opens */
     for (size_t i = 0; !all.inheritances && i < all.strays; i++)
-        if (all.stray[i].altered)
-            return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
-                                  "its instance id opens none of the restored records, so nothing "
-                                  "was confirmed; " PL_INSTANCE_REMEDY);
-    return PL_OK;
+        is_false |= all.stray[i].altered;
+    if (!is_false)
+        return e;
+    return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                          "its instance id opens none of the restored records, so nothing was "
+                          "confirmed; " PL_INSTANCE_REMEDY);
 }

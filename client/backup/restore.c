@@ -477,6 +477,24 @@ pl_err pl_restore_upload(struct pl_restore_plan *out, struct pl_team *team,
     return restore_all(r);
 }
 
+bool pl_restore_has_passed_over(const struct pl_team *team, const char *backup)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    const size_t files = pl_backup_open(&set, backup) == PL_OK ? set.roster->m.vaults.n : 0;
+    for (size_t i = 0; i < files; i++) {
+        struct pl_backup_reader file PL_CLEANUP(pl_backup_reader_close) = {0};
+        const uint8_t *id = set.roster->m.vaults.v[i].vault_id;
+        const struct pl_api_team_vault *next = successor_of(now, id);
+        const struct pl_api_team_restore *done =
+            next ? pl_roster_restored(now, next->vault_id) : NULL;
+        if (done && pl_backup_reader_open(&file, &set, id) == PL_OK &&
+            (file.parts.m.date != done->date || file.parts.m.log_size != done->log_size))
+            return true;
+    }
+    return false;
+}
+
 static pl_err open_instance(struct pl_custodian *custodian, struct pl_span file)
 {
     uint8_t instance[32];

@@ -100,7 +100,9 @@ pl_err pl_backup_examine(struct pl_backup_source *out, const struct pl_backup_or
                               "that one to restore it)",
                               fault, whole);
     return pl_hsm_explain(e, "%s; nothing was changed, and no whole backup of the team is there%s",
-                          fault, is_damaged ? ", but --force restores whatever is intact" : "");
+                          fault,
+                          is_damaged ? ", but --force restores whatever is intact"
+                                     : ", so check the path and the team's id");
 }
 
 /* ---- Their rosters --------------------------------------------------------------------------- */

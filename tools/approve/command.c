@@ -470,6 +470,14 @@ static int print_list(const struct tool *t, const struct pl_waiting_list *all)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
 }
 
+static bool names_restore_file(const struct tool *t)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    return t->n_args && tool_exists(t->args[0]) &&
+           tool_read(&text, t->args[0], PL_WAITING_FILE_BYTES) == PL_OK &&
+           pl_is_restore_file(pl_wr_span(&text));
+}
+
 static int check_usage(const struct tool *t)
 {
     if (t->json && (t->n_args || tool_flag(t, "yes") || tool_flag(t, "decline")))
@@ -479,6 +487,12 @@ static int check_usage(const struct tool *t)
         return tool_usage(t, "--yes needs the request's id, which `pleiad approve --json` lists");
     if (!t->n_args && tool_flag(t, "decline"))
         return tool_usage(t, "--decline needs the request's code, which `pleiad status` lists");
+    if (!pl_team_is_folder(tool_home_name(t)) && names_restore_file(t))
+        return tool_fail_with(
+            t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
+            "this is no team's folder yet; make it with `pleiad join %s --identity KEY`, and "
+            "compare the team's id with your own notes or a colleague's",
+            t->args[0]);
     if (tool_exists(tool_home_name(t)) && !pl_team_is_folder(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
                               "requests wait only in a team; sign a sole owner's with `pleiad "

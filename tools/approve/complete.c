@@ -140,6 +140,19 @@ int approve_repair(struct tool *t)
     return -1;
 }
 
+static void tell_restore(const struct tool *t, bool was_in_force)
+{
+    if (was_in_force)
+        tool_note(t,
+                  "the new vaults were already approved, so you have signed nothing, and the "
+                  "restore is NOT confirmed. If the custodians have opened the backup, this copy "
+                  "of %s is old, and you need the leader's",
+                  t->args[0]);
+    else
+        tool_note(t, "pass %s on to the custodians, for `pleiad restore --open %s`", t->args[0],
+                  t->args[0]);
+}
+
 int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
 {
     struct pl_approval *request = pl_waiting_roster(w);
@@ -157,8 +170,7 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
     if (e != PL_OK)
         return tool_use_fail(r->t, "roster", e);
     if (r->restore && !confirms) {
-        tool_note(r->t, "pass %s on to the custodians, for `pleiad restore --open %s`",
-                  r->t->args[0], r->t->args[0]);
+        tell_restore(r->t, pl_waiting_about(w)->in_force);
         return -1;
     }
     const bool upgrades = pl_team_about(r->team)->upgraded != was_upgraded;

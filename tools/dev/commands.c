@@ -398,6 +398,8 @@ static int change_hosts(struct tool *t, bool loses)
             return tool_usage(t, "%s: no vault has this number or address", t->args[i]);
     }
     e = loses ? tool_dev_lose(d, chosen) : tool_dev_update(d, chosen);
+    if (e == PL_OK && loses)
+        e = show(d);
     return e == PL_OK ? TOOL_DONE : tool_dev_report(d, e);
 }
 

@@ -1,4 +1,5 @@
 /* pleiad restore: the options. */
+#include "tools/cli/keys.h"
 #include "tools/constellation/ssh.h"
 #include "tools/constellation/tpms.h"
 #include "tools/custodian/custodian.h"
@@ -12,9 +13,10 @@ static int restore(struct tool *t)
     if (!tool_text(t, "open") && tool_text(t, "custodian"))
         return tool_usage(t, "--custodian goes with --open");
     if (!tool_text(t, "open"))
-        return t->n_args ? restore_lead(t)
-                         : tool_usage(t, "name the folder of backups, or as a custodian, give "
-                                         "--open with the restore file");
+        return t->n_args && (tool_is_folder(t->args[0]) || !tool_exists(t->args[0]))
+                   ? restore_lead(t)
+                   : tool_usage(t, "name the folder of backups, or as a custodian, give "
+                                   "--open with the restore file");
     for (size_t i = 0; i < sizeof(leaders) / sizeof(*leaders); i++)
         if (tool_text(t, leaders[i]))
             return tool_usage(t, "--%s does not go with --open", leaders[i]);

@@ -207,7 +207,9 @@ static int leave_request(void *arg, struct tool_team *team, const struct pl_appr
     if (!l->plan.has_instance && pl_team_require_instance(l->h.dir) != PL_OK)
         tool_note(l->t, "this older backup lacks the team's instance id, so one participant needs "
                         "their folder, or you need any invitation for --from");
-    tool_note(l->t, "this restores %s", l->plan.path);
+    tool_note(l->t, "this restores %s%s", l->plan.path,
+              strcmp(l->plan.path, l->source.path) != 0 ? ", which is NOT the newest backup there"
+                                                        : "");
     return pl_team_missing(request, NULL) ? ask_signers(l, request) : -1;
 }
 
@@ -339,6 +341,17 @@ static int confirm(struct lead *l)
     return code;
 }
 
+/* A folder of backups has the restored one too, so the command can still finish that restore. */
+static int check_unused(const struct lead *l, const struct tool_team *team)
+{
+    if (!pl_restore_has_passed_over(team->team, l->source.path))
+        return -1;
+    tool_fail_as(l->t, l->source.path, PL_FAIL(BACKUP_RESTORED),
+                 "nothing comes from this backup, because the vaults have restored another one; to "
+                 "use it, erase the vaults and restore again, which loses all later changes");
+    return strcmp(l->source.path, l->order.folder) == 0 ? TOOL_REFUSED : -1;
+}
+
 static int restore_keys(struct lead *l)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
@@ -349,6 +362,9 @@ static int restore_keys(struct lead *l)
         code = upload(l, &team);
         return code < 0 ? confirm(l) : code;
     }
+    code = check_unused(l, &team);
+    if (code >= 0)
+        return code;
     const pl_err e = pl_team_require_instance(l->h.dir);
     return e == PL_OK ? tool_await_confirmation(l->t) : tool_use_fail(l->t, l->h.dir, e);
 }

@@ -277,7 +277,12 @@ def misled():
     late = team.back_up()
     os.rename(late, 'late')
     team.lose(2)
-    turn('open', team.lead('laptop', *team.quorum()))
+    turn('approve', team.lead('laptop'))
+    shutil.copy(FILE, 'old.json')
+    works('a colleague approves', team.approve())
+    done = team.at(CUSTODIANS[0], 'restore', FILE)
+    ok('a custodian who forgets --open is told', done.returncode == 2 and '--open' in done.stderr, said(done))
+    refused('a signer without a folder is told to join', team.approve('nowhere'), 'pleiad join')
     forged = json.loads(read(FILE))
     forged['anchor']['instance_id'] = 'A' * 43
     turn('open', team.open(CUSTODIANS[0]))
@@ -290,7 +295,11 @@ def misled():
     os.remove(FILE)
     refused('another backup is refused', team.lead('laptop', backups=late), 'has opened the backup of')
     ok('the one that is open is restored', 'this restores ' + opened in said(team.lead('laptop')))
+    ok('an old copy of the file confirms nothing', 'NOT confirmed' in said(team.at('ben', 'approve', 'old.json')))
     works('the quorum confirms', team.approve())
+    refused('a backup that comes too late is not reported as restored', team.lead('laptop', backups=late),
+            'nothing comes from this backup')
+    turn('done', team.lead('laptop', backups=opened))
     team.check_keys()
 
 
