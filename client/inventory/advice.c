@@ -262,6 +262,8 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 
 static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e)
 {
+    if (e->dormant)
+        say(p, "", "restored and frozen; it needs a repair only once it is unfrozen");
     if (e->key.verdict == PL_VERDICT_OK && e->total == e->need.to_use &&
         e->kind != PL_KIND_RECORD && !e->cohort)
         say(p, "", "no copy to spare; `pleiad key %s` can add some",
@@ -387,7 +389,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
     else if (verdict == PL_VERDICT_LOST)
         pl_lost_problem(out, e);
     else if (frozen_by(e, "restore"))
-        say(out, "pleiad constellation confirm", "frozen until the restore is confirmed");
+        say(out, "pleiad restore BACKUPS", "frozen until the restore is confirmed");
     else if (frozen_by(e, "configuration"))
         say(out, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
     else
@@ -544,9 +546,9 @@ static void advise_on_records(struct advisor *a)
                "");
     if (a->report->summary.awaiting_restore)
         advise(a, PL_HEALTH_UNAVAILABLE, NULL,
-               "most vaults were lost, and agents wait for the restore; the custodians run `pleiad "
-               "constellation recover --backup`, and an administrator then runs `pleiad "
-               "constellation confirm`, with --no-restore if there is no backup",
+               "most vaults were lost, and agents wait for the restore; an administrator's `pleiad "
+               "restore BACKUPS` says whose turn it is, and `pleiad constellation confirm "
+               "--no-restore` goes on without a backup",
                "");
     else if (r->lost)
         advise(a, PL_HEALTH_UNAVAILABLE, NULL,
@@ -705,7 +707,7 @@ static void advise_on_backups(struct advisor *a)
     else
         say(&p, "", "AT RISK, in no backup; a complete one needs every vault to serve");
     for (size_t i = 0; i < h->entries; i++)
-        if (h->entry[i]->key.not_backed_up)
+        if (h->entry[i]->key.not_backed_up && !h->summary.awaiting_restore)
             add(a, h->entry[i]->key.name, p);
 }
 

@@ -168,12 +168,13 @@ struct pl_health_entry {
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */
     bool survivor_ahead;      /* a member has a newer share than the restored ones */
-    bool lacks_copy;          /* one of its vaults has left */
-    bool takes_cards;         /* pl_descriptor_takes_cards() */
-    bool hidden;              /* some vault has a copy that it does not list to the caller */
-    bool is_split;            /* it is a KV secret in the old format */
-    uint32_t value_version;   /* of the KV secret that it is a part of */
-    uint32_t last_value;      /* the highest version of a KV secret that has a value */
+    bool dormant;     /* a restored member is frozen, and joins a reshare only once unfrozen */
+    bool lacks_copy;  /* one of its vaults has left */
+    bool takes_cards; /* pl_descriptor_takes_cards() */
+    bool hidden;      /* some vault has a copy that it does not list to the caller */
+    bool is_split;    /* it is a KV secret in the old format */
+    uint32_t value_version;                /* of the KV secret that it is a part of */
+    uint32_t last_value;                   /* the highest version of a KV secret that has a value */
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */

@@ -58,6 +58,12 @@ static bool is_survivor_ahead(const struct pl_health_entry *e,
     return ahead && restored;
 }
 
+/* Its share is intact, so nobody should unfreeze the key only to have it repaired. */
+static bool is_dormant(const struct pl_copy_health *c)
+{
+    return c->at_successor && c->at_restored && strcmp(c->holder.frozen_by, "request") == 0;
+}
+
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_share_health *present = present_membership(e);
@@ -71,6 +77,8 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
             lacks_share(e, c, PL_FAIL(CEREMONY_STATE), "its share is of another generation");
         } else if (c->share.voted) {
             lacks_share(e, c, PL_FAIL(RESHARE_UNFINISHED), "a reshare or rotation is unfinished");
+        } else if (is_dormant(c)) {
+            e->dormant = true;
         } else if (c->at_successor && e->key.needed > e->key.threshold) {
             pl_holder_fail(&c->holder, PL_FAIL(NOT_A_MEMBER),
                            "this successor cannot wrap before a repair");

@@ -114,8 +114,12 @@ pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
     if (pl_sync_has_cache(hsm))
         pl_hsm_refresh(hsm);
     (void)!pl_hsm_follow_restore(hsm, &(uint64_t){0}); /* the status shows a failure */
-    PL_TRY(pl_sync_all(
-        hsm, &(struct pl_sync_order){.only_listed = hsm->records_synced, .steps = steps}));
+    /* New vaults take what this folder knows only once somebody has filled them. */
+    const bool fills = !hsm->records_synced && pl_register_exists(hsm) &&
+                       pl_roster_awaits_restore(pl_anchor_roster(hsm->anchor));
+    PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = fills,
+                                                    .only_listed = hsm->records_synced,
+                                                    .steps = steps}));
     hsm->records_synced = true;
     return PL_OK;
 }

@@ -372,8 +372,9 @@ static pl_err repair_key(struct job *j, const char *key)
     static const uint8_t unbound[32];
     struct pl_custody *c = &j->custody;
     const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
+    const bool rests = j->item && j->item->dormant && j->item->key.verdict == PL_VERDICT_SUSPENDED;
     const unsigned goals =
-        awaits_restore(j->repair) ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
+        awaits_restore(j->repair) || rests ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : PL_GOAL_ALL;
     const struct pl_custody_order order = {.key = key,
                                            .bound = all ? unbound : NULL,
                                            .mode =

@@ -11,6 +11,7 @@
 
 #include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { WAIT_S = 120, POLL_MS = 200 };
 
@@ -120,13 +121,30 @@ static void on_key(void *arg, const char *key, const char *text, pl_err e)
         tool_note(c->t, "%s %s", TOOL_KEY_SHOWN(key), text);
 }
 
+/* A newer backup beside the restored one shows what that lacks. It may be damaged, which is a usual
+ * reason to restore an older one. */
+static pl_err read_backups(struct confirmation *c, const char *backup)
+{
+    char path[PATH_MAX];
+    struct pl_backup_index *newest;
+    PL_TRY(pl_backup_index_read(&c->index, c->hsm, backup));
+    (void)snprintf(path, sizeof(path), "%s/backup.json", backup);
+    if (access(path, F_OK) != 0)
+        return pl_hsm_keep_holds_of(c->hsm, backup);
+    (void)snprintf(path, sizeof(path), "%s/..", backup);
+    if (pl_backup_index_read(&newest, c->hsm, path) == PL_OK) {
+        const bool is_newer = newest->date_s > c->index->date_s;
+        pl_backup_index_free(is_newer ? c->index : newest);
+        c->index = is_newer ? newest : c->index;
+    }
+    return pl_hsm_keep_holds_of(c->hsm, path);
+}
+
 static int propose(struct confirmation *c)
 {
     char *losses PL_CLEANUP(tool_text_free) = NULL;
     const char *backup = tool_text(c->t, "backup");
-    pl_err e = backup ? pl_backup_index_read(&c->index, c->hsm, backup) : PL_OK;
-    if (e == PL_OK && backup)
-        e = pl_hsm_keep_holds_of(c->hsm, backup);
+    pl_err e = backup ? read_backups(c, backup) : PL_OK;
     if (e != PL_OK)
         return tool_use_fail(c->t, backup, e);
     e = pl_backup_review(c->hsm,

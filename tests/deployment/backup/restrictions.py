@@ -15,7 +15,7 @@ from losses import Team
 from harness import holds
 from harness.constellation import holders, stop, vaults
 from harness.desks import canonical
-from harness.reference import APP, end, ok, play, policy, read, refused, said, until, works, write
+from harness.reference import APP, CUSTODIANS, end, ok, play, policy, read, refused, said, until, works, write
 
 
 def signs(team, key):
@@ -169,6 +169,41 @@ def distrusted(team):
     ok("a higher serial without a policy does not undo the signer's", 'narrowed stays frozen' in shown, shown)
     ok('an earlier unfreeze does not undo a destruction', not signs(team, 'ended'), shown)
     works('an outdated policy freezes nothing', team.at('agent1', 'sign', '--key', 'saved', input='text'))
+
+
+def from_laptops(team):
+    """The signers have empty folders, and restore the older of two backups. Ann only runs the status."""
+    def step(who, *command):
+        return works(' '.join(command[:2]), team.at(who, *command, '--yes'))
+
+    for key, kind in ('cold', 'aes256_gcm'), ('late', 'ed25519'):
+        team.create('ann', key, kind)
+    team.does('ann', 'key', 'freeze', '--key', 'cold')
+    team.does('agent1', 'kv', 'put', 'secret/db', '--policy', policy('kv'), input='{"a": "b"}')
+    team.back_up()
+    older, = glob.glob('backups/2*')
+    team.does('agent1', 'kv', 'put', 'secret/newer', '--policy', policy('kv'), input='{"a": "b"}')
+    time.sleep(2)
+    team.back_up()
+    team.does('ann', 'key', 'freeze', '--key', 'late')
+    team.does('ann', 'dev', 'lose', *'1234')
+    lead = ('restore', older, '--team', json.loads(read(team.folder('ann') + '/team.json'))['team'],
+            '--identity', team.folder('cy') + '/identity.pem')
+    step('cys', *lead)
+    team.does('bens', 'join', 'restore.json', '--identity', team.folder('ben') + '/identity.pem')
+    step('bens', 'approve', 'restore.json')
+    ok('the status names the same procedure', 'pleiad restore' in problems(team))
+    for custodian in CUSTODIANS[:2]:
+        step(custodian, 'restore', '--open', 'restore.json')
+    step('cys', *lead)
+    shown = step('bens', 'approve', 'restore.json')
+    ok("Ann's freeze counts", 'late stays frozen' in shown and not signs(team, 'late'), shown)
+    ok('the report has what only the newer backup has', 'LOST      secret/newer' in shown, shown)
+    works('frozen keys leave nothing to repair', team.at('ann', 'repair', '--all'))
+    ends_well(team)
+    works('the quorum unfreezes one', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', 'cold'))
+    team.does('ann', 'repair', '--all')
+    works('which is then repaired', team.at('ann', 'wrap', '--key', 'cold', input='data'))
 
 
 def late(team):
