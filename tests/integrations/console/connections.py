@@ -78,9 +78,9 @@ def full(server):
     ok(f'{server.name}: authenticated clients get every slot', all(until(admitted) for _ in range(SLOTS)))
     ok(f'{server.name}: and no more', not admitted())
     server.ask(held[0], '/icon.svg')
-    ok(f'{server.name}: a connection whose token is no longer valid makes way',
-       admitted() and (server.capacity > SLOTS or is_closed(held[0])))
-    for connection in held:
+    anonymous = [server.connect() for _ in range(server.capacity - SLOTS)]
+    ok(f'{server.name}: a connection whose token is no longer valid makes way', admitted() and is_closed(held[0]))
+    for connection in held + anonymous:
         connection.close()
 
 
