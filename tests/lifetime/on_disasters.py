@@ -3,18 +3,21 @@ import json
 import os
 import re
 import signal
+import time
 
 import on_hosts
 import on_requests
-from checks import must_work
+from checks import must_work, verdicts
+from harness import simulator_control as control
 from harness import vault_host
-from harness.killing import kill
 from harness.reference import AGENTS, CUSTODIANS, HOME, Failed, Host, read, said, write
-from user_model import Violation
+from history_text import Fault
+from user_model import ACTIVE, Violation
 
 FILE, OFF_SITE = 'restore.json', 'off-site'
 COMMANDS_MAX = 40
 KILLS_MAX = 3
+FOLLOWING_S = 24  # in which a running agent is to follow a restore
 # The points at which a command is killed, with about as many of each as it passes.
 POINTS = {'send:*:[A-Z]*': 40, 'send:*:P*': 12, 'file:*': 16}
 
@@ -78,12 +81,13 @@ class Restore:
         if self.commands > COMMANDS_MAX:
             raise Violation('healed', None, f'the restore has not ended after {COMMANDS_MAX} commands')
         point = self.dice.choice(list(POINTS))
-        fault = kill(point, self.dice.randint(1, POINTS[point])) if self.kills and self.dice.random() < 0.5 else None
-        done = self.team.at(who, *args, '--yes', env=fault)
+        if self.kills and self.dice.random() < 0.5:
+            nth = self.dice.randint(1, POINTS[point])
+            self.life.troubles.arm(Fault('kill', {'on': who, 'for': 1, 'nth': nth, 'at': point}))
+        done = self.team.at(who, *args, '--yes')
+        control.end_faults()
         if done.returncode == -signal.SIGKILL:
-            self.team.note(f'{who} is killed: {fault}')
             self.kills -= 1
-            self.life.troubles.effects['kill'] = self.life.troubles.effects.get('kill', 0) + 1
             return self.run(who, *args) if repeats else None
         if done.returncode:
             raise Failed(done.returncode, f'{who}: {" ".join(args)}\n{said(done)}', who)
@@ -148,10 +152,16 @@ def nobody_forks_silently(life, leader, participants):
     for who in members:
         if who not in (*participants, *AGENTS):
             team.at(who, 'status')  # which follows the restore
-    team.rest()
-    team.rest()
-    if waiting := [piece['text'] for piece in team.status(leader)['advice'] if 'followed the restore' in piece['text']]:
+
+
+def all_have_followed_and_are_repaired(life, leader):
+    time.sleep(FOLLOWING_S)
+    status = life.team.status(leader)
+    if waiting := [piece['text'] for piece in status['advice'] if 'followed the restore' in piece['text']]:
         raise Violation('forked', None, f'every member has used their folder, but the status says: {waiting}')
+    for thing in life.model.having(ACTIVE):
+        if (verdict := verdicts(status).get(thing.label)) != 'ok':
+            raise Violation('healed', thing, f'it is {verdict} after the restore: {status["advice"]}')
 
 
 def lead_restore(kills):
@@ -159,8 +169,10 @@ def lead_restore(kills):
     def happen(life, _, leader):
         restore = Restore(life, leader, kills)
         restore.lead()
+        life.troubles.end()
         life.team.learn_vaults(leader)
         must_work('forked', None, nobody_forks_silently, life, leader, (leader, restore.approver))
+        all_have_followed_and_are_repaired(life, leader)
         for thing in life.model.things:
             thing.reshared, thing.uses = True, 0
     return happen
