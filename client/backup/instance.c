@@ -90,10 +90,11 @@ pl_err pl_restore_check_instance(struct pl_hsm *hsm)
     pl_hsm_enter();
     PL_TRY(pl_register_open(&reg, hsm, 0));
     const pl_err e = pl_register_list(&reg, &all);
-    bool is_false = pl_err_code(e) == PL_E_RECORD_ALTERED; /* no vault's mark opens */
+    uint64_t unreadable = 0; /* one such vault among several may just be faulty */
     for (size_t i = 0; !all.inheritances && i < all.strays; i++)
-        is_false |= all.stray[i].altered;
-    if (!is_false)
+        unreadable |= (uint64_t)all.stray[i].altered << all.stray[i].vault;
+    const bool no_mark_opens = pl_err_code(e) == PL_E_RECORD_ALTERED;
+    if (!no_mark_opens && __builtin_popcountll(unreadable) < (reg.n > 1 ? 2 : 1))
         return e;
     return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                           "its instance id opens none of the restored records, so nothing was "

@@ -210,6 +210,13 @@ static int check_order(const struct confirmation *c, bool awaited)
     return tool_fail(c->t, c->team.h.dir, PL_FAIL(BACKUP_UNRESTORED));
 }
 
+/* --force accepts vaults that do not list their records, but never a false instance id. */
+static pl_err check_instance(const struct confirmation *c)
+{
+    const pl_err e = pl_restore_check_instance(c->hsm);
+    return tool_flag(c->t, "force") && pl_err_code(e) != PL_E_TEAM_FOLDER ? PL_OK : e;
+}
+
 static int confirm(struct confirmation *c)
 {
     int code = tool_team_begin(c->t, &c->team);
@@ -220,8 +227,8 @@ static int confirm(struct confirmation *c)
         e = pl_hsm_open(&c->hsm, &PL_HSM_CONFIG(.folder = c->team.h.dir, .as_owner = true));
     if (e == PL_OK)
         e = ask_vaults(c);
-    if (e == PL_OK && c->vaults && !tool_flag(c->t, "force"))
-        e = pl_restore_check_instance(c->hsm);
+    if (e == PL_OK && c->vaults)
+        e = check_instance(c);
     if (e != PL_OK)
         return tool_use_fail(c->t, c->team.h.dir, e);
     const bool awaited = pl_hsm_awaits_restore(c->hsm);

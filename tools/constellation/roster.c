@@ -215,6 +215,15 @@ static void tell_next_steps(const struct constellation *c)
     }
 }
 
+/* A folder that was made during a restore has an instance id that nothing has checked yet, and
+ * would seal the vaults' marks under it. The confirmation fills the vaults after that check. */
+static bool may_fill(const struct constellation *c)
+{
+    char cache[PATH_MAX];
+    tool_path(cache, &c->h, "keys");
+    return !c->order.restores || tool_exists(cache);
+}
+
 int roster_apply(struct constellation *c)
 {
     const bool changes = c->pending;
@@ -223,7 +232,7 @@ int roster_apply(struct constellation *c)
     (void)!pl_team_apply(c->team.team, NULL, NULL);
     pl_err e = changes ? update_owners_list(c, true) : PL_OK;
     int code = e == PL_OK ? converge(c) : tool_fail(c->t, "the owner's vault list", e);
-    if (code < 0 && changes)
+    if (code < 0 && changes && may_fill(c))
         tool_team_fill_vaults(c->t, &c->h);
     if (code < 0)
         code = losses_check_retirement(c);

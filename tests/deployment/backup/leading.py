@@ -303,6 +303,23 @@ def misled():
     team.check_keys()
 
 
+def false_invitation():
+    """The leader has a false instance id from the start, and no vault survives."""
+    team = Disaster()
+    team.back_up()
+    team.lose()
+    forged = json.loads(read(HOME + '/invitation.json'))
+    forged['anchor']['instance_id'] = 'A' * 43
+    turn('open', team.lead('laptop', '--from', write('forged.json', json.dumps(forged)), *team.quorum()))
+    for custodian, step in zip(CUSTODIANS, ('open', 'restore')):
+        turn(step, team.open(custodian, '--dir', custodian + '-laptop', '--team', team.id))
+    refused('the restore stops', team.lead('laptop'), 'opens none')
+    refused('so does a forced confirmation', team.at('laptop', 'constellation', 'confirm', '--force'), 'opens none')
+    os.remove(FILE)
+    turn('done', team.lead('ann', *team.quorum()))
+    team.check_keys()
+
+
 def roots():
     """The team has no keys, and replaces a root of trust after its backup."""
     def trust(label):
