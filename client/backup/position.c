@@ -42,7 +42,7 @@ bool pl_position_is_saved(const char *descriptor, const struct pl_roster *roster
                           const struct pl_review_order *order)
 {
     struct position p;
-    bool saved = false;
+    uint64_t saved = 0;
     if (read_position(&p, descriptor) != PL_OK || !p.is_current)
         return false;
     const int64_t noted_s = (int64_t)pl_rd_be64(&p.rest);
@@ -55,10 +55,13 @@ bool pl_position_is_saved(const char *descriptor, const struct pl_roster *roster
                 continue;
             if (size > v->log_size || noted_s > v->date_s + CLOCK_SKEW_S)
                 return false;
-            saved = true;
+            saved |= UINT64_C(1) << (v - order->vault);
         }
     }
-    return saved && pl_rd_end(&p.rest) == PL_OK;
+    /* One vault may have been down, and one vault's word is not enough. */
+    const size_t agreeing = (size_t)__builtin_popcountll(saved);
+    return (agreeing == order->vaults || (agreeing > 1 && agreeing + 1 == order->vaults)) &&
+           pl_rd_end(&p.rest) == PL_OK;
 }
 
 static pl_err write_position(struct position *p, const struct pl_changes *now)

@@ -263,7 +263,8 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e)
 {
     if (e->dormant)
-        say(p, "", "restored and frozen; it needs a repair only once it is unfrozen");
+        say(p, "",
+            "restored and frozen; it can be repaired, or leave a vault, only once it is unfrozen");
     if (e->key.verdict == PL_VERDICT_OK && e->total == e->need.to_use &&
         e->kind != PL_KIND_RECORD && !e->cohort)
         say(p, "", "no copy to spare; `pleiad key %s` can add some",

@@ -107,6 +107,15 @@ pl_err pl_hsm_follow_restore(struct pl_hsm *hsm, uint64_t *serial)
     return PL_OK;
 }
 
+/* New vaults take what a folder knows only once somebody has filled them. A folder that has never
+ * read a record has nothing to give, and its instance id may be false. */
+static bool must_fill(const struct pl_hsm *hsm)
+{
+    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    return pl_sync_has_cache(hsm) && pl_roster_awaits_restore(pl_anchor_roster(hsm->anchor)) &&
+           pl_store_cached_names(&cached, hsm->folder) == PL_OK && cached.n > 0;
+}
+
 pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
 {
     pl_hsm_enter();
@@ -114,9 +123,7 @@ pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
     if (pl_sync_has_cache(hsm))
         pl_hsm_refresh(hsm);
     (void)!pl_hsm_follow_restore(hsm, &(uint64_t){0}); /* the status shows a failure */
-    /* New vaults take what this folder knows only once somebody has filled them. */
-    const bool fills = !hsm->records_synced && pl_register_exists(hsm) &&
-                       pl_roster_awaits_restore(pl_anchor_roster(hsm->anchor));
+    const bool fills = !hsm->records_synced && must_fill(hsm);
     PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.fills = fills,
                                                     .only_listed = hsm->records_synced,
                                                     .steps = steps}));

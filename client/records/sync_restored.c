@@ -92,7 +92,8 @@ static struct pl_api_wanted in_order(const struct pl_api_wanted *earlier,
         take_state(&m, earlier);
     if (!m.has_policy)
         take_policy(&m, earlier);
-    m.min_version = later->min_version ? later->min_version : earlier->min_version;
+    m.min_version =
+        later->min_version > earlier->min_version ? later->min_version : earlier->min_version;
     return m;
 }
 
@@ -126,6 +127,8 @@ static void take_earlier(struct pl_api_wanted *m, const struct pl_api_wanted *ea
         take_decisions(m, in_order(earlier, m));
     else if (!m->has_state && stop_of(earlier) != RUNNING)
         take_state(m, earlier);
+    else if (m->min_version > 1 && earlier->min_version > m->min_version)
+        freeze(m);
 }
 
 /* Two states with one serial differ if a folder has distrusted part of a creator's record. */
@@ -234,8 +237,9 @@ pl_err pl_sync_keep_later(struct pl_bundle *next, const struct pl_sync *r,
         read_side(&own, local) ? merged(&theirs, &own, !r->reg.by.awaiting) : theirs.m;
     if (has_seen_end(r, next, &theirs, &own)) {
         const struct pl_derived derived = pl_wanted_derived(&m);
+        /* Each folder that has seen it gets here, and the counter must not wrap. */
+        m.serial += stop_of(&m) == RUNNING ? END_STEP : 0;
         freeze(&m);
-        m.serial += END_STEP;
         pl_wanted_set_derived(&m, derived);
     }
     return put_merged(next, r, &theirs, m);

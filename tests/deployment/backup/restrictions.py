@@ -137,7 +137,7 @@ def distrusted(team):
     def narrow(who, key, op):
         team.does(who, 'key', 'disallow', '--key', key, '--to', 'agents', '--op', op)
 
-    for key in 'narrowed', 'saved', 'pleiad.followed.ann':
+    for key in 'narrowed', 'saved', 'retired', 'pleiad.followed.ann':
         team.create('agent1', key, 'ed25519', '--policy', policy('transit'))
     team.create('ann', 'ended')
     cy = laptop(team, 'cy')
@@ -145,7 +145,12 @@ def distrusted(team):
     stale_files = shutil.copytree(cy + '/keys', 'stale-keys')
     narrow('ann', 'saved', 'verify')
     retire_version('saved')
+    for options in (), (), ('--min-version', '2'):
+        team.does('ann', 'key', 'rotate', '--key', 'retired', *options)
     team.back_up()
+    team.does(cy, 'key', 'rotate', '--key', 'retired', '--min-version', '3')
+    for options in (), ('--min-version', '4'):
+        team.does('agent1', 'key', 'rotate', '--key', 'retired', *options)
     narrow(cy, 'narrowed', 'sign')
     for file in 'saved.key.wanted', '.records/saved':
         shutil.copy(f'{stale_files}/{file}', f'{cy}/keys/{file}')
@@ -160,13 +165,14 @@ def distrusted(team):
         shutil.rmtree(team.folder(who) + '/keys', ignore_errors=True)
     lose_all(team)
     team.at('ann', 'repair', '--all')
-    for folder in ben, requester:
+    for folder in *(laptop(team, ben) for _ in range(5)), requester:
         team.join(folder)
         team.status(folder)
     works("a key with the name of Ann's record stops nothing",
           team.at(requester, 'constellation', 'confirm', '--out', 'request'))
     shown = works('Cy approves', team.at(cy, 'approve', 'request', '--yes'))
     ok("a higher serial without a policy does not undo the signer's", 'narrowed stays frozen' in shown, shown)
+    ok("nor one with the folder's own, older minimum version", 'retired stays frozen' in shown, shown)
     ok('an earlier unfreeze does not undo a destruction', not signs(team, 'ended'), shown)
     works('an outdated policy freezes nothing', team.at('agent1', 'sign', '--key', 'saved', input='text'))
 
@@ -358,12 +364,13 @@ def disk(team, survivors=0):
 
 
 def stale_disk(team):
-    for image in 'thawed.img', 'frozen.img':
+    for image in 'thawed.img', 'frozen.img', 'doubted.img':
         team.does(APP, 'luks', 'format', '--grant', policy('disk'), '--size', '17', image)
         team.does('ann', 'key', 'freeze', '--key', image)
         works('Ben unfreezes a disk', by_quorum(team, 'ben', 'key', 'unfreeze', '--key', image))
     team.back_up()
     team.does('ann', 'key', 'freeze', '--key', 'frozen.img')
+    os.truncate(*glob.glob(team.folder('ann') + '/disks/doubted*.position'), 80)  # Only one vault has answered.
     for vault in vaults():
         stop(vault)
     ok('without vaults, the status names the restore', 'pleiad restore' in team.at('ann', 'status').stdout)
@@ -371,6 +378,7 @@ def stale_disk(team):
     team.recover()
     finish(team)
     works('an earlier freeze stays undone', team.at(APP, 'luks', 'open', '--test', 'thawed.img'))
+    refused("but not on one vault's word", team.at(APP, 'luks', 'open', '--test', 'doubted.img'), 'frozen')
     refused('a later one is in force', team.at(APP, 'luks', 'open', '--test', 'frozen.img'), 'frozen')
 
 
