@@ -15,7 +15,7 @@
 
 enum { PL_SEGMENT_BYTES = 8 << 20 };
 
-struct pl_segment_head {
+struct pl_archive_segment_head {
     uint8_t team[32], key_list[PL_KEY_LIST_BYTES];
     size_t key_list_n;
     uint64_t from, next, entries; /* it has so many entries, which are all below `next` */
@@ -24,8 +24,8 @@ struct pl_segment_head {
     struct pl_head checkpoint; /* the last that was seen */
 };
 
-struct pl_segment {
-    struct pl_segment_head head;
+struct pl_archive_segment {
+    struct pl_archive_segment_head head;
     struct pl_span lines; /* after the first */
     char path[PL_HSM_PATH_SIZE];
     struct pl_wr text;
@@ -34,24 +34,26 @@ struct pl_segment {
 /* Removes the first line from *text, and returns it. */
 struct pl_span pl_archive_line(struct pl_span *text);
 /* Sets the head and the lines, which borrow from `text`. AUDIT_TILE. */
-PL_CHECKED pl_err pl_segment_parse(struct pl_segment *out, struct pl_span text);
-void pl_segment_free(struct pl_segment *s);
+PL_CHECKED pl_err pl_archive_segment_parse(struct pl_archive_segment *out, struct pl_span text);
+void pl_archive_segment_free(struct pl_archive_segment *s);
 
 /* The files of one vault, oldest first. */
-struct pl_segments {
+struct pl_archive_segments {
     char folder[PL_HSM_PATH_SIZE];
     struct dirent **entry;
     size_t n;
 };
 /* A vault without a folder has none. Free a zeroed *out in any case. */
-PL_CHECKED pl_err pl_segments_list(struct pl_segments *out, const char *archive,
-                                   const uint8_t vault_id[static PL_ID_BYTES]);
-void pl_segments_free(struct pl_segments *all);
+PL_CHECKED pl_err pl_archive_segments_list(struct pl_archive_segments *out, const char *archive,
+                                           const uint8_t vault_id[static PL_ID_BYTES]);
+void pl_archive_segments_free(struct pl_archive_segments *all);
 /* Free a zeroed *out in any case. FILE_*, AUDIT_TILE, ROSTER_TEAM. */
-PL_CHECKED pl_err pl_segment_read(struct pl_segment *out, const struct pl_segments *all, size_t i,
-                                  const struct pl_hsm *hsm);
+PL_CHECKED pl_err pl_archive_segment_read(struct pl_archive_segment *out,
+                                          const struct pl_archive_segments *all, size_t i,
+                                          const struct pl_hsm *hsm);
 /* Adds or replaces the file that begins at head->from. */
-PL_CHECKED pl_err pl_segment_write(const struct pl_segments *all,
-                                   const struct pl_segment_head *head, struct pl_span lines);
+PL_CHECKED pl_err pl_archive_segment_write(const struct pl_archive_segments *all,
+                                           const struct pl_archive_segment_head *head,
+                                           struct pl_span lines);
 
 #endif

@@ -28,7 +28,7 @@ static struct pl_json *at_member(struct pl_json *j, struct pl_span object, const
     return j;
 }
 
-static bool parse_head(struct pl_segment_head *h, struct pl_span line)
+static bool parse_head(struct pl_archive_segment_head *h, struct pl_span line)
 {
     struct pl_json j;
     return pl_span_is(pl_json_member(line, "typ"), "\"" TYP "\"") &&
@@ -45,7 +45,7 @@ static bool parse_head(struct pl_segment_head *h, struct pl_span line)
                         &h->key_list_n);
 }
 
-pl_err pl_segment_parse(struct pl_segment *out, struct pl_span text)
+pl_err pl_archive_segment_parse(struct pl_archive_segment *out, struct pl_span text)
 {
     uint64_t lines = 0;
     text = pl_trimmed(text);
@@ -57,7 +57,7 @@ pl_err pl_segment_parse(struct pl_segment *out, struct pl_span text)
     return PL_OK;
 }
 
-void pl_segment_free(struct pl_segment *s) { pl_wr_free(&s->text); }
+void pl_archive_segment_free(struct pl_archive_segment *s) { pl_wr_free(&s->text); }
 
 static int is_segment(const struct dirent *file)
 {
@@ -65,8 +65,8 @@ static int is_segment(const struct dirent *file)
            strcmp(file->d_name + DIGITS, SUFFIX) == 0;
 }
 
-pl_err pl_segments_list(struct pl_segments *out, const char *archive,
-                        const uint8_t vault_id[static PL_ID_BYTES])
+pl_err pl_archive_segments_list(struct pl_archive_segments *out, const char *archive,
+                                const uint8_t vault_id[static PL_ID_BYTES])
 {
     char name[2 * PL_ID_BYTES + 2] = "/";
     pl_hex(name + 1, pl_span(vault_id, PL_ID_BYTES));
@@ -77,30 +77,31 @@ pl_err pl_segments_list(struct pl_segments *out, const char *archive,
                                      : pl_hsm_explain(pl_file_err(errno), "%s", out->folder);
 }
 
-void pl_segments_free(struct pl_segments *all)
+void pl_archive_segments_free(struct pl_archive_segments *all)
 {
     for (size_t i = 0; i < all->n; i++)
         free(all->entry[i]);
     free((void *)all->entry);
 }
 
-pl_err pl_segment_read(struct pl_segment *out, const struct pl_segments *all, size_t i,
-                       const struct pl_hsm *hsm)
+pl_err pl_archive_segment_read(struct pl_archive_segment *out,
+                               const struct pl_archive_segments *all, size_t i,
+                               const struct pl_hsm *hsm)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
     char name[DIGITS + sizeof("/" SUFFIX)];
     (void)snprintf(name, sizeof(name), "/%.*s" SUFFIX, DIGITS, all->entry[i]->d_name);
     PL_TRY(pl_hsm_join(out->path, all->folder, name));
     PL_TRY(pl_input_read(&out->text, out->path, PL_SEGMENT_BYTES));
-    PL_TRY(pl_segment_parse(out, pl_wr_span(&out->text)));
+    PL_TRY(pl_archive_segment_parse(out, pl_wr_span(&out->text)));
     PL_REQUIRE(out->head.from == strtoull(name + 1, NULL, 10), AUDIT_TILE);
     PL_REQUIRE(roster && memcmp(out->head.team, roster->team, sizeof(roster->team)) == 0,
                ROSTER_TEAM);
     return PL_OK;
 }
 
-pl_err pl_segment_write(const struct pl_segments *all, const struct pl_segment_head *head,
-                        struct pl_span lines)
+pl_err pl_archive_segment_write(const struct pl_archive_segments *all,
+                                const struct pl_archive_segment_head *head, struct pl_span lines)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SEGMENT_BYTES);
     struct pl_jw j = pl_jw(&w);

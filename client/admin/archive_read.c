@@ -17,8 +17,8 @@ struct reading {
     const struct pl_archive_order *order;
     struct pl_place place;
     bool is_listed;
-    struct pl_segment_head last; /* of the last file that has verified; zeros: none has */
-    int64_t shortened_s;         /* when the vault's retention first removed a part of its log */
+    struct pl_archive_segment_head last; /* of the last file that has verified; zeros: none has */
+    int64_t shortened_s; /* when the vault's retention first removed a part of its log */
     pl_err fatal;
 };
 
@@ -66,7 +66,7 @@ static bool take(void *arg, const struct pl_audit_entry *m)
 }
 
 /* *out_line is that of an entry that does not verify. */
-static pl_err verify(uint64_t *out_line, struct reading *r, const struct pl_segment *s)
+static pl_err verify(uint64_t *out_line, struct reading *r, const struct pl_archive_segment *s)
 {
     struct pl_audit_reader *reader PL_CLEANUP(pl_audit_cleanup) = NULL;
     if (s->head.until_s + SKEW_S < r->order->since_s)
@@ -79,11 +79,11 @@ static pl_err verify(uint64_t *out_line, struct reading *r, const struct pl_segm
     return e == PL_OK || pl_err_code(e) == PL_E_NO_MEMORY ? e : PL_FAIL(AUDIT_TILE);
 }
 
-static pl_err read_segment(struct reading *r, const struct pl_segments *all, size_t i)
+static pl_err read_segment(struct reading *r, const struct pl_archive_segments *all, size_t i)
 {
-    struct pl_segment s PL_CLEANUP(pl_segment_free) = {0};
+    struct pl_archive_segment s PL_CLEANUP(pl_archive_segment_free) = {0};
     uint64_t line = 1;
-    pl_err e = pl_segment_read(&s, all, i, r->hsm);
+    pl_err e = pl_archive_segment_read(&s, all, i, r->hsm);
     if (e == PL_OK)
         e = verify(&line, r, &s);
     PL_TRY(r->fatal);
@@ -121,8 +121,9 @@ static pl_err check_growth(const struct reading *r)
 
 static pl_err read_vault(struct reading *r, bool is_known)
 {
-    struct pl_segments all PL_CLEANUP(pl_segments_free) = {0};
-    PL_TRY(r->order->folder ? pl_segments_list(&all, r->order->folder, r->place.vault_id) : PL_OK);
+    struct pl_archive_segments all PL_CLEANUP(pl_archive_segments_free) = {0};
+    PL_TRY(r->order->folder ? pl_archive_segments_list(&all, r->order->folder, r->place.vault_id)
+                            : PL_OK);
     for (size_t i = 0; i < all.n; i++)
         PL_TRY(read_segment(r, &all, i));
     if (!is_known)

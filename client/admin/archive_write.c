@@ -13,7 +13,7 @@ enum {
 
 struct extension {
     struct pl_archive_progress *progress;
-    struct pl_segment_head head; /* of the new entries alone */
+    struct pl_archive_segment_head head; /* of the new entries alone */
     struct pl_wr lines;
     bool is_cut; /* an entry was left for a later call */
 };
@@ -56,7 +56,7 @@ static bool take(void *arg, const struct pl_audit_entry *m)
 static pl_err fetch(struct extension *x, struct pl_hsm *hsm, const struct pl_place *vault)
 {
     struct pl_audit_reader *r PL_CLEANUP(pl_audit_cleanup) = NULL;
-    struct pl_segment_head *h = &x->head;
+    struct pl_archive_segment_head *h = &x->head;
     int64_t began_s;
     PL_TRY(pl_clock_wall(&began_s));
     PL_TRY(pl_audit_open_vault(&r, hsm, vault, &PL_AUDIT_OPTIONS(.patience_s = PATIENCE_S)));
@@ -79,15 +79,16 @@ static pl_err fetch(struct extension *x, struct pl_hsm *hsm, const struct pl_pla
     return pl_wr_end(&x->lines);
 }
 
-static bool continues(const struct pl_segment *last, const struct pl_segment_head *h)
+static bool continues(const struct pl_archive_segment *last,
+                      const struct pl_archive_segment_head *h)
 {
     return last->lines.n < CLOSED_BYTES && !h->lacks_before_s &&
            pl_span_eq(pl_span(h->key_list, h->key_list_n),
                       pl_span(last->head.key_list, last->head.key_list_n));
 }
 
-static pl_err store(struct extension *x, const struct pl_segments *all,
-                    const struct pl_segment *last)
+static pl_err store(struct extension *x, const struct pl_archive_segments *all,
+                    const struct pl_archive_segment *last)
 {
     struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SEGMENT_BYTES);
     if (continues(last, &x->head)) {
@@ -100,21 +101,21 @@ static pl_err store(struct extension *x, const struct pl_segments *all,
     }
     pl_wr_bytes(&lines, pl_wr_span(&x->lines));
     PL_TRY(pl_wr_end(&lines));
-    return pl_segment_write(all, &x->head, pl_wr_span(&lines));
+    return pl_archive_segment_write(all, &x->head, pl_wr_span(&lines));
 }
 
 pl_err pl_archive_extend(struct pl_archive_progress *out, struct pl_hsm *hsm,
                          const struct pl_place *vault, const char *folder)
 {
-    struct pl_segments all PL_CLEANUP(pl_segments_free) = {0};
-    struct pl_segment last PL_CLEANUP(pl_segment_free) = {0};
+    struct pl_archive_segments all PL_CLEANUP(pl_archive_segments_free) = {0};
+    struct pl_archive_segment last PL_CLEANUP(pl_archive_segment_free) = {0};
     struct extension x PL_CLEANUP(extension_free) = {.progress = out,
                                                      .lines = pl_wr_heap(PL_SEGMENT_BYTES)};
     *out = (struct pl_archive_progress){0};
     pl_hsm_enter();
     PL_TRY(pl_archive_check_caller(hsm));
-    PL_TRY(pl_segments_list(&all, folder, vault->vault_id));
-    const pl_err e = all.n ? pl_segment_read(&last, &all, all.n - 1, hsm) : PL_OK;
+    PL_TRY(pl_archive_segments_list(&all, folder, vault->vault_id));
+    const pl_err e = all.n ? pl_archive_segment_read(&last, &all, all.n - 1, hsm) : PL_OK;
     if (e != PL_OK)
         return pl_hsm_explain(e, "%s is unusable; move it away, and its entries are fetched again",
                               last.path);

@@ -64,9 +64,9 @@ static void read_secrets(struct pl_span input)
 
 static void read_archive(struct pl_span input)
 {
-    static struct pl_segment s;
+    static struct pl_archive_segment s;
     static struct pl_departures d;
-    FUZZ_CHECK(pl_segment_parse(&s, input) != PL_OK ||
+    FUZZ_CHECK(pl_archive_segment_parse(&s, input) != PL_OK ||
                (s.head.from <= s.head.next && s.head.entries <= s.lines.n));
     FUZZ_CHECK(pl_departures_parse(&d, (struct pl_bytes){input.p, input.n}) || d.n == 0);
 }
