@@ -59,9 +59,10 @@ def restore(team):
         done = team.at(custodian, 'constellation', 'recover', '--backup', older[1], '--yes')
         ok(f'{custodian} restores that one', done.returncode == 0, said(done))
     team.does('ann', 'constellation', 'confirm', *team.quorum())
-    ok('the maintainer does the rest', eventually(lambda: is_safe(team)), service.log())
-    for who in 'ben', 'cy', 'agent2':
+    for who in 'ben', 'cy', 'agent1', 'agent2':
         team.join(who)
+    team.follow_restore()
+    ok('the maintainer does the rest', eventually(lambda: is_safe(team)), service.log())
 
 
 def test():
