@@ -1,5 +1,5 @@
 """Draws the histories of `--disasters`. One administrator is away while the team changes, the maintainer uploads a
-backup, the team changes again, and most hosts are lost. Anybody then leads the restore, whose commands may be killed."""
+backup, the team changes again, and most hosts are lost. Anybody leads the restore, whose commands may be killed."""
 from event_table import EVENTS
 from history_text import SETUP, History
 from plans import ADMINS, THING_WEIGHTS, Drawing
