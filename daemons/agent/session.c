@@ -130,13 +130,20 @@ static pl_err open_session(const struct agent_config *config)
     return PL_OK;
 }
 
+static bool is_woken_within(time_t seconds)
+{
+    struct timespec until = {0};
+    (void)clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += seconds;
+    return sem_clockwait(&wake, CLOCK_MONOTONIC, &until) == 0;
+}
+
 static void await_reload(void)
 {
     const time_t due = time(NULL) + RELOAD_S;
     time_t pause_s = FOLLOW_S;
     uint64_t followed = 0;
-    while (time(NULL) < due &&
-           sem_timedwait(&wake, &(struct timespec){.tv_sec = time(NULL) + pause_s}) != 0) {
+    while (time(NULL) < due && !is_woken_within(pause_s)) {
         const pl_err e = agent_sdk(pl_hsm_follow_restore(current->hsm, &followed));
         if (e != PL_OK && pause_s == FOLLOW_S)
             pl_event_error("restore-not-followed", agent_detail(), e);
