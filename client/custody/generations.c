@@ -363,6 +363,25 @@ pl_err pl_generations_require_current(struct pl_custody *c)
                           own.key.name);
 }
 
+pl_err pl_generations_require_removable(struct pl_custody *c)
+{
+    struct pl_health *taken PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_health *h;
+    char name[PL_HSM_NAME_MAX + 1];
+    if (!pl_descent_of(&c->stored.d).generation || !is_outside(c) || !may_list(c->run) ||
+        get_inventory(&h, &taken, c->run) != PL_OK)
+        return PL_OK;
+    pl_tracked_name(name, &c->stored.d);
+    const struct pl_health_entry *own = pl_health_tracked(h, name);
+    if (!own || own->ended || own->key.verdict != PL_VERDICT_LOST || !own->earlier)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(STATE),
+                          "these shares are lost, and deleting them would also stop %s, which has "
+                          "the only ones left; give them up with `pleiad repair --give-up`, or "
+                          "delete that item first if the secret is to go",
+                          own->earlier->key.name);
+}
+
 /* ---- Tracking -------------------------------------------------------------------------------- */
 
 static bool is_all_deleted(struct pl_custody *c)

@@ -433,6 +433,8 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
+    if (e == PL_OK && pl_is_removal(o->change))
+        e = pl_generations_require_removable(&c);
     if (e == PL_OK)
         e = require_formers_deleted(&c, o);
     if (e == PL_OK)
