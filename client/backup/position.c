@@ -11,10 +11,22 @@ enum {
     CLOCK_SKEW_S = 300,
 };
 
+bool pl_position_parse(struct pl_position *out, struct pl_span text)
+{
+    struct pl_rd r = pl_rd(text);
+    pl_rd_copy(&r, out->wanted, sizeof(out->wanted));
+    out->noted_s = (int64_t)pl_rd_be64(&r);
+    for (out->n = 0; pl_rd_left(&r) && out->n < PL_VAULTS_MAX; out->n++) {
+        pl_rd_copy(&r, out->log[out->n].vault_id, PL_ID_BYTES);
+        out->log[out->n].size = pl_rd_be64(&r);
+    }
+    return pl_rd_end(&r) == PL_OK;
+}
+
 struct position {
     char path[PL_HSM_PATH_SIZE];
     uint8_t wanted[PL_SHA256_BYTES], bytes[POSITION_BYTES];
-    struct pl_rd rest; /* after the digest */
+    struct pl_position stored;
     bool is_current;
 };
 
@@ -29,10 +41,9 @@ static pl_err read_position(struct position *out, const char *descriptor)
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_sha256_one(c, out->wanted, pl_wr_span(&wanted)));
     PL_TRY(pl_hsm_join(out->path, descriptor, PL_POSITION_SUFFIX));
-    const pl_err e = pl_file_read(&text, out->path, POSITION_BYTES);
-    out->rest = pl_rd(pl_wr_span(&text));
-    out->is_current =
-        e == PL_OK && pl_span_eq(pl_rd_bytes(&out->rest, PL_SHA256_BYTES), PL_ARR(out->wanted));
+    out->is_current = pl_file_read(&text, out->path, POSITION_BYTES) == PL_OK &&
+                      pl_position_parse(&out->stored, pl_wr_span(&text)) &&
+                      memcmp(out->stored.wanted, out->wanted, sizeof(out->wanted)) == 0;
     return PL_OK;
 }
 
@@ -45,23 +56,17 @@ bool pl_position_is_saved(const char *descriptor, const struct pl_roster *roster
     uint64_t saved = 0;
     if (read_position(&p, descriptor) != PL_OK || !p.is_current)
         return false;
-    const int64_t noted_s = (int64_t)pl_rd_be64(&p.rest);
-    while (pl_rd_left(&p.rest)) {
-        uint8_t id[PL_ID_BYTES];
-        pl_rd_copy(&p.rest, id, sizeof(id));
-        const uint64_t size = pl_rd_be64(&p.rest);
+    for (size_t i = 0; i < p.stored.n; i++)
         for (const struct pl_restored *v = order->vault; v < order->vault + order->vaults; v++) {
-            if (!pl_roster_succeeds(roster, id, v->vault_id))
+            if (!pl_roster_succeeds(roster, p.stored.log[i].vault_id, v->vault_id))
                 continue;
-            if (size > v->log_size || noted_s > v->date_s + CLOCK_SKEW_S)
+            if (p.stored.log[i].size > v->log_size || p.stored.noted_s > v->date_s + CLOCK_SKEW_S)
                 return false;
             saved |= UINT64_C(1) << (v - order->vault);
         }
-    }
     /* One vault may have been down, and one vault's word is not enough. */
     const size_t agreeing = (size_t)__builtin_popcountll(saved);
-    return (agreeing == order->vaults || (agreeing > 1 && agreeing + 1 == order->vaults)) &&
-           pl_rd_end(&p.rest) == PL_OK;
+    return agreeing == order->vaults || (agreeing > 1 && agreeing + 1 == order->vaults);
 }
 
 static pl_err write_position(struct position *p, const struct pl_changes *now)

@@ -9,6 +9,18 @@
 #include "pleiad/backup.h"
 #include "policy/roster.h"
 
+struct pl_position {
+    uint8_t wanted[32];
+    int64_t noted_s;
+    size_t n;
+    struct {
+        uint8_t vault_id[PL_ID_BYTES];
+        uint64_t size;
+    } log[PL_VAULTS_MAX];
+};
+/* False if the text is no whole file of that form. */
+bool pl_position_parse(struct pl_position *out, struct pl_span text);
+
 /* Whether the restored backups began after this descriptor's wanted state was written. False if
  * that is not known. */
 bool pl_position_is_saved(const char *descriptor, const struct pl_roster *roster,

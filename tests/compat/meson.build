@@ -149,6 +149,8 @@ test('compat_pins', simulated, args: files('pins.py'), env: compat_env, depends:
 test('compat_enrolment', executable('compat_enrolment', 'enrolment.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_vendor_tests, lib_test] + core_libs, dependencies: [fixture_dep] + crypto_deps), suite: 'kat',
   protocol: 'tap')
+test('compat_position', executable('compat_position', 'position.c', c_args: test_args, include_directories: test_inc,
+  link_with: [lib_test] + core_libs, dependencies: client_sim_dep), suite: 'kat', protocol: 'tap')
 test('compat_image', find_program('image_disks.py'), depends: [pleiad, vaultd, image_init, enrold, compat_preload],
   env: compat_env + {'INIT': image_init.full_path(), 'ENROLD': enrold.full_path(), 'VAULTD': vaultd.full_path()},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)

@@ -1,10 +1,12 @@
 /* The head of a backup's index, whose checksum is made to fit, and the same bytes as its items and
  * as a ledger and as saved secrets. They are also read as the other things that a maintainer
- * stores: a file of the audit archive, and the record of vaults that leave. */
+ * stores: a file of the audit archive, and the record of vaults that leave. Last, they are read
+ * as the position of a disk's wanted state. */
 #include "fuzz.h"
 
 #include "client/admin/archive.h"
 #include "client/backup/backup.h"
+#include "client/backup/position.h"
 #include "client/records/register.h"
 
 #include <stdlib.h>
@@ -71,6 +73,12 @@ static void read_archive(struct pl_span input)
     FUZZ_CHECK(pl_departures_parse(&d, (struct pl_bytes){input.p, input.n}) || d.n == 0);
 }
 
+static void read_position(struct pl_span input)
+{
+    static struct pl_position p;
+    FUZZ_CHECK(!pl_position_parse(&p, input) || input.n == (p.n + 1) * (PL_ID_BYTES + 8));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     read_head(pl_span(data, size));
@@ -78,5 +86,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_ledger(pl_span(data, size));
     read_secrets(pl_span(data, size));
     read_archive(pl_span(data, size));
+    read_position(pl_span(data, size));
     return 0;
 }
