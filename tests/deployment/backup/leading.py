@@ -311,6 +311,7 @@ def false_invitation():
     forged = json.loads(read(HOME + '/invitation.json'))
     forged['anchor']['instance_id'] = 'A' * 43
     turn('open', team.lead('laptop', '--from', write('forged.json', json.dumps(forged)), *team.quorum()))
+    team.at('laptop', 'status')  # It must not mark the new vaults under that id.
     for custodian, step in zip(CUSTODIANS, ('open', 'restore')):
         turn(step, team.open(custodian, '--dir', custodian + '-laptop', '--team', team.id))
     refused('the restore stops', team.lead('laptop'), 'opens none')

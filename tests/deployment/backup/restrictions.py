@@ -15,6 +15,7 @@ from losses import Team
 from harness import holds
 from harness.constellation import holders, stop, vaults
 from harness.desks import canonical
+from harness.killing import can_kill, kill
 from harness.reference import APP, CUSTODIANS, end, ok, play, policy, read, refused, said, until, works, write
 
 
@@ -250,6 +251,47 @@ def late(team):
     ok('and the freeze is in force', not signs(team, 'frozen'))
 
 
+def late_versions(team):
+    """Cy has retired more versions than the team, which has made fewer, as many or more decisions since the backup."""
+    later = {'fewer': '', 'equal': '3', 'more': '345'}
+    for key in later:
+        team.create('ann', key)
+        for _ in range(5):
+            team.does('ann', 'key', 'rotate', '--key', key)
+        team.does('ann', 'key', 'rotate', '--key', key, '--min-version', '2')
+    team.back_up()
+    cy = laptop(team, 'cy')
+    for key in later:
+        team.does(cy, 'key', 'rotate', '--key', key, '--min-version', '6')
+    lose_all(team)
+    finish(team)
+    for key, versions in later.items():
+        for version in versions:
+            team.does('ann', 'key', 'rotate', '--key', key, '--min-version', version)
+    team.status(cy)
+    team.at('ann', 'repair', '--all')
+    ok('each retirement is reported', 'equal, fewer, more: its record has a restriction' in problems(team),
+       problems(team))
+
+
+def late_lease(team):
+    """Cy returns while Ann has the lease of a key that Cy has frozen."""
+    if not can_kill('following a restore during a lease', ok):
+        return
+    team.create('ann', 'frozen')
+    team.back_up()
+    cy = laptop(team, 'cy')
+    team.does(cy, 'key', 'freeze', '--key', 'frozen')
+    lose_all(team)
+    finish(team)
+    team.at('ann', 'key', 'rotate', '--key', 'frozen', env=kill('send:*:POST:/v1/keys/*/ceremony'))
+    ok('Cy has not followed yet', re.search(r'\bcy\b.*: not known to have followed', problems(team, cy)))
+    time.sleep(61)
+    team.status(cy)
+    ok('but does after the lease', 'cy' not in awaited(team), problems(team))
+    ok('with the freeze', 'frozen: its record has a restriction' in problems(team), problems(team))
+
+
 def report(team):
     team.create('ann', 'saved')
     team.back_up()
@@ -357,6 +399,10 @@ def disk(team, survivors=0):
     name, earlier = re.search('(.*): its present shares.* remain as ([^,;]+)', advice).groups()
     if 'must unfreeze' in advice:
         works('the quorum unfreezes those shares', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', earlier))
+    refused('the lost shares cannot be deleted', team.at('ann', 'key', 'delete', '--key', name), 'only ones left')
+    if survivors:
+        done = by_quorum(team, 'ann', 'key', 'delete', '--key', name)
+        ok('not even by the quorum', done.returncode == 1 and 'only ones left' in said(done), said(done))
     team.does(APP, 'luks', 'set-descriptor', 'disk.img', *glob.glob('disk.img.token0.retired-*'))
     team.does('ann', 'repair', '--give-up', '--key', name)
     ends_well(team)
