@@ -34,8 +34,9 @@ struct restoring {
     struct pl_backup_set set; /* zeroed: no page is sent */
     struct target target[PL_VAULTS_MAX];
     size_t targets;
-    bool empty;     /* a lost vault's file has neither keys nor records */
-    pl_err failure; /* the first; NULL: none */
+    bool has_no_items; /* according to the ledger, unless the restore is forced */
+    bool empty;        /* a lost vault's file has neither keys nor records */
+    pl_err failure;    /* the first; NULL: none */
 };
 
 static void restoring_free(struct restoring **r)
@@ -224,8 +225,7 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
         return;
     pl_hsm_enter();
     pl_backup_check(&t->event, &r->set, vault_id);
-    if (!t->event.error && !t->event.keys &&
-        (!t->event.records || (!r->order.force && has_empty_ledger(r)))) {
+    if (!t->event.error && !t->event.keys && (!t->event.records || r->has_no_items)) {
         r->empty = true; /* it would only use up the successor's one restore */
         return;
     }
@@ -335,6 +335,7 @@ static pl_err find_targets(struct restoring *r)
     PL_TRY(pl_backup_choose(path, r->team, r->roster, r->order.folder));
     PL_TRY(open_backup(r, path));
     PL_TRY(refuse_incomplete(r));
+    r->has_no_items = !r->order.force && r->set.roster && has_empty_ledger(r);
     inspect_all(r);
     pl_hsm_enter();
     if (!r->targets && !r->failure && r->empty)

@@ -160,7 +160,7 @@ static pl_err add_holds(struct taking *t)
         pl_wr_u8(&lines, '\n');
     }
     PL_TRY(pl_wr_end(&lines));
-    return set.n ? add_file(t, PL_HOLDS_DIRECTORY "/all.jsonl", pl_wr_span(&lines)) : PL_OK;
+    return n ? add_file(t, PL_HOLDS_DIRECTORY "/all.jsonl", pl_wr_span(&lines)) : PL_OK;
 }
 
 static pl_err add_instance(struct taking *t)

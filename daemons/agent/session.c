@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { RELOAD_S = 3600, FOLLOW_S = 5, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
+enum { RELOAD_MS = 3600000, FOLLOW_S = 5, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* orders get against a replacement */
 static struct agent_session *_Atomic current;
@@ -140,10 +140,10 @@ static bool is_woken_within(time_t seconds)
 
 static void await_reload(void)
 {
-    const time_t due = time(NULL) + RELOAD_S;
+    const int64_t due_ms = pl_clock_mono_ms() + RELOAD_MS;
     time_t pause_s = FOLLOW_S;
     uint64_t followed = 0;
-    while (time(NULL) < due && !is_woken_within(pause_s)) {
+    while (pl_clock_mono_ms() < due_ms && !is_woken_within(pause_s)) {
         const pl_err e = agent_sdk(pl_hsm_follow_restore(current->hsm, &followed));
         if (e != PL_OK && pause_s == FOLLOW_S)
             pl_event_error("restore-not-followed", agent_detail(), e);

@@ -30,7 +30,7 @@ pl_err tool_attend_requests(struct tool *t, bool reads_keys,
                             void (*report)(void *arg, const char *code, const char *text),
                             void *arg)
 {
-    struct tool_requests r PL_CLEANUP(tool_requests_end) = {.only_observes = true};
+    struct tool_requests r PL_CLEANUP(tool_requests_end) = {.is_maintainer = true};
     struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
     PL_TRY(tool_requests_begin(&r, t));
     PL_TRY(pl_waiting_list(&all, r.keys.hsm));

@@ -76,9 +76,10 @@ static bool changes(const struct pl_approval *request, const char *member)
 }
 
 /* The vaults get a roster that is in force from the folder, which has all its signatures. */
-static int publish(struct tool *t, struct pl_approval *request)
+static int publish(const struct tool_requests *r, struct pl_approval *request)
 {
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct tool_team team PL_CLEANUP(tool_team_close) = {.is_maintainer = r->is_maintainer};
+    struct tool *t = r->t;
     const int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
@@ -159,7 +160,7 @@ int approve_complete_roster(struct tool_requests *r, const struct pl_waiting *w)
     const bool of_vaults = changes(request, "config") || changes(request, "vaults");
     const bool confirms = pl_approval_losses(request).n > 0;
     const bool was_upgraded = pl_team_about(r->team)->upgraded;
-    int code = publish(r->t, request);
+    int code = publish(r, request);
     if (code < 0 && of_vaults)
         code = configure(r->t, r->restore != NULL);
     if (code < 0 && confirms)

@@ -179,7 +179,7 @@ static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
                               TOOL_KEY_SHOWN(key->health->name));
     PL_TRY(found);
     PL_TRY(tool_each_admin(&admin, e, key));
-    const pl_err why = (r->only_observes ? pl_waiting_progress
+    const pl_err why = (r->is_maintainer ? pl_waiting_progress
                                          : pl_waiting_examine)(&done, w, key->item - 1, admin);
     tool_each_note_silent(e, admin);
     key->has_it = key->retired && is_gone_where_seen(item, admin);

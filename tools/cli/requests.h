@@ -17,7 +17,7 @@ struct tool_requests {
     struct pl_team *team;
     struct tool_each keys;      /* those of one request; its hsm acts as the folder's member */
     struct pl_signing_key *key; /* NULL until tool_requests_key() */
-    bool only_observes;         /* the caller signs and applies no change of a key */
+    bool is_maintainer;         /* its service signs and applies no change of a key */
     struct tool_doomed *doomed; /* by item: the descriptors of keys that are to be destroyed */
 };
 

@@ -32,6 +32,10 @@ int tool_backup_end(struct tool_backup_output *out, const char *folder, pl_err e
 
 /* ---- restore.c ------------------------------------------------------------------------------- */
 
+/* For pl_backup_order.show: tells a custodian which vault is to get which backup. */
+void tool_show_successor(void *arg, const struct pl_backup_event *event);
+/* Asks the custodian whether to send their parts. Returns -1 if they agree. */
+int tool_confirm_parts(struct tool *t);
 int tool_backup_restore(struct tool *t, const struct tool_custodian *c); /* recover --backup */
 extern const struct tool_opt tool_confirm_opts[];
 int tool_confirm_restore(struct tool *t);

@@ -1,6 +1,7 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
 #include "tools/cli/pins.h"
+#include "tools/team/leaving.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -453,9 +454,7 @@ int tool_check_losses(struct tool *t, const struct tool_team *team,
 {
     struct constellation *c PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*c));
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
-    const struct pl_bytes text = pl_approval_bytes(request);
-    const struct pl_span next =
-        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
+    const struct pl_span next = tool_next_roster(request);
     struct pl_place listed[PL_VAULTS_MAX];
     size_t n = 0;
     if (!c)
@@ -471,8 +470,7 @@ int tool_check_losses(struct tool *t, const struct tool_team *team,
         struct member *m = &c->r.member[c->r.members];
         pl_hex(m->id, PL_ARR(listed[i].vault_id));
         memcpy(m->endpoint, listed[i].endpoint, sizeof(m->endpoint));
-        m->leaves = !pl_span_contains(pl_json_member(next, "vaults"), m->id) &&
-                    !pl_span_contains(pl_json_member(next, "lost"), m->id);
+        m->leaves = tool_roster_removes(next, m->id);
         c->r.members += m->leaves;
     }
     if (e != PL_OK)

@@ -15,7 +15,7 @@
 
 enum { WAIT_S = 120, POLL_MS = 200 };
 
-static void show_vault(void *arg, const struct pl_backup_event *event)
+void tool_show_successor(void *arg, const struct pl_backup_event *event)
 {
     char id[17], successor[17], date[PL_TIME_LEN + 1];
     (void)arg;
@@ -24,17 +24,24 @@ static void show_vault(void *arg, const struct pl_backup_event *event)
     pl_time_format(date, event->date_s);
     fprintf(stderr, "vault      %s at ", successor);
     tool_put(stderr, event->endpoint);
-    fprintf(stderr, ", with an accepted build, gets the backup of %s from %s: %llu keys in ", id,
-            date, (unsigned long long)event->keys);
-    tool_put(stderr, event->path);
+    fprintf(stderr, ", with an accepted build, gets the backup of %s from %s", id, date);
+    if (event->keys || event->records) { /* a restore file does not tell */
+        fprintf(stderr, ": %llu keys in ", (unsigned long long)event->keys);
+        tool_put(stderr, event->path);
+    }
     fputc('\n', stderr);
+}
+
+int tool_confirm_parts(struct tool *t)
+{
+    return constellation_confirm(
+        t, "These vaults will be able to read the keys in the backup. Send them your parts?");
 }
 
 static bool agrees(void *arg)
 {
     struct tool_backup_output *out = arg;
-    out->declined = constellation_confirm(
-        out->t, "These vaults will be able to read the keys in the backup. Send them your parts?");
+    out->declined = tool_confirm_parts(out->t);
     return out->declined < 0;
 }
 
@@ -43,7 +50,7 @@ int tool_backup_restore(struct tool *t, const struct tool_custodian *c)
     struct tool_backup_output out;
     struct pl_backup_order order = tool_backup_order(&out, t, tool_text(t, "backup"));
     out.pgp = c->pgp;
-    order.show = show_vault;
+    order.show = tool_show_successor;
     order.agrees = agrees;
     order.force = tool_flag(t, "force");
     const int code = tool_backup_end(&out, order.folder, pl_backup_restore(c->custodian, &order));

@@ -84,6 +84,8 @@ PL_CHECKED pl_err tool_dev_await_members(struct dev *d);
 /* Starts the chosen vaults, which are stopped, and changes nothing else. */
 PL_CHECKED pl_err tool_dev_start_vaults(struct dev *d,
                                         const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
+/* Destroys the chosen vaults with their machines, and starts a spare at the address of each. */
+PL_CHECKED pl_err tool_dev_lose(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
 /* The pid file of "vault" or "machine" i (from 1), of the "service" that restarts that vault, or of
  * "registry" 0. */
 void tool_dev_pid(char out[static PATH_MAX], const struct dev *d, const char *kind, unsigned i);
@@ -130,8 +132,6 @@ int tool_dev_members_choose(struct dev *d);
 PL_CHECKED pl_err tool_dev_remove(struct dev *d, const char *name); /* a subfolder, whole */
 /* Also removes the data and the machines of those that were replaced. */
 PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
-/* Destroys the chosen vaults with their machines, and starts a spare at the address of each. */
-PL_CHECKED pl_err tool_dev_lose(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
 
 /* ---- follow.c ---- */
 

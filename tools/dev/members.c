@@ -257,21 +257,3 @@ pl_err tool_dev_stop_dropped(struct dev *d)
     }
     return PL_OK;
 }
-
-pl_err tool_dev_lose(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1])
-{
-    bool spare[TOOL_DEV_VAULTS_MAX + 1] = {false};
-    for (unsigned i = 1; i <= TOOL_DEV_VAULTS_MAX; i++) {
-        if (!chosen[i])
-            continue;
-        PL_REQUIRE(d->n < TOOL_DEV_VAULTS_MAX, DEV_LIST);
-        const unsigned next = d->replaced_by[i] = ++d->n;
-        d->dropped[i] = spare[next] = true;
-        d->role[next] = TOOL_DEV_SPARE;
-        memcpy(d->v[next - 1].endpoint, d->v[i - 1].endpoint, sizeof(d->v->endpoint));
-    }
-    PL_TRY(tool_dev_dropped_write(d));
-    PL_TRY(tool_dev_stop_dropped(d));
-    PL_TRY(tool_dev_start_vaults(d, spare));
-    return tool_dev_hosts_write(d);
-}

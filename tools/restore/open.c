@@ -1,7 +1,6 @@
 /* pleiad restore --open: a custodian's step. */
 #include "private/restoring.h"
 #include "tools/constellation/backup.h"
-#include "tools/constellation/constellation.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
 
@@ -20,23 +19,10 @@ static void opening_free(struct opening *o)
     pl_team_state_free(&o->file);
 }
 
-static void show_vault(void *arg, const struct pl_backup_event *event)
-{
-    char id[17], successor[17], date[PL_TIME_LEN + 1];
-    (void)arg;
-    pl_hex(id, pl_span(event->vault_id, 8));
-    pl_hex(successor, pl_span(event->successor, 8));
-    pl_time_format(date, event->date_s);
-    (void)fprintf(stderr, "vault      %s at ", successor);
-    tool_put(stderr, event->endpoint);
-    (void)fprintf(stderr, ", with an accepted build, gets the backup of %s from %s\n", id, date);
-}
-
 static bool agrees(void *arg)
 {
     struct opening *o = arg;
-    o->declined = constellation_confirm(
-        o->t, "These vaults will be able to read the keys in the backup. Send them your parts?");
+    o->declined = tool_confirm_parts(o->t);
     return o->declined < 0;
 }
 
@@ -113,7 +99,7 @@ int restore_open(struct tool *t)
     const pl_err e = pl_restore_open(
         o.c.custodian, tool_span(pl_team_state_about(o.file)->backup),
         &PL_BACKUP_ORDER(.folder = o.path, .force = tool_flag(t, "force"), .report = on_vault,
-                         .show = show_vault, .agrees = agrees, .arg = &o));
+                         .show = tool_show_successor, .agrees = agrees, .arg = &o));
     if (e != PL_OK)
         return o.c.pgp->fail(o.c.pgp, o.path, e);
     return o.declined < 0 ? pass_on(&o) : o.declined;

@@ -1,22 +1,31 @@
 #include "tools/team/leaving.h"
-#include "platform/platform.h"
+#include "platform/retry.h"
 #include "pleiad/changes.h"
 #include "private/archive.h"
 #include "private/cleanup.h"
 
-#include <poll.h>
 #include <string.h>
 
 /* An entry gets its receipt within a minute, and the maintainer may be busy with a backup. */
 enum { WAIT_MS = 300 * 1000, POLL_MS = 2000 };
 
+struct pl_span tool_next_roster(const struct pl_approval *request)
+{
+    const struct pl_bytes text = pl_approval_bytes(request);
+    return pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
+}
+
+bool tool_roster_removes(struct pl_span next, const char *vault_id)
+{
+    return !pl_span_contains(pl_json_member(next, "vaults"), vault_id) &&
+           !pl_span_contains(pl_json_member(next, "lost"), vault_id);
+}
+
 /* Vaults that are declared lost are left out, since no record can be written then. */
 static void list_leaving(struct pl_departures *out, const struct tool_team *team,
                          const struct pl_approval *request, bool with_succeeded)
 {
-    const struct pl_bytes text = pl_approval_bytes(request);
-    const struct pl_span next =
-        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
+    const struct pl_span next = tool_next_roster(request);
     char id[2 * PL_ID_BYTES + 1], succession[sizeof(id) + 8];
     uint8_t vault_id[PL_ID_BYTES];
     struct pl_span item;
@@ -33,8 +42,7 @@ static void list_leaving(struct pl_departures *out, const struct tool_team *team
             continue;
         pl_hex(id, PL_ARR(vault_id));
         (void)snprintf(succession, sizeof(succession), "\"from\":\"%s", id);
-        if (!pl_span_contains(pl_json_member(next, "vaults"), id) &&
-            !pl_span_contains(pl_json_member(next, "lost"), id) &&
+        if (tool_roster_removes(next, id) &&
             (with_succeeded || !pl_span_contains(pl_json_member(next, "successors"), succession)))
             (void)pl_departure_of(out, vault_id);
     }
@@ -86,10 +94,9 @@ static bool is_answered(struct pl_departures *stored, const struct pl_departures
 /* A maintainer that finishes a signed request cannot wait for itself. It continues the signer's
  * question, and tries again in a later pass. */
 static pl_err ask_and_wait(struct tool *t, struct pl_hsm *hsm, struct pl_departures *stored,
-                           struct pl_departures *leaving)
+                           struct pl_departures *leaving, bool is_maintainer)
 {
-    const bool is_maintainer = strcmp(t->noun->name, "maintain") == 0;
-    const int64_t until_ms = pl_clock_mono_ms() + (is_maintainer ? 0 : WAIT_MS);
+    struct pl_retry retry = pl_retry_within(is_maintainer ? 0 : WAIT_MS, POLL_MS);
     for (struct pl_departure *d = leaving->at; d < leaving->at + leaving->n; d++) {
         d->asked = pl_departure_of(stored, d->vault_id)->asked;
         d->asked += !is_maintainer || !d->asked;
@@ -98,8 +105,7 @@ static pl_err ask_and_wait(struct tool *t, struct pl_hsm *hsm, struct pl_departu
     tool_note(t, "waiting for the maintainer to archive the log of each vault that leaves, which "
                  "can take a minute or two");
     while (!is_answered(stored, leaving)) {
-        PL_REQUIRE(pl_clock_mono_ms() < until_ms, AUDIT_TIME);
-        (void)poll(NULL, 0, POLL_MS);
+        PL_REQUIRE(pl_retry_pause(&retry), AUDIT_TIME);
         PL_TRY(pl_departures_read(stored, hsm));
     }
     return PL_OK;
@@ -118,7 +124,7 @@ static pl_err await(struct tool *t, const struct tool_team *team, struct pl_depa
         keep_serving(leaving, hsm);
     if (!leaving->n)
         return PL_OK;
-    return e == PL_OK ? ask_and_wait(t, hsm, &stored, leaving) : e;
+    return e == PL_OK ? ask_and_wait(t, hsm, &stored, leaving, team->is_maintainer) : e;
 }
 
 int tool_await_archive(struct tool *t, const struct tool_team *team,

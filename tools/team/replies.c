@@ -50,7 +50,6 @@ void tool_replies_free(struct tool_replies *all)
     tool_pgp_close(&all->pgp);
 }
 
-/* What two replies must not have in common; NULL if they differ in all of it. */
 static bool takes_name(const struct pl_reply_info *a, const struct pl_reply_info *b)
 {
     return a->auditor && strcmp(a->name, b->name) != 0 &&
@@ -58,6 +57,7 @@ static bool takes_name(const struct pl_reply_info *a, const struct pl_reply_info
             (b->auditor && strcmp(a->auditor, b->auditor) == 0));
 }
 
+/* What two replies must not have in common; NULL if they differ in all of it. */
 static const char *shared_by(const struct pl_reply_info *a, const struct pl_reply_info *b)
 {
     const bool both_join = !has_role(a, PL_REPLY_CUSTODIAN) && !has_role(b, PL_REPLY_CUSTODIAN);

@@ -24,6 +24,7 @@ struct tool_team {
     /* Further keys, ended by NULL, that sign while the quorum is incomplete; may be NULL. */
     const char *const *cosigner;
     struct tool_courier courier; /* for tool_team_commit(), unless it is zeroed */
+    bool is_maintainer;          /* the maintainer's service is finishing a request */
     bool waits;     /* a typed command waits until colleagues have completed its request */
     bool completed; /* they have, so `team` is out of date */
 };
