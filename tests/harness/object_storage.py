@@ -32,17 +32,21 @@ def install():
 
 
 def configure(address):
-    """Writes rclone.conf for a server at this address, and has later commands use it."""
+    """Writes rclone.conf for a server at this address, and has later commands use it.
+
+    They upload one file at a time, because that server can fail when two uploads create the same folder."""
     os.makedirs('objects/pleiad-backups')
     put('rclone.conf', from_guide(r'^(\[offsite\].*?)^```').replace('https://s3.example.net', 'http://' + address))
     os.environ.update(PATH=f'{os.environ["RCLONE_PREFIX"]}/bin:{os.environ["PATH"]}',
                       RCLONE_CONFIG=os.path.abspath('rclone.conf'), RCLONE_CACHE_DIR=os.path.abspath('cache'),
-                      RCLONE_RETRIES='1', RCLONE_LOW_LEVEL_RETRIES='1')
+                      RCLONE_RETRIES='1', RCLONE_LOW_LEVEL_RETRIES='1', RCLONE_TRANSFERS='1')
 
 
 def serve(start, address):
-    """Returns the server's process, which `start` of harness/agents.py has started."""
+    """Returns the server's process, which `start` of harness/agents.py has started.
+
+    Do not turn off its cache of folders. It then spins, and sooner or later deadlocks."""
     server = start('rclone', 'serve', 's3', '--addr', address, '--auth-key', 'ACCESS_KEY,SECRET_KEY',
-                   '--dir-cache-time=0', 'objects', stderr=subprocess.DEVNULL)
+                   'objects', stderr=subprocess.DEVNULL)
     wait_for('rclone lsd offsite:')
     return server

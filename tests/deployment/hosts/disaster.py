@@ -36,7 +36,7 @@ def upload_backups():
     shutil.copy(shutil.which('rclone'), 'keeper/local/bin')
     shutil.copy('rclone.conf', 'keeper/etc/pleiad')
     with open('keeper/etc/pleiad/maintain.env', 'a') as settings:
-        settings.write(object_storage.from_guide('^(RCLONE_CONFIG=.*?)^```'))
+        settings.write(object_storage.from_guide('^(RCLONE_CONFIG=.*?)^```') + 'RCLONE_TRANSFERS=1\n')
     run('keeper', 'chmod a+rx /usr/local/bin/rclone; chown pleiad-backup /etc/pleiad/rclone.conf;'
                   'systemctl restart pleiad-maintain.service')
 
