@@ -150,9 +150,18 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
         *out_wanted = !has_live_holder(&c->plan);
     }
     if (change != PL_HSM_UNFREEZE)
-        return PL_OK;
+        return pl_is_removal(change) ? pl_generations_require_removable(c) : PL_OK;
     PL_TRY(pl_generations_require_current(c));
     return require_later_policy(c);
+}
+
+/* Whether to record the change before it is sent. A freeze has been sent already. A copy that has
+ * missed a restriction looks as if it had undone that, so there the vaults must agree first. */
+static bool may_announce(const struct pl_custody *c, enum pl_hsm_change change)
+{
+    if (pl_is_narrowing(change))
+        return change != PL_HSM_FREEZE;
+    return !pl_is_narrowing(c->plan.state) || !c->wanted.m.state_due.n;
 }
 
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
@@ -169,10 +178,11 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
     PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
     *out_before = c->wanted.m;
     PL_TRY(decide(out_wanted, c, change));
+    const bool is_announced = *out_wanted && may_announce(c, change);
     if (*out_wanted)
         pl_plan_want_state(&c->plan, change);
     /* Without a record nothing is finished later, which is safe. */
-    if (*out_wanted && change != PL_HSM_FREEZE && pl_custody_record(c) != PL_OK)
+    if (is_announced && pl_custody_record(c) != PL_OK)
         c->records = false;
     return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }
@@ -308,6 +318,26 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
     return PL_OK;
 }
 
+/* Whether a change that gives access is still due at a holder, and no vault has confirmed it. */
+static bool has_opened_nothing(const struct pl_custody *c, const struct pl_state_order *o)
+{
+    bool is_due = false;
+    for (size_t i = 0; i < o->report->vaults; i++)
+        if (!o->report->vault[i].why)
+            return false;
+    PL_EACH_COPY(copy, &c->plan)
+        is_due |= copy->role == PL_ROLE_HOLDER && copy->state_due && !copy->gone;
+    return is_due && !pl_is_narrowing(o->change);
+}
+
+/* A copy that was never frozen does not show that a refused unfreeze has begun. */
+static bool has_begun(const struct pl_custody *c, const struct pl_state_order *o, bool refused)
+{
+    if (!refused)
+        return o->change == PL_HSM_FREEZE || pl_plan_state_begun(&c->plan);
+    return pl_plan_state_begun(&c->plan) && !has_opened_nothing(c, o);
+}
+
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
@@ -317,7 +347,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         c->order.deadline_ms = SEARCH_MS;
     if (!is_settled(c))
         PL_TRY(pl_custody_survey(c));
-    if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
+    if (!wanted || has_begun(c, o, refused)) {
         PL_TRY(pl_custody_settle(c));
         PL_TRY(pl_custody_remove_files(c, false));
         return wanted ? conclude(c, o->change) : PL_OK;
@@ -433,8 +463,6 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     run.missed = freezes || o->change == PL_HSM_DELETE ? &missed : NULL;
     if (pl_is_removal(o->change))
         PL_TRY(pl_kv_require_unneeded(hsm, c.name, UINT32_MAX));
-    if (e == PL_OK && pl_is_removal(o->change))
-        e = pl_generations_require_removable(&c);
     if (e == PL_OK)
         e = require_formers_deleted(&c, o);
     if (e == PL_OK)

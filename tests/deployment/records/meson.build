@@ -25,7 +25,7 @@ foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys'
     suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],
     depends: reference_programs + [overwrite_record, pleiad_console], protocol: 'tap', timeout: 600)
 endforeach
-foreach part : ['selection', 'missed', 'leases', 'outdated']
+foreach part : ['selection', 'missed', 'leases', 'outdated', 'refused']
   test('records_restrictions_' + part, simulated, args: [files('restrictions.py'), part], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach

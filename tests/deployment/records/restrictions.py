@@ -122,6 +122,23 @@ def creators_writes(team):
        not problems(team), repair, problems(team))
 
 
+def refused_unfreeze(team):
+    """The copy that has missed the freeze is still active, as if the unfreeze had reached it."""
+    away = next(iter(vaults()))
+    create(team, 'cold', '--vault', away)
+    stop(away)
+    team.does('ann', 'key', 'freeze', '--key=cold')
+    team.does('ann', 'dev', 'up')
+    done = team.at('ben', 'key', 'unfreeze', '--key=cold')
+    ok("one administrator's unfreeze leaves the freeze in the record",
+       done.returncode == 1 and wanted(team, 'cy', 'cold').get('state') == 'freeze', said(done))
+    if can_kill('an interrupted unfreeze', ok):
+        done = team.at('ben', 'key', 'unfreeze', '--key=cold', env=kill('send:*:POST:/v1/keys/*/unfreeze'))
+        ok('so does one that is killed', done.returncode < 0 and wanted(team, 'cy', 'cold').get('state') == 'freeze')
+    done = team.at('ben', 'repair', '--all')
+    ok('a repair finishes the freeze', done.returncode == 0 and states(team, 'cold') == ['frozen'] * 3, said(done))
+
+
 def tracked_secret(team):
     team.does('ann', 'key', 'split', '--name=outside', '--descriptor=./outside.key', input='a secret')
     team.does('ann', 'key', 'track', './outside.key', '--name=outside')
@@ -207,7 +224,7 @@ def leases(team):
 
 
 PARTS = {'selection': (kv_keys, tracked_secret), 'missed': (creators_writes, interrupted_freeze), 'leases': (leases,),
-         'outdated': (outdated_folder,)}
+         'outdated': (outdated_folder,), 'refused': (refused_unfreeze,)}
 
 
 def test():
