@@ -4,6 +4,7 @@
 #include "client/store/app_names.h"
 #include "client/store/kv_names.h"
 #include "pleiad/changes.h"
+#include "private/inventory.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -367,19 +368,18 @@ pl_err pl_generations_require_removable(struct pl_custody *c)
 {
     struct pl_health *taken PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_health *h;
-    char name[PL_HSM_NAME_MAX + 1];
     if (!pl_descent_of(&c->stored.d).generation || !is_outside(c) || !may_list(c->run) ||
         get_inventory(&h, &taken, c->run) != PL_OK)
         return PL_OK;
-    pl_tracked_name(name, &c->stored.d);
-    const struct pl_health_entry *own = pl_health_tracked(h, name);
-    if (!own || own->ended || own->key.verdict != PL_VERDICT_LOST || !own->earlier)
+    const struct pl_wr *text = &c->stored.d.copy;
+    const char *earlier = pl_inventory_last_resort(h, (struct pl_bytes){text->p, text->n});
+    if (!earlier)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(STATE),
-                          "these shares are lost, and deleting them would also stop %s, which has "
-                          "the only ones left; give them up with `pleiad repair --give-up`, or "
+                          "too few of these shares can be found, and deleting them would also stop "
+                          "%s, which may have the only ones left; follow `pleiad status`, or "
                           "delete that item first if the secret is to go",
-                          own->earlier->key.name);
+                          earlier);
 }
 
 /* ---- Tracking -------------------------------------------------------------------------------- */

@@ -18,7 +18,7 @@ PL_CHECKED pl_err pl_generations_reach(struct pl_custody *c, enum pl_action_kind
                                        pl_err so_far);
 /* STATE if the shares are known to be replaced, since they may have missed changes of policy. */
 PL_CHECKED pl_err pl_generations_require_current(struct pl_custody *c);
-/* STATE if the shares are lost and earlier ones remain, which their deletion would take along. */
+/* STATE if the shares may be lost, and their deletion would take earlier ones along. */
 PL_CHECKED pl_err pl_generations_require_removable(struct pl_custody *c);
 /* Freezes the shares of one tracked item. KEYS_SOME names a vault that did not. */
 PL_CHECKED pl_err pl_generation_freeze(struct pl_run *run, const struct pl_health_entry *e);

@@ -27,6 +27,8 @@ static bool knows_a_holder(const struct pl_custody *c)
 /* One vault that has failed for good must not hide that the others are only restarting. */
 static pl_err more_hopeful(pl_err so_far, pl_err e)
 {
+    if (so_far != PL_OK && pl_err_may_pass(so_far))
+        return so_far;
     const bool may_end = e != PL_OK && pl_err_outlook(e) != PL_OUTLOOK_FINAL;
     return so_far == PL_OK || pl_is_refusal(so_far) || may_end ? e : so_far;
 }

@@ -50,10 +50,24 @@ bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change)
 
 bool pl_plan_state_begun(const struct pl_plan *p)
 {
-    PL_EACH_COPY(c, p)
-        if (is_holder(c) && !c->state_due)
+    bool has_state = false, is_due = false;
+    PL_EACH_COPY(c, p) {
+        if (!is_holder(c))
+            continue;
+        if (!c->state_due && !c->never_stopped)
             return true;
-    return false;
+        has_state |= !c->state_due;
+        is_due |= c->state_due && !c->gone;
+    }
+    return has_state && !is_due;
+}
+
+bool pl_plan_records_first(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (c->never_stopped)
+            return false;
+    return p->state != PL_HSM_FREEZE;
 }
 
 /* Whether somebody has undone the recorded change since. One vault's word suffices against a change
@@ -186,10 +200,13 @@ static struct pl_action plan_widening(const struct pl_plan *p)
 
 void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change)
 {
+    const bool reopens = pl_is_narrowing(p->state) && !pl_is_narrowing(change);
     p->state = change;
     p->changes_state = true;
-    PL_EACH_COPY(c, p)
+    PL_EACH_COPY(c, p) {
+        c->never_stopped = reopens && c->state_due;
         c->state_due = in_use(c);
+    }
 }
 
 /* ---- Policy ---------------------------------------------------------------------------------- */

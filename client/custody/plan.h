@@ -80,7 +80,8 @@ struct pl_copy {
     bool amended;     /* its policy has changed since the key's creation */
     bool acceptable;  /* they will after PL_DO_UPDATE_PROFILES */
     bool state_due, policy_due, versions_due; /* it has not confirmed that recorded change */
-    unsigned failed;                          /* bit k: action k has failed here in this run */
+    bool never_stopped; /* it has missed the freeze or deletion that this command is to undo */
+    unsigned failed;    /* bit k: action k has failed here in this run */
 
     enum pl_copy_state state;
     bool pending;  /* the vault's operator can still undo the last change */
@@ -216,8 +217,12 @@ void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_ver
 bool pl_plan_lacks_min_version(const struct pl_plan *p, const struct pl_copy *c);
 /* The number for the wanted state: the one that is due, or else the one that is settled. */
 uint32_t pl_plan_recorded_min_version(const struct pl_plan *p);
-/* Whether some holder has confirmed the wanted state. */
+/* Whether some holder has confirmed the wanted state. One that was never stopped merely looks as if
+ * it had, so it counts only if no other lacks that state. */
 bool pl_plan_state_begun(const struct pl_plan *p);
+/* Whether a newly wanted state is recorded before it is sent. A freeze must not wait for that, and
+ * the record could not tell a later repair which copies were never stopped. */
+bool pl_plan_records_first(const struct pl_plan *p);
 /* Whether a recorded freeze or deletion is in force. */
 bool pl_plan_is_stopped(const struct pl_plan *p);
 /* Whether the key is deleted, and some holder may still have it. */

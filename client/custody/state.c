@@ -155,15 +155,6 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
     return require_later_policy(c);
 }
 
-/* Whether to record the change before it is sent. A freeze has been sent already. A copy that has
- * missed a restriction looks as if it had undone that, so there the vaults must agree first. */
-static bool may_announce(const struct pl_custody *c, enum pl_hsm_change change)
-{
-    if (pl_is_narrowing(change))
-        return change != PL_HSM_FREEZE;
-    return !pl_is_narrowing(c->plan.state) || !c->wanted.m.state_due.n;
-}
-
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
                    enum pl_hsm_change change)
 {
@@ -178,11 +169,10 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
     PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
     *out_before = c->wanted.m;
     PL_TRY(decide(out_wanted, c, change));
-    const bool is_announced = *out_wanted && may_announce(c, change);
     if (*out_wanted)
         pl_plan_want_state(&c->plan, change);
     /* Without a record nothing is finished later, which is safe. */
-    if (is_announced && pl_custody_record(c) != PL_OK)
+    if (*out_wanted && pl_plan_records_first(&c->plan) && pl_custody_record(c) != PL_OK)
         c->records = false;
     return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }
@@ -318,26 +308,6 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
     return PL_OK;
 }
 
-/* Whether a change that gives access is still due at a holder, and no vault has confirmed it. */
-static bool has_opened_nothing(const struct pl_custody *c, const struct pl_state_order *o)
-{
-    bool is_due = false;
-    for (size_t i = 0; i < o->report->vaults; i++)
-        if (!o->report->vault[i].why)
-            return false;
-    PL_EACH_COPY(copy, &c->plan)
-        is_due |= copy->role == PL_ROLE_HOLDER && copy->state_due && !copy->gone;
-    return is_due && !pl_is_narrowing(o->change);
-}
-
-/* A copy that was never frozen does not show that a refused unfreeze has begun. */
-static bool has_begun(const struct pl_custody *c, const struct pl_state_order *o, bool refused)
-{
-    if (!refused)
-        return o->change == PL_HSM_FREEZE || pl_plan_state_begun(&c->plan);
-    return pl_plan_state_begun(&c->plan) && !has_opened_nothing(c, o);
-}
-
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
@@ -347,7 +317,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         c->order.deadline_ms = SEARCH_MS;
     if (!is_settled(c))
         PL_TRY(pl_custody_survey(c));
-    if (!wanted || has_begun(c, o, refused)) {
+    if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
         PL_TRY(pl_custody_settle(c));
         PL_TRY(pl_custody_remove_files(c, false));
         return wanted ? conclude(c, o->change) : PL_OK;
@@ -448,7 +418,8 @@ static pl_err require_recorded(const struct pl_custody *c, const struct pl_failu
                           *cause ? "; " : "", cause);
 }
 
-pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
+/* *out_unrecorded: a failure concerns only the team's record, and is not due to a lease. */
+static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
@@ -478,7 +449,28 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     e = e == PL_OK ? rest.error : unprepared(&c, o->change, e, rest.detail);
     e = pl_missed_conclude(&missed, hsm,
                            sum_up(&c, o, &sent, e, busy.error && must_record(&run, o)));
-    return e == PL_OK && must_record(&run, o) ? require_recorded(&c, &busy, &rest) : e;
+    if (e != PL_OK || !must_record(&run, o))
+        return e;
+    *out_unrecorded = !busy.error;
+    return require_recorded(&c, &busy, &rest);
+}
+
+/* A freeze does not wait for the record, so it is repeated if the vaults were restarting. Its first
+ * attempt is outside the loop, whose deadline would otherwise cut the wait for a hold short. */
+pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
+{
+    bool unrecorded = false;
+    pl_err e = change_once(&unrecorded, hsm, o);
+    if (e == PL_OK || !unrecorded || o->change != PL_HSM_FREEZE || o->key->approvals ||
+        !pl_err_may_pass(e))
+        return e;
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_attempts_begin(&attempts, o->key->deadline_ms);
+    pl_failure_clear();
+    do
+        e = change_once(&unrecorded, hsm, o);
+    while (pl_try_again(&attempts, hsm, &e));
+    return e;
 }
 
 /* A freeze that no holder has confirmed is still due, and has not been undone. */

@@ -224,6 +224,22 @@ bool pl_inventory_is_earlier(const struct pl_key_health *item, const struct pl_h
     return pl_entry_precedes(e, &own) && pl_entries_share_secret(e, &own);
 }
 
+const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    char name[PL_HSM_NAME_MAX + 1];
+    if (pl_descriptor_read(&d, NULL, pl_span_of(descriptor)) != PL_OK)
+        return NULL;
+    pl_tracked_name(name, &d);
+    const struct pl_health_entry *e = pl_health_tracked(h, name);
+    if (!e || e->ended || e->reshared || !e->earlier)
+        return NULL;
+    unsigned shown = 0;
+    PL_EACH_HOLDER(c, e)
+        shown += c->presence != PL_ABSENT && c->presence != PL_SILENT;
+    return shown < e->need.to_survive ? e->earlier->key.name : NULL;
+}
+
 bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later)
 {
     return later->history.stage != PL_SPLIT_ABANDONED &&

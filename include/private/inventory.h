@@ -7,5 +7,8 @@
 /* If the item is the earlier shares of a tracked secret whose later ones are lost or deleted, the
  * name of that secret. Otherwise NULL. */
 const char *pl_inventory_outlasted_name(const struct pl_key_health *item);
+/* If the vaults show too few of this tracked descriptor's shares, and earlier ones remain, the name
+ * of those. Otherwise NULL. */
+const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor);
 
 #endif

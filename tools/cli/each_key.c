@@ -1,5 +1,6 @@
 #include "tools/cli/each_key.h"
 #include "private/aftermath.h"
+#include "private/inventory.h"
 #include "tools/cli/failures.h"
 #include "pleiad/changes.h"
 #include "pleiad/mounts.h"
@@ -249,6 +250,8 @@ static pl_err add_earlier_than(struct tool_each *e, size_t *at, struct pl_bytes 
 {
     const struct pl_key_health *item;
     PL_TRY(tool_finder_read_tracked(&e->finder));
+    if (pl_inventory_last_resort(e->finder.tracked, descriptor))
+        return PL_OK;
     for (size_t i = 0; (item = pl_health_key(e->finder.tracked, i)); i++) {
         if (!item->former || !pl_inventory_is_earlier(item, e->finder.tracked, descriptor) ||
             tool_each_find(e, item->name))

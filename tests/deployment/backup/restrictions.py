@@ -390,7 +390,8 @@ def disk(team, survivors=0):
     team.does(APP, 'luks', 'reshare', 'disk.img')
     if not survivors:
         team.does('ben', 'key', 'status', '--key', 'disk.img')
-    team.lose(list(vaults())[survivors:])
+    before = list(vaults())
+    team.lose(before[survivors:])
     team.recover()
     finish(team)
     team.follow_restore()
@@ -401,8 +402,11 @@ def disk(team, survivors=0):
         works('the quorum unfreezes those shares', by_quorum(team, 'ann', 'key', 'unfreeze', '--key', earlier))
     refused('the lost shares cannot be deleted', team.at('ann', 'key', 'delete', '--key', name), 'only ones left')
     if survivors:
+        stop(next(vault for vault in vaults() if vault not in before))
         done = by_quorum(team, 'ann', 'key', 'delete', '--key', name)
-        ok('not even by the quorum', done.returncode == 1 and 'only ones left' in said(done), said(done))
+        ok('not even by the quorum, while a vault is silent', done.returncode and 'only ones left' in said(done),
+           said(done))
+        team.does('ann', 'dev', 'up')
     team.does(APP, 'luks', 'set-descriptor', 'disk.img', *glob.glob('disk.img.token0.retired-*'))
     team.does('ann', 'repair', '--give-up', '--key', name)
     ends_well(team)

@@ -222,7 +222,7 @@ void change_state(struct world *w, enum pl_hsm_change change)
     w->acknowledged.removed &= !opens || w->interrupted;
     if (wanted)
         pl_plan_want_state(&w->plan, change);
-    if (change != PL_HSM_FREEZE && !record(w))
+    if (wanted && pl_plan_records_first(&w->plan) && !record(w))
         return;
     const bool made = send_state(w, change, wanted, &refused);
     survey(w);
