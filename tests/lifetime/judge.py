@@ -65,6 +65,10 @@ def meets_faulty_vault(call):
     return not is_final(call.failure) and 'could not verify the one at' in call.failure.text and call.troubles.vaults()
 
 
+def may_lack_pins(call):
+    return call.step.event in ('replace', 'lose') and call.troubles.vaults(but=call.step)
+
+
 EXCUSES = [
     # An approval names its vaults, so it does not fit a copy that has moved since.
     Excuse(None, '[STATEMENT_TARGET]', has_changed),
@@ -84,6 +88,8 @@ EXCUSES = [
     Excuse(None, 'DESCRIPTOR_BUSY', waits_for_stopped_client),
     # A vault with a wrong clock could not follow a change of the team, so that is not made.
     Excuse(None, '[RATLS_EXPIRED]', meets_faulty_vault),
+    # A faulty vault can miss the pin of a new name, and no vault may leave before a repair has added that.
+    Excuse(None, 'first run `pleiad repair --all`, which pins it', may_lack_pins),
 ]
 
 

@@ -91,6 +91,12 @@ def test_judge():
         failure = Failed(1, f'ann: {command} --out file\n[PROFILE_CONFIG_ROOT]', 'ann')
         found = judge.verdict(troubles, None, False, ['replace'], None, failure)
         ok(f'a change does not excuse PROFILE_CONFIG_ROOT for {command}', found and found.invariant == 'refusal')
+    failure = Failed(1, 'first run `pleiad repair --all`, which pins it', 'ben')
+    for event, faulty, invariant in ('replace', {2}, None), ('replace', set(), 'refusal'), ('delete', {2}, 'refusal'):
+        troubles = SimpleNamespace(on=lambda node: [], vaults=lambda but=None: faulty)
+        found = judge.verdict(troubles, SimpleNamespace(event=event), False, [], None, failure)
+        ok(f'a missing pin stops {event} with {len(faulty)} faulty vaults: {invariant or "allowed"}',
+           (found and found.invariant) == invariant)
 
 
 def test_repairs_left():
