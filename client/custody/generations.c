@@ -368,9 +368,10 @@ pl_err pl_generations_require_removable(struct pl_custody *c)
 {
     struct pl_health *taken PL_CLEANUP(pl_health_cleanup) = NULL;
     const struct pl_health *h;
-    if (!pl_descent_of(&c->stored.d).generation || !is_outside(c) || !may_list(c->run) ||
-        get_inventory(&h, &taken, c->run) != PL_OK)
+    if (!pl_descent_of(&c->stored.d).generation || !is_outside(c) || !may_list(c->run))
         return PL_OK;
+    const pl_err e = get_inventory(&h, &taken, c->run);
+    PL_TRY(e == PL_OK ? e : pl_for_now(e));
     const struct pl_wr *text = &c->stored.d.copy;
     const char *earlier = pl_inventory_last_resort(h, (struct pl_bytes){text->p, text->n});
     if (!earlier)

@@ -62,14 +62,6 @@ bool pl_plan_state_begun(const struct pl_plan *p)
     return has_state && !is_due;
 }
 
-bool pl_plan_records_first(const struct pl_plan *p)
-{
-    PL_EACH_COPY(c, p)
-        if (c->never_stopped)
-            return false;
-    return p->state != PL_HSM_FREEZE;
-}
-
 /* Whether somebody has undone the recorded change since. One vault's word suffices against a change
  * that gives access; against one that removes access, all that had it must agree. */
 static bool is_overtaken(const struct pl_plan *p)
@@ -196,17 +188,6 @@ static struct pl_action plan_widening(const struct pl_plan *p)
             return act(kind, c, NULL);
     }
     return nothing;
-}
-
-void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change)
-{
-    const bool reopens = pl_is_narrowing(p->state) && !pl_is_narrowing(change);
-    p->state = change;
-    p->changes_state = true;
-    PL_EACH_COPY(c, p) {
-        c->never_stopped = reopens && c->state_due;
-        c->state_due = in_use(c);
-    }
 }
 
 /* ---- Policy ---------------------------------------------------------------------------------- */

@@ -220,6 +220,8 @@ uint32_t pl_plan_recorded_min_version(const struct pl_plan *p);
 /* Whether some holder has confirmed the wanted state. One that was never stopped merely looks as if
  * it had, so it counts only if no other lacks that state. */
 bool pl_plan_state_begun(const struct pl_plan *p);
+/* Whether the change gives back access that the recorded one has not yet taken from every copy. */
+bool pl_plan_undoes_unfinished(const struct pl_plan *p, enum pl_hsm_change change);
 /* Whether a newly wanted state is recorded before it is sent. A freeze must not wait for that, and
  * the record could not tell a later repair which copies were never stopped. */
 bool pl_plan_records_first(const struct pl_plan *p);

@@ -63,6 +63,34 @@ void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_ver
         c->versions_due = in_use(c);
 }
 
+bool pl_plan_undoes_unfinished(const struct pl_plan *p, enum pl_hsm_change change)
+{
+    const bool stops = p->state && p->state != PL_HSM_UNFREEZE; /* a restored key is frozen */
+    PL_EACH_COPY(c, p)
+        if (c->state_due)
+            return stops && change != p->state && !pl_is_narrowing(change);
+    return false;
+}
+
+void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change)
+{
+    const bool reopens = pl_plan_undoes_unfinished(p, change);
+    p->state = change;
+    p->changes_state = true;
+    PL_EACH_COPY(c, p) {
+        c->never_stopped = reopens && c->state_due;
+        c->state_due = in_use(c);
+    }
+}
+
+bool pl_plan_records_first(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (c->never_stopped)
+            return false;
+    return p->state != PL_HSM_FREEZE;
+}
+
 static void observe_copy(const struct pl_plan *p, struct pl_copy *c)
 {
     if (c->pending)

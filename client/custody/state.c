@@ -145,6 +145,9 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
         if (pl_plan_removal_is_due(&c->plan))
             return pl_hsm_explain(PL_FAIL(STATE), "the key is deleted; restore it first");
     }
+    /* The record may not know which copies have stopped. */
+    if (!c->surveyed && pl_plan_undoes_unfinished(&c->plan, change))
+        PL_TRY(pl_custody_survey(c));
     if (change == PL_HSM_DESTROY && !deleted) {
         PL_TRY(pl_custody_survey(c));
         *out_wanted = !has_live_holder(&c->plan);

@@ -170,6 +170,7 @@ static void follow_successors(struct pl_custody *c)
             continue;
         next->role = PL_ROLE_HOLDER;
         next->state_due |= holder->state_due;
+        next->never_stopped |= holder->never_stopped;
         next->versions_due |= holder->versions_due;
         holder->role = PL_ROLE_FORMER;
         pl_custody_lose(c, holder, PL_FAIL(NET_CONNECT), "");

@@ -224,6 +224,12 @@ bool pl_inventory_is_earlier(const struct pl_key_health *item, const struct pl_h
     return pl_entry_precedes(e, &own) && pl_entries_share_secret(e, &own);
 }
 
+static bool is_left_before(const struct pl_health_entry *e, const struct pl_health_entry *later)
+{
+    return e->label && !e->ended && e->key.verdict != PL_VERDICT_LOST &&
+           pl_entry_precedes(e, later) && pl_entries_share_secret(e, later);
+}
+
 const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
@@ -232,12 +238,15 @@ const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes 
         return NULL;
     pl_tracked_name(name, &d);
     const struct pl_health_entry *e = pl_health_tracked(h, name);
-    if (!e || e->ended || e->reshared || !e->earlier)
+    if (!e || e->reshared || (e->ended && e->history.stage == PL_SPLIT_IN_USE))
         return NULL;
     unsigned shown = 0;
     PL_EACH_HOLDER(c, e)
         shown += c->presence != PL_ABSENT && c->presence != PL_SILENT;
-    return shown < e->need.to_survive ? e->earlier->key.name : NULL;
+    for (size_t i = 0; shown < e->need.to_survive && i < h->entries; i++)
+        if (is_left_before(h->entry[i], e))
+            return h->entry[i]->key.name;
+    return NULL;
 }
 
 bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later)

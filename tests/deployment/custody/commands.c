@@ -180,6 +180,8 @@ static bool replaces_recorded_state(struct world *w, enum pl_hsm_change change)
         survey(w);
         w->interrupted = !settle(w) || pl_plan_removal_is_due(&w->plan);
     }
+    if (pl_plan_undoes_unfinished(&w->plan, change))
+        survey(w);
     if (change != PL_HSM_DESTROY || deleted)
         return change != PL_HSM_FREEZE || !deleted;
     survey(w);

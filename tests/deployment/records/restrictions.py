@@ -139,6 +139,24 @@ def refused_unfreeze(team):
     ok('a repair finishes the freeze', done.returncode == 0 and states(team, 'cold') == ['frozen'] * 3, said(done))
 
 
+def approved_unfreeze(team):
+    """Every copy is frozen, but the record says that none has confirmed it."""
+    away = next(iter(vaults()))
+    create(team, 'thawed', '--vault', away)
+    team.does('ann', 'key', 'freeze', '--key=thawed')
+    stale = {**wanted(team, 'ann', 'thawed'), 'state_due': sorted(holders('thawed'))}
+    write(team.folder('ann') + '/keys/thawed.key.wanted',
+          json.dumps({'typ': 'pleiad-wanted-1', 'wanted': stale}, sort_keys=True, separators=(',', ':')))
+    time.sleep(10)
+    approval = team.approval('ann', 'key', 'unfreeze', '--key=thawed')
+    ok('the freeze is recorded as due everywhere', len(wanted(team, 'ann', 'thawed')['state_due']) == 3)
+    stop(away)
+    done = team.at('ann', 'key', 'unfreeze', '--key=thawed', *approval)
+    team.does('ann', 'dev', 'up')
+    ok("the quorum's unfreeze stands although it misses a vault",
+       wanted(team, 'cy', 'thawed').get('state') == 'unfreeze', said(done))
+
+
 def tracked_secret(team):
     team.does('ann', 'key', 'split', '--name=outside', '--descriptor=./outside.key', input='a secret')
     team.does('ann', 'key', 'track', './outside.key', '--name=outside')
@@ -224,7 +242,7 @@ def leases(team):
 
 
 PARTS = {'selection': (kv_keys, tracked_secret), 'missed': (creators_writes, interrupted_freeze), 'leases': (leases,),
-         'outdated': (outdated_folder,), 'refused': (refused_unfreeze,)}
+         'outdated': (outdated_folder,), 'refused': (refused_unfreeze, approved_unfreeze)}
 
 
 def test():
