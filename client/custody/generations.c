@@ -371,7 +371,8 @@ pl_err pl_generations_require_removable(struct pl_custody *c)
     if (!pl_descent_of(&c->stored.d).generation || !is_outside(c) || !may_list(c->run))
         return PL_OK;
     const pl_err e = get_inventory(&h, &taken, c->run);
-    PL_TRY(e == PL_OK ? e : pl_for_now(e));
+    if (e != PL_OK) /* other local failures would not keep the deletion from the vaults */
+        return pl_for_now(e);
     const struct pl_wr *text = &c->stored.d.copy;
     const char *earlier = pl_inventory_last_resort(h, (struct pl_bytes){text->p, text->n});
     if (!earlier)
