@@ -34,9 +34,8 @@ struct restoring {
     struct pl_backup_set set; /* zeroed: no page is sent */
     struct target target[PL_VAULTS_MAX];
     size_t targets;
-    bool has_no_items; /* according to the ledger, unless the restore is forced */
-    bool empty;        /* a lost vault's file has neither keys nor records */
-    pl_err failure;    /* the first; NULL: none */
+    bool empty;     /* a lost vault's file has neither keys nor records */
+    pl_err failure; /* the first; NULL: none */
 };
 
 static void restoring_free(struct restoring **r)
@@ -218,6 +217,12 @@ static bool has_empty_ledger(const struct restoring *r)
     return !pl_ledger_next(&first, &entries);
 }
 
+static bool restores_nothing(const struct restoring *r, const struct pl_backup_event *file)
+{
+    return !file->keys &&
+           (!file->records || (!r->order.force && r->set.roster && has_empty_ledger(r)));
+}
+
 static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
 {
     struct target *t = &r->target[r->targets];
@@ -225,7 +230,7 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
         return;
     pl_hsm_enter();
     pl_backup_check(&t->event, &r->set, vault_id);
-    if (!t->event.error && !t->event.keys && (!t->event.records || r->has_no_items)) {
+    if (!t->event.error && restores_nothing(r, &t->event)) {
         r->empty = true; /* it would only use up the successor's one restore */
         return;
     }
@@ -335,7 +340,6 @@ static pl_err find_targets(struct restoring *r)
     PL_TRY(pl_backup_choose(path, r->team, r->roster, r->order.folder));
     PL_TRY(open_backup(r, path));
     PL_TRY(refuse_incomplete(r));
-    r->has_no_items = !r->order.force && r->set.roster && has_empty_ledger(r);
     inspect_all(r);
     pl_hsm_enter();
     if (!r->targets && !r->failure && r->empty)

@@ -24,15 +24,6 @@ static bool knows_a_holder(const struct pl_custody *c)
     return false;
 }
 
-/* One vault that has failed for good must not hide that the others are only restarting. */
-static pl_err more_hopeful(pl_err so_far, pl_err e)
-{
-    if (so_far != PL_OK && pl_err_may_pass(so_far))
-        return so_far;
-    const bool may_end = e != PL_OK && pl_err_outlook(e) != PL_OUTLOOK_FINAL;
-    return so_far == PL_OK || pl_is_refusal(so_far) || may_end ? e : so_far;
-}
-
 /* Vaults apply holds only to keys that the team alone owns, so every policy that can be read must
  * say that. If none can, this returns a vault's error. */
 static pl_err read_owners(bool *out_teams_alone, const struct pl_custody *c)
@@ -55,7 +46,7 @@ static pl_err read_owners(bool *out_teams_alone, const struct pl_custody *c)
         const struct pl_policy *p = s.at[i].policy;
         read += p != NULL;
         alone += p && pl_policy_can_be_held(p, pl_anchor_roster(c->run->anchor));
-        failure = more_hopeful(failure, s.at[i].error);
+        failure = pl_more_hopeful(failure, s.at[i].error);
     }
     *out_teams_alone = read > 0 && alone == read;
     return read ? PL_OK : failure;

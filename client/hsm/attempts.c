@@ -1,4 +1,5 @@
 #include "client/hsm/attempts.h"
+#include "client/base/common.h"
 #include "client/hsm/silence.h"
 #include "pleiad/vault_list.h"
 
@@ -148,22 +149,35 @@ bool pl_app_try_again(struct pl_attempts *a, struct pl_app *app, const struct pl
     return again;
 }
 
+enum hope { HOPE_REFUSED, HOPE_FAILED, HOPE_DOUBTFUL, HOPE_UNKNOWN, HOPE_TEMPORARY };
+
+static enum hope hope_of(pl_err e)
+{
+    static const enum hope by_outlook[PL_OUTLOOKS] = {[PL_OUTLOOK_DOUBTFUL] = HOPE_DOUBTFUL,
+                                                      [PL_OUTLOOK_UNKNOWN] = HOPE_UNKNOWN,
+                                                      [PL_OUTLOOK_TEMPORARY] = HOPE_TEMPORARY};
+    const enum hope hope = by_outlook[pl_err_outlook(e)];
+    return hope == HOPE_REFUSED && !pl_is_refusal(e) ? HOPE_FAILED : hope;
+}
+
+pl_err pl_more_hopeful(pl_err so_far, pl_err e)
+{
+    return so_far == PL_OK || (e != PL_OK && hope_of(e) >= hope_of(so_far)) ? e : so_far;
+}
+
 pl_err pl_report_cause(pl_err e, const struct pl_report *report, size_t needed)
 {
-    pl_err worst[PL_OUTLOOKS] = {0};
+    pl_err cause = PL_OK;
     size_t refusals = 0;
     if (!pl_err_is_about(e, PL_TOPIC_SUMMARY))
         return e;
     for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
         if (!v->why || v->why == PL_OK)
             continue;
-        worst[pl_err_outlook(v->why)] = v->why;
-        refusals += !pl_err_may_pass(v->why) && pl_err_outlook(v->why) != PL_OUTLOOK_DOUBTFUL;
+        if (hope_of(v->why) >= HOPE_DOUBTFUL)
+            cause = pl_more_hopeful(cause, v->why);
+        else
+            refusals++;
     }
-    if (report->vaults - refusals < needed)
-        return PL_FAIL(DENIED);
-    return worst[PL_OUTLOOK_TEMPORARY]  ? worst[PL_OUTLOOK_TEMPORARY]
-           : worst[PL_OUTLOOK_UNKNOWN]  ? worst[PL_OUTLOOK_UNKNOWN]
-           : worst[PL_OUTLOOK_DOUBTFUL] ? worst[PL_OUTLOOK_DOUBTFUL]
-                                        : PL_FAIL(DENIED);
+    return cause == PL_OK || report->vaults - refusals < needed ? PL_FAIL(DENIED) : cause;
 }

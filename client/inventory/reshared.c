@@ -87,6 +87,15 @@ static bool may_be_frozen(const struct pl_health_entry *e)
     return !e->ended && (t.suspended || !t.active);
 }
 
+/* Whether `e` has earlier shares of the same secret that may still open it. Its descriptor is not
+ * verified, because a forged one can only delay a deletion, whereas a genuine one that fails to
+ * verify may name the last shares. */
+static bool is_left_before(const struct pl_health_entry *e, const struct pl_health_entry *later)
+{
+    return e->label && !e->ended && e->key.verdict != PL_VERDICT_LOST &&
+           pl_entry_precedes(e, later) && pl_entries_share_secret(e, later);
+}
+
 static bool claims_to_succeed(const struct pl_health *h, const struct pl_health_entry *later,
                               const struct pl_health_entry *e)
 {
@@ -105,7 +114,7 @@ static bool find_successors(const struct pl_health *h, struct pl_health_entry *e
         struct pl_health_entry *later = h->entry[i];
         if ((!is_frozen && later->ended) || !claims_to_succeed(h, later, e))
             continue;
-        if (!later->earlier && !e->ended && e->key.verdict != PL_VERDICT_LOST)
+        if (!later->earlier && is_left_before(e, later))
             later->earlier = e;
         if (!is_of_same_application(h, later, e))
             continue;
@@ -222,12 +231,6 @@ bool pl_inventory_is_earlier(const struct pl_key_health *item, const struct pl_h
         return false;
     const struct pl_health_entry own = pl_health_entry_for(h, &d);
     return pl_entry_precedes(e, &own) && pl_entries_share_secret(e, &own);
-}
-
-static bool is_left_before(const struct pl_health_entry *e, const struct pl_health_entry *later)
-{
-    return e->label && !e->ended && e->key.verdict != PL_VERDICT_LOST &&
-           pl_entry_precedes(e, later) && pl_entries_share_secret(e, later);
 }
 
 const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor)

@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "private/explain.h"
 #include "tools/restore/restore.h"
+#include "tools/team/leaving.h"
 
 #include <string.h>
 
@@ -30,8 +31,7 @@ static bool export(char name[static NAME_SIZE], const struct tool *t,
 
 static bool declares_loss(const struct pl_approval *request)
 {
-    const struct pl_bytes next = pl_approval_about(request)->statement;
-    return pl_json_member(pl_span(next.p, next.n), "lost").n > 0;
+    return pl_json_member(tool_next_roster(request), "lost").n > 0;
 }
 
 void restore_export_if_newer(const struct tool *t, const struct pl_team *team,

@@ -81,6 +81,11 @@ def administrators_lease(team):
        done.returncode == 0 and wanted(team, 'cy', 'busy').get('state') == 'freeze', said(done))
 
 
+def write_wanted(team, who, name, state):
+    write(f'{team.folder(who)}/keys/{name}.key.wanted',
+          json.dumps({'typ': 'pleiad-wanted-1', 'wanted': state}, sort_keys=True, separators=(',', ':')))
+
+
 def creators_writes(team):
     away = next(iter(vaults()))
     for name in 'gone', 'stopped', 'limited', 'older':
@@ -109,9 +114,7 @@ def creators_writes(team):
         erased = {key: value for key, value in wanted(team, 'agent1', name).items()
                   if key not in ('state', 'change', 'policy')}
         erased.update(state_due=[], versions_due=[], min_version=0, reviewed=False)
-        document = {'typ': 'pleiad-wanted-1', 'wanted': erased}
-        write(f'{team.folder("agent1")}/keys/{name}.key.wanted',
-              json.dumps(document, sort_keys=True, separators=(',', ':')))
+        write_wanted(team, 'agent1', name, erased)
         team.does('agent1', 'key', 'list')
     repair = said(team.at('cy', 'repair', '--all'))
     ok('a repair recalls a deletion that an agent has left out of the record',
@@ -145,8 +148,7 @@ def approved_unfreeze(team):
     create(team, 'thawed', '--vault', away)
     team.does('ann', 'key', 'freeze', '--key=thawed')
     stale = {**wanted(team, 'ann', 'thawed'), 'state_due': sorted(holders('thawed'))}
-    write(team.folder('ann') + '/keys/thawed.key.wanted',
-          json.dumps({'typ': 'pleiad-wanted-1', 'wanted': stale}, sort_keys=True, separators=(',', ':')))
+    write_wanted(team, 'ann', 'thawed', stale)
     time.sleep(10)
     approval = team.approval('ann', 'key', 'unfreeze', '--key=thawed')
     ok('the freeze is recorded as due everywhere', len(wanted(team, 'ann', 'thawed')['state_due']) == 3)
