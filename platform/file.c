@@ -224,6 +224,8 @@ pl_err pl_file_write(const char *path, struct pl_span bytes, unsigned mode, enum
     PL_TRY(write_new(temporary, bytes, mode));
     if ((how == PL_FILE_NEW ? move_new(temporary, path) : rename(temporary, path)) != 0)
         return drop(temporary, pl_file_err(errno));
+    if (how == PL_FILE_REPLACE_CACHED)
+        return PL_OK;
     pl_err e = pl_folder_sync(path);
     return e != PL_OK && how == PL_FILE_NEW ? drop(path, e) : e;
 }

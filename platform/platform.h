@@ -62,7 +62,13 @@ PL_CHECKED pl_err pl_fd_write(int fd, struct pl_span bytes); /* all of them, or 
  * PL_FILE_NEW refuses an existing path (FILE_EXISTS) without a gap; symbolic links at `path` are
  * replaced, never followed. After a crash the temporary file may stay; when only the fsync of the
  * folder failed, a replaced file is in place though an error is returned. */
-enum pl_file_how { PL_FILE_NEW = 1, PL_FILE_REPLACE };
+enum pl_file_how {
+    PL_FILE_NEW = 1,
+    PL_FILE_REPLACE,
+    /* The same without the fsync of the folder. After a power cut, the path has either these
+     * contents or what it had before. */
+    PL_FILE_REPLACE_CACHED,
+};
 PL_CHECKED pl_err pl_file_write(const char *path, struct pl_span bytes, unsigned mode,
                                 enum pl_file_how how);
 PL_CHECKED pl_err pl_folder_sync(const char *path); /* of the folder that a path is in */

@@ -240,8 +240,8 @@ static pl_err rewrite(struct pl_custody *c, const struct pl_copy *added,
         vaults[n++] = entry;
     PL_TRY(pl_descriptor_write(&text, d, vaults, n));
     PL_TRY(pl_custody_verify(c, pl_wr_span(&text)));
-    PL_TRY(pl_custody_record(c));
-    PL_TRY(pl_custody_replace(c, pl_wr_span(&text)));
+    PL_TRY(c->gathers ? pl_stored_set(&c->stored, pl_wr_span(&text)) : pl_custody_record(c));
+    PL_TRY(c->gathers ? PL_OK : pl_custody_replace(c, pl_wr_span(&text)));
     if (added)
         memcpy(pl_location_of(c, added)->entry, added->vault_id, PL_ID_BYTES);
     return PL_OK;

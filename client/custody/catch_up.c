@@ -50,6 +50,7 @@ static pl_err update_copies(uint32_t *out_oldest, struct pl_hsm_key *key)
         .key = key->path,
         .text = pl_wr_span(&pl_hsm_key_follow(key, true)->descriptor),
         .lazy = true,
+        .only_versions = true,
         .goals = PL_GOAL_VERSIONS};
     pl_run_begin(&run, key->hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));

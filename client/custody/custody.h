@@ -82,11 +82,12 @@ struct pl_custody_order {
     const uint8_t *bound; /* that it must be bound to; NULL: anything */
     enum pl_custody_mode mode;
     /* For a team's key, the lease on its record is taken at once unless one of these is set. */
-    bool lazy;      /* it is taken before the first write or action */
-    bool urgent;    /* likewise, and a freeze is made and noted in the folder even without it */
-    bool restricts; /* see pl_sync_restrict(); it is then taken at once despite `urgent` */
-    bool unread;    /* with `lazy`: the record is not pulled, since the caller does that */
-    bool pending;   /* the descriptor is still DESCRIPTOR.pending */
+    bool lazy;          /* it is taken before the first write or action */
+    bool urgent;        /* likewise, and a freeze is made and noted in the folder even without it */
+    bool restricts;     /* see pl_sync_restrict(); it is then taken at once despite `urgent` */
+    bool unread;        /* with `lazy`: the record is not pulled, since the caller does that */
+    bool pending;       /* the descriptor is still DESCRIPTOR.pending */
+    bool only_versions; /* of a typed key, which are the concern of its holders alone */
     unsigned goals;
     bool insists;
     bool rebuilds;                /* prefer rebuilding a lost share to a reshare */
@@ -140,9 +141,10 @@ struct pl_custody {
     bool old_journal;         /* DESCRIPTOR.replicate exists */
     bool reshared; /* the file has a later generation than the descriptor that the caller gave */
     bool moved;    /* it names other vaults than that one */
-    bool was_finished;   /* the descriptor already has the recorded transfer */
-    bool surveyed;       /* and no copy has lost access since */
-    bool doubted;        /* a survey has judged the departure that was loaded */
+    bool was_finished; /* the descriptor already has the recorded transfer */
+    bool surveyed;     /* and no copy has lost access since */
+    bool gathers; /* a change of the holders is only made in memory, and the caller stores it */
+    bool doubted; /* a survey has judged the departure that was loaded */
     bool advanced_alike; /* every holder has shown pl_custody_advance() the same new version */
     struct pl_meanwhile while_advancing;
     struct pl_plan plan;
@@ -200,6 +202,9 @@ PL_CHECKED pl_err pl_custody_forget(bool *out_removed, struct pl_custody *c);
 
 /* ---- files.c: the other files beside a descriptor -------------------------------------------- */
 
+/* Whether the order calls for the descriptors of former copies. Finding them reads the whole
+ * directory, and neither a new key nor a rotation needs them. */
+bool pl_custody_seeks_formers(const struct pl_custody *c);
 /* Adds the copies of each DESCRIPTOR.removed-ID and DESCRIPTOR.retired-ID as former copies. */
 PL_CHECKED pl_err pl_custody_read_formers(struct pl_custody *c);
 /* Whether this file names only copies that the loop finds by itself, and none that serves. */

@@ -85,6 +85,11 @@ static pl_err each_file(struct pl_custody *c, pl_store_leftover_fn *found, void 
     return PL_OK;
 }
 
+bool pl_custody_seeks_formers(const struct pl_custody *c)
+{
+    return !c->order.pending && !c->order.only_versions;
+}
+
 pl_err pl_custody_read_formers(struct pl_custody *c) { return each_file(c, add_formers, c); }
 
 bool pl_custody_has_set_aside(const struct pl_custody *c, const char *path)

@@ -279,10 +279,8 @@ static bool take_all_copies(struct pl_custody *c, struct pl_first_replicas *f)
     return pl_plan_staying(&c->plan) + arrived == c->plan.copies;
 }
 
-static pl_err adopt_confirmed(struct pl_custody *c, const struct pl_first_replicas *f)
+static pl_err adopt_active(struct pl_custody *c)
 {
-    c->plan.version = 1;
-    memcpy(c->plan.policy, f->policy, sizeof(f->policy));
     PL_EACH_COPY(copy, &c->plan) {
         if (copy->role != PL_ROLE_UNRECORDED || copy->state != PL_COPY_ACTIVE)
             continue;
@@ -290,6 +288,27 @@ static pl_err adopt_confirmed(struct pl_custody *c, const struct pl_first_replic
         PL_TRY(pl_custody_perform(c, (struct pl_action){PL_DO_ADOPT, .at = copy}));
     }
     return PL_OK;
+}
+
+/* The descriptor is written once, with all the copies. */
+static pl_err adopt_confirmed(struct pl_custody *c, const struct pl_first_replicas *f)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    c->plan.version = 1;
+    memcpy(c->plan.policy, f->policy, sizeof(f->policy));
+    c->gathers = true;
+    const pl_err e = adopt_active(c);
+    c->gathers = false;
+    PL_TRY(e);
+    pl_wr_bytes(&text, pl_wr_span(&c->stored.text));
+    PL_TRY(pl_wr_end(&text));
+    if (!c->order.pending || pl_plan_staying(&c->plan) != c->plan.copies)
+        return pl_custody_replace(c, pl_wr_span(&text));
+    /* The rename to its final name flushes the directory, before the record gets these files. */
+    c->wanted.precedes_key = true;
+    PL_TRY(pl_custody_hold(c, true));
+    return pl_hsm_explain(pl_stored_replace(&c->stored, pl_wr_span(&text), PL_FILE_REPLACE_CACHED),
+                          "%s", c->file);
 }
 
 static pl_err adopt_surveyed(struct pl_custody *c, const struct pl_first_replicas *f)

@@ -287,7 +287,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(d), 16));
     for (size_t i = 0; i < d->m.vaults.n; i++)
         PL_TRY(add_holder(c, i));
-    if (*c->path && !c->order.pending)
+    if (*c->path && pl_custody_seeks_formers(c))
         PL_TRY(pl_custody_read_formers(c));
     PL_TRY(pl_wr_end(&c->ids));
     PL_TRY(pl_wanted_read(&c->wanted, c->crypto, c->run->hsm->app, c->run->anchor,

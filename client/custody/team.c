@@ -60,7 +60,7 @@ pl_err pl_custody_open_record(struct pl_custody *c)
     pl_sync_hurry(c->record, o->urgent ? PL_SYNC_URGENT_MS : o->deadline_ms);
     if (o->restricts)
         pl_sync_restrict(c->record);
-    if (!o->pending) /* a new key has no former copies, and the search reads the whole folder */
+    if (pl_custody_seeks_formers(c))
         PL_TRY(pl_store_leftovers(&c->run->files, c->path, note_file, c));
     const bool fresh = o->unread || (o->lazy && c->run->synced && !pl_sync_is_leased(c->record));
     return fresh ? PL_OK : pull_and_take(c, patience_ms);
@@ -106,7 +106,7 @@ pl_err pl_custody_survey_current(struct pl_custody *c)
 pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text)
 {
     PL_TRY(pl_custody_hold(c, true));
-    PL_TRY(pl_hsm_explain(pl_stored_replace(&c->stored, text), "%s", c->file));
+    PL_TRY(pl_hsm_explain(pl_stored_replace(&c->stored, text, PL_FILE_REPLACE), "%s", c->file));
     return pl_sync_keep(c->record);
 }
 

@@ -255,6 +255,7 @@ pl_err pl_members_skip_to(uint32_t *out_version, struct pl_hsm_key *key)
     const struct pl_custody_order order = {.key = key->path,
                                            .text = pl_wr_span(&key->descriptor),
                                            .mode = PL_CUSTODY_READING,
+                                           .only_versions = true,
                                            .goals = PL_GOAL_VERSIONS};
     PL_REQUIRE(r, NO_MEMORY);
     r->c = &c;

@@ -193,6 +193,17 @@ static pl_err forget_position(const struct pl_wanted *w)
     return pl_file_there(path) ? pl_hsm_explain(pl_remove_file(path), "%s", path) : PL_OK;
 }
 
+/* The write of a pending descriptor flushes the same directory, before anybody relies on either. */
+static pl_err store(const struct pl_wanted *w, struct pl_span text)
+{
+    char path[PL_HSM_PATH_SIZE];
+    const enum pl_file_how how =
+        w->record && w->precedes_key ? PL_FILE_REPLACE_CACHED : PL_FILE_REPLACE;
+    PL_TRY(pl_store_beside(path, w->descriptor, PL_STORE_WANTED));
+    return pl_hsm_explain(pl_file_write(path, text, pl_store_row(PL_STORE_WANTED)->mode, how), "%s",
+                          path);
+}
+
 static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
 {
     struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
@@ -215,7 +226,7 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
     pl_wr_u8(&text, '\n');
     PL_TRY(w->urgent ? PL_OK : pl_sync_stage(w->record, PL_STORE_WANTED, pl_wr_span(&text)));
     PL_TRY(keep_record(w));
-    PL_TRY(pl_store_replace(w->descriptor, PL_STORE_WANTED, pl_wr_span(&text)));
+    PL_TRY(store(w, pl_wr_span(&text)));
     w->m.serial = m->serial;
     w->exists = true;
     w->written.n = 0;

@@ -74,15 +74,20 @@ pl_err pl_stored_read(struct pl_stored *s, const char *path, const struct pl_des
     return read_text(s, text);
 }
 
-pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text)
+pl_err pl_stored_set(struct pl_stored *s, struct pl_span text)
 {
-    PL_TRY(s->slot ? s->slot->save(s->slot->arg, text.p, text.n)
-                   : pl_file_write(s->path, text, 0600, PL_FILE_REPLACE));
-    if (!s->slot)
-        PL_TRY(lock(s, s->path));
     s->text.n = 0;
     pl_wr_bytes(&s->text, text);
     return parse(s);
+}
+
+pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text, enum pl_file_how how)
+{
+    PL_TRY(s->slot ? s->slot->save(s->slot->arg, text.p, text.n)
+                   : pl_file_write(s->path, text, 0600, how));
+    if (!s->slot)
+        PL_TRY(lock(s, s->path));
+    return pl_stored_set(s, text);
 }
 
 pl_err pl_stored_confirm(const struct pl_stored *s)

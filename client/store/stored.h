@@ -4,6 +4,7 @@
 
 #include "client/internal.h"
 #include "client/store/store.h"
+#include "platform/platform.h"
 #include "pleiad/custody.h"
 
 struct pl_stored {
@@ -22,8 +23,10 @@ PL_CHECKED pl_err pl_stored_open(struct pl_stored *s, const char *path,
 /* Reads it without a lock, from the slot, or else from `path`, or else from `text`. */
 PL_CHECKED pl_err pl_stored_read(struct pl_stored *s, const char *path,
                                  const struct pl_descriptor_slot *slot, struct pl_span text);
-/* Replaces it durably, and then `text` and `d`. Pointers into those become invalid. */
-PL_CHECKED pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text);
+/* Replaces `text` and `d`, but not yet what is stored. Pointers into them become invalid. */
+PL_CHECKED pl_err pl_stored_set(struct pl_stored *s, struct pl_span text);
+/* Replaces what is stored, and then does the same. A slot ignores `how`. */
+PL_CHECKED pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text, enum pl_file_how how);
 /* Repeats the save to a slot, which may have been interrupted between two of its own copies. */
 PL_CHECKED pl_err pl_stored_confirm(const struct pl_stored *s);
 void pl_stored_close(struct pl_stored *s);
