@@ -8,6 +8,11 @@
 
 enum { UNFINISHED_S = 70 * 60 }; /* a prepared share lasts an hour, and clocks differ */
 
+/* The entries that have one key id and one binding. No others can share a secret. */
+struct kin {
+    size_t first, end;
+};
+
 static bool same_id(const uint8_t *a, const uint8_t *b) { return memcmp(a, b, PL_TRACKED_ID) == 0; }
 
 const uint8_t *pl_entry_origin(const struct pl_health_entry *e)
@@ -106,11 +111,11 @@ static bool claims_to_succeed(const struct pl_health *h, const struct pl_health_
 
 /* Returns whether there is one. Later shares that are lost or deleted replace nothing. Frozen
  * shares do not get the name of deleted ones, because they may have a policy that was withdrawn. */
-static bool find_successors(const struct pl_health *h, struct pl_health_entry *e)
+static bool find_successors(const struct pl_health *h, struct kin kin, struct pl_health_entry *e)
 {
     const bool is_frozen = may_be_frozen(e);
     bool found = false;
-    for (size_t i = 0; i < h->entries; i++) {
+    for (size_t i = kin.first; i < kin.end; i++) {
         struct pl_health_entry *later = h->entry[i];
         if ((!is_frozen && later->ended) || !claims_to_succeed(h, later, e))
             continue;
@@ -143,10 +148,10 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
     pl_entry_conclude(h, e);
 }
 
-static void place_generation(struct pl_health *h, struct pl_health_entry *e)
+static void place_generation(struct pl_health *h, struct kin kin, struct pl_health_entry *e)
 {
     const bool unused = e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation;
-    const bool has_successors = find_successors(h, e);
+    const bool has_successors = find_successors(h, kin, e);
     e->outlasts = has_successors && !e->reshared && !unused;
     if (has_successors || unused)
         e->key.name =
@@ -161,11 +166,20 @@ const char *pl_inventory_outlasted_name(const struct pl_key_health *item)
     return e->outlasts ? e->label : NULL;
 }
 
-static int newest_first(const void *a, const void *b)
+static int by_kin(const struct pl_health_entry *a, const struct pl_health_entry *b)
 {
-    const uint64_t x = (*(struct pl_health_entry *const *)a)->lineage.generation;
-    const uint64_t y = (*(struct pl_health_entry *const *)b)->lineage.generation;
-    return (x < y) - (x > y);
+    const struct pl_descent *x = &a->lineage, *y = &b->lineage;
+    return memcmp(x->key_id, y->key_id, sizeof(x->key_id))
+               ?: memcmp(x->bound, y->bound, sizeof(x->bound));
+}
+
+static int kin_newest_first(const void *a, const void *b)
+{
+    const struct pl_health_entry *x = *(struct pl_health_entry *const *)a;
+    const struct pl_health_entry *y = *(struct pl_health_entry *const *)b;
+    return by_kin(x, y)
+               ?: (x->lineage.generation < y->lineage.generation) -
+                      (x->lineage.generation > y->lineage.generation);
 }
 
 static int by_name(const void *a, const void *b)
@@ -203,11 +217,13 @@ static bool tell_apart(struct pl_health *h)
 
 void pl_health_arrange(struct pl_health *h)
 {
-    sort(h, newest_first);
-    for (size_t i = 0; i < h->entries; i++) {
-        struct pl_health_entry *e = h->entry[i];
-        if (e->label)
-            place_generation(h, e);
+    sort(h, kin_newest_first);
+    for (struct kin kin = {0}; kin.end < h->entries; kin.first = kin.end) {
+        while (kin.end < h->entries && by_kin(h->entry[kin.first], h->entry[kin.end]) == 0)
+            kin.end++;
+        for (size_t i = kin.first; i < kin.end; i++)
+            if (h->entry[i]->label)
+                place_generation(h, kin, h->entry[i]);
     }
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];
