@@ -251,6 +251,17 @@ PL_CHECKED pl_err pl_anchor_accepts_request(const struct pl_anchor *a,
 bool pl_kept_put(struct pl_vc *vc);
 /* Takes one to this place that the fan's anchor accepts. */
 bool pl_kept_take(struct pl_vc *vc, const struct pl_link_events *events);
+/* Kept connections on their way from one app to another that has the same client key. They belong
+ * to a loop, so that goes with them. */
+struct pl_kept_set {
+    struct pl_client *loop; /* NULL: the set is empty */
+    struct pl_kept *first;
+};
+/* Takes all of them from the app, if it has no other connection and each was made with its client
+ * key. Otherwise the set is empty. */
+struct pl_kept_set pl_kept_give(struct pl_app *app);
+/* Gives a set that is not empty to an app that has no connection. */
+void pl_kept_receive(struct pl_app *app, struct pl_kept_set set);
 void pl_kept_drop(struct pl_app *app);   /* closes all; also before a loop that counts its links */
 void pl_link_abandon(struct pl_link *l); /* closes it; nobody is told */
 

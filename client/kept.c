@@ -101,6 +101,32 @@ bool pl_kept_take(struct pl_vc *vc, const struct pl_link_events *events)
     return true;
 }
 
+struct pl_kept_set pl_kept_give(struct pl_app *app)
+{
+    const struct pl_kept_set set = {app->loop, app->kept};
+    struct pl_client *empty;
+    size_t n = 0;
+    for (const struct pl_kept *k = app->kept; k; k = k->next)
+        n += k->by_client_key;
+    if (!n || n != pl_client_links(app->loop) || app->busy ||
+        pl_client_new(&empty, app->crypto) != PL_OK)
+        return (struct pl_kept_set){0};
+    app->loop = empty;
+    app->kept = NULL;
+    return set;
+}
+
+void pl_kept_receive(struct pl_app *app, struct pl_kept_set set)
+{
+    PL_ASSERT(pl_client_links(app->loop) == 0);
+    pl_client_free(app->loop);
+    pl_client_set_crypto(set.loop, app->crypto);
+    app->loop = set.loop;
+    app->kept = set.first;
+    for (struct pl_kept *k = app->kept; k; k = k->next)
+        k->app = app;
+}
+
 void pl_kept_drop(struct pl_app *app)
 {
     for (struct pl_kept *k = app->kept; k; k = k->next)

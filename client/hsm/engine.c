@@ -24,7 +24,9 @@ struct pl_engine {
 
     pthread_mutex_t lock; /* guards the members below */
     struct pl_queue inbox;
-    bool woken; /* wake_fd was written since the inbox was emptied */
+    bool is_used;                 /* an exchange has been submitted */
+    struct pl_kept_set inherited; /* until the thread has taken it */
+    bool woken;                   /* wake_fd was written since the inbox was emptied */
     bool stop;
 };
 
@@ -59,6 +61,20 @@ static void wake(const struct pl_engine *engine)
         eventfd_write(engine->wake_fd, 1);
 }
 
+/* Under the engine's lock, before its first exchange: takes over the connections on which the
+ * roster was checked. If another thread is using them, the engine opens its own. */
+static void inherit_connections(struct pl_engine *engine)
+{
+    struct pl_hsm *hsm = engine->channels.hsm;
+    if (engine->is_used || engine->wake_fd < 0)
+        return;
+    engine->is_used = true;
+    if (pthread_mutex_trylock(&hsm->lock) != 0)
+        return;
+    engine->inherited = pl_kept_give(hsm->app);
+    pthread_mutex_unlock(&hsm->lock);
+}
+
 pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
 {
     const bool inside = pl_engine_is_current(engine);
@@ -74,6 +90,7 @@ pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
         e = PL_FAIL(CALL_QUEUE);
     const bool must_wake = e == PL_OK && !inside && !engine->woken;
     if (e == PL_OK) {
+        inherit_connections(engine);
         engine->channels.pending++;
         pl_queue_push(&engine->inbox, x);
     }
@@ -107,6 +124,9 @@ static bool admit(struct pl_engine *engine)
     const bool stop = engine->stop;
     engine->inbox = (struct pl_queue){0};
     engine->woken = false;
+    if (engine->inherited.loop)
+        pl_kept_receive(engine->channels.app, engine->inherited);
+    engine->inherited.loop = NULL;
     pthread_mutex_unlock(&engine->lock);
     engine->resubmitted = false;
     engine->channels.stopping = stop;

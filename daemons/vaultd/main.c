@@ -2,9 +2,11 @@
 
 #include "api/api.h"
 #include <poll.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -32,7 +34,8 @@ static struct pl_dopt opts[] = {
     {"tee", "NAME", "gramine, snp or tpm; the first that is present when not given", NULL, false},
     {"insecure-sealing", NULL, "create a vault even if others could derive its sealing key", NULL,
      false},
-    {"workers", "N", "the number of server threads", "2", false},
+    {"workers", "N", "the number of server threads (default: one for each core, 2 to 16)", NULL,
+     false},
     {"allowed-rate", "N", "uses and changes that policies allow, a second from one address",
      "200000", false},
     {"rate", "N", "all other requests, a second from one address", "10000", false},
@@ -66,6 +69,20 @@ static const struct pl_service_default service_defaults[] = {
 static const struct pl_service_info info = {"pleiad-vaultd", "a Pleiad vault", "vaultd.conf",
                                             service_defaults};
 
+/* Each worker locks memory, and half of the limit is left to the rest of the vault. */
+static unsigned default_workers(void)
+{
+    enum { FEWEST = 2 };
+    struct rlimit locked;
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || getrlimit(RLIMIT_MEMLOCK, &locked) != 0)
+        return FEWEST;
+    const rlim_t fitting = locked.rlim_cur / 2 / WORKER_ARENA_BYTES;
+    const unsigned most = fitting < WORKERS_MAX ? (unsigned)fitting : WORKERS_MAX;
+    const unsigned n = (unsigned)CPU_COUNT(&cores) < most ? (unsigned)CPU_COUNT(&cores) : most;
+    return n > FEWEST ? n : FEWEST;
+}
+
 static bool read_options(struct options *o)
 {
     bool ok = true;
@@ -84,7 +101,9 @@ static bool read_options(struct options *o)
         .registry = pl_daemon_opt(opts, "registry"),
         .system = pl_daemon_opt(opts, "system") != NULL,
         .insecure_sealing = pl_daemon_opt(opts, "insecure-sealing") != NULL,
-        .workers = (unsigned)pl_daemon_number(opts, "workers", 1, WORKERS_MAX, &ok),
+        .workers = pl_daemon_opt(opts, "workers")
+                       ? (unsigned)pl_daemon_number(opts, "workers", 1, WORKERS_MAX, &ok)
+                       : default_workers(),
         .allowed_rate = (unsigned)pl_daemon_number(opts, "allowed-rate", 10, RATE_MAX, &ok),
         .rate = (unsigned)pl_daemon_number(opts, "rate", 100, RATE_MAX, &ok),
         .work_rate = (unsigned)pl_daemon_number(opts, "work-rate", 64, RATE_MAX, &ok),

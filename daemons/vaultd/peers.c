@@ -4,6 +4,7 @@
 #include "generation.h"
 
 #include "api/api.h"
+#include "vault/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -261,6 +262,15 @@ static pl_err queue_own(struct pl_conn *c, uint32_t stream, const struct client 
     return e;
 }
 
+static bool is_member(struct worker *w, const struct pl_peer *peer)
+{
+    pthread_mutex_lock(&w->vd->mutex);
+    const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(w->vd->vault));
+    const bool found = roster && peer->has_key && pl_roster_by_key(roster, peer->spki_sha256);
+    pthread_mutex_unlock(&w->vd->mutex);
+    return found;
+}
+
 pl_err peers_session(struct pl_conn *c, uint32_t stream, struct pl_span body, char *out_pointer)
 {
     struct worker *w = worker_of(c);
@@ -277,6 +287,8 @@ pl_err peers_session(struct pl_conn *c, uint32_t stream, struct pl_span body, ch
     pl_arena_release(&w->secrets, mark);
     PL_TRY(e);
     /* Strangers' evidence costs a quote: theirs to pay from the peer's budget. */
-    PL_REQUIRE(cl->peer.claims || pl_conn_budget(c, PL_WORK_EVIDENCE), PEER_BUDGET);
+    PL_REQUIRE(cl->peer.claims || (is_member(w, &cl->peer) && pl_conn_session_budget(c)) ||
+                   pl_conn_budget(c, PL_WORK_EVIDENCE),
+               PEER_BUDGET);
     return queue_own(c, stream, cl);
 }

@@ -54,6 +54,8 @@ pl_err pl_client_new(struct pl_client **out, struct pl_crypto *c)
     return PL_OK;
 }
 
+void pl_client_set_crypto(struct pl_client *cl, struct pl_crypto *c) { cl->crypto = c; }
+
 /* ---- Links ------------------------------------------------------------------------------------
  */
 

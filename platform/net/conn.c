@@ -496,6 +496,12 @@ bool pl_conn_budget(struct pl_conn *c, unsigned cost)
                             c->worker->now_ms);
 }
 
+bool pl_conn_session_budget(struct pl_conn *c)
+{
+    return pl_net_peer_take(&c->worker->server->peers, &c->peer->sessions, 1, NET_SESSIONS_BURST,
+                            NET_SESSIONS_PER_S, c->worker->now_ms);
+}
+
 void pl_conn_allowed(struct pl_conn *c)
 {
     struct pl_server *s = c->worker->server;

@@ -157,6 +157,9 @@ unsigned pl_conn_address(const struct pl_conn *c);
  * refuse with 429. */
 enum { PL_WORK_NS = 200000, PL_WORK_EVIDENCE = 32 /* to verify new evidence, or a quote */ };
 bool pl_conn_budget(struct pl_conn *c, unsigned cost);
+/* Counts a session of a caller whom the server knows, against a budget that strangers at the same
+ * address cannot use up. False: that has none left. */
+bool pl_conn_session_budget(struct pl_conn *c);
 /* For work that is done: also as a debt, also when its caller hung up. address: pl_conn_address. */
 void pl_address_charge(struct pl_worker *w, unsigned address, unsigned cost);
 /* The current request was authorised: it counts against allowed_per_s, not requests_per_s. */
@@ -195,6 +198,8 @@ struct pl_link_events {
 };
 
 PL_CHECKED pl_err pl_client_new(struct pl_client **out, struct pl_crypto *c);
+/* For a loop that moves to another thread. None of its links may be in a handshake. */
+void pl_client_set_crypto(struct pl_client *cl, struct pl_crypto *c);
 void pl_client_free(struct pl_client *cl); /* closes what is open, with events. NULL allowed */
 
 struct pl_link_config {

@@ -15,6 +15,8 @@ enum {
     NET_PROBES = 16,
     NET_WORK_BURST = 2048, /* expensive work: pl_conn_budget */
     NET_WORK_PER_S = 512,
+    NET_SESSIONS_BURST = 512, /* of known callers: pl_conn_session_budget */
+    NET_SESSIONS_PER_S = 128,
     NET_REFUSED_BURST = 32, /* times as many requests are told that they are too many: that costs */
     NET_REFUSED_PER_S = 2,
     NET_HELLOS_BURST = 4096, /* handshakes that were begun and not ended */
@@ -30,7 +32,7 @@ struct net_peer {
     uint8_t key[16];
     uint32_t refs;
     uint64_t seen_ms;
-    struct net_bucket work, requests, allowed, refused, hellos;
+    struct net_bucket work, sessions, requests, allowed, refused, hellos;
 };
 
 struct net_peers {
