@@ -249,8 +249,10 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     struct pl_exchange *x = take_stream(c, id);
     c->heard_ms = pl_now_ms();
     c->suspected = false;
-    if (r)
+    if (r) {
         pl_silence_end(c->channel->silence);
+        c->channel->silence->features = r->features;
+    }
     if (!x)
         return;
     if (!r) {

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 enum { CONNECTIONS = 4, CONNECTIONS_MAX = 64, DEADLINE_MS = 15000, ANCHOR_BYTES = 256 * 1024 };
+enum { RECENT_RECORDS_BYTES = 32 << 20 };
 
 struct pl_app *pl_hsm_lock(struct pl_hsm *hsm)
 {
@@ -170,6 +171,8 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
     hsm->deadline_ms = config.deadline_ms ? config.deadline_ms : DEADLINE_MS;
     hsm->default_deadline = config.deadline_ms == 0;
     hsm->patience_ms = config.patience_ms;
+    hsm->records = pl_recent_new(RECENT_RECORDS_BYTES);
+    PL_REQUIRE(hsm->records, NO_MEMORY);
     PL_TRY(open_apps(hsm, &config));
     PL_TRY(open_view(hsm, &config));
     return pl_engine_start(&hsm->engine, hsm,
@@ -231,6 +234,7 @@ void pl_hsm_close(struct pl_hsm *hsm)
     if (hsm->losses)
         hsm->free_losses(hsm->losses);
     pl_silence_free(hsm);
+    pl_recent_free(hsm->records);
     pthread_mutex_destroy(&hsm->lock);
     free(hsm->folder);
     free(hsm);

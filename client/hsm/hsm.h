@@ -3,6 +3,7 @@
 #define PL_CLIENT_HSM_HSM_H
 
 #include "client/approval.h"
+#include "client/base/recent.h"
 #include "client/hsm/engine.h"
 #include "client/store/store.h"
 #include "pleiad/threshold.h"
@@ -61,6 +62,8 @@ struct pl_hsm {
     struct pl_hsm_key *_Atomic doubted; /* counted; the next refresh reads its record */
     void (*_Atomic after_refresh)(struct pl_hsm *hsm); /* on the refresher; NULL: nothing */
     _Atomic bool records_synced; /* pl_hsm_sync() has looked at every file once */
+
+    struct pl_recent *records; /* what conditional reads compare with; NULL if it is borrowed */
 
     /* For client/records/losses.c. */
     bool waits_for_restore;

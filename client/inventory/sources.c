@@ -446,19 +446,25 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
     }
 }
 
+static pl_err list(const struct pl_sources *s, struct pl_listing *l)
+{
+    const bool continues = s->uses_kept && !s->rereading;
+    return (continues ? pl_register_list_kept : pl_register_list)(&s->reader->reg, l);
+}
+
 /* A listing that reaches no vault leaves listing.vaults empty, which the caller reports. */
 static pl_err list_records(struct pl_sources *s)
 {
     s->listing.newer = on_newer;
     s->listing.arg = s;
-    const pl_err e = pl_register_list(&s->reader->reg, &s->listing);
+    const pl_err e = list(s, &s->listing);
     s->listing.vaults = e == PL_OK ? s->listing.vaults : 0;
     if (s->only_keys)
         return s->failure ? s->failure : PL_OK;
     s->guarded.guarded = true;
     s->guarded.newer = on_newer_guarded;
     s->guarded.arg = s;
-    if (e != PL_OK || pl_register_list(&s->reader->reg, &s->guarded) != PL_OK)
+    if (e != PL_OK || list(s, &s->guarded) != PL_OK)
         s->guarded.vaults = 0;
     s->listing.vaults &= s->guarded.vaults;
     return s->failure ? s->failure : PL_OK;

@@ -46,6 +46,7 @@ struct pl_sources {
     struct pl_alike *alike;
     bool only_keys;  /* the guarded records, which are KV secrets, are not read */
     bool is_live;    /* it is for a status, in which a change in progress is no problem */
+    bool uses_kept;  /* the vaults list only what has changed since the folder's last listing */
     bool listed_all; /* no record can have been missed */
     bool rereading;  /* the vaults have been asked for their copies */
     pl_err failure;  /* within the listing's callback; NULL: none */

@@ -181,8 +181,10 @@ static pl_err ask_as_operator(struct pl_hsm **out, struct pl_health *h, const ch
 
 static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, bool only_keys)
 {
-    struct pl_sources s PL_CLEANUP(pl_sources_free) = {
-        .report = h, .only_keys = only_keys, .is_live = !only_keys && !order->places};
+    struct pl_sources s PL_CLEANUP(pl_sources_free) = {.report = h,
+                                                       .only_keys = only_keys,
+                                                       .is_live = !only_keys && !order->places,
+                                                       .uses_kept = !order->places};
     struct pl_hsm *as_operator PL_CLEANUP(pl_hsm_cleanup) = NULL;
     PL_TRY(add_vaults(h, order));
     PL_TRY(pl_sources_read(&s));

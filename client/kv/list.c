@@ -212,7 +212,7 @@ static pl_err update(struct pl_kv *kv, struct view *view)
     l->guarded = view != &kv->index->plain;
     l->agreed = take_agreed;
     l->arg = &u;
-    PL_TRY(pl_register_list(reg, l));
+    PL_TRY((resumes ? pl_register_list : pl_register_list_kept)(reg, l));
     if (!pl_sets_covered(reg, l->mark.sets, l->vaults))
         return pl_register_few(reg, l->error, "a listing needs a majority");
     for (size_t i = 0; i < l->names; i++)

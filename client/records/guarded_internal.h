@@ -33,6 +33,8 @@ PL_CHECKED pl_err pl_guarded_encode(struct pl_wr *out, const struct pl_register 
 PL_CHECKED pl_err pl_guarded_open(struct pl_value *out, struct pl_vote *out_vote,
                                   bool *out_authentic, const struct pl_register *reg,
                                   const struct pl_api_record_slot *slot);
+/* What the vault had stored of such a value; empty for one that is not guarded. */
+struct pl_span pl_guarded_stored(const struct pl_value *v);
 
 /* ---- guarded_poll.c: single rounds ----------------------------------------------------------- */
 

@@ -8,6 +8,7 @@
 
 /* From this attempt on, a round without a result waits for every vault. */
 enum { PATIENT_ATTEMPT = PL_EDIT_ATTEMPTS / 2 };
+enum { SMALL_BYTES = 1024 }; /* sending such a value again costs less than keeping it */
 
 /* Each uint64_t is a set of vaults. */
 struct pl_poll {
@@ -19,6 +20,11 @@ struct pl_poll {
     uint64_t unproven; /* their MAC is wrong */
     pl_err error[PL_VAULTS_MAX];
     struct pl_vote vote[PL_VAULTS_MAX];
+    struct pl_wr recalled; /* behind known.value */
+    struct {
+        struct pl_ballot ballot; /* zero: there is none */
+        struct pl_span value;    /* as a vault stores it */
+    } known;
     struct reply {
         struct pl_parsed memory;
         struct pl_api_record_page page;
@@ -36,6 +42,7 @@ static void poll_free(struct pl_poll **poll)
         pl_value_free(&v->reply[i].value);
     }
     pl_asked_free(&v->x);
+    pl_wr_free(&v->recalled);
     free(v);
 }
 
@@ -69,6 +76,40 @@ static void remember(const struct pl_register *reg, size_t hint, uint64_t round)
 
 static uint64_t larger(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
+/* ---- The last committed value that this process has read ------------------------------------- */
+
+/* A majority had that value under its ballot. If a majority still shows the ballot, no newer value
+ * has been committed, so it does not matter that a vault's claim to have the value is unproven. */
+static void recall_value(struct pl_poll *v)
+{
+    v->recalled = pl_wr_heap(sizeof(v->known.ballot) + PL_LIMIT_RECORD_BYTES);
+    if (!pl_recent_get(&v->recalled, v->p->reg->recent, v->id))
+        return;
+    struct pl_rd r = pl_rd(pl_wr_span(&v->recalled));
+    pl_rd_copy(&r, (uint8_t *)&v->known.ballot, sizeof(v->known.ballot));
+    v->known.value = pl_rd_bytes(&r, pl_rd_left(&r));
+}
+
+static void remember_value(const struct pl_poll *v, size_t vault, bool committed)
+{
+    const struct pl_value *value = &v->reply[vault].value;
+    const struct pl_span stored = pl_guarded_stored(value);
+    const struct pl_span parts[] = {pl_span(&value->ballot, sizeof(value->ballot)), stored};
+    if (!committed || (v->unproven >> vault & 1) || stored.n <= SMALL_BYTES)
+        pl_recent_remove(v->p->reg->recent, v->id);
+    else if (pl_ballot_compare(value->ballot, v->known.ballot) != 0)
+        pl_recent_put(v->p->reg->recent, v->id, parts, 2);
+}
+
+/* Puts back the value that a vault has left out. */
+static struct pl_api_record_slot complete(const struct pl_poll *v, struct pl_api_record_slot slot)
+{
+    const struct pl_ballot ballot = {slot.serial, slot.round};
+    if (!slot.has_value && pl_ballot_compare(ballot, v->known.ballot) == 0)
+        slot.value = v->known.value;
+    return slot;
+}
+
 /* ---- Answers --------------------------------------------------------------------------------- */
 
 static void take_promises(struct pl_poll *v, size_t i)
@@ -97,9 +138,9 @@ static pl_err take_value(struct pl_poll *v, size_t i)
         value->payload = (struct pl_span){0};
         return PL_OK;
     }
-    PL_TRY(m->slots.v->guarded
-               ? pl_guarded_open(value, &v->vote[i], &authentic, v->p->reg, m->slots.v)
-               : pl_value_open(value, v->p->reg, i, m->slots.v));
+    const struct pl_api_record_slot slot = complete(v, *m->slots.v);
+    PL_TRY(slot.guarded ? pl_guarded_open(value, &v->vote[i], &authentic, v->p->reg, &slot)
+                        : pl_value_open(value, v->p->reg, i, &slot));
     PL_REQUIRE(strcmp(value->name, v->p->cell->name) == 0, RECORD_ALTERED);
     v->vote[i].ballot = value->ballot;
     v->unproven |= (uint64_t)!authentic << i;
@@ -358,6 +399,7 @@ static pl_err write_requests(struct pl_poll *v, struct pl_api_record_request *m)
     for (size_t i = 0; i < v->n; i++) {
         v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
         PL_TRY(pl_register_address(m->address, p->reg, i, p->cell->name));
+        pl_register_offer_known(m, p->reg, i, v->known.ballot);
         const pl_err e = pl_api_write_record_request(&v->x.body[i], m);
         PL_TRY(pl_err_code(e) == PL_E_NO_SPACE ? PL_FAIL(RECORD_SIZE) : e);
     }
@@ -368,11 +410,13 @@ pl_err pl_proposal_read(struct pl_proposal *p)
 {
     struct pl_poll *v PL_CLEANUP(poll_free) = NULL;
     PL_TRY(poll_new(&v, p, PL_REGISTER_READ));
+    recall_value(v);
     PL_TRY(write_requests(v, &(struct pl_api_record_request){0}));
     PL_TRY(p->reg->exchange(p->reg, &v->x));
     const struct verdict d = judge(v);
     if (!d.newest)
         return undecided(v, &d);
+    remember_value(v, d.tally.top, d.committed);
     adopt(p->cell, v, &d);
     return PL_OK;
 }

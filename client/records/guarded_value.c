@@ -191,3 +191,8 @@ pl_err pl_guarded_open(struct pl_value *out, struct pl_vote *out_vote, bool *out
     memcpy(out->maker, slot->maker, sizeof(out->maker));
     return PL_OK;
 }
+
+struct pl_span pl_guarded_stored(const struct pl_value *v)
+{
+    return pl_span(v->plain.p, *v->policy ? v->plain.n / 2 : 0);
+}

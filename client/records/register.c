@@ -25,6 +25,10 @@ struct votes {
     uint64_t answered, granted, pending, by_admin, altered;
     struct pl_value value[PL_VAULTS_MAX]; /* the name's, or else the mark */
     pl_err error[PL_VAULTS_MAX];
+    const struct pl_outline *known; /* of a read that takes no values; otherwise NULL */
+    struct pl_wr outline;           /* the answers to a read, without their values */
+    struct pl_ballot top;
+    bool differs;
     struct pl_shown_pin pin[]; /* one for each vault */
 };
 
@@ -35,8 +39,10 @@ static void votes_free(struct votes **v)
         if ((*v)->x.vaults >> i & 1)
             pl_value_free(&(*v)->pin[i].value);
     }
-    if (*v)
+    if (*v) {
         pl_asked_free(&(*v)->x);
+        pl_wr_free(&(*v)->outline);
+    }
     free(*v);
 }
 
@@ -80,7 +86,61 @@ static void remember(const struct pl_register *reg, const char *name,
         reg->hints[hint] = reg->by.serial << 32 | round;
 }
 
+/* ---- Outlines -------------------------------------------------------------------------------- */
+
+static void outline_pin(struct votes *v, const struct pl_api_record_pin *pin)
+{
+    const uint64_t numbers[] = {pin->has_handle, pin->held, pin->threshold, pin->serial,
+                                pin->round};
+    pl_wr_bytes(&v->outline, PL_ARR(numbers));
+    pl_wr_bytes(&v->outline, PL_ARR(pin->handle));
+    pl_wr_bytes(&v->outline, PL_ARR(pin->by));
+    pl_wr_vec(&v->outline, pin->lifted);
+}
+
+/* Call it before the vault counts as having answered. */
+static void outline_answer(struct votes *v, const struct pl_api_record_page *m)
+{
+    const struct pl_api_record_slot *own = m->slots.n ? m->slots.v : NULL;
+    const struct pl_api_record_pin *pin = own && own->pin.n ? own->pin.v : NULL;
+    const struct pl_ballot ballot = {own ? own->serial : 0, own ? own->round : 0};
+    const uint64_t numbers[] = {ballot.serial, ballot.round, m->pending, pin != NULL};
+    const int order = pl_ballot_compare(ballot, v->top);
+    v->differs |= (v->answered && order != 0) || m->pending;
+    v->top = order > 0 ? ballot : v->top;
+    pl_wr_bytes(&v->outline, PL_ARR(numbers));
+    if (!pin)
+        return;
+    v->differs |= pin->has_handle && (pin->serial != ballot.serial || pin->round != ballot.round);
+    outline_pin(v, pin);
+}
+
+/* A vault's operator can undo a pending value, and its ballot may then get another. */
+static pl_err finish_outline(struct pl_outline *out, const struct votes *v,
+                             const struct pl_register *reg)
+{
+    *out =
+        (struct pl_outline){.vaults = v->altered || v->pending ? 0 : v->answered, .ballot = v->top};
+    PL_TRY(pl_wr_end(&v->outline));
+    return v->differs ? pl_sha256_one(reg->crypto, out->differences, pl_wr_span(&v->outline))
+                      : PL_OK;
+}
+
 /* ---- Answers --------------------------------------------------------------------------------- */
+
+static pl_err take_values(struct votes *v, const struct pl_register *reg, const char *name,
+                          size_t i, const struct pl_api_record_slot *own,
+                          const struct pl_api_record_slot *mark)
+{
+    const struct pl_api_record_slot *shown = own && own->serial ? own : mark;
+    PL_TRY(pl_pin_read(&v->pin[i], reg, i, own));
+    if (!shown || v->x.op == PL_REGISTER_ACCEPT)
+        return PL_OK;
+    PL_TRY(pl_value_open(&v->value[i], reg, i, shown));
+    PL_REQUIRE(strcmp(v->value[i].name, shown == own ? name : "") == 0, RECORD_ALTERED);
+    v->by_admin |= (uint64_t)shown->admin << i;
+    return PL_OK;
+}
 
 static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct pl_cell *cell,
                           size_t i)
@@ -91,17 +151,13 @@ static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct
     PL_TRY(pl_page_read(&m, &memory, v->x.answer[i]));
     const struct pl_api_record_slot *own = m.slots.n ? m.slots.v : NULL;
     const struct pl_api_record_slot *mark = m.mark.n ? m.mark.v : NULL;
-    const struct pl_api_record_slot *shown = own && own->serial ? own : mark;
     cell->promised[i] = own ? own->promised : mark ? mark->promised : 0;
     if (mark && mark->promised > cell->dropped)
         cell->dropped = mark->promised;
     remember(reg, cell->name, &m, cell->promised[i]);
-    PL_TRY(pl_pin_read(&v->pin[i], reg, i, own));
-    if (shown && v->x.op != PL_REGISTER_ACCEPT) {
-        PL_TRY(pl_value_open(&v->value[i], reg, i, shown));
-        PL_REQUIRE(strcmp(v->value[i].name, shown == own ? cell->name : "") == 0, RECORD_ALTERED);
-        v->by_admin |= shown->admin ? bit : 0;
-    }
+    PL_TRY(v->known ? PL_OK : take_values(v, reg, cell->name, i, own, mark));
+    if (v->x.op == PL_REGISTER_READ)
+        outline_answer(v, &m);
     v->answered |= bit;
     v->granted |= m.granted ? bit : 0;
     v->pending |= m.pending ? bit : 0;
@@ -133,8 +189,12 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
     if (round)
         pl_register_present(&m, reg);
     v->x.op = round ? PL_REGISTER_PREPARE : PL_REGISTER_READ;
+    v->outline = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    cell->outline.vaults = 0;
     for (size_t i = 0; i < reg->n; i++) {
         v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+        if (v->known)
+            pl_register_offer_known(&m, reg, i, v->known->ballot);
         PL_TRY(pl_register_address(m.address, reg, i, cell->name));
         PL_TRY(pl_api_write_record_request(&v->x.body[i], &m));
     }
@@ -297,7 +357,25 @@ pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
     PL_REQUIRE(v, NO_MEMORY);
     cell->round = 0;
     PL_TRY(ask(v, reg, cell, 0));
-    return read_value(&counted, v, reg, cell);
+    PL_TRY(read_value(&counted, v, reg, cell));
+    return finish_outline(&cell->outline, v, reg);
+}
+
+pl_err pl_register_compare(bool *out_same, const struct pl_register *reg, const char *name,
+                           const struct pl_outline *known, struct pl_meanwhile meanwhile)
+{
+    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
+    struct pl_cell cell = {.meanwhile = meanwhile};
+    struct pl_outline now;
+    *out_same = false;
+    PL_REQUIRE(v, NO_MEMORY);
+    v->known = known;
+    (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(ask(v, reg, &cell, 0));
+    *out_same = finish_outline(&now, v, reg) == PL_OK && now.vaults &&
+                now.vaults == known->vaults && pl_ballot_compare(now.ballot, known->ballot) == 0 &&
+                memcmp(now.differences, known->differences, sizeof(now.differences)) == 0;
+    return PL_OK;
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -399,7 +477,7 @@ static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
     struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
     struct pl_value own = *value;
     const uint64_t round = cell->round;
-    cell->round = 0;
+    cell->round = cell->outline.vaults = 0;
     PL_REQUIRE(v, NO_MEMORY);
     own.vouched &= reg->by.admin;
     if (!reg->by.admin)
@@ -414,6 +492,8 @@ static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
     cell->value = sent;
     sent = (struct pl_value){0};
     cell->holders = v->granted;
+    cell->outline =
+        (struct pl_outline){.vaults = v->granted & ~v->pending, .ballot = cell->value.ballot};
     cell->newest = cell->committed = true;
     cell->round = round + 1;
     return PL_OK;

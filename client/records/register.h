@@ -59,8 +59,10 @@ struct pl_register {
     /* pl_register_try_again(). May be NULL. */
     bool (*recover)(struct pl_register *reg, struct pl_cell *cell, struct pl_attempts *attempts,
                     pl_err *why);
-    _Atomic uint64_t *hints; /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
-    unsigned threads;        /* that may call `exchange` at once, besides the caller's */
+    _Atomic uint64_t *hints;  /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
+    struct pl_recent *recent; /* guarded values that were read; may be NULL */
+    uint64_t conditional;     /* the vaults that can leave a known value out of their answer */
+    unsigned threads;         /* that may call `exchange` at once, besides the caller's */
     void *arg;
     const struct pl_anchor *anchor; /* NULL without register_net.c */
     unsigned deadline_ms;
@@ -105,16 +107,26 @@ struct pl_pins {
     uint8_t writer[PL_RECORD_MAKER]; /* of the newest value; zeros if that is not known */
 };
 
+/* What the vaults have shown of one plain record, apart from its values. It decides what a read
+ * makes of those values, so a later read that shows the same has nothing new. */
+struct pl_outline {
+    uint64_t vaults;         /* that have answered; 0: the outline is unknown */
+    struct pl_ballot ballot; /* the highest */
+    /* Zeros if each of them has that ballot, and has pinned no other value. */
+    uint8_t differences[32];
+};
+
 /* One name, as the vaults last showed it. Zero it and set `name`. */
 struct pl_cell {
     char name[PL_HSM_NAME_MAX + 1];
     struct pl_value value;
-    bool newest;         /* enough vaults answered to rule out a newer committed value */
-    bool committed;      /* enough of them have this one */
-    uint64_t holders;    /* the vaults that have it */
-    uint64_t lacking;    /* those that answer with another */
-    uint64_t altered;    /* those whose answer was refused */
-    struct pl_pins pins; /* as they were before the last write */
+    bool newest;               /* enough vaults answered to rule out a newer committed value */
+    bool committed;            /* enough of them have this one */
+    uint64_t holders;          /* the vaults that have it */
+    uint64_t lacking;          /* those that answer with another */
+    uint64_t altered;          /* those whose answer was refused */
+    struct pl_pins pins;       /* as they were before the last write */
+    struct pl_outline outline; /* after a read or a write that has succeeded */
     /* Where a new value is pinned. Set it only after checking which key that value describes. */
     enum {
         PL_PIN_NOWHERE = 0,
@@ -135,8 +147,13 @@ void pl_cell_free(struct pl_cell *cell);
 /* Asks every vault, and takes the newest valid value. One answer is enough. RECORD_FEW,
  * RECORD_ALTERED, DENIED. */
 PL_CHECKED pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell);
-/* The same for a caller that is about to write. It also asks for promises, and if it gets enough,
- * the next swap needs no prepare. */
+/* Whether the vaults still show this outline of the name. They send no value that it has covered.
+ * `meanwhile` runs during the round unless the result is an error. */
+PL_CHECKED pl_err pl_register_compare(bool *out_same, const struct pl_register *reg,
+                                      const char *name, const struct pl_outline *known,
+                                      struct pl_meanwhile meanwhile);
+/* The same as a read, for a caller that is about to write. It also asks for promises, and if it
+ * gets enough, the next swap needs no prepare. */
 PL_CHECKED pl_err pl_register_read_to_write(const struct pl_register *reg, struct pl_cell *cell);
 /* Vaults confirm their roster before an accept, unless a prepare has just done that. This sends one
  * for a caller that has time now. The cell keeps its value; after a failure it has no round. */
@@ -183,6 +200,23 @@ struct pl_listed {
     } pin;
 };
 
+/* What a listing takes from one vault's slot, once it has decrypted and judged it. */
+struct pl_slot_facts {
+    const struct pl_value *value; /* NULL: the slot has none that can be read */
+    uint8_t digest[32];           /* of a guarded value's body */
+    bool pinned;                  /* a live pin protects the value */
+    bool doubted;                 /* a live pin is not of the value, or the value's MAC is wrong */
+};
+
+/* Hears what a listing takes; see register_kept.c. */
+struct pl_list_watcher {
+    /* Before the slots of a page that the vault has listed from the cursor `from`. */
+    void (*page)(struct pl_list_watcher *w, size_t vault, uint64_t from,
+                 const struct pl_api_record_page *m);
+    void (*slot)(struct pl_list_watcher *w, size_t vault, const struct pl_api_record_slot *slot,
+                 const struct pl_slot_facts *facts);
+};
+
 struct pl_listing {
     /* Where each vault's list begins, and afterwards where the next one does. 0: everything. */
     uint64_t cursor[PL_VAULTS_MAX];
@@ -195,7 +229,8 @@ struct pl_listing {
     /* Hears of each value that is newer than all that its name has shown so far. May be NULL. */
     void (*newer)(void *arg, const struct pl_value *value);
     void *arg;
-    struct pl_steps *steps; /* may be NULL */
+    struct pl_steps *steps;          /* may be NULL */
+    struct pl_list_watcher *watcher; /* likewise */
 
     uint64_t vaults;         /* that were listed to the end */
     uint64_t restarted;      /* of those: they were listed from the start */
@@ -235,6 +270,13 @@ PL_CHECKED pl_err pl_register_list(const struct pl_register *reg, struct pl_list
 /* Adds a slot of the listing's kind, as if that vault had listed it. l->name is left unsorted. */
 PL_CHECKED pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                                  const struct pl_api_record_slot *slot);
+/* The same for a slot that has been judged before, and has a value. */
+PL_CHECKED pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg,
+                                       size_t vault, const struct pl_slot_facts *facts);
+/* Sorts the names after such additions. Fails if no vault is left. */
+PL_CHECKED pl_err pl_listing_finish(struct pl_listing *l, const struct pl_register *reg);
+/* Notes that a vault has failed, so that it no longer counts as listed. */
+void pl_listing_lose(struct pl_listing *l, const struct pl_register *reg, size_t vault, pl_err e);
 const struct pl_listed *pl_listing_find(const struct pl_listing *l, const char *name);
 /* Whether the name must be read to learn what its pins say. */
 static inline bool pl_listed_is_doubted(const struct pl_listed *l)
@@ -260,6 +302,14 @@ struct pl_filled {
  * is nothing to do. RECORD_*. */
 PL_CHECKED pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
                                    const struct pl_listing *l, enum pl_founding founding);
+
+/* ---- register_kept.c ------------------------------------------------------------------------- */
+
+/* pl_register_list() of everything, for a listing that is not fenced. In a member's folder, it
+ * fetches only what has changed since the last one, and takes the rest from a file. The callbacks
+ * then get KV entries without their boxes and parts without their bytes, and `promised` and the
+ * strays that are only promises are incomplete. */
+PL_CHECKED pl_err pl_register_list_kept(const struct pl_register *reg, struct pl_listing *l);
 
 /* ---- register_inherit.c ---------------------------------------------------------------------- */
 
@@ -310,6 +360,9 @@ void pl_register_close(struct pl_register *reg);
 /* The address of a name at a vault; the empty name has that of the mark. */
 PL_CHECKED pl_err pl_register_address(uint8_t out[static 32], const struct pl_register *reg,
                                       size_t vault, const char *name);
+/* Has this vault leave the value of a ballot out of its answer to a read, if it is able to. */
+void pl_register_offer_known(struct pl_api_record_request *m, const struct pl_register *reg,
+                             size_t vault, struct pl_ballot known);
 /* Adds to a prepare or an accept what entitles an application to it. */
 void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg);
 /* Vaults do not see names, so it is the readers who keep an application to its own. RECORD_ALTERED

@@ -113,22 +113,27 @@ static pl_err judge_pin(struct pl_pin_verdict *last, const struct pl_register *r
     return PL_OK;
 }
 
-/* A pin keeps its name listed even if the value, which is then NULL, is unreadable or dropped. */
-static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size_t vault,
-                       const struct pl_api_record_slot *slot, const struct pl_value *value)
+/* A pin keeps its name listed even if the value is unreadable or dropped. */
+static pl_err take_pin(struct pl_slot_facts *facts, struct pl_listing *l,
+                       const struct pl_register *reg, size_t vault,
+                       const struct pl_api_record_slot *slot)
 {
     struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+    const struct pl_value *value = facts->value;
     struct pl_listed *listed;
     PL_TRY(pl_pin_read(&pin, reg, vault, slot));
     const char *name = value ? value->name : pin.value.name;
     if (!pin.live || !pl_pins_apply(reg, name))
         return PL_OK;
     PL_TRY(find_or_add(&listed, l, name));
+    if (!value) {
+        listed->doubted = true;
+        return PL_OK;
+    }
     const struct pl_pin_verdict *verdict = &listed->pin;
-    PL_TRY(value ? judge_pin(&listed->pin, reg, &pin, value) : PL_OK);
-    const bool protects = value && verdict->protects;
-    listed->pinned |= (uint64_t)protects << vault;
-    listed->doubted |= !protects || !verdict->same || !(verdict->holders >> vault & 1);
+    PL_TRY(judge_pin(&listed->pin, reg, &pin, value));
+    facts->pinned = verdict->protects;
+    facts->doubted = !verdict->protects || !verdict->same || !(verdict->holders >> vault & 1);
     return PL_OK;
 }
 
@@ -160,13 +165,28 @@ static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_regi
     return PL_OK;
 }
 
-/* Takes one vault's value, which is in the cell. */
-static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, size_t vault,
-                         struct pl_cell *cell, uint64_t promised)
+/* A guarded value with a wrong MAC, or of another policy, is left to a read, which can judge it. */
+static void take_judgement(struct pl_listed *listed, size_t vault,
+                           const struct pl_slot_facts *facts)
 {
-    const struct pl_value *v = &cell->value;
+    const struct pl_value *v = facts->value;
+    listed->pinned |= (uint64_t)facts->pinned << vault;
+    listed->doubted |=
+        facts->doubted || (*v->policy && *listed->policy && strcmp(listed->policy, v->policy) != 0);
+    if (*v->policy && pl_ballot_compare(v->ballot, listed->ballot) > 0) {
+        memcpy(listed->policy, v->policy, sizeof(listed->policy));
+        memcpy(listed->descriptor, facts->digest, sizeof(facts->digest));
+    }
+}
+
+static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         const struct pl_slot_facts *facts, uint64_t promised)
+{
+    const struct pl_value *v = facts->value;
+    struct pl_cell cell = {.value = *v}; /* it only borrows the value */
     struct pl_listed *listed;
     PL_TRY(find_or_add(&listed, l, v->name));
+    take_judgement(listed, vault, facts);
     listed->promised = promised > listed->promised ? promised : listed->promised;
     const int order = pl_ballot_compare(v->ballot, listed->ballot);
     if (order < 0)
@@ -177,57 +197,56 @@ static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, si
     listed->removed = v->removed && pl_rd_be64(&payload) < PL_VERSION_GIVEN_UP;
     listed->joint = !pl_sets_are_current(reg, v->sets);
     memcpy(listed->id, v->id, sizeof(listed->id));
-    memcpy(cell->name, v->name, sizeof(cell->name));
-    cell->newest = cell->committed = pl_sets_covered(reg, v->sets, listed->holders);
-    cell->pins.too_few =
+    memcpy(cell.name, v->name, sizeof(cell.name));
+    cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
+    cell.pins.too_few =
         pl_pins_apply(reg, v->name) && 2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n;
     PL_TRY(compare_descriptors(listed, reg, v, order));
     if (order > 0)
         take_newer(l, listed, reg, v);
     if (l->agreed && listed->holders == l->vaults && !listed->doubted)
-        l->agreed(l->arg, cell);
+        l->agreed(l->arg, &cell);
     return PL_OK;
 }
 
-/* A value with a wrong MAC, or of another policy, is left to a read, which can judge it. */
-static pl_err take_guarded(struct pl_listing *l, const struct pl_register *reg, size_t vault,
-                           const struct pl_api_record_slot *slot)
+static pl_err open_guarded(struct pl_slot_facts *facts, struct pl_value *value,
+                           const struct pl_register *reg, const struct pl_api_record_slot *slot)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_listed *listed;
     struct pl_vote vote;
     bool authentic;
-    const pl_err e = pl_guarded_open(&cell.value, &vote, &authentic, reg, slot);
-    if (pl_err_code(e) == PL_E_RECORD_ALTERED)
-        return add_stray(l, vault, slot);
-    PL_TRY(e);
-    PL_TRY(find_or_add(&listed, l, cell.value.name));
-    listed->doubted |=
-        !authentic || (*listed->policy && strcmp(listed->policy, cell.value.policy) != 0);
-    if (pl_ballot_compare(vote.ballot, listed->ballot) > 0) {
-        memcpy(listed->policy, cell.value.policy, sizeof(listed->policy));
-        memcpy(listed->descriptor, vote.digest, sizeof(vote.digest));
-    }
-    return take_value(l, reg, vault, &cell, slot->promised);
-}
-
-static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, size_t vault,
-                        const struct pl_api_record_slot *slot)
-{
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    const struct pl_value *v = &cell.value;
-    const pl_err e = pl_value_open(&cell.value, reg, vault, slot);
-    PL_TRY(take_pin(l, reg, vault, slot, e == PL_OK ? v : NULL));
-    if (pl_err_code(e) == PL_E_RECORD_ALTERED || (e == PL_OK && !*v->name))
-        return take_unreadable(l, reg, vault, slot);
-    PL_TRY(e);
-    return take_value(l, reg, vault, &cell, slot->promised);
+    const pl_err e = pl_guarded_open(value, &vote, &authentic, reg, slot);
+    if (e != PL_OK)
+        return pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e;
+    *facts = (struct pl_slot_facts){.value = value, .doubted = !authentic};
+    memcpy(facts->digest, vote.digest, sizeof(vote.digest));
+    return PL_OK;
 }
 
 pl_err pl_listing_add(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                       const struct pl_api_record_slot *slot)
 {
-    return (l->guarded ? take_guarded : take_slot)(l, reg, vault, slot);
+    struct pl_value value PL_CLEANUP(pl_value_free) = {0};
+    struct pl_slot_facts facts = {0};
+    if (l->guarded) {
+        PL_TRY(open_guarded(&facts, &value, reg, slot));
+    } else {
+        const pl_err e = pl_value_open(&value, reg, vault, slot);
+        PL_TRY(pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e);
+        facts.value = e == PL_OK ? &value : NULL;
+        PL_TRY(take_pin(&facts, l, reg, vault, slot));
+        facts.value = *value.name ? facts.value : NULL;
+    }
+    if (l->watcher)
+        l->watcher->slot(l->watcher, vault, slot, &facts);
+    if (facts.value)
+        return take_value(l, reg, vault, &facts, slot->promised);
+    return l->guarded ? add_stray(l, vault, slot) : take_unreadable(l, reg, vault, slot);
+}
+
+pl_err pl_listing_add_facts(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                            const struct pl_slot_facts *facts)
+{
+    return take_value(l, reg, vault, facts, 0);
 }
 
 static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,
@@ -262,6 +281,8 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
         *out_more = true;
         return PL_OK;
     }
+    if (l->watcher)
+        l->watcher->page(l->watcher, vault, *cursor, &m);
     PL_TRY(m.mark.n ? take_mark(l, reg, vault, m.mark.v) : PL_OK);
     for (size_t i = 0; i < m.slots.n; i++)
         PL_TRY(pl_listing_add(l, reg, vault, &m.slots.v[i]));
@@ -271,7 +292,7 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
     return PL_OK;
 }
 
-static void lose(struct pl_listing *l, const struct pl_register *reg, size_t vault, pl_err e)
+void pl_listing_lose(struct pl_listing *l, const struct pl_register *reg, size_t vault, pl_err e)
 {
     char id[9];
     l->vaults &= ~(UINT64_C(1) << vault);
@@ -294,7 +315,7 @@ static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, si
         return true;
     }
     if (!l->guarded || !pl_older_lacks(e, PL_NEW_MEMBER))
-        lose(l, reg, vault, e);
+        pl_listing_lose(l, reg, vault, e);
     return false;
 }
 
@@ -323,7 +344,7 @@ static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct p
                              ? take_page(&more, l, reg, i, x.answer[i])
                              : PL_OK;
         if (e != PL_OK)
-            lose(l, reg, i, e);
+            pl_listing_lose(l, reg, i, e);
         *open |= (uint64_t)more << i;
     }
     return PL_OK;
@@ -339,6 +360,15 @@ static pl_err listing_failure(const struct pl_listing *l, const struct pl_regist
     return pl_register_few(reg, l->error, count);
 }
 
+pl_err pl_listing_finish(struct pl_listing *l, const struct pl_register *reg)
+{
+    l->restarted &= l->vaults;
+    if (l->names)
+        qsort((void *)l->name, l->names, sizeof(struct pl_listed *), by_listed);
+    pl_inherited_sort(l);
+    return l->vaults ? PL_OK : listing_failure(l, reg);
+}
+
 pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
 {
     uint64_t open = l->vaults = pl_first_vaults(reg->n);
@@ -349,11 +379,7 @@ pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
     for (unsigned page = 0; open && page < PAGES_MAX; page++)
         PL_TRY(list_pages(&open, reg, l));
     l->vaults &= ~open;
-    l->restarted &= l->vaults;
-    if (l->names)
-        qsort((void *)l->name, l->names, sizeof(struct pl_listed *), by_listed);
-    pl_inherited_sort(l);
-    return l->vaults ? PL_OK : listing_failure(l, reg);
+    return pl_listing_finish(l, reg);
 }
 
 /* ---- Filling --------------------------------------------------------------------------------- */

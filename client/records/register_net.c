@@ -2,6 +2,7 @@
 #include "client/hsm/attempts.h"
 #include "client/hsm/round.h"
 #include "client/hsm/older.h"
+#include "client/hsm/silence.h"
 #include "client/records/application.h"
 #include "client/records/refuted.h"
 #include "client/records/pins.h"
@@ -52,6 +53,16 @@ static pl_err ask_despite_loss(struct pl_asked *x, struct pl_round plain, struct
     return e;
 }
 
+static struct pl_place place_of(const struct pl_register *reg, size_t vault)
+{
+    const struct pl_hsm *hsm = reg->arg;
+    struct pl_place listed = {0};
+    memcpy(listed.vault_id, reg->vault_id[vault], PL_ID_BYTES);
+    snprintf(listed.endpoint, sizeof(listed.endpoint), "%s",
+             pl_anchor_roster(reg->anchor)->m.vaults.v[vault].endpoint);
+    return pl_newest_place(listed, hsm->given_place, hsm->given_places);
+}
+
 static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
 {
     static const char *const paths[] = {[PL_REGISTER_READ] = "/v1/team/records/read",
@@ -60,15 +71,11 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
                                         [PL_REGISTER_ACCEPT] = "/v1/team/records/accept",
                                         [PL_REGISTER_DROP] = "/v1/team/records/drop"};
     struct pl_hsm *hsm = reg->arg;
-    const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
     struct pl_replica *vault PL_CLEANUP(pl_heap_cleanup) = calloc(reg->n + 1, sizeof(*vault));
     struct pl_round_request each[PL_VAULTS_MAX];
     PL_REQUIRE(vault, NO_MEMORY);
     for (size_t i = 0; i < reg->n; i++) {
-        struct pl_place listed = {0};
-        memcpy(listed.vault_id, reg->vault_id[i], PL_ID_BYTES);
-        snprintf(listed.endpoint, sizeof(listed.endpoint), "%s", roster->vaults.v[i].endpoint);
-        vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
+        vault[i].place = place_of(reg, i);
         each[i] = (struct pl_round_request){.body = pl_wr_span(&x->body[i])};
     }
     const bool despite_loss =
@@ -155,6 +162,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .verify = verify,
                                 .recover = pl_register_try_again,
                                 .hints = round_hints,
+                                .recent = hsm->records,
                                 .threads = hsm->borrowed ? 0 : THREADS,
                                 .arg = hsm,
                                 .anchor = anchor,
@@ -166,8 +174,12 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                               "add`, or try it out with `pleiad dev up`");
     memcpy(reg->team, roster->team, sizeof(reg->team));
     memcpy(reg->instance, anchor->id, sizeof(reg->instance));
-    for (; reg->n < roster->m.vaults.n; reg->n++)
+    for (; reg->n < roster->m.vaults.n; reg->n++) {
         memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
+        const struct pl_place place = place_of(reg, reg->n);
+        reg->conditional |= (uint64_t)pl_vault_has_feature(hsm, &place, PL_FEATURE_KNOWN_VALUE)
+                            << reg->n;
+    }
     PL_TRY(pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app)));
     reg->as = pl_acting_now();
     return reg->as ? pl_register_act_as(&reg->by, reg->crypto, reg->as->application) : PL_OK;

@@ -168,6 +168,14 @@ static struct binding binding_of(const uint8_t address[static 32], struct pl_bal
     return b;
 }
 
+void pl_register_offer_known(struct pl_api_record_request *m, const struct pl_register *reg,
+                             size_t vault, struct pl_ballot known)
+{
+    m->has_known_serial = m->has_known_round = known.serial && (reg->conditional >> vault & 1);
+    m->known_serial = known.serial;
+    m->known_round = known.round;
+}
+
 void pl_register_present(struct pl_api_record_request *m, const struct pl_register *reg)
 {
     m->has_policy = reg->as != NULL;

@@ -401,7 +401,7 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     r->renewed_s = now_s;
     r->interleaved |= r->written && b->version != r->written + 1;
     r->written = b->version;
-    return pl_cached_write(r, b);
+    return pl_cached_write_pushed(r, b);
 }
 
 bool pl_sync_is_only_writer(const struct pl_sync *r)
@@ -628,6 +628,7 @@ void pl_sync_close(struct pl_sync **record)
         return;
     if (r->held && !r->failure)
         release(r);
+    pl_sync_remember(r);
     struct pl_sync **link = &innermost;
     while (*link != r)
         link = &(*link)->outer;

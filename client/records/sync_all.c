@@ -108,29 +108,6 @@ static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
     return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
 }
 
-/* What the folder has under a name, without taking its lock. */
-struct glance {
-    bool cached, unsent, has_id;
-};
-
-static struct glance glance_at(struct pass *s, const struct pl_register *reg, const char *name,
-                               const uint8_t *id)
-{
-    struct pl_sync *r = calloc(1, sizeof(*r));
-    if (!r)
-        return (struct glance){.unsent = true};
-    r->reg = *reg;
-    r->cache = s->cache;
-    snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
-    pl_cached_read(r);
-    const struct glance g = {r->cached.exists, pl_sync_is_unsent(r),
-                             id && memcmp(id, r->cached.id, PL_VALUE_ID) == 0};
-    pl_bundle_free(&r->cached.bundle);
-    pl_wipe(&r->reg, sizeof(r->reg));
-    free(r);
-    return g;
-}
-
 /* There may be very many secrets, and using one needs no file. */
 static bool gets_files(const struct pass *s, const char *name)
 {
@@ -148,7 +125,7 @@ static void take_agreed(void *arg, struct pl_cell *cell)
         s->order->entry(s->order->arg, cell);
     if (!gets_files(s, cell->name))
         return;
-    const struct glance g = glance_at(s, &s->reg, cell->name, cell->value.id);
+    const struct pl_glance g = pl_cache_glance(&s->cache, &s->reg, cell->name, cell->value.id);
     if (g.has_id || g.unsent || cell->value.removed || open_name(&r, s, cell->name) != PL_OK ||
         r->depth > 1)
         return;
@@ -184,7 +161,7 @@ static pl_err sync_name(struct pass *s, const struct pl_register *reg, const cha
     if (!gets_files(s, name))
         return PL_OK;
     const struct pl_listed *listed = pl_listing_find(&s->listing, name);
-    const struct glance g = glance_at(s, reg, name, listed ? listed->id : NULL);
+    const struct pl_glance g = pl_cache_glance(&s->cache, reg, name, listed ? listed->id : NULL);
     const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
                                 : g.cached && s->listing.restarted == s->listing.vaults;
     if (!differs && !g.unsent && !has_doubtful_pins(s, listed))

@@ -209,7 +209,7 @@ void pl_cached_read(struct pl_sync *r)
     memset(c, 0, sizeof(*c));
 }
 
-pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
+static pl_err write_cached(struct pl_sync *r, const struct pl_bundle *b, enum pl_file_how how)
 {
     static const uint8_t no_id[PL_VALUE_ID] = {1}; /* zeros are the mark's */
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CACHED_BYTES);
@@ -221,14 +221,23 @@ pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
     pl_wr_u8(&text, r->cell.committed && !r->overruled);
     write_bundle(&text, b, true);
     PL_TRY(pl_wr_end(&text));
-    const pl_err e = pl_bundle_has_key(b)
-                         ? pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE)
-                         : pl_remove_file(path);
+    const pl_err e = pl_bundle_has_key(b) ? pl_file_write(path, pl_wr_span(&text), 0600, how)
+                                          : pl_remove_file(path);
     PL_TRY(pl_hsm_explain(e, "%s", path));
     pl_bundle_free(&r->cached.bundle);
     memset(&r->cached, 0, sizeof(r->cached));
     pl_cached_read(r);
     return PL_OK;
+}
+
+pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
+{
+    return write_cached(r, b, PL_FILE_REPLACE);
+}
+
+pl_err pl_cached_write_pushed(struct pl_sync *r, const struct pl_bundle *b)
+{
+    return write_cached(r, b, *r->cache.descriptor ? PL_FILE_REPLACE : PL_FILE_REPLACE_CACHED);
 }
 
 pl_err pl_sync_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r, const char *suffix)

@@ -65,6 +65,8 @@ PL_CHECKED pl_err pl_sync_path(char out[static PL_HSM_PATH_SIZE], const struct p
 void pl_cached_read(struct pl_sync *r);
 /* Makes r->cached this bundle and the cell's value. Without a descriptor, the file is removed. */
 PL_CHECKED pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b);
+/* The same after a push. A power cut may undo it, as if the program had died before this step. */
+PL_CHECKED pl_err pl_cached_write_pushed(struct pl_sync *r, const struct pl_bundle *b);
 PL_CHECKED pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r);
 /* Replaces the files `local` by `next`. Contents that no record has had, and a descriptor that is
  * removed or with `other_key` replaced, stay as NAME.SUFFIX.kept-DIGEST. */
@@ -107,6 +109,18 @@ bool pl_sync_needs_pins(const struct pl_sync *r);
 struct pl_span pl_sync_wanted_state(const struct pl_sync *r);
 /* DESCRIPTOR_BUSY, explained. */
 PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
+
+/* ---- sync_unchanged.c ------------------------------------------------------------------------ */
+
+/* What the folder has under a name, without taking its lock. `id` may be NULL. */
+struct pl_glance {
+    bool cached, unsent, has_id;
+};
+struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
+                                 const char *name, const uint8_t *id);
+/* Before the record is closed: notes its outline for pl_hsm_check_record(), if the files follow its
+ * newest value. */
+void pl_sync_remember(const struct pl_sync *r);
 
 /* ---- sync_pull.c ----------------------------------------------------------------------------- */
 

@@ -6,6 +6,7 @@
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
 #include "private/aftermath.h"
+#include "private/records.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -138,6 +139,9 @@ pl_err pl_hsm_sync(struct pl_hsm *hsm, const char *name)
         return pl_sync_folder(hsm, NULL);
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    if (pl_hsm_check_record(hsm, name, NULL, NULL) == PL_RECORD_UNCHANGED)
+        return PL_OK;
+    pl_hsm_enter();
     PL_TRY(open_named(&r, hsm, name));
     return sync_record(r);
 }

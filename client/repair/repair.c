@@ -8,6 +8,7 @@
 #include "client/inventory/lost.h"
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
+#include "client/repair/settled.h"
 #include "client/split.h"
 #include "client/team/team.h"
 #include "client/vault_list/team.h"
@@ -388,6 +389,8 @@ static pl_err repair_key(struct job *j, const char *key)
                                            .arg = j,
                                            .dry_run = dry_run};
     bool exists, removed;
+    if (pl_item_is_settled(&j->repair->run, j->repair->inventory, j->item))
+        return PL_OK;
     PL_TRY(finish_creation(&exists, j, key));
     if (!exists)
         return PL_OK;

@@ -49,11 +49,20 @@ static uint64_t round_of(struct pl_ballot promised, const struct pl_register_cal
     return promised.serial == call->by.serial ? promised.round : 0;
 }
 
+/* A vault accepts one value for each ballot, and only an accept changes what is pinned. */
+static bool is_known(const struct cell *c, const struct pl_register_call *call)
+{
+    const struct pl_api_record_request *m = &call->m;
+    const struct pl_ballot known = {m->known_serial, m->known_round};
+    return call->op == PL_REGISTER_READ && m->has_known_serial && c->guarded == m->has_id &&
+           !pl_span_zero(PL_ARR(c->address)) && pl_ballot_compare(c->accepted, known) == 0;
+}
+
 /* Sets only the length of slot->value, since `values` may still move. */
 static void show(struct pl_api_record_slot *slot, struct pl_register_answer *out,
                  const struct cell *c, const struct pl_register_call *call)
 {
-    const bool with_value = call->op <= PL_REGISTER_PREPARE && c->value.n;
+    const bool with_value = call->op <= PL_REGISTER_PREPARE && c->value.n && !is_known(c, call);
     *slot = (struct pl_api_record_slot){.admin = c->by_admin,
                                         .claim = c->claim,
                                         .has_guarded = c->guarded,
@@ -81,7 +90,8 @@ static void show_cell(struct pl_register_answer *out, const struct pl_vault *v,
         return;
     const struct record *copy = pl_pinned_copy(v, c, call->now);
     const bool live = copy != NULL;
-    const struct pl_span value = live ? pl_cell_older_value(c) : (struct pl_span){0};
+    const struct pl_span value =
+        live && !is_known(c, call) ? pl_cell_older_value(c) : (struct pl_span){0};
     *pin = (struct pl_api_record_pin){.has_handle = live,
                                       .lifted.n = c->pin.lifted.n,
                                       .round = c->pin.ballot.round,

@@ -186,7 +186,9 @@ static bool has_room(const struct agent_client *c)
         local += other->has_place && other->socket != AGENT_TCP;
         same += other->has_place && share_a_limit(c, other);
     }
-    return same < AGENT_USER_CLIENTS_MAX && (c->socket == AGENT_TCP || local < AGENT_CLIENTS_MAX);
+    if (c->socket == AGENT_TCP)
+        return same < AGENT_TCP_CLIENTS_MAX;
+    return same < AGENT_USER_CLIENTS_MAX && local < AGENT_CLIENTS_MAX;
 }
 
 /* A local connection takes its place now, and a TCP connection when it has authenticated. An HTTP
@@ -194,8 +196,8 @@ static bool has_room(const struct agent_client *c)
  * TCP slots outnumber the places, so that a probe has time for its handshake under any load. */
 static bool enrol(struct agent_client *c)
 {
-    static struct pl_slots tcp_slots = PL_SLOTS((size_t)2 * AGENT_USER_CLIENTS_MAX);
-    static struct pl_slots surplus_slots = PL_SLOTS(AGENT_USER_CLIENTS_MAX);
+    static struct pl_slots tcp_slots = PL_SLOTS(AGENT_TCP_CLIENTS_MAX + AGENT_SPARE_SLOTS);
+    static struct pl_slots surplus_slots = PL_SLOTS(AGENT_SPARE_SLOTS);
     pthread_mutex_lock(&lock);
     c->has_place = c->socket != AGENT_TCP && has_room(c);
     if (!c->has_place && c->socket >= AGENT_TRANSIT)

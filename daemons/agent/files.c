@@ -2,6 +2,7 @@
 #include "daemons/agent/internal.h"
 #include "pleiad/access.h"
 #include "private/deletions.h"
+#include "private/records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -75,11 +76,28 @@ static bool is_older(const struct agent_key *key, int64_t age_ms)
     return !key->synced_ms || pl_clock_mono_ms() >= key->synced_ms + age_ms;
 }
 
+/* `synced` is the outcome of reading the record. Requests take turns, so that what one has read of
+ * the wanted state does not replace what another has read later. */
+static void catch_up(const struct agent_client *c, struct agent_key *key, pl_err synced)
+{
+    struct agent_name_lock turn PL_CLEANUP(agent_name_unlock) = {.name = key->name,
+                                                                 .purpose = AGENT_CATCHING_UP};
+    uint32_t oldest = 0;
+    agent_name_lock(&turn);
+    agent_log_failure(c, "sync", key->name, synced);
+    if (synced == PL_OK) {
+        agent_log_failure(c, "catch-up", key->name,
+                          agent_sdk(pl_hsm_key_catch_up(key->handle, &oldest)));
+        key->oldest = oldest;
+    }
+    key->restrictions_due_ms = 0;
+    agent_detail_clear();
+}
+
 /* One request reads the record. The others wait for it only if the key has been idle, so that a
  * silent vault does not hold up a busy key. */
 void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key)
 {
-    uint32_t oldest = 0;
     if (!is_older(key, SYNC_MS))
         return;
     if (atomic_exchange(&key->syncing, true)) {
@@ -89,16 +107,27 @@ void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key
     }
     if (!is_older(key, STALE_MS))
         key->synced_ms = INT64_MAX - STALE_MS;
-    const pl_err e = agent_key_sync(key->name);
-    agent_log_failure(c, "sync", key->name, e);
-    if (e == PL_OK) {
-        agent_log_failure(c, "catch-up", key->name,
-                          agent_sdk(pl_hsm_key_catch_up(key->handle, &oldest)));
-        key->oldest = oldest;
-    }
+    catch_up(c, key, agent_key_sync(key->name));
     key->synced_ms = pl_clock_mono_ms();
     key->syncing = false;
-    agent_detail_clear();
+}
+
+/* A use may wait for approvals, so no other request waits for this one. */
+void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
+                           void (*use)(void *arg), void *arg)
+{
+    const int64_t began_ms = pl_clock_mono_ms();
+    const enum pl_record_check check =
+        is_older(key, STALE_MS) && !key->syncing
+            ? pl_hsm_check_record(key->session->hsm, key->name, use, arg)
+            : PL_RECORD_UNCHECKED;
+    if (check == PL_RECORD_UNCHECKED) {
+        agent_key_sync_when_due(c, key);
+        return;
+    }
+    catch_up(c, key, check == PL_RECORD_CHANGED ? agent_key_sync(key->name) : PL_OK);
+    if (key->synced_ms < began_ms)
+        key->synced_ms = began_ms;
 }
 
 pl_err agent_key_fetch(const struct agent *agent, const char *name)

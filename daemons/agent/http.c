@@ -317,7 +317,7 @@ static struct MHD_Daemon *start_server(struct agent *agent, bool secure)
     return MHD_start_daemon(flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, agent, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL,
                             MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL,
-                            MHD_OPTION_CONNECTION_LIMIT, 2U * AGENT_CLIENTS_MAX,
+                            MHD_OPTION_CONNECTION_LIMIT, 2U * AGENT_TCP_CLIENTS_MAX,
                             MHD_OPTION_THREAD_STACK_SIZE, (size_t)AGENT_STACK_BYTES,
                             MHD_OPTION_ARRAY, secure ? options : options + 2, MHD_OPTION_END);
 }

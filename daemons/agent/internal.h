@@ -20,9 +20,12 @@
 #include <sys/stat.h>
 
 enum {
-    AGENT_CLIENTS_MAX = 2048,
-    AGENT_USER_CLIENTS_MAX = 512, /* of one user, and of all TCP clients together */
-    AGENT_USER_WAITING_MAX = 128, /* of those, how many may wait for approvals */
+    AGENT_CLIENTS_MAX = 2048,     /* local ones */
+    AGENT_USER_CLIENTS_MAX = 512, /* of those, how many may be of one user */
+    AGENT_TCP_CLIENTS_MAX = 4096,
+    AGENT_SPARE_SLOTS = 512, /* for HTTP connections beyond each of those limits */
+    AGENT_OPEN_KEYS_MAX = 16384,
+    AGENT_USER_WAITING_MAX = 128, /* requests of one user that wait for approvals */
     AGENT_STACK_BYTES = 1 << 20,
     AGENT_TOKEN_MIN = 16,
     AGENT_TOKEN_MAX = 256,
@@ -260,11 +263,14 @@ struct agent_key {
  * allowed. */
 struct agent_name_lock {
     const char *name;
-    enum { AGENT_CONFIGURING = 1, AGENT_CREATING } purpose;
+    enum { AGENT_CONFIGURING = 1, AGENT_CREATING, AGENT_OPENING, AGENT_CATCHING_UP } purpose;
     bool held;
+    uint64_t turn; /* tells one leader from the next */
     struct agent_name_lock *next;
 };
 void agent_name_lock(struct agent_name_lock *l);
+/* Takes it if it is free. Otherwise waits until its holder is done, and does not take it. */
+void agent_name_lead_or_follow(struct agent_name_lock *l);
 void agent_name_unlock(struct agent_name_lock *l);
 
 struct agent_keys {
@@ -440,6 +446,10 @@ PL_CHECKED pl_err agent_key_sync(const char *name);
 /* The same for a key in use, every few seconds, which also catches up its copies. A failure is only
  * logged. */
 void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key);
+/* The same, but if the key has been idle, `use` may run during the check of its record. The caller
+ * must withhold what that has produced unless the key's settings turn out to be unchanged. */
+void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
+                           void (*use)(void *arg), void *arg);
 /* Fetches a team's key that the folder lacks. It is no error if there is none. */
 PL_CHECKED pl_err agent_key_fetch(const struct agent *agent, const char *name);
 bool agent_key_exists(const struct agent *agent, const char *name);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <sys/stat.h>
 
 enum {
@@ -25,10 +26,13 @@ struct cached_key {
     bool closed;             /* by a reload */
     uint32_t newest_version; /* that its handle had seen by then */
     uint64_t denied_at;      /* its stamp when the vaults refused to open it, or 0 */
+    TAILQ_ENTRY(cached_key) by_use;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the tree and its entries */
 static void *tree;
+static TAILQ_HEAD(, cached_key) by_use = TAILQ_HEAD_INITIALIZER(by_use); /* the oldest first */
+static size_t cached_keys;
 
 static int by_name(const void *a, const void *b) { return strcmp(a, b); }
 
@@ -66,6 +70,8 @@ void agent_keys_forget(bool all)
     if (all) {
         tdestroy(tree, free_entry);
         tree = NULL;
+        TAILQ_INIT(&by_use);
+        cached_keys = 0;
     }
     pthread_mutex_unlock(&lock);
 }
@@ -92,6 +98,10 @@ static bool recall(struct agent_key **out, const char *name, const struct stat *
     *out = found ? entry->key : NULL;
     if (*out)
         (*out)->references++;
+    if (found) {
+        TAILQ_REMOVE(&by_use, entry, by_use);
+        TAILQ_INSERT_TAIL(&by_use, entry, by_use);
+    }
     pthread_mutex_unlock(&lock);
     return found;
 }
@@ -118,6 +128,25 @@ json_t *agent_key_identity(const struct agent_key *key)
     json_auto_t *descriptor = descriptor_of(key->handle);
     const json_t *vault = json_array_get(json_object_get(descriptor, "vaults"), 0);
     return json_incref(json_object_get(vault, "handle"));
+}
+
+/* Under the lock: notes that `entry` has come into the tree, in place of `replaced` unless that is
+ * the same. Returns an entry that has left the tree to make room, or NULL. */
+static struct cached_key *admit(struct cached_key *entry, struct cached_key *replaced)
+{
+    TAILQ_INSERT_TAIL(&by_use, entry, by_use);
+    if (replaced != entry) {
+        TAILQ_REMOVE(&by_use, replaced, by_use);
+        return NULL;
+    }
+    if (cached_keys < AGENT_OPEN_KEYS_MAX) {
+        cached_keys++;
+        return NULL;
+    }
+    struct cached_key *oldest = TAILQ_FIRST(&by_use);
+    TAILQ_REMOVE(&by_use, oldest, by_use);
+    tdelete(oldest, &tree, by_name);
+    return oldest;
 }
 
 /* Without memory the key is not remembered, and is opened again for the next request. */
@@ -150,9 +179,12 @@ static void remember(const char *name, struct agent_key *key, const struct stat 
         pl_hsm_key_saw_version(key->handle, surplus->key
                                                 ? pl_hsm_key_newest_version(surplus->key->handle)
                                                 : surplus->newest_version);
+    struct cached_key *evicted = node ? admit(entry, surplus) : NULL;
     pthread_mutex_unlock(&lock);
     if (!node || surplus != entry)
         free_entry(surplus);
+    if (evicted)
+        free_entry(evicted);
 }
 
 /* Leaves *out NULL for a type that the agent does not serve. */
@@ -213,9 +245,12 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
 {
     char path[PL_HSM_PATH_SIZE];
     struct stat file;
+    struct agent_name_lock opening PL_CLEANUP(agent_name_unlock) = {.name = name,
+                                                                    .purpose = AGENT_OPENING};
     bool named = false;
     if (recall(out, name, NULL))
         return PL_OK;
+    agent_name_lead_or_follow(&opening);
     PL_TRY(agent_key_fetch(agent, name));
     /* Only names count: a client must not choose a file. */
     const pl_err found = pl_hsm_folder_find(path, &named, agent->config->hsm.folder, name);
@@ -404,22 +439,43 @@ void agent_keys_free(struct agent_keys *keys)
 static pthread_cond_t name_unlocked = PTHREAD_COND_INITIALIZER;
 static struct agent_name_lock *locked_names; /* under `lock` */
 
-static bool is_locked(const struct agent_name_lock *wanted)
+static const struct agent_name_lock *find_holder(const struct agent_name_lock *wanted)
 {
     for (const struct agent_name_lock *l = locked_names; l; l = l->next)
         if (l->purpose == wanted->purpose && strcmp(l->name, wanted->name) == 0)
-            return true;
-    return false;
+            return l;
+    return NULL;
+}
+
+static void take_name(struct agent_name_lock *l)
+{
+    l->next = locked_names;
+    l->held = true;
+    locked_names = l;
 }
 
 void agent_name_lock(struct agent_name_lock *l)
 {
     pthread_mutex_lock(&lock);
-    while (is_locked(l))
+    while (find_holder(l))
         pthread_cond_wait(&name_unlocked, &lock);
-    l->next = locked_names;
-    l->held = true;
-    locked_names = l;
+    take_name(l);
+    pthread_mutex_unlock(&lock);
+}
+
+/* If the holder fails, its followers all try at once instead of each waiting for the one before. */
+void agent_name_lead_or_follow(struct agent_name_lock *l)
+{
+    static uint64_t leaders;
+    pthread_mutex_lock(&lock);
+    const struct agent_name_lock *holder = find_holder(l);
+    l->turn = holder ? holder->turn : ++leaders;
+    if (!holder)
+        take_name(l);
+    while (holder && holder->turn == l->turn) {
+        pthread_cond_wait(&name_unlocked, &lock);
+        holder = find_holder(l);
+    }
     pthread_mutex_unlock(&lock);
 }
 

@@ -157,6 +157,9 @@ PL_CHECKED pl_err transit_settings_read(struct transit_exchange *x);
 PL_CHECKED pl_err transit_settings_write(struct transit_exchange *x);
 /* Opens the request's key and reads its settings. Put *out in any case. */
 PL_CHECKED pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x);
+/* The first and the last step of that, without the check of the key's record between them. */
+PL_CHECKED pl_err transit_key_find(struct agent_key **out, const struct transit_exchange *x);
+PL_CHECKED pl_err transit_settings_open(struct transit_exchange *x, const struct agent_key *key);
 /* Its members are `created`, and `blob` or `key`. NULL for a version that Vault did not hand over.
  */
 const json_t *transit_older_version(const struct transit_settings *s, uint32_t version);
@@ -304,6 +307,9 @@ PL_CHECKED pl_err transit_hash(struct transit_exchange *x);
 PL_CHECKED pl_err transit_describe_changed(struct transit_exchange *x, struct agent_key *key);
 PL_CHECKED pl_err transit_type_find(const struct pl_type_row **out, const char *wanted);
 PL_CHECKED pl_err transit_use(struct transit_exchange *x);
+/* The same with an open key, under the settings that have been read. It empties the request's body.
+ */
+PL_CHECKED pl_err transit_use_key(struct transit_exchange *x, struct agent_key *key);
 /* Opens the request's key, after creating it as the body says if it does not exist. */
 PL_CHECKED pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x);
 /* A JSON string of the bytes in base64, after "vault:vN:" unless the version is 0. */

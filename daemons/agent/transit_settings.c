@@ -113,19 +113,30 @@ static pl_err check_complete(const struct transit_exchange *x, const struct agen
     return PL_OK;
 }
 
-pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
+pl_err transit_key_find(struct agent_key **out, const struct transit_exchange *x)
 {
     PL_TRY(agent_key_get(out, x->client, x->request.name));
     if (!(*out)->type->transit)
         return TRANSIT_INVALID("Transit has no keys of type %s", (*out)->type->word);
-    agent_key_sync_when_due(x->client, *out);
+    return PL_OK;
+}
+
+pl_err transit_settings_open(struct transit_exchange *x, const struct agent_key *key)
+{
     PL_TRY(transit_settings_read(x));
-    if (check_complete(x, *out) != PL_OK && agent_key_sync(x->request.name) == PL_OK)
+    if (check_complete(x, key) != PL_OK && agent_key_sync(x->request.name) == PL_OK)
         PL_TRY(transit_settings_read(x));
     agent_detail_clear();
-    if ((*out)->prior_versions) /* the numbers stay right even if the file has been emptied */
-        x->settings.older = (*out)->prior_versions;
-    return check_complete(x, *out);
+    if (key->prior_versions) /* the numbers stay right even if the file has been emptied */
+        x->settings.older = key->prior_versions;
+    return check_complete(x, key);
+}
+
+pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
+{
+    PL_TRY(transit_key_find(out, x));
+    agent_key_sync_when_due(x->client, *out);
+    return transit_settings_open(x, *out);
 }
 
 /* ---- Scheduled rotation ---------------------------------------------------------------------- */

@@ -457,15 +457,9 @@ static pl_err note_ignored(struct transit_exchange *x, const struct pl_type_row 
     return PL_OK;
 }
 
-pl_err transit_use(struct transit_exchange *x)
+pl_err transit_use_key(struct transit_exchange *x, struct agent_key *key)
 {
-    struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
     struct transit_items items PL_CLEANUP(transit_items_free) = {0};
-    pl_err e = transit_key_open(&key, x);
-    /* As in Vault, encrypting creates a missing key for a caller who may create it. */
-    if (agent_status(e) == PL_AGENT_NO_KEY && x->request.op == TRANSIT_ENCRYPT)
-        e = transit_key_ensure(&key, x);
-    PL_TRY(e);
     const bool hmac = transit_hmac_is_wanted(x);
     PL_TRY(hmac ? transit_hmac_check_state(key) : PL_OK);
     const struct pl_type_row *type = hmac ? pl_type_row(PL_KEY_HMAC_SHA256) : key->type;

@@ -3,6 +3,7 @@
  */
 #include "fuzz.h"
 
+#include "client/records/kept_slots.h"
 #include "client/records/kv_label.h"
 #include "client/records/retirement.h"
 #include "client/records/template.h"
@@ -36,6 +37,20 @@ static void read_change(struct pl_crypto *c, struct pl_span bytes)
                *label.path);
 }
 
+/* The slots that a folder keeps of a listing. */
+static void read_kept(struct pl_span bytes)
+{
+    enum { VAULTS = 2 };
+    struct pl_kept_slots kept PL_CLEANUP(pl_kept_slots_free) = {0};
+    struct pl_kept_slots again PL_CLEANUP(pl_kept_slots_free) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(bytes.n);
+    if (pl_kept_slots_read(&kept, bytes, VAULTS) != PL_OK)
+        return;
+    FUZZ_CHECK(pl_kept_slots_write(&text, &kept, VAULTS) == PL_OK);
+    FUZZ_CHECK(pl_kept_slots_read(&again, pl_wr_span(&text), VAULTS) == PL_OK);
+    FUZZ_CHECK(memcmp(kept.cursor, again.cursor, sizeof(kept.cursor)) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_crypto *c;
@@ -46,6 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > PL_LIMIT_RECORD_BYTES)
         return 0;
     read_change(c, pl_span(data, size));
+    read_kept(pl_span(data, size));
     FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
     struct pl_tracked tracked;
     struct pl_template_memo memo;

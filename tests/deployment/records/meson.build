@@ -56,3 +56,9 @@ foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'mo
   test('literal_builds_' + part, simulated, args: [files('literal_builds.py'), part], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)
 endforeach
+test('records_recent', executable('test_records_recent', 'test_recent.c', kwargs: records_args), suite: 'unit',
+  protocol: 'tap')
+foreach part, tier : {'listing': ['long'], 'idle_keys': [], 'commands': []}
+  test('records_unchanged_' + part, simulated, args: [files('unchanged.py'), part], env: reference_env,
+    suite: ['e2e', 'plain'] + tier, depends: reference_programs, protocol: 'tap', timeout: 600)
+endforeach

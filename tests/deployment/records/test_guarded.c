@@ -414,4 +414,45 @@ TEST(a_prepare_confirms_the_roster_only_for_its_own_accept)
     end();
 }
 
+static size_t values_sent;
+
+static void count_values(size_t vault, struct pl_api_record_page *page)
+{
+    (void)vault;
+    values_sent += page->slots.n && page->slots.v->has_value;
+}
+
+static bool reads_with(const char *text, bool values)
+{
+    values_sent = 0;
+    return reads(text) && (values_sent > 0) == values;
+}
+
+TEST(a_reader_gets_a_large_value_again_only_after_it_has_changed)
+{
+    char text[2048] = "";
+    memset(text, 'a', sizeof(text) - 1);
+    begin();
+    user.recent = pl_recent_new(1 << 20);
+    user.conditional = ALL;
+    world.tamper = count_values;
+    CHECK_OK(put(text));
+    CHECK(reads_with(text, true) && reads_with(text, false));
+    only_up(ALL & ~1U);
+    text[0] = 'b';
+    CHECK_OK(put(text));
+    only_up(ALL & ~8U); /* the first vault still has the known value */
+    CHECK(reads_with(text, true));
+    only_up(ALL);
+    CHECK_OK(pl_guarded_copy(&admin, &cell));
+    CHECK(reads_with(text, true) && reads_with(text, false));
+    user.conditional = 0; /* vaults of an earlier release */
+    CHECK(reads_with(text, true));
+    user.conditional = ALL;
+    CHECK_OK(put(""));
+    CHECK(reads("") && cell.value.removed);
+    pl_recent_free(user.recent);
+    end();
+}
+
 TEST_MAIN()

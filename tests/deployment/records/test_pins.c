@@ -219,4 +219,68 @@ TEST(a_name_stays_with_the_readers_last_split_in_random_histories)
     }
 }
 
+static size_t values_sent;
+
+static void count_values(size_t vault, struct pl_api_record_page *page)
+{
+    (void)vault;
+    for (size_t i = 0; i < page->slots.n; i++)
+        values_sent += page->slots.v[i].has_value ||
+                       (page->slots.v[i].pin.n && page->slots.v[i].pin.v->has_value);
+}
+
+static bool is_unchanged(const struct pl_outline *known)
+{
+    bool same = false;
+    return pl_register_compare(&same, &ben, "db", known, (struct pl_meanwhile){0}) == PL_OK && same;
+}
+
+static void end_pins(size_t vault, struct pl_api_record_page *page)
+{
+    if (vault == 0)
+        ((struct pl_api_record_pin *)(uintptr_t)page->slots.v->pin.v)->has_handle = false;
+}
+
+static void make_pending(size_t vault, struct pl_api_record_page *page)
+{
+    page->pending = vault == 0;
+}
+
+TEST(an_unchanged_record_is_confirmed_without_its_values)
+{
+    begin();
+    ben.conditional = ALL;
+    CHECK_OK(put(&ben, ALL));
+    const struct pl_outline written = cell.outline;
+    CHECK_OK(put(&cy, ALL)); /* the pins keep Ben's value */
+    CHECK(!is_unchanged(&written));
+    CHECK_OK(pl_register_read(&ben, &cell));
+    world.tamper = count_values;
+    values_sent = 0;
+    CHECK(is_unchanged(&cell.outline) && values_sent == 0);
+    ben.conditional = 0; /* vaults of an earlier release */
+    CHECK(is_unchanged(&cell.outline) && values_sent == N);
+    world.tamper = end_pins;
+    CHECK(!is_unchanged(&cell.outline));
+    end();
+}
+
+TEST(an_outline_covers_only_what_the_vaults_have_shown)
+{
+    begin();
+    ben.conditional = ALL;
+    CHECK_OK(put(&ben, ALL));
+    CHECK(is_unchanged(&cell.outline));
+    set_down(1);
+    CHECK(!is_unchanged(&cell.outline));
+    CHECK_OK(pl_register_read(&ben, &cell));
+    CHECK(is_unchanged(&cell.outline));
+    set_down(0);
+    CHECK(!is_unchanged(&cell.outline));
+    world.tamper = make_pending;
+    CHECK_OK(pl_register_read(&ben, &cell));
+    CHECK(!is_unchanged(&cell.outline));
+    end();
+}
+
 TEST_MAIN()

@@ -12,10 +12,11 @@ from harness.agents import WAIT_S, UnixHTTP, is_closed, isolate, skip
 from harness.certificates import certify
 from harness.seccomp import fail_call
 
-LIMIT = 512
+UNIX_LIMIT, TCP_LIMIT, SPARE = 512, 4096, 512
+AT_ONCE = 512
 
 
-def overload(name, connect, token):
+def overload(name, limit, connect, token):
     def send(connection, plaintext='aGk='):
         connection.request('PUT', '/v1/transit/encrypt/orders', f'{{"plaintext": "{plaintext}"}}',
                            {'X-Vault-Token': token})
@@ -30,8 +31,11 @@ def overload(name, connect, token):
         connection.request('GET', '/v1/sys/' + name, headers=headers)
         return receive(connection).status
 
-    held = [send(connect()) for _ in range(LIMIT)]
-    ok(f'{name}: {LIMIT} requests at once are served', {receive(c).status for c in held} == {200})
+    held, statuses = [], set()
+    while len(held) < limit:
+        held += [send(connect()) for _ in range(AT_ONCE)]
+        statuses |= {receive(c).status for c in held[-AT_ONCE:]}
+    ok(f'{name}: {limit} connections are served, {AT_ONCE} requests at once', statuses == {200})
     refused = [receive(send(connect(), 'AAAA' * size)) for size in (1, 200000)]
     ok(f'{name}: a further connection gets 503, also for a large body, and is closed',
        all(r.status == 503 and r.will_close and r.getheader('Retry-After') for r in refused))
@@ -39,7 +43,7 @@ def overload(name, connect, token):
        {probe(connect(), path, **headers) for path in ('init', 'health')
         for headers in ({}, {'X-Vault-Token': token})} == {200})
     ok(f'{name}: other paths below sys are not', probe(connect(), 'mounts', **{'X-Vault-Token': token}) == 503)
-    idle = [connect() for _ in range(2 * LIMIT)]
+    idle = [connect() for _ in range(2 * SPARE)]
     ok(f'{name}: surplus connections displace each other', is_closed(idle[0].sock))
     ok(f'{name}: the earlier ones still work', receive(send(held[0])).status == 200)
     # Connections are accepted in order, so after this response no idle one can still take a free place.
@@ -89,8 +93,8 @@ def test():
     team = Reference()
     team.does('agent1', 'key', 'create', '--name', 'orders', '--type', 'aes256_gcm', '--policy', policy('transit'))
     agent = team.agent('agent1', '--listen', '127.0.0.1:0', '--client-timeout', '600')
-    overload('Unix socket', lambda: UnixHTTP(agent.dir + '/transit.sock'), 'unused')
-    overload('TCP', over_tcp, read(agent.dir + '/token').strip())
+    overload('Unix socket', UNIX_LIMIT, lambda: UnixHTTP(agent.dir + '/transit.sock'), 'unused')
+    overload('TCP', TCP_LIMIT, over_tcp, read(agent.dir + '/token').strip())
     ok('the agent ends cleanly', agent.stop())
     if isolated:
         both_families(team)

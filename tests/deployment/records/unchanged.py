@@ -1,0 +1,220 @@
+#!/usr/bin/python3
+"""Programs fetch only what has changed, and give the same results as if they had fetched everything."""
+import collections
+import concurrent.futures
+import contextlib
+import fnmatch
+import json
+import os
+import sys
+import time
+
+from harness.constellation import holders, replace, stop, vaults
+from harness.reference import Reference, b64, end, ok, path, play, read, said, skip, write
+from harness.simulator_control import IS_SIMULATED
+
+IDLE_S = 6
+KEPT = '.plain', '.guarded'
+LIST, READ = 'send:*:POST:/v1/team/records/list', 'send:*:POST:/v1/team/records/read'
+TEXT = b64(b'text')
+
+
+class Points:
+    """The requests and syncs of the processes that have `env`. Only the simulator records them."""
+
+    def __init__(self, name):
+        self.file = path(write(name + '.points', ''))
+        self.env = {'SIMULATION_POINTS': self.file}
+
+    def reset(self):
+        write(self.file, '')
+
+    def count(self, pattern):
+        return len(fnmatch.filter(read(self.file).splitlines(), pattern))
+
+    def check(self, name, holds):
+        if IS_SIMULATED:
+            ok(name, holds(self.count), dict(collections.Counter(read(self.file).splitlines()).most_common(8)))
+        else:
+            skip(name, 'counting requests needs the simulator')
+
+
+def counted_agent(team, who):
+    points = Points(who)
+    return team.agent(who, env={**os.environ, **points.env}), points
+
+
+def run_counted(team, who, *args, **more):
+    points = Points(team.new_name('command'))
+    team.does(who, *args, env=points.env, **more)
+    return points
+
+
+def put_secret(agent, name, size=8):
+    status, response = agent.http('POST', '/v1/secret/data/' + name, json.dumps({'data': {'v': 'x' * size}}))
+    assert status == 200, response
+
+
+def create(agent, name, **more):
+    status, response = agent.put('keys/' + name, **more)
+    assert status == 200, response
+
+
+# ---- Listings ----
+
+def kept_file(team, who, name):
+    return f'{team.folder(who)}/keys/.records/{name}'
+
+
+@contextlib.contextmanager
+def without_kept(team, who):
+    files = list(filter(os.path.exists, (kept_file(team, who, name) for name in KEPT)))
+    assert files, who + ' has kept no listing'
+    for file in files:
+        os.rename(file, file + '.aside')
+    yield
+    for file in files:
+        os.rename(file + '.aside', file)
+
+
+def items(status):
+    return status['items'], status['keys'], status['secrets'], status['unaccounted']
+
+
+def findings(team):
+    """The status without its times, and the secrets' names."""
+    status = team.status('ann')
+    return (items(status), status['status'], sorted(piece['command'] for piece in status['advice']),
+            said(team.at('agent2', 'kv', 'list', 'secret/')))
+
+
+def agrees(team, event):
+    continued = findings(team)
+    with without_kept(team, 'ann'), without_kept(team, 'agent2'):
+        whole = findings(team)
+    ok(f'{event}, a continued listing shows what a whole one does', continued == whole, continued, whole)
+    return json.dumps(continued)
+
+
+def listing(team):
+    agent = team.agent('agent1')
+    for number in range(70):  # more than a page
+        put_secret(agent, f'many/{number}', 4000)
+    for name in 'kept', 'deleted':
+        create(agent, name, type='ecdsa-p256')
+    first, second = (run_counted(team, 'ann', 'status') for _ in range(2))
+    second.check('a repeated status needs fewer pages', lambda count: count(LIST) < first.count(LIST))
+    ok("the folder does not keep the secrets' values", os.path.getsize(kept_file(team, 'ann', '.guarded')) < 70 * 1000)
+    agent.http('POST', '/v1/secret/metadata/many/1', json.dumps({'custom_metadata': {str(i): 'x' * 500 for i in range(20)}}))
+    size = os.path.getsize(kept_file(team, 'ann', '.guarded'))
+    agrees(team, 'after a change of metadata')
+    ok('nor their metadata', os.path.getsize(kept_file(team, 'ann', '.guarded')) < size + 1000)
+
+    put_secret(agent, 'new')
+    agent.http('DELETE', '/v1/secret/metadata/many/0')
+    agent.put('keys/kept/rotate')
+    shown = agrees(team, 'after a write, a removal and a rotation')
+    ok('and it has those changes', 'secret/new' in shown and '"secret/many/0"' not in shown, shown)
+
+    old = write('deleted.key', read(team.folder('agent1') + '/keys/deleted.key'))
+    agent.put('keys/deleted/config', deletion_allowed=True)
+    ok('the agent deletes a key', agent.http('DELETE', '/v1/transit/keys/deleted')[0] == 204)
+    agrees(team, 'after a deletion')
+    revived = '--descriptor', './' + old
+    team.does('ann', 'key', 'restore', *revived, *team.approval('ann', 'key', 'restore', *revived))
+    agrees(team, 'after its copies are restored')
+
+    away = next(iter(vaults()))
+    stop(away)
+    agrees(team, 'while a vault is down')
+    put_secret(agent, 'missed')
+    agent.put('keys/kept/rotate')
+    agent.stop()
+    team.does('ann', 'dev', 'up')
+    agrees(team, 'after that vault has missed writes')
+    team.at('ann', 'repair', '--all')
+    agrees(team, 'after a repair has dropped records')
+    replace(away)
+    before = agrees(team, 'under a new roster')
+
+    for name in KEPT:
+        with open(kept_file(team, 'ann', name), 'r+b') as file:
+            file.seek(100)
+            file.write(b'damage')
+    ok('a damaged file is ignored', agrees(team, 'after damage') == before)
+
+
+# ---- Idle keys ----
+
+def uses(team, name):
+    logs = json.loads(team.does('ann', 'audit', 'read', '--key', name, '--json'))
+    return sum(entry['op'] == 'sign' for log in logs for entry in log['entries'])
+
+
+def idle_keys(team):
+    (idle, points), other = counted_agent(team, 'agent1'), team.agent('agent2')
+    for name in 'same', 'rotated', 'limited':
+        create(idle, name, type='ecdsa-p256')
+    create(idle, 'derived', derived=True)
+    status, _ = other.put('keys/rotated/rotate')
+    other.put('keys/limited/rotate')
+    ok('another agent changes two keys',
+       status == other.put('keys/limited/config', min_encryption_version=2)[0] == 200)
+    os.remove(team.folder('agent1') + '/keys/derived.transit')
+    time.sleep(IDLE_S)
+
+    points.reset()
+    ok('an idle key signs', idle.put('sign/same', input=TEXT)[0] == 200)
+    points.check('with one read of its record at each vault', lambda count: count(READ) == len(vaults()))
+    ok('and one use in its log', uses(team, 'same') == 1)
+    ok("the first use after another agent's rotation has the new version",
+       idle.put('sign/rotated', input=TEXT)[1].get('key_version') == 2)
+    status, response = idle.put('sign/limited', input=TEXT, key_version=1)
+    ok('a signature that the new settings forbid is withheld',
+       status == 400 and 'min_encryption_version' in str(response), response)
+    status, response = idle.put('encrypt/derived', plaintext=TEXT)
+    ok('settings that the folder has lost come back before the use', status == 400 and 'context' in str(response),
+       response)
+
+    time.sleep(IDLE_S)
+    team.does('ann', 'key', 'freeze', '--key', 'same')
+    ok('a freeze stops an idle key', idle.put('sign/same', input=TEXT)[0] in (400, 403))
+
+    idle.stop()
+    restarted, points = counted_agent(team, 'agent1')
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        signed = list(pool.map(lambda _: restarted.put('sign/rotated', input=TEXT)[0], range(8)))
+    ok('concurrent first requests all succeed', set(signed) == {200}, signed)
+    points.check('and open the key once', lambda count: 1 <= count('send:*:GET:/v1/keys/*provenance') <= 3)
+
+
+# ---- Commands ----
+
+def commands(team):
+    agent, points = counted_agent(team, 'agent1')
+    create(agent, 'threshold', type='ed25519')
+    points.reset()
+    create(agent, 'replicated', type='ecdsa-p256')
+    points.check('a creation syncs at most eight times', lambda count: 0 < count('sync:*') <= 8)
+    # The check of the roster waits for half of the vaults, and closes its other connections.
+    run_counted(team, 'agent1', 'sign', '--key', 'threshold', input='text').check(
+        'a command keeps the connections on which vaults have confirmed the roster',
+        lambda count: count('send:*:POST:/v1/session') <= len(vaults()) + len(vaults()) // 2)
+
+    team.does('ann', 'repair', '--all')
+    run_counted(team, 'ann', 'repair', '--all').check(
+        'an idle repair asks about no key', lambda count: count('send:*:/v1/keys/*') == 0)
+    run_counted(team, 'ann', 'repair', '--key', 'replicated').check(
+        'unless it is named', lambda count: count('send:*:/v1/keys/*') > 0)
+    away = holders('replicated')[0]
+    stop(away)
+    team.at('agent1', 'key', 'rotate', '--key', 'replicated')
+    team.does('ann', 'dev', 'up')
+    repaired = said(team.at('ann', 'repair', '--all'))
+    ok('a repair still finds a replica that has missed a rotation', 'replicated' in repaired and away[:8] in repaired,
+       repaired)
+
+
+PARTS = {'listing': listing, 'idle_keys': idle_keys, 'commands': commands}
+
+play(lambda: PARTS[sys.argv[1]](Reference()), end)
