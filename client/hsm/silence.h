@@ -4,7 +4,7 @@
 #ifndef PL_CLIENT_HSM_SILENCE_H
 #define PL_CLIENT_HSM_SILENCE_H
 
-#include "api/feature.h"
+#include "api/api.h"
 #include "client/hsm/hsm.h"
 
 struct pl_silence {

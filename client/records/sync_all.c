@@ -108,6 +108,24 @@ static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
     return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
 }
 
+struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
+                                 const char *name, const uint8_t *id)
+{
+    struct pl_sync *r = calloc(1, sizeof(*r));
+    if (!r)
+        return (struct pl_glance){.unsent = true};
+    r->reg = *reg;
+    r->cache = *cache;
+    (void)snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
+    pl_cached_read(r);
+    const struct pl_glance g = {r->cached.exists, pl_sync_is_unsent(r),
+                                id && memcmp(id, r->cached.id, PL_VALUE_ID) == 0};
+    pl_bundle_free(&r->cached.bundle);
+    pl_wipe(&r->reg, sizeof(r->reg));
+    free(r);
+    return g;
+}
+
 /* There may be very many secrets, and using one needs no file. */
 static bool gets_files(const struct pass *s, const char *name)
 {

@@ -112,15 +112,16 @@ PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
 
 /* ---- sync_unchanged.c ------------------------------------------------------------------------ */
 
-/* What the folder has under a name, without taking its lock. `id` may be NULL. */
-struct pl_glance {
-    bool cached, unsent, has_id;
+struct pl_remembered {
+    uint8_t roster[32], id[PL_VALUE_ID];
+    struct pl_outline outline;
 };
-struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
-                                 const char *name, const uint8_t *id);
 /* Before the record is closed: notes its outline for pl_hsm_check_record(), if the files follow its
  * newest value. */
 void pl_sync_remember(const struct pl_sync *r);
+/* False if nothing is noted under the current roster. */
+bool pl_sync_recall(struct pl_remembered *out, const struct pl_register *reg, const char *name);
+void pl_sync_forget_outline(const struct pl_register *reg, const char *name);
 
 /* ---- sync_pull.c ----------------------------------------------------------------------------- */
 
@@ -131,6 +132,12 @@ bool pl_sync_is_unsent(struct pl_sync *r);
 
 /* ---- sync_all.c ------------------------------------------------------------------------------ */
 
+/* What the folder has under a name, without taking its lock. `id` may be NULL. */
+struct pl_glance {
+    bool cached, unsent, has_id;
+};
+struct pl_glance pl_cache_glance(const struct pl_cache *cache, const struct pl_register *reg,
+                                 const char *name, const uint8_t *id);
 /* pl_register_fill() after a listing of its own. */
 PL_CHECKED pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache);
 enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache);

@@ -132,6 +132,32 @@ pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
     return PL_OK;
 }
 
+static bool has_files_of(const struct pl_remembered *m, const struct pl_register *reg,
+                         const char *folder, const char *name)
+{
+    struct pl_cache cache = {0};
+    if (pl_hsm_join(cache.folder, folder, "") != PL_OK)
+        return false;
+    const struct pl_glance g = pl_cache_glance(&cache, reg, name, m->id);
+    return g.cached && g.has_id && !g.unsent;
+}
+
+enum pl_record_check pl_hsm_check_record(struct pl_hsm *hsm, const char *name,
+                                         void (*meanwhile)(void *arg), void *arg)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_remembered m;
+    bool same = false;
+    if (!hsm->folder || !pl_register_exists(hsm) || pl_register_open(&reg, hsm, 0) != PL_OK ||
+        !pl_sync_recall(&m, &reg, name) || !has_files_of(&m, &reg, hsm->folder, name) ||
+        pl_register_compare(&same, &reg, name, &m.outline, (struct pl_meanwhile){meanwhile, arg}) !=
+            PL_OK)
+        return PL_RECORD_UNCHECKED;
+    if (!same)
+        pl_sync_forget_outline(&reg, name);
+    return same ? PL_RECORD_UNCHANGED : PL_RECORD_CHANGED;
+}
+
 pl_err pl_hsm_sync(struct pl_hsm *hsm, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;

@@ -388,11 +388,10 @@ static pl_err repair_key(struct job *j, const char *key)
                                            .acted = on_action,
                                            .arg = j,
                                            .dry_run = dry_run};
-    bool exists, removed;
-    if (pl_item_is_settled(&j->repair->run, j->repair->inventory, j->item))
-        return PL_OK;
-    PL_TRY(finish_creation(&exists, j, key));
-    if (!exists)
+    bool needs_loop = false, removed;
+    if (!pl_item_is_settled(&j->repair->run, j->repair->inventory, j->item))
+        PL_TRY(finish_creation(&needs_loop, j, key));
+    if (!needs_loop)
         return PL_OK;
     PL_TRY(settle_patiently(j, &order));
     if (!pl_is_removal(c->plan.state))

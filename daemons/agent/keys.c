@@ -149,6 +149,11 @@ static struct cached_key *admit(struct cached_key *entry, struct cached_key *rep
     return oldest;
 }
 
+static uint32_t newest_seen(const struct cached_key *entry)
+{
+    return entry->key ? pl_hsm_key_newest_version(entry->key->handle) : entry->newest_version;
+}
+
 /* Without memory the key is not remembered, and is opened again for the next request. */
 static void remember(const char *name, struct agent_key *key, const struct stat *file,
                      uint64_t denied_at)
@@ -170,15 +175,12 @@ static void remember(const char *name, struct agent_key *key, const struct stat 
         *node = entry;
     if (denied_at && surplus != entry) { /* for the handle that is opened once that is allowed */
         entry->identity = json_incref(surplus->identity);
-        entry->newest_version = surplus->key ? pl_hsm_key_newest_version(surplus->key->handle)
-                                             : surplus->newest_version;
+        entry->newest_version = newest_seen(surplus);
     }
     /* The file's time changes with every rotation, so it cannot tell whether the key is the same.
      */
     if (key && json_equal(entry->identity, surplus->identity))
-        pl_hsm_key_saw_version(key->handle, surplus->key
-                                                ? pl_hsm_key_newest_version(surplus->key->handle)
-                                                : surplus->newest_version);
+        pl_hsm_key_saw_version(key->handle, newest_seen(surplus));
     struct cached_key *evicted = node ? admit(entry, surplus) : NULL;
     pthread_mutex_unlock(&lock);
     if (!node || surplus != entry)

@@ -105,7 +105,8 @@ def listing(team):
     first, second = (run_counted(team, 'ann', 'status') for _ in range(2))
     second.check('a repeated status needs fewer pages', lambda count: count(LIST) < first.count(LIST))
     ok("the folder does not keep the secrets' values", os.path.getsize(kept_file(team, 'ann', '.guarded')) < 70 * 1000)
-    agent.http('POST', '/v1/secret/metadata/many/1', json.dumps({'custom_metadata': {str(i): 'x' * 500 for i in range(20)}}))
+    metadata = {'custom_metadata': {str(number): 'x' * 500 for number in range(20)}}
+    assert agent.http('POST', '/v1/secret/metadata/many/1', json.dumps(metadata))[0] == 204
     size = os.path.getsize(kept_file(team, 'ann', '.guarded'))
     agrees(team, 'after a change of metadata')
     ok('nor their metadata', os.path.getsize(kept_file(team, 'ann', '.guarded')) < size + 1000)
