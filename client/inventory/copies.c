@@ -72,12 +72,6 @@ static void note_versions_due(struct pl_health *h, struct pl_health_entry *e, bo
         warn_of_gap(h, e, "a change of its versions is unfinished");
 }
 
-static bool is_tidy(const struct pl_api_wanted *m)
-{
-    return !m->formers.n && !m->state_due.n && !m->versions_due.n && !m->has_change &&
-           !m->has_incoming && !m->has_leaving && !m->creating;
-}
-
 void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed)
 {
@@ -86,7 +80,6 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
     if (!m->has_change)
         memcpy(e->wanted_policy, m->policy, sizeof(e->wanted_policy));
     e->derived = pl_wanted_derived(m);
-    e->is_tidy = is_tidy(m);
     e->wanted_state = m->has_state ? state_after(m->state) : NULL;
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING) && m->copies > e->key.holders)
         warn_of_gap(h, e,

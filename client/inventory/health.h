@@ -164,7 +164,6 @@ struct pl_health_entry {
     bool in_progress;         /* and a rotation or ceremony has reached only some copies */
     bool ended;               /* it was deleted on request */
     bool unfinished;          /* its wanted state has something that is still due */
-    bool is_tidy;             /* its wanted state names no former copy, and nothing that is due */
     bool has_former;          /* a former copy of it is not deleted */
     bool lost_versions;       /* its members cannot derive a version that it once had */
     bool revived;             /* a copy allows versions that were retired */

@@ -231,6 +231,11 @@ pl_err pl_kv_entry_write_guarded(struct pl_wr *out, const struct pl_kv_entry *e)
     return used ? write_payload(out, e, FORMAT_GUARDED) : PL_OK;
 }
 
+pl_err pl_kv_entry_write_as_read(struct pl_wr *out, const struct pl_kv_entry *e)
+{
+    return write_payload(out, e, *e->policy ? FORMAT_GUARDED : FORMAT);
+}
+
 static pl_err read_newest(struct pl_kv_entry *e)
 {
     const struct pl_cell *cell = &e->cell;

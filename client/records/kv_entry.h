@@ -85,6 +85,8 @@ const struct pl_kv_slot *pl_kv_slot_of(const struct pl_kv_entry *e, uint32_t ver
 
 /* Appends the payload of its guarded record, which is empty for an unused path. RECORD_SIZE. */
 PL_CHECKED pl_err pl_kv_entry_write_guarded(struct pl_wr *out, const struct pl_kv_entry *e);
+/* Appends its payload in the format of the record that was parsed. RECORD_SIZE. */
+PL_CHECKED pl_err pl_kv_entry_write_as_read(struct pl_wr *out, const struct pl_kv_entry *e);
 PL_CHECKED pl_err pl_kv_entry_announce(struct pl_kv_entry *e, const struct pl_sealed *s);
 /* pl_kv_entry_expire() for a guarded entry, which keeps split values until they are destroyed. */
 bool pl_kv_entry_expire_parts(struct pl_kv_entry *e);

@@ -121,33 +121,22 @@ static void on_page(struct pl_list_watcher *w, size_t vault, uint64_t from,
     k->dropped[vault] = m->dropped;
 }
 
-/* A listing needs only to know that there is metadata, and when the secret was created. */
-static pl_err reduce_metadata(struct pl_wr *metadata)
-{
-    char text[48] = "{}";
-    uint64_t created = 0;
-    if (!metadata->n)
-        return PL_OK;
-    if (pl_undecimal(&created, pl_json_member(pl_wr_span(metadata), "created")) == PL_OK)
-        (void)snprintf(text, sizeof(text), "{\"created\":%" PRIu64 "}", created);
-    metadata->n = 0;
-    pl_wr_str(metadata, text);
-    return pl_wr_end(metadata);
-}
-
-/* Whoever has a box and may use the KV key could read a value after it was destroyed. */
+/* Whoever has a box and may use the KV key could read a value after it was destroyed. Of the
+ * metadata, a listing needs only to know that there is some, and when the secret was created. */
 static pl_err without_contents(struct pl_wr *out, struct pl_kv_entry *entry,
                                const struct pl_value *v)
 {
-    if (v->removed || pl_kv_name_kind(pl_span_str(v->name)) != PL_KV_ENTRY)
-        return PL_OK;
+    char metadata[48] = "{}";
+    uint64_t created = 0;
     PL_TRY(pl_kv_entry_parse(entry, v));
     PL_EACH_SLOT(slot, &entry->slots)
         slot->box = (struct pl_span){0};
-    PL_TRY(reduce_metadata(&entry->metadata));
-    PL_TRY(pl_kv_entry_write_guarded(out, entry));
-    PL_REQUIRE(out->n, RECORD_ALTERED);
-    return PL_OK;
+    if (pl_undecimal(&created, pl_json_member(pl_wr_span(&entry->metadata), "created")) == PL_OK)
+        (void)snprintf(metadata, sizeof(metadata), "{\"created\":%" PRIu64 "}", created);
+    if (entry->metadata.n)
+        PL_TRY(pl_kv_set_metadata(entry,
+                                  (struct pl_bytes){(const uint8_t *)metadata, strlen(metadata)}));
+    return pl_kv_entry_write_as_read(out, entry);
 }
 
 static pl_err keep_slot(struct keeper *k, size_t vault, const struct pl_api_record_slot *slot,
@@ -160,10 +149,10 @@ static pl_err keep_slot(struct keeper *k, size_t vault, const struct pl_api_reco
         return PL_OK;
     }
     struct pl_value value = *facts.value;
-    if (k->listing->guarded) {
-        PL_TRY(without_contents(&payload, k->entry, &value));
+    const bool is_entry = !value.removed && pl_kv_name_kind(pl_span_str(value.name)) == PL_KV_ENTRY;
+    PL_TRY(is_entry ? without_contents(&payload, k->entry, &value) : PL_OK);
+    if (is_entry || k->listing->guarded)
         value.payload = pl_wr_span(&payload);
-    }
     facts.value = &value;
     return pl_kept_slots_put(&k->kept, vault, slot->address, &facts,
                              slot->pin.n && !slot->pin.v->has_handle);

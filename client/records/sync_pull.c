@@ -123,7 +123,8 @@ static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
 static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
 {
     char shown[PL_HSM_NAME_MAX + 1];
-    const bool known = r->cached.exists && pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
+    const bool known = r->cached.exists && (pl_bundle_file(&r->cached.bundle, PL_STORE_KEY) ||
+                                            pl_bundle_file(&s->local, PL_STORE_KEY));
     if (!r->cell.newest)
         return PL_OK;
     const bool doubted = s->next.version > 0 ||

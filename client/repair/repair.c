@@ -8,7 +8,6 @@
 #include "client/inventory/lost.h"
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
-#include "client/repair/settled.h"
 #include "client/split.h"
 #include "client/team/team.h"
 #include "client/vault_list/team.h"
@@ -388,10 +387,9 @@ static pl_err repair_key(struct job *j, const char *key)
                                            .acted = on_action,
                                            .arg = j,
                                            .dry_run = dry_run};
-    bool needs_loop = false, removed;
-    if (!pl_item_is_settled(&j->repair->run, j->repair->inventory, j->item))
-        PL_TRY(finish_creation(&needs_loop, j, key));
-    if (!needs_loop)
+    bool exists, removed;
+    PL_TRY(finish_creation(&exists, j, key));
+    if (!exists)
         return PL_OK;
     PL_TRY(settle_patiently(j, &order));
     if (!pl_is_removal(c->plan.state))

@@ -77,15 +77,18 @@ static bool is_older(const struct agent_key *key, int64_t age_ms)
 }
 
 /* `synced` is the outcome of reading the record. Requests take turns, so that what one has read of
- * the wanted state does not replace what another has read later. */
+ * the wanted state does not replace what another has read later. One turn serves all the
+ * requests that were waiting when it began. */
 static void catch_up(const struct agent_client *c, struct agent_key *key, pl_err synced)
 {
     struct agent_name_lock turn PL_CLEANUP(agent_name_unlock) = {.name = key->name,
                                                                  .purpose = AGENT_CATCHING_UP};
     uint32_t oldest = 0;
+    const unsigned begun = key->catch_ups;
     agent_name_lock(&turn);
     agent_log_failure(c, "sync", key->name, synced);
-    if (synced == PL_OK) {
+    if (synced == PL_OK && key->catch_ups == begun) {
+        key->catch_ups++;
         agent_log_failure(c, "catch-up", key->name,
                           agent_sdk(pl_hsm_key_catch_up(key->handle, &oldest)));
         key->oldest = oldest;

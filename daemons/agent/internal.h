@@ -254,6 +254,7 @@ struct agent_key {
     _Atomic int64_t restrictions_due_ms;
     _Atomic int64_t synced_ms; /* when its record was last read; 0: never */
     _Atomic bool syncing;
+    _Atomic unsigned catch_ups;         /* how many have begun */
     _Atomic uint32_t oldest;            /* see pl_hsm_key_catch_up() */
     _Atomic int64_t rotation_due_s;     /* when Transit next checks the age of its newest version */
     _Atomic uint32_t rotation_period_s; /* for which that was computed */

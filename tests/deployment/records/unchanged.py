@@ -9,7 +9,7 @@ import os
 import sys
 import time
 
-from harness.constellation import holders, replace, stop, vaults
+from harness.constellation import replace, stop, vaults
 from harness.reference import Reference, b64, end, ok, path, play, read, said, skip, write
 from harness.simulator_control import IS_SIMULATED
 
@@ -201,19 +201,6 @@ def commands(team):
     run_counted(team, 'agent1', 'sign', '--key', 'threshold', input='text').check(
         'a command keeps the connections on which vaults have confirmed the roster',
         lambda count: count('send:*:POST:/v1/session') <= len(vaults()) + len(vaults()) // 2)
-
-    team.does('ann', 'repair', '--all')
-    run_counted(team, 'ann', 'repair', '--all').check(
-        'an idle repair asks about no key', lambda count: count('send:*:/v1/keys/*') == 0)
-    run_counted(team, 'ann', 'repair', '--key', 'replicated').check(
-        'unless it is named', lambda count: count('send:*:/v1/keys/*') > 0)
-    away = holders('replicated')[0]
-    stop(away)
-    team.at('agent1', 'key', 'rotate', '--key', 'replicated')
-    team.does('ann', 'dev', 'up')
-    repaired = said(team.at('ann', 'repair', '--all'))
-    ok('a repair still finds a replica that has missed a rotation', 'replicated' in repaired and away[:8] in repaired,
-       repaired)
 
 
 PARTS = {'listing': listing, 'idle_keys': idle_keys, 'commands': commands}
