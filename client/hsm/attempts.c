@@ -149,14 +149,24 @@ bool pl_app_try_again(struct pl_attempts *a, struct pl_app *app, const struct pl
     return again;
 }
 
-enum hope { HOPE_REFUSED, HOPE_FAILED, HOPE_DOUBTFUL, HOPE_UNKNOWN, HOPE_TEMPORARY };
+enum hope {
+    HOPE_REFUSED,
+    HOPE_FAILED,
+    HOPE_DOUBTFUL,
+    HOPE_UNKNOWN,
+    HOPE_UNREACHED,
+    HOPE_TEMPORARY
+};
 
+/* A vault that says it will serve soon is waited for, but an unreachable one only once. */
 static enum hope hope_of(pl_err e)
 {
     static const enum hope by_outlook[PL_OUTLOOKS] = {[PL_OUTLOOK_DOUBTFUL] = HOPE_DOUBTFUL,
                                                       [PL_OUTLOOK_UNKNOWN] = HOPE_UNKNOWN,
                                                       [PL_OUTLOOK_TEMPORARY] = HOPE_TEMPORARY};
     const enum hope hope = by_outlook[pl_err_outlook(e)];
+    if (hope == HOPE_TEMPORARY && pl_err_is_about(e, PL_TOPIC_NETWORK))
+        return HOPE_UNREACHED;
     return hope == HOPE_REFUSED && !pl_is_refusal(e) ? HOPE_FAILED : hope;
 }
 
