@@ -71,6 +71,12 @@ pl_err agent_key_sync(const char *name)
     return agent_sdk(pl_hsm_sync(session->hsm, name));
 }
 
+static enum pl_record_check check_record(const char *name, void (*use)(void *arg), void *arg)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    return pl_hsm_check_record(session->hsm, name, use, arg);
+}
+
 static bool is_older(const struct agent_key *key, int64_t age_ms)
 {
     return !key->synced_ms || pl_clock_mono_ms() >= key->synced_ms + age_ms;
@@ -120,10 +126,9 @@ void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
                            void (*use)(void *arg), void *arg)
 {
     const int64_t began_ms = pl_clock_mono_ms();
-    const enum pl_record_check check =
-        is_older(key, STALE_MS) && !key->syncing
-            ? pl_hsm_check_record(key->session->hsm, key->name, use, arg)
-            : PL_RECORD_UNCHECKED;
+    const enum pl_record_check check = is_older(key, STALE_MS) && !key->syncing
+                                           ? check_record(key->name, use, arg)
+                                           : PL_RECORD_UNCHECKED;
     if (check == PL_RECORD_UNCHECKED) {
         agent_key_sync_when_due(c, key);
         return;
