@@ -37,6 +37,7 @@ def finding(ann, laptop):
     listed = laptop.must('key', 'list')
     ok('a listing rebuilds keys/', NAME in listed and SECRET in listed and laptop.files() == ann.files(), listed,
        laptop.files(), ann.files())
+    laptop.run('status')  # the folder keeps its first listing
     before = stamps(laptop)
     done = laptop.run('repair', '--all')
     laptop.must('key', 'list')

@@ -10,15 +10,17 @@ import subprocess
 from harness.reference import PLEIAD, Agent, Reference, end, ok, play, read, until, write
 from harness.agents import WAIT_S, is_closed, must, start
 
-SLOTS = 512  # for authenticated connections; the agent has as many more for anonymous ones
+AGENT_SLOTS, CONSOLE_SLOTS = 4096, 512  # for authenticated connections
+AGENT_SPARE = 512  # only for anonymous ones
 TLS = '--tls-cert', 'tls.pem', '--tls-key', 'tls.key'
 
 
 class Listener:
     """A server on loopback. With the token, a GET of `path` has the status `expected`."""
 
-    def __init__(self, name, url, token, path, expected, capacity):
-        self.token, self.path, self.expected, self.capacity = token, path, expected, capacity
+    def __init__(self, name, url, token, path, expected, slots, spare=0):
+        self.token, self.path, self.expected = token, path, expected
+        self.slots, self.capacity = slots, slots + spare
         self.port = int(url.rsplit(':', 1)[1])
         self.tls = ssl.create_default_context(cafile='tls.pem') if url.startswith('https') else None
         self.name = name + ' with TLS' * bool(self.tls)
@@ -75,10 +77,10 @@ def full(server):
     def admitted():
         held.append(server.connect())
         return server.serves(held[-1]) or held.pop().close()
-    ok(f'{server.name}: authenticated clients get every slot', all(until(admitted) for _ in range(SLOTS)))
+    ok(f'{server.name}: authenticated clients get every slot', all(until(admitted) for _ in range(server.slots)))
     ok(f'{server.name}: and no more', not admitted())
     server.ask(held[0], '/icon.svg')
-    anonymous = [server.connect() for _ in range(server.capacity - SLOTS)]
+    anonymous = [server.connect() for _ in range(server.capacity - server.slots)]
     ok(f'{server.name}: a connection whose token is no longer valid makes way', admitted() and is_closed(held[0]))
     for connection in held + anonymous:
         connection.close()
@@ -92,16 +94,18 @@ def test():
     token = write('token', 'a-token-of-some-length', 0o600)
     for tls in (), TLS:
         resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 1024), most))  # a service's usual limit
-        agent = Agent('agent', '--dir', team.folder('agent1'), '--listen', '127.0.0.1:0', '--listen-token', token, *tls)
+        # Filling its slots can take longer than the default timeout, which would close connections too.
+        agent = Agent('agent', '--dir', team.folder('agent1'), '--listen', '127.0.0.1:0', '--listen-token', token,
+                      '--client-timeout', '600', *tls)
         with socket.create_server(('127.0.0.1', 0)) as free:
             port = free.getsockname()[1]
         console = start(PLEIAD, 'console', '--dir', team.folder('agent2'), '--listen', f'127.0.0.1:{port}', '--json',
                         *(tls and (*tls, '--url', f'https://localhost:{port}')), stdout=subprocess.PIPE)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 2048), most))
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 8192), most))
         for server in (Listener('the agent', agent.env['VAULT_ADDR'], read(token), '/v1/auth/token/lookup-self', 200,
-                                2 * SLOTS),
+                                AGENT_SLOTS, AGENT_SPARE),
                        Listener('the console', json.loads(console.stdout.readline())['url'],
-                                read(team.folder('agent2') + '/console/token'), '/inbox/none', 404, SLOTS)):
+                                read(team.folder('agent2') + '/console/token'), '/inbox/none', 404, CONSOLE_SLOTS)):
             crowd(server)
             if not tls:
                 full(server)
