@@ -32,7 +32,6 @@ void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm)
         (void)snprintf(template->name, sizeof(template->name), "%s", approved->name);
         memcpy(template->sha256, approved->sha256, sizeof(template->sha256));
     }
-    out->may_retire = roster && pl_hsm_may_hold(hsm);
     (void)pl_hsm_unlock(hsm, PL_OK);
 }
 

@@ -279,7 +279,7 @@ static pl_err draft(struct pl_hsm_result **out, char out_name[static 32], struct
     PL_TRY(needs_change(&needed, &t));
     if (!needed)
         return PL_OK;
-    PL_TRY(pl_hsm_holds(&t.holds, t.hsm, 0));
+    PL_TRY(pl_hsm_holds(&t.holds, t.hsm));
     const struct pl_span text = pl_policy_text(changed(&t, a));
     PL_TRY(pl_template_memo_keep(&t.reg, text));
     memcpy(out_name, t.name, strlen(t.name) + 1);

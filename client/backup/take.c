@@ -144,7 +144,6 @@ static pl_err add_annex(struct taking *t, const struct pl_roster *r)
     const struct pl_document_sources from = {
         .app = pl_hsm_lock(t->d.hsm), .folder = t->d.hsm->folder, .vaults = &t->d.roster->m};
     PL_TRY(pl_hsm_unlock(t->d.hsm, pl_annex_obtain(&text, from, r)));
-    PL_REQUIRE(text.n > 0, ROSTER_ANNEX);
     return add_file(t, name, pl_wr_span(&text));
 }
 
@@ -152,7 +151,7 @@ static pl_err add_annex(struct taking *t, const struct pl_roster *r)
 static pl_err add_holds(struct taking *t)
 {
     struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
-    PL_TRY(pl_hsm_holds(&set, t->d.hsm, 0));
+    PL_TRY(pl_hsm_holds(&set, t->d.hsm));
     const size_t n = set.n + set.lapses;
     struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap((n + 1) * (PL_LIMIT_HOLD_BYTES + 1));
     for (size_t i = 0; i < n; i++) {

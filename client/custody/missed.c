@@ -69,10 +69,12 @@ static bool can_hold(const struct pl_custody *c)
 {
     struct pl_missed *m = c->run->missed;
     struct pl_failure kept;
+    bool may;
     if (m && m->team == MISSED_UNASKED) {
         pl_failure_keep(&kept, pl_failure_last()->error);
-        m->team =
-            pl_hsm_may_hold(c->run->hsm) && is_teams_alone(c) ? MISSED_HOLDABLE : MISSED_UNHOLDABLE;
+        m->team = pl_hsm_may_hold(&may, c->run->hsm) == PL_OK && may && is_teams_alone(c)
+                      ? MISSED_HOLDABLE
+                      : MISSED_UNHOLDABLE;
         pl_failure_clear();
         if (kept.error)
             (void)pl_failure_restore(&kept);

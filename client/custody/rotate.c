@@ -403,7 +403,7 @@ static pl_err try_rotation(struct pl_hsm_result **out, struct call *call)
         .mode = PL_CUSTODY_PATIENT,
         .lazy = call->lazy,
         .restricts = options->min_version > 1,
-        .only_versions = true,
+        .only_versions = options->min_version <= 1, /* a hold must also name the former copies */
         .goals = PL_GOAL_VERSIONS,
         .insists = true,
         .approval = options->approval,

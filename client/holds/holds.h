@@ -6,6 +6,7 @@
 
 #include "client/vault_list/documents.h"
 #include "policy/hold.h"
+#include "private/holds.h"
 
 #define PL_HOLDS_DIRECTORY "/holds"
 #define PL_HOLDS_ROUTE     "/v1/team/holds"
@@ -43,7 +44,10 @@ PL_CHECKED pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_docume
 /* The sources for a pl_hsm whose lock the caller holds. */
 struct pl_document_sources pl_hsm_sources(struct pl_hsm *hsm);
 /* Opens and exchanges through a pl_hsm, which need not be a team's. */
-PL_CHECKED pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms);
+PL_CHECKED pl_err pl_hsm_holds_within(struct pl_hold_set *out, struct pl_hsm *hsm,
+                                      unsigned deadline_ms, bool waits);
+/* The same with the default deadline, within which it waits for vaults that are restarting. */
+PL_CHECKED pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm);
 /* The same without the set. A hold that reaches a vault only after its change was made and undone
  * there stops that copy, so this comes before a repair, as it does in an inventory. */
 PL_CHECKED pl_err pl_hsm_spread_holds(struct pl_hsm *hsm);
@@ -83,8 +87,6 @@ bool pl_retirement_has_lapsed(const struct pl_hold *hold, const struct pl_roster
 
 /* Whether the roster has a manifest. It asks the vaults only for an annex that the folder lacks. */
 PL_CHECKED pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm);
-/* Whether the caller is an administrator of a team that takes holds. */
-bool pl_hsm_may_hold(struct pl_hsm *hsm);
 /* Signs a hold with this subject, and has enough vaults acknowledge it. If one has not, `out_away`
  * is the start of its id, and otherwise "". HOLD_FEW, HOLD_LIMIT. */
 PL_CHECKED pl_err pl_hold_issue(char out_away[static 9], struct pl_hsm *hsm, struct pl_api_hold m);

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
+static pl_err find_manifest(bool *out, struct pl_hsm *hsm)
 {
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
     pl_hsm_lock(hsm);
@@ -22,19 +22,36 @@ pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
     return pl_hsm_unlock(hsm, e);
 }
 
+pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do
+        e = find_manifest(out, hsm);
+    while (pl_try_again(&attempts, hsm, &e));
+    return e;
+}
+
 static bool is_administrator(const struct pl_hsm *hsm)
 {
     const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
     return who && who->admin_bit;
 }
 
-bool pl_hsm_may_hold(struct pl_hsm *hsm)
+pl_err pl_hsm_may_hold(bool *out, struct pl_hsm *hsm)
+{
+    pl_hsm_lock(hsm);
+    *out = pl_anchor_roster(hsm->anchor) && is_administrator(hsm);
+    (void)pl_hsm_unlock(hsm, PL_OK);
+    return *out ? pl_hsm_takes_holds(out, hsm) : PL_OK;
+}
+
+static pl_err require_manifest(struct pl_hsm *hsm, const char *otherwise)
 {
     bool takes;
-    pl_hsm_lock(hsm);
-    const bool may = is_administrator(hsm) && pl_hsm_takes_holds(&takes, hsm) == PL_OK && takes;
-    (void)pl_hsm_unlock(hsm, PL_OK);
-    return may;
+    PL_TRY(pl_hsm_takes_holds(&takes, hsm));
+    return takes ? PL_OK : pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "%s", otherwise);
 }
 
 pl_err pl_hold_write(struct pl_wr *out, const struct pl_roster *roster, struct pl_api_hold m)
@@ -180,12 +197,8 @@ pl_err pl_hsm_check_suspension(struct pl_hsm *hsm, const char *member)
     if (!is_administrator(hsm))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can suspend");
     PL_TRY(member ? find_suspendable(&who, roster, member) : PL_OK);
-    if (!pl_hsm_may_hold(hsm))
-        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                              "no vault shows that this team takes suspensions; freeze its keys "
-                              "with `pleiad key freeze --key '*'`, and run `pleiad team upgrade` "
-                              "if the team is from an earlier release");
-    return PL_OK;
+    return require_manifest(hsm, "a team takes suspensions only after `pleiad team upgrade`; until "
+                                 "then, freeze its keys with `pleiad key freeze --key '*'`");
 }
 
 pl_err pl_hsm_suspend(struct pl_hsm *hsm, const char *member)
@@ -236,10 +249,8 @@ pl_err pl_hsm_retire_build(struct pl_hsm *hsm, const char *application, const ch
                POLICY_NAME);
     if (!is_administrator(hsm))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator can retire a build");
-    if (!pl_hsm_may_hold(hsm))
-        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
-                              "no vault shows that this team takes retirements; name the keys with "
-                              "--key, or run `pleiad team upgrade`");
+    PL_TRY(require_manifest(hsm, "a team takes retirements only after `pleiad team upgrade`; until "
+                                 "then, name the keys with --key"));
     PL_TRY(pl_hold_issue(away, hsm, pl_hold_retiring(application, name, sha256)));
     pl_hsm_enter();
     if (*away)

@@ -1,5 +1,6 @@
 /* The holds that a folder and a team's vaults have. */
 #include "client/holds/holds.h"
+#include "client/hsm/attempts.h"
 #include "client/vault_list/roster_round.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
@@ -181,7 +182,7 @@ pl_err pl_annex_with_holds(struct pl_wr *out, struct pl_document_sources from,
     if (!pl_roster_has_annex(of))
         return PL_OK;
     PL_TRY(pl_annex_obtain(out, from, of));
-    if (out->n && !pl_json_member(pl_wr_span(out), "holds").n)
+    if (!pl_json_member(pl_wr_span(out), "holds").n)
         out->n = 0;
     return PL_OK;
 }
@@ -342,7 +343,7 @@ struct pl_document_sources pl_hsm_sources(struct pl_hsm *hsm)
                                         .deadline_ms = pl_round_ms(hsm, 0)};
 }
 
-pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms)
+static pl_err open_and_exchange(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms)
 {
     pl_hsm_lock(hsm);
     struct pl_document_sources from = pl_hsm_sources(hsm);
@@ -351,8 +352,27 @@ pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadli
     return pl_hsm_unlock(hsm, e == PL_OK ? pl_hold_set_exchange(out, from) : e);
 }
 
+pl_err pl_hsm_holds_within(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms,
+                           bool waits)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, deadline_ms);
+    attempts.never_waits = !waits;
+    do {
+        pl_hold_set_free(out);
+        e = open_and_exchange(out, hsm, deadline_ms);
+    } while (pl_try_again(&attempts, hsm, &e));
+    return e;
+}
+
+pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm)
+{
+    return pl_hsm_holds_within(out, hsm, 0, true);
+}
+
 pl_err pl_hsm_spread_holds(struct pl_hsm *hsm)
 {
     struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
-    return pl_hsm_holds(&set, hsm, 0);
+    return pl_hsm_holds(&set, hsm);
 }

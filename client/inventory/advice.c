@@ -576,6 +576,11 @@ static void advise_on_roster(struct advisor *a)
             "one administrator, or a former quorum, can get around this team's quorum; update all "
             "vaults to this release, and then upgrade the team",
             "pleiad team upgrade");
+    else if (a->report->holds_unknown && a->report->summary.serving)
+        advise(a, PL_HEALTH_DEGRADED, NULL,
+               "the team's suspensions and retirements could not be read, so they are missing "
+               "here; run this command again",
+               "");
     else if (!a->report->holds.roster && a->report->summary.serving)
         advise(a, PL_HEALTH_OK, NULL,
                "nobody can be suspended, and a vault that misses a freeze serves again when it "

@@ -233,6 +233,7 @@ struct pl_health {
     } restore; /* aftermath.c */
     struct pl_records_health records;
     struct pl_hold_set holds;
+    bool holds_unknown; /* they could not be read, so `holds` may lack some */
     struct {
         struct pl_map *table;  /* by a digest of handle and id; NULL without any key */
         struct pl_owned **key; /* by application and cohort, without those that have ended */

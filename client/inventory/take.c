@@ -179,6 +179,15 @@ static pl_err ask_as_operator(struct pl_hsm **out, struct pl_health *h, const ch
     return PL_OK;
 }
 
+/* An outage of all vaults is reported at once. */
+static pl_err read_holds(struct pl_health *h)
+{
+    bool any_serves = false;
+    for (size_t i = 0; i < h->summary.members; i++)
+        any_serves |= h->vault[i]->error == PL_OK;
+    return pl_hsm_holds_within(&h->holds, h->hsm, h->deadline_ms, any_serves);
+}
+
 static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, bool only_keys)
 {
     struct pl_sources s PL_CLEANUP(pl_sources_free) = {.report = h,
@@ -193,7 +202,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order, 
     PL_TRY(only_keys ? PL_OK : pl_health_check_generations(h));
     for (size_t i = 0; i < h->summary.members; i++)
         h->vault[i]->member = true;
-    PL_TRY(only_keys ? PL_OK : pl_hsm_holds(&h->holds, h->hsm, h->deadline_ms));
+    h->holds_unknown = !only_keys && read_holds(h) != PL_OK;
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
     PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
     PL_TRY(pl_sources_reread(&s));

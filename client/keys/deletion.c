@@ -15,7 +15,8 @@ static pl_err keeps_memos(bool *out, struct pl_hsm *hsm)
         return PL_OK;
     pl_hsm_lock(hsm);
     const bool creates = pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app));
-    return pl_hsm_unlock(hsm, creates ? pl_hsm_takes_holds(out, hsm) : PL_OK);
+    (void)pl_hsm_unlock(hsm, PL_OK);
+    return creates ? pl_hsm_takes_holds(out, hsm) : PL_OK;
 }
 
 pl_err pl_hsm_key_delete_all(struct pl_hsm_key *key)

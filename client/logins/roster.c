@@ -75,9 +75,9 @@ pl_err pl_team_set_logins(struct pl_team *team, const char *name, struct pl_byte
     struct pl_wr one PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(room);
-    const struct pl_span annex = pl_team_draft_annex(team), old = pl_json_member(annex, "logins");
     pl_hsm_enter();
-    PL_REQUIRE(annex.n || !team->info.upgraded, ROSTER_ANNEX);
+    PL_TRY(pl_team_require_annex(team));
+    const struct pl_span annex = pl_team_draft_annex(team), old = pl_json_member(annex, "logins");
     if (!annex.n)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "logins need the roster's annex; first run `pleiad team upgrade`");

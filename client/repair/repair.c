@@ -730,6 +730,8 @@ static pl_err take_inventory(struct repair *r)
     PL_TRY(
         pl_inventory_take(&r->inventory, r->run.hsm,
                           &PL_INVENTORY_ORDER(.progress = r->order.progress, .arg = r->order.arg)));
+    if (r->inventory->holds_unknown && r->inventory->summary.serving)
+        PL_TRY(pl_hsm_holds(&r->inventory->holds, r->run.hsm));
     if (r->inventory->entries)
         qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
               by_source);

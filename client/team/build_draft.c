@@ -123,7 +123,7 @@ static pl_err find_drafted(struct pl_build_id *out, const struct pl_team *team)
 static pl_err require_holds(const struct pl_team *team)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
-    PL_REQUIRE(now->annex.n || !pl_roster_has_annex(now), ROSTER_ANNEX);
+    PL_TRY(pl_team_require_annex(team));
     if (pl_roster_takes_holds(now))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),

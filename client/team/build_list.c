@@ -44,7 +44,7 @@ static pl_err open_holds(struct pl_hold_set *out, struct pl_hsm *hsm)
     if (!pl_anchor_roster(hsm->anchor))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
                               "only a team keeps lists of builds; name the keys with --key");
-    PL_TRY(pl_hsm_holds(out, hsm, 0));
+    PL_TRY(pl_hsm_holds(out, hsm));
     if (out->roster)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),

@@ -1,4 +1,5 @@
 #include "client/team/documents.h"
+#include "client/hsm/attempts.h"
 #include "client/hsm/older.h"
 #include "client/approvals/roster_request.h"
 #include "client/vault_list/roster_round.h"
@@ -53,17 +54,22 @@ pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
         .by = of, .is_named = pl_roster_names_config, .member = "config", .route = "/v1/config"};
     pl_config_file_name(w.file, of);
     *out = pl_wr_heap(PL_LIMIT_CONFIG_BYTES);
-    return pl_document_obtain(out, from, &w);
+    if (pl_document_obtain(out, from, &w) != PL_OK)
+        pl_failure_clear();
+    return pl_wr_end(out);
 }
 
 /* The file is only a cache, so a folder that cannot be written is no error. */
-static pl_err keep_annex(const struct pl_team *team, struct pl_roster *r)
+static pl_err keep_annex(const struct pl_team *team, struct pl_roster *r, bool is_required)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
     if (!pl_roster_has_annex(r) || pl_annex_is_known(r->annex))
         return PL_OK;
-    PL_TRY(r->annex.n ? PL_OK : pl_annex_obtain(&text, pl_team_sources(team), r));
+    const pl_err e = r->annex.n ? PL_OK : pl_annex_obtain(&text, pl_team_sources(team), r);
+    PL_TRY(is_required ? e : PL_OK);
+    if (e != PL_OK)
+        pl_failure_clear();
     PL_TRY(pl_annex_offer(r, team->app->crypto, pl_wr_span(&text)));
     pl_annex_file_name(name, r->annex_sha256);
     PL_TRY(pl_hsm_join(path, team->folder, name));
@@ -76,6 +82,21 @@ pl_err pl_team_keep_annexes(const struct pl_team *team)
 {
     const struct pl_chain *chain = &team->anchor->list->chain;
     for (size_t i = 0; i < chain->n; i++)
-        PL_TRY(keep_annex(team, chain->roster[i]));
+        PL_TRY(keep_annex(team, chain->roster[i], false));
     return PL_OK;
+}
+
+pl_err pl_team_require_annex(const struct pl_team *team)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    const struct pl_anchor *anchor = team->anchor;
+    const struct pl_chain *chain = &anchor->list->chain;
+    struct pl_roster *now = chain->roster[chain->n - 1];
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do {
+        PL_REQUIRE(pl_anchor_roster(anchor)->m.serial == now->m.serial, ROSTER_STALE);
+        e = now->annex.n ? PL_OK : keep_annex(team, now, true);
+    } while (pl_app_try_again(&attempts, team->app, &anchor, &e));
+    return e;
 }

@@ -22,5 +22,8 @@ PL_CHECKED pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources
 /* Gives the team's rosters the annexes that can be found, and keeps those in the folder. The file
  * of the rosters cannot have them, because released programs read it. */
 PL_CHECKED pl_err pl_team_keep_annexes(const struct pl_team *team);
+/* Gives the newest roster its annex, if it names one, and waits for vaults that are restarting.
+ * Fails like pl_annex_obtain(), or with ROSTER_STALE. */
+PL_CHECKED pl_err pl_team_require_annex(const struct pl_team *team);
 
 #endif

@@ -311,7 +311,7 @@ pl_err pl_team_resume(struct pl_team *team, enum pl_resume_scope what, const cha
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     const struct pl_roster_member *who = member ? pl_roster_named(now, pl_span_str(member)) : NULL;
     pl_hsm_enter();
-    PL_REQUIRE(now->annex.n || !pl_roster_has_annex(now), ROSTER_ANNEX);
+    PL_TRY(pl_team_require_annex(team));
     if (!pl_roster_takes_holds(now))
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "a team takes suspensions only after `pleiad team upgrade`");
@@ -330,9 +330,9 @@ pl_err pl_team_upgrade_fully(struct pl_team *team)
 {
     struct pl_wr with_holds PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_ANNEX_BYTES);
     struct pl_wr annex PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_ANNEX_BYTES);
-    const struct pl_span was = pl_team_draft_annex(team), manifest = pl_json_member(was, "holds");
     pl_hsm_enter();
-    PL_REQUIRE(was.n || !team->info.upgraded, ROSTER_ANNEX);
+    PL_TRY(pl_team_require_annex(team));
+    const struct pl_span was = pl_team_draft_annex(team), manifest = pl_json_member(was, "holds");
     PL_TRY(pl_team_supports_annex(team, &pl_anchor_roster(team->anchor)->m, PL_ANNEX_FIRST,
                                   !manifest.n));
     PL_TRY(pl_json_with(&with_holds, was.n ? was : PL_LIT(PL_ANNEX_EMPTY), "holds",

@@ -1,3 +1,4 @@
+#include "client/hsm/attempts.h"
 #include "client/vault_list/roster_round.h"
 #include "platform/input/input.h"
 
@@ -71,12 +72,18 @@ pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
         return pl_wr_end(out);
     PL_TRY(pl_roster_round_new(&r, from, wanted->route));
     PL_TRY(pl_roster_round_run(r, from));
+    const struct pl_hsm_result *failed = NULL;
     for (size_t i = 0; i < from.vaults->vaults.n; i++) {
         const struct pl_hsm_result *answer = r->round.answer[i];
         if (answer->error == PL_OK)
             consider(out, from.app->crypto, wanted, pl_span(answer->bytes, answer->n));
+        else if (!failed || pl_more_hopeful(failed->error, answer->error) == answer->error)
+            failed = answer;
     }
-    return pl_wr_end(out);
+    PL_TRY(pl_wr_end(out));
+    if (out->n || !failed || pl_err_outlook(failed->error) == PL_OUTLOOK_FINAL)
+        return PL_OK;
+    return pl_result_check(failed);
 }
 
 /* ---- Annexes --------------------------------------------------------------------------------- */
@@ -114,5 +121,7 @@ pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources from,
         return pl_wr_end(out);
     pl_annex_file_name(w.file, of->annex_sha256);
     pl_annex_route(w.route, of->annex_sha256);
-    return pl_document_obtain(out, from, &w);
+    PL_TRY(pl_document_obtain(out, from, &w));
+    PL_REQUIRE(out->n, ROSTER_ANNEX);
+    return PL_OK;
 }

@@ -25,7 +25,8 @@ struct pl_named_document {
     const char *member; /* of the file or answer that is the document; NULL: all of it */
     char file[PL_DOCUMENT_NAME_SIZE], route[PL_DOCUMENT_ROUTE_SIZE];
 };
-/* Appends the document, or nothing if no source has it. */
+/* Appends the document, or nothing if no source has it. If it is not found, and a vault has failed
+ * for a reason that may pass, that failure is returned. */
 PL_CHECKED pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
                                      const struct pl_named_document *wanted);
 
@@ -33,7 +34,8 @@ const char *pl_annex_route(char out[static PL_DOCUMENT_ROUTE_SIZE],
                            const uint8_t sha256[static 32]);
 /* The name of an annex's file in a folder or a backup, with a leading slash. */
 void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sha256[static 32]);
-/* Leaves *out empty if no source has the annex. Free it in any case. */
+/* Fails like pl_document_obtain(), or with ROSTER_ANNEX if no source has the annex. Vaults forget
+ * most annexes when the next roster comes. Free *out in any case. */
 PL_CHECKED pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources from,
                                   const struct pl_roster *of);
 

@@ -5,6 +5,10 @@
 #include "pleiad/inventory.h"
 #include "pleiad/team.h"
 
+/* Finds out whether the caller is an administrator of a team that takes holds. It fails if neither
+ * the folder nor a vault shows the roster's annex, which has the answer. */
+pl_err pl_hsm_may_hold(bool *out, struct pl_hsm *hsm);
+
 /* Stops this member, or with NULL every use of the team's keys and secrets, until a roster ends
  * that. The caller must be an administrator. Success leaves a detail if a vault has not confirmed
  * it. TEAM_ROLE, TEAM_CHANGE, HOLD_FEW, HOLD_LIMIT. */

@@ -29,7 +29,6 @@ struct pl_template {
 struct pl_templates {
     struct pl_template at[PL_TEMPLATES_MAX]; /* of one name, the last is the newest */
     size_t n;
-    bool may_retire; /* the caller is an administrator of a team that takes holds */
 };
 /* Lists them without their texts. Without a team there are none. */
 void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm);

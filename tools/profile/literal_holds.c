@@ -1,4 +1,5 @@
 #include "tools/profile/literal_holds.h"
+#include "private/holds.h"
 #include "tools/team/templates.h"
 
 #include <stdlib.h>
@@ -79,11 +80,13 @@ int tool_holds_begin(struct tool_holds *holds, const struct tool_each *e)
     const struct pl_build *b;
     if (tool_names_single_keys(e))
         return -1;
+    pl_err why = pl_hsm_may_hold(&holds->are_sought, e->hsm);
+    if (why != PL_OK)
+        return tool_fail(e->t, e->t->args[0], why);
     pl_templates_list(&holds->templates, e->hsm);
-    if (!holds->templates.may_retire)
+    if (!holds->are_sought)
         return -1;
-    holds->are_sought = true;
-    pl_err why = pl_builds_read(&holds->builds, e->hsm, NULL, PL_BUILDS_IN_FORCE);
+    why = pl_builds_read(&holds->builds, e->hsm, NULL, PL_BUILDS_IN_FORCE);
     if (why != PL_OK) {
         tool_note(e->t, "warning: the team's lists of builds are left out: %s",
                   pl_error_message(why, pl_hsm_detail()));

@@ -1,5 +1,6 @@
 /* Which applications a command on several keys is about. */
 #include "policy/builds.h"
+#include "private/holds.h"
 #include "tools/team/templates.h"
 
 #include <fnmatch.h>
@@ -29,10 +30,11 @@ bool tool_selects_application(const struct tool_each *e, const char *name)
 bool tool_pattern_names_template(const struct tool_each *e, const char *pattern)
 {
     struct pl_templates all PL_CLEANUP(pl_templates_free);
+    bool may;
     pl_templates_list(&all, e->hsm);
-    for (size_t i = 0; all.may_retire && i < all.n; i++)
-        if (covers(pattern, all.at[i].name))
-            return true;
+    for (size_t i = 0; i < all.n; i++)
+        if (covers(pattern, all.at[i].name)) /* the command then meets and reports any failure */
+            return pl_hsm_may_hold(&may, e->hsm) != PL_OK || may;
     return false;
 }
 

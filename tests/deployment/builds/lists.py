@@ -3,16 +3,19 @@
 
     lists.py PART
 """
+import glob
 import hashlib
 import json
 import os
 import re
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
-from harness import holds
+from harness import holds, simulator_control
 from harness.desks import canonical
 from harness.held_team import Team
+from harness.killing import can_kill
 from harness.listed_app import ListedApp
 from harness.parcel import Courier
 from harness.reference import Failed, Reference, end, ok, play, policy, read, refused, said, works, write
@@ -311,5 +314,56 @@ def proposals():
        [('shop-v1', 'listed'), ('shop-v2', 'retired'), ('shop-v3', 'listed')], app.states())
 
 
+def lost_annex():
+    """Cy's folder lacks the roster's annex, and something happens just before the vaults get the request for it."""
+    if not can_kill('a retirement without the annex', ok):
+        return
+    team = Team()
+    app = ListedApp(team, kinds=['secret'])
+    for version in range(1, 5):
+        app.promote(version)
+    works('a build stores a secret', app.store(1, 'cookie'))
+
+    def overtaken(event, *command):
+        team.restart(*(host for host in team.hosts if not host.process or host.process.poll() is not None))
+        for file in glob.glob(team.folder('cy') + '/annex.*.json'):
+            os.remove(file)
+        asking = 'when=cy at=send:*:GET:/v1/team/annexes/*'
+        simulator_control.arm(f'kill on=peer for=1 {asking}')  # the first vault has got its request by then
+        delay = simulator_control.arm(f'partition on=cy to=all for=600000 {asking}')
+        with ThreadPoolExecutor() as pool:
+            done = pool.submit(team.at, 'cy', *command, env={'SIMULATION_NODE': 'cy'})
+            while not (simulator_control.fired(delay) or done.done()):
+                time.sleep(0.001)
+            assert not done.done(), 'it has not asked for the annex'
+            event()
+            simulator_control.end_faults()
+            return done.result()
+
+    def stop_vaults():
+        for host in team.hosts:
+            host.kill()
+
+    def restart_vaults():
+        stop_vaults()
+        simulator_control.end_faults()
+        time.sleep(0.5)
+        team.restart(*team.hosts)
+
+    retire = 'profile', 'retire', '--app', 'shop', '--yes'
+    works('a retirement waits for vaults that restart', overtaken(restart_vaults, *retire, 'shop-v1'))
+    works('and follows a new roster, whose vaults have forgotten the annex',
+          overtaken(lambda: app.promote(5), *retire, 'shop-v2'))
+    told = said(overtaken(lambda: app.promote(6), 'profile', 'retire', '--key', 'shop*', '--yes', 'shop-v3'))
+    ok('so does a retirement that names keys', 'the vaults now refuse the build shop-v3' in told, told)
+    for version in 1, 2, 3:
+        refused(f'version {version} is retired', app.read(version, 'cookie'))
+    works('a suspension waits too', overtaken(restart_vaults, 'team', 'suspend', 'agent1'))
+    told = said(overtaken(lambda: app.promote(7), 'status'))
+    ok('the status shows it despite a new roster', 'cy suspended agent1' in told and 'upgrade' not in told, told)
+    done = overtaken(stop_vaults, *retire, 'shop-v4')
+    ok('an outage is a temporary failure', done.returncode in (3, 4) and 'upgrade' not in said(done), said(done))
+
+
 if __name__ == '__main__':
-    play({part.__name__: part for part in (upgrade, retirement, room, guards, proposals)}[sys.argv[1]], end)
+    play({part.__name__: part for part in (upgrade, retirement, room, guards, proposals, lost_annex)}[sys.argv[1]], end)
