@@ -38,13 +38,13 @@ def busy(bench: Any) -> Row:
 
 
 def creation(bench: Any) -> Row:
-    row = Row('agent-creation', f'Creation of replicated keys, {FEW_IN_FLIGHT} at once, on the reference deployment',
-              [f'bench_typed transit ADDRESS create 1 {FEW_IN_FLIGHT} MS PID+PID'], "0.2 of Vault's rate")
+    row = Row('agent-creation', f'Creation of keys, {FEW_IN_FLIGHT} at once, on the reference deployment',
+              [f'bench_typed transit ADDRESS create 1 {FEW_IN_FLIGHT} MS PID+PID'])
     with Servers(bench) as s:
-        ours = http_load(s.agent('--replicas', str(REPLICATED.vaults)), 'create', FEW_IN_FLIGHT)
+        ours = http_load(s.agent(), 'create', FEW_IN_FLIGHT)
         s.compare(row, 'Ed25519 keys', {'pleiad': ours, **s.vault('create', FEW_IN_FLIGHT)})
         s.profile(row, 'Ed25519 keys', ours)
-        deployment.require_custody(s.w, s.folder, 'new-*', REPLICATED)
+        deployment.require_custody(s.w, s.folder, 'new-*', THRESHOLD)
     return row
 
 

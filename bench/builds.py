@@ -14,6 +14,7 @@ from typing import Any
 
 import deployment
 from report import Row
+from tally import Tally
 
 MANY_KEYS, QUICK_KEYS = int(os.environ.get('BENCH_KEYS', 1000)), 5
 ROUNDS = 3
@@ -46,16 +47,16 @@ class Application:
                     '--sign-with', f'{home}/ben/identity.pem')
 
     def pleiad(self, who: str, *args: str, status: int = 0) -> str:
-        """Counts the command's requests, and returns the rest of its output."""
-        env = {**self.w.env, 'PLEIAD_HOME': self.home if who == 'ann' else f'{self.home}/{who}',
-               'LD_PRELOAD': f'{self.w.build}/bench/librequest_count.so'}
-        done = subprocess.run(['pleiad', *args], env=env, cwd=self.w.dir, stdin=subprocess.DEVNULL,
+        """Counts the command's requests, and returns its output."""
+        env = {**self.w.env, 'PLEIAD_HOME': self.home if who == 'ann' else f'{self.home}/{who}'}
+        tally = Tally(self.w)
+        done = subprocess.run([*tally.prefix, 'pleiad', *args], env=env, cwd=self.w.dir, stdin=subprocess.DEVNULL,
                               capture_output=True, text=True)
-        counts = re.search(r'writes: (\d+)\nrequests: (\d+)\n', done.stdout)
-        if done.returncode != status or not counts:
+        if done.returncode != status:
             raise RuntimeError(f'pleiad {" ".join(args)}: status {done.returncode}\n{done.stderr[-3000:]}')
-        self.requests.update({WRITES: int(counts[1]), REQUESTS: int(counts[2])})
-        return done.stdout.replace(counts[0], '')
+        counted = tally.take()
+        self.requests.update({WRITES: counted.writes, REQUESTS: counted.requests})
+        return done.stdout
 
     def identity(self, version: int) -> list[str]:
         """The end of a `pleiad sim` command, which names the build."""

@@ -9,6 +9,7 @@ from typing import Any
 import deployment
 from report import Row
 from servers import Servers
+from tally import Tally
 
 FEW_KEYS, MANY_KEYS, HOLDS = 10, int(os.environ.get('BENCH_KEYS', 10_000)), 200
 QUICK_KEYS, QUICK_HOLDS = 20, 3
@@ -22,9 +23,9 @@ def create_keys(s: Servers, count: int) -> None:
 
 
 def count_requests(s: Servers) -> float:
-    printed = s.w.run(['env', f'LD_PRELOAD={s.w.build}/bench/librequest_count.so', 'pleiad', 'team', 'suspend', '--all',
-                       '--dir', s.home])
-    return int(printed.rpartition('requests: ')[2])
+    tally = Tally(s.w)
+    s.w.run([*tally.prefix, 'pleiad', 'team', 'suspend', '--all', '--dir', s.home])
+    return tally.take().requests
 
 
 def measure_suspension(row: Row, s: Servers, keys: int) -> None:

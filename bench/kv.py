@@ -83,11 +83,11 @@ def certificate(w: Any) -> str:
 
 @contextlib.contextmanager
 def agent(w: Any, home: str, connections: int = CONNECTIONS, name: str = 'kv-agent',
-          member: str = 'agent1', options: Iterable[str] = ()) -> Iterator[Server]:
+          member: str = 'agent1', options: Iterable[str] = (), prefix: Iterable[str] = ()) -> Iterator[Server]:
     """An agent of the reference deployment in `home`. Its process is the first of the server's `pids`."""
     with open(w.path(name + '.log'), 'w') as log:
-        process = w.start(['pleiad-agent', '--dir', f'{home}/{member}', '--socket-dir', f'{home}/{name}', '--json',
-                           '--policy', f'{home}/policies/transit.json', '--kv', 'secret', '--kv-policy',
+        process = w.start([*prefix, 'pleiad-agent', '--dir', f'{home}/{member}', '--socket-dir', f'{home}/{name}',
+                           '--json', '--policy', f'{home}/policies/transit.json', '--kv', 'secret', '--kv-policy',
                            f'{home}/policies/kv.json', '--listen', '127.0.0.1:0', '--tls-cert', certificate(w),
                            '--tls-key', 'kv.key', *options], stdout=subprocess.PIPE, stderr=log)
     address = json.loads(process.stdout.readline())['VAULT_ADDR'].removeprefix('https://')

@@ -21,7 +21,7 @@ bench_programs = [
 foreach name, sources : {
   'load': ['load.c', 'caller.c'],
   'floor': ['floor.c', 'floor_parts.c', 'typed_bare.c'],
-  'typed': ['typed.c', 'typed_bare.c', 'typed_pkcs11.c', 'typed_sdk.c', 'typed_transit.c', 'caller.c'],
+  'typed': ['typed.c', 'typed_bare.c', 'typed_day.c', 'typed_pkcs11.c', 'typed_sdk.c', 'typed_transit.c', 'caller.c'],
   'custody': ['custody.c'],
   'floor_cold': ['floor_cold.c', 'floor_parts.c'],
   'owners': ['owners.c'],

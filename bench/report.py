@@ -53,10 +53,10 @@ MAIN = [
 # The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.
 SECTIONS = {
     'Using keys': r'typed-|sdk-',
-    'The agent': r'agent-|kv-',
+    'The agent': r'day|agent-|kv-',
     'Between distant sites': r'distance|round-trips',
     'Memory, disk and starts': r'growth-|share-memory|scale',
-    'Maintenance and the console': r'hand-over|repair|update|status|generation|holds|builds|console-|maintain|data-owners',
+    'Maintenance and the console': r'counts|hand-over|repair|update|status|generation|holds|builds|console-|maintain|data-owners',
     'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
     'Under attack': r'hostile-peers|refusal-timing',
     'Components': r'',

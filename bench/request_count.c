@@ -1,46 +1,61 @@
-/* A preloaded library that prints how many HTTP/2 requests its process has sent, and how many of
- * those can change something. */
+/* A preloaded library that appends a line to the file $BENCH_TALLY for each HTTP/2 request that its
+ * process sends, each piece of a response that it receives, and each sync. tally.py adds them up.
+ */
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <nghttp2/nghttp2.h>
-#include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-static atomic_uint requests, writes;
+#define REPLACES       __attribute__((visibility("default")))
+#define ORIGINAL(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
 
-static bool begins_with(const uint8_t *text, size_t n, const char *start)
+static int tally = -1;
+
+__attribute__((constructor)) static void open_tally(void)
 {
-    return n >= strlen(start) && memcmp(text, start, strlen(start)) == 0;
+    const char *path = getenv("BENCH_TALLY");
+    tally = path ? open(path, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+    if (tally < 0)
+        abort();
 }
 
-static bool shows_read(const nghttp2_nv *header)
+static const nghttp2_nv *find_header(const nghttp2_nv *headers, size_t n, const char *name)
 {
-    static const char *const reads[][2] = {{":method", "GET"},
-                                           {":path", "/v1/session"},
-                                           {":path", "/v1/team/records/read"},
-                                           {":path", "/v1/team/records/list"}};
-    for (size_t i = 0; i < sizeof(reads) / sizeof(*reads); i++)
-        if (begins_with(header->name, header->namelen, reads[i][0]) &&
-            begins_with(header->value, header->valuelen, reads[i][1]))
-            return true;
-    return false;
+    for (const nghttp2_nv *h = headers; h < headers + n; h++)
+        if (h->namelen == strlen(name) && memcmp(h->name, name, h->namelen) == 0)
+            return h;
+    abort();
 }
 
-__attribute__((visibility("default"))) int32_t nghttp2_submit_request(
-    nghttp2_session *session, const nghttp2_priority_spec *priority, const nghttp2_nv *headers,
-    size_t n, const nghttp2_data_provider *body, void *arg)
+REPLACES int32_t nghttp2_submit_request(nghttp2_session *session,
+                                        const nghttp2_priority_spec *priority,
+                                        const nghttp2_nv *headers, size_t n,
+                                        const nghttp2_data_provider *body, void *arg)
 {
-    __typeof__(nghttp2_submit_request) *submit = dlsym(RTLD_NEXT, "nghttp2_submit_request");
-    bool is_read = false;
-    for (size_t i = 0; i < n; i++)
-        is_read |= shows_read(&headers[i]);
-    requests++;
-    writes += !is_read;
-    return submit(session, priority, headers, n, body, arg);
+    const nghttp2_nv *method = find_header(headers, n, ":method");
+    const nghttp2_nv *path = find_header(headers, n, ":path");
+    dprintf(tally, "request %.*s %.*s\n", (int)method->valuelen, (const char *)method->value,
+            (int)path->valuelen, (const char *)path->value);
+    return ORIGINAL(nghttp2_submit_request)(session, priority, headers, n, body, arg);
 }
 
-__attribute__((destructor)) static void print_count(void)
+REPLACES ssize_t nghttp2_session_mem_recv(nghttp2_session *session, const uint8_t *in, size_t n)
 {
-    (void)printf("writes: %u\nrequests: %u\n", atomic_load(&writes), atomic_load(&requests));
+    dprintf(tally, "received %zu\n", n);
+    return ORIGINAL(nghttp2_session_mem_recv)(session, in, n);
+}
+
+REPLACES int fsync(int fd)
+{
+    dprintf(tally, "sync\n");
+    return ORIGINAL(fsync)(fd);
+}
+
+REPLACES int fdatasync(int fd)
+{
+    dprintf(tally, "sync\n");
+    return ORIGINAL(fdatasync)(fd);
 }

@@ -11,7 +11,9 @@ import time
 import agents
 import builds
 import console
+import counts
 import custody
+import day
 import deployment
 import distance
 import generations
@@ -660,6 +662,7 @@ def locksmith(b):
 
 # In the order of the page.
 ROWS = {
+    **day.ROWS,
     **typed.ROWS,
     **agents.ROWS,
     **distance.ROWS,
@@ -673,6 +676,7 @@ ROWS = {
     **logins.ROWS,
     **trips.ROWS,
     **items.ROWS,
+    **counts.ROWS,
     **generations.ROWS,
     **holds.ROWS,
     **builds.ROWS,
@@ -698,6 +702,6 @@ ROWS = {
     'locksmith': locksmith,
     'registry-etcd': registry.measure,
 }
-HEADLINE = ['typed-threshold-sign', 'typed-threshold-wrap', 'agent-busy', 'kv-requests', 'agent-creation', 'round-trips',
-            'typed-operations', 'typed-batches', 'growth-log', 'cold-start', 'distance']
+HEADLINE = ['day', 'typed-threshold-sign', 'typed-threshold-wrap', 'agent-busy', 'kv-requests', 'agent-creation',
+            'round-trips', 'typed-operations', 'typed-batches', 'growth-log', 'cold-start', 'distance']
 NOT_QUICK = {'registry-etcd', 'two-silent-vaults', 'hostile-peers', 'refusal-timing', 'durable-writes'}

@@ -75,6 +75,7 @@ class Servers(contextlib.ExitStack):
         self.ms, self.rounds = (QUICK_MS, 1) if bench.quick else (ROUND_MS, ROUNDS)
         self.home = self.enter_context(deployment.reference(self.w))
         self.folder = f'{self.home}/agent1'
+        self.maintainer = 0  # its process id, if a row has started it
         self.find_processes()
 
     def pleiad(self, *args: str) -> str:
@@ -171,7 +172,8 @@ class Servers(contextlib.ExitStack):
 
     def profile(self, row: Row, workload: str, load: Load) -> None:
         """Samples the servers during one more round."""
-        roles = {str(pid): 'the vaults' if pid in self.pids else 'the agent' for pid in load.pids}
+        roles = {str(pid): 'the vaults' if pid in self.pids else 'the maintainer' if pid == self.maintainer
+                 else 'the agent' for pid in load.pids}
         if self.b.profiled:
             profiles.take(self.w, row, workload, roles,
                           lambda ms, started: self.run(load, ms, 'BENCH_STARTED=' + started))

@@ -7,13 +7,14 @@ ROOT = Path(__file__).resolve().parent.parent
 MARK = '<!-- bench/run --page writes this table. -->\n\n'
 # (row, workload, what to call it). BENCHMARKS.md opens with the same.
 HEADLINES = [
+    ('day', 'all requests', 'A realistic day through an agent'),
     ('typed-threshold-sign', 'signatures', 'Threshold key: Ed25519 signatures'),
     ('typed-threshold-wrap', 'wrap', 'Threshold key: encryptions'),
     ('agent-busy', 'wrap', 'Threshold key: encryptions through an agent, 256 at once'),
+    ('agent-creation', 'Ed25519 keys', 'Threshold key: new Ed25519 keys, 16 at once'),
     ('typed-operations', 'Ed25519 sign', 'Replicas: Ed25519 signatures'),
     ('typed-operations', 'AES-256-GCM wrap', 'Replicas: encryptions'),
     ('typed-batches', 'AES-256-GCM wrap', 'Replicas: encryptions in batches of 256'),
-    ('agent-creation', 'Ed25519 keys', 'Replicas: new keys, 16 at once'),
     ('kv-requests', 'read, 16 in flight', 'KV: reads, 16 at once'),
     ('kv-requests', 'read, 256 in flight', 'KV: reads, 256 at once'),
     ('kv-requests', 'write a new secret, 16 in flight', 'KV: writes, 16 at once'),
@@ -32,6 +33,9 @@ def headlines(medians: Medians) -> list[list[str]]:
     for row, workload, name in HEADLINES:
         ours, theirs = medians[row, workload, 'pleiad'], medians[row, workload, 'Vault']
         lines.append([name, rounded(ours, 3), rounded(theirs, 3), rounded(ours / theirs, 2)])
+    for column, contender in (1, 'pleiad'), (2, 'Vault'):
+        median, p99 = (rounded(medians['day', which, contender], 2) for which in ('median latency', '99th percentile'))
+        lines[1][column] += f'<br>median {median} ms<br>p99 {p99} ms'
     return lines
 
 

@@ -1,5 +1,6 @@
-"""The round trips of requests through an agent, counted by delaying every link to and between the vaults."""
+"""The round trips of agents and commands, counted by delaying every link to and between the vaults."""
 import contextlib
+import functools
 import itertools
 import time
 from collections.abc import Callable
@@ -11,7 +12,9 @@ from links import DistantVaults, Links
 from report import Row
 
 ROUND_TRIP_S, QUICK_ROUND_TRIP_S, ROUNDS = 0.2, 0.01, 3
-WARM_UPS = 30
+WARM_UPS, IDLE_S = 30, 5
+COMMANDS = {'a new `pleiad sign` process': ('sign', '--key', 'release', '--json'),
+            'a new `pleiad kv get` process': ('kv', 'get', 'secret/db')}
 
 
 def requests(agent: kv.Server, other: kv.Server) -> dict[str, Callable[[], Any]]:
@@ -34,7 +37,13 @@ def requests(agent: kv.Server, other: kv.Server) -> dict[str, Callable[[], Any]]
         put(path, type=kind)()
         return put(path + '/rotate')
 
-    return {'KV read, cold': read_changed,
+    def idle_use() -> Callable[[], Any]:
+        request = repeated(put('transit/encrypt/idle', plaintext='aGk='))
+        time.sleep(IDLE_S)
+        return request
+
+    return {'encryption with an idle key': idle_use,
+            'KV read, cold': read_changed,
             'KV read': lambda: repeated(read_changed()),
             'KV first write': lambda: put(f'secret/data/new-{next(numbers)}', data={'password': 'x'}),
             'KV overwrite': lambda: repeated(put('secret/data/own', data={'password': 'x'})),
@@ -55,8 +64,8 @@ def count(links: Links, request: Callable[[], Any], round_trip_s: float) -> floa
 
 
 def measure(b: Any) -> Row:
-    row = Row('round-trips', 'Round trips through an agent, on the reference deployment', ['pleiad-agent --kv secret'],
-              "a KV read takes 1, or 2 if cold; a write 4; a replicated key's creation 8; a rotation 6")
+    row = Row('round-trips', 'Round trips, on the reference deployment', ['pleiad-agent --kv secret'],
+              "a KV read takes 1, or 2 if cold; a write 4; a rotation 6; `sign` 6, and `kv get` 8")
     w = b.w
     round_trip_s, rounds = (QUICK_ROUND_TRIP_S, 1) if b.quick else (ROUND_TRIP_S, ROUNDS)
     with deployment.reference(w) as home, contextlib.ExitStack() as stack:
@@ -68,6 +77,11 @@ def measure(b: Any) -> Row:
             for _ in range(WARM_UPS if 'create' in name and not b.quick else 1):
                 prepare()()  # opens the connections, also those from each target to each source
             row.put(name, 'pleiad', 'round trips', [count(links, prepare(), round_trip_s) for _ in range(rounds)])
+        agent.request(0, 'POST', 'transit/keys/release', {'type': 'ed25519'})
+        for name, args in COMMANDS.items():
+            command = functools.partial(w.run, ['pleiad', *args, '--dir', f'{home}/agent1'], input='text')
+            command()
+            row.put(name, 'pleiad', 'round trips', [count(links, command, round_trip_s) for _ in range(rounds)])
         deployment.require_custody(w, f'{home}/agent1', 'hmac-*', deployment.REPLICATED)
         deployment.require_custody(w, f'{home}/agent1', 'ed25519-*', deployment.THRESHOLD)
     return row

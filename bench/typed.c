@@ -9,11 +9,11 @@
  *     bench_typed repeat FOLDER OP BATCH CONNECTIONS REQUESTS   at least so many, as for sdk
  *     bench_typed fill FOLDER KEYS                              creates keys, and prints nothing
  *
- * OP is ed25519, p256, rsa2048, rsa3072, wrap, unwrap or mac; for transit also create, kv-read or
- * kv-write; and for bare also frost. The key is $BENCH_KEY, or else the one named like OP. PID is
- * the server, whose processor time is read around the MS milliseconds that are counted; PID+PID
- * adds up several, and 0 is this process. The file $BENCH_STARTED is created when they begin. Any
- * failed request ends the program with an error.
+ * OP is ed25519, p256, rsa2048, rsa3072, wrap, unwrap or mac; for transit also create, kv-read,
+ * kv-write or day; and for bare also frost. The key is $BENCH_KEY, or else the one named like OP.
+ * PID is the server, whose processor time is read around the MS milliseconds that are counted;
+ * PID+PID adds up several, and 0 is this process. The file $BENCH_STARTED is created when they
+ * begin. Any failed request ends the program with an error.
  *
  * With $BENCH_RATE, transit is an open loop: so many requests are due each second, latency counts
  * from the time at which a request was due, and failures are counted. A connection that breaks
@@ -205,7 +205,7 @@ static bool is_bare(enum typed_op op)
     return op < TYPED_CREATE || (op >= TYPED_FROST && op < TYPED_OPS);
 }
 
-static unsigned setting(const char *name)
+unsigned typed_setting(const char *name)
 {
     const char *text = getenv(name);
     return text ? kit_number(text) : 0;
@@ -219,7 +219,7 @@ static struct typed_load load_of(char **argv)
                                .batch = kit_number(argv[4]),
                                .connections = kit_number(argv[5]),
                                .key = key ? key : argv[3],
-                               .warm_up = setting("BENCH_WARM_UP")};
+                               .warm_up = typed_setting("BENCH_WARM_UP")};
 }
 
 static void repeat(char **argv)
@@ -248,7 +248,7 @@ static bool run_load(char **argv)
     load = load_of(argv);
     if (load.op >= TYPED_FROST || !load.batch || load.connections > TYPED_CONNECTIONS_MAX)
         return false;
-    schedule.rate = setting("BENCH_RATE");
+    schedule.rate = typed_setting("BENCH_RATE");
     schedule.total = (unsigned)((uint64_t)schedule.rate * kit_number(argv[6]) / 1000);
     for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
         if (strcmp(argv[1], drivers[i].word) == 0) {

@@ -18,6 +18,7 @@ enum typed_op {
     TYPED_AGREE,
     TYPED_KV_READ,
     TYPED_KV_WRITE,
+    TYPED_DAY,
     /* The rest are only for typed_bare(). */
     TYPED_FROST,           /* one signer's two rounds */
     TYPED_FROST_COMBINE,   /* the client's work, given the group commitment */
@@ -49,6 +50,16 @@ void typed_start_pkcs11(const struct typed_load *load);
 void typed_start_transit(const struct typed_load *load);
 /* Creates so many Ed25519 keys with the default policy, as the owner, in the first vault. */
 void typed_fill(const char *folder, unsigned keys);
+
+/* An HTTP request, and a text that its response must contain. */
+struct typed_request {
+    char line[256], body[1024], expected[64];
+};
+void typed_day_open(void);
+void typed_day_next(struct typed_request *out); /* any thread */
+
+/* The number in this environment variable, or 0. */
+unsigned typed_setting(const char *name);
 
 /* Waits until the next request is due, and returns the time at which it was. Any thread. */
 int64_t typed_next(void);

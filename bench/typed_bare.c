@@ -8,8 +8,8 @@
 #include <string.h>
 
 static const char *const words[TYPED_OPS] = {
-    "ed25519", "p256",   "wrap",    "mac",      "create", "rsa2048",       "rsa3072",
-    "unwrap",  "x25519", "kv-read", "kv-write", "frost",  "frost-combine", "frost-aggregate"};
+    "ed25519", "p256",    "wrap",     "mac", "create", "rsa2048",       "rsa3072",        "unwrap",
+    "x25519",  "kv-read", "kv-write", "day", "frost",  "frost-combine", "frost-aggregate"};
 
 const char *typed_op_word(enum typed_op op) { return words[op]; }
 

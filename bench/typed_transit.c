@@ -23,7 +23,8 @@ enum { SECRETS = 100 }; /* that reads choose from, as Server.write() of kv.py st
 struct connection {
     BIO *stream;      /* NULL: closed */
     unsigned address; /* the one to use, until it fails */
-    char expected[64], buffer[MESSAGE_MAX];
+    struct typed_request request;
+    char buffer[MESSAGE_MAX];
 };
 
 static const struct {
@@ -39,6 +40,7 @@ static const struct {
     [TYPED_CREATE] = {.expected = "\"public_key\""},
     [TYPED_KV_READ] = {.expected = ""},
     [TYPED_KV_WRITE] = {.expected = "\"version\""},
+    [TYPED_DAY] = {.expected = ""},
 };
 
 static const struct typed_load *load;
@@ -72,6 +74,8 @@ static void write_body(void)
         pl_wr_str(&body, "{\"type\":\"ed25519\"}");
     else if (load->op == TYPED_KV_WRITE)
         pl_wr_str(&body, "{\"data\":{\"password\":\"00000000000000000000000000000000\"}}");
+    else if (load->op == TYPED_DAY)
+        typed_day_open();
     else if (load->op != TYPED_KV_READ)
         write_items();
     pl_wr_u8(&body, 0);
@@ -82,23 +86,26 @@ static bool send_request(struct connection *c)
 {
     static atomic_uint sent;
     const unsigned i = sent++;
-    char line[256];
-    snprintf(c->expected, sizeof(c->expected), "%s", requests[load->op].expected);
-    if (load->op == TYPED_KV_READ) {
-        snprintf(line, sizeof(line), "GET /v1/secret/data/%u/%u", i % SECRETS, i % SECRETS);
-        snprintf(c->expected, sizeof(c->expected), "\"%032u\"", i % SECRETS);
+    struct typed_request *r = &c->request;
+    const char *text = load->op == TYPED_DAY ? r->body : (const char *)body.p;
+    snprintf(r->expected, sizeof(r->expected), "%s", requests[load->op].expected);
+    if (load->op == TYPED_DAY) {
+        typed_day_next(r);
+    } else if (load->op == TYPED_KV_READ) {
+        snprintf(r->line, sizeof(r->line), "GET /v1/secret/data/%u/%u", i % SECRETS, i % SECRETS);
+        snprintf(r->expected, sizeof(r->expected), "\"%032u\"", i % SECRETS);
     } else if (load->op == TYPED_KV_WRITE) {
-        snprintf(line, sizeof(line), "POST /v1/secret/data/new-%d/%u", (int)getpid(), i);
+        snprintf(r->line, sizeof(r->line), "POST /v1/secret/data/new-%d/%u", (int)getpid(), i);
     } else if (load->op == TYPED_CREATE) {
-        snprintf(line, sizeof(line), "POST /v1/transit/keys/new-%d-%u", (int)getpid(), i);
+        snprintf(r->line, sizeof(r->line), "POST /v1/transit/keys/new-%d-%u", (int)getpid(), i);
     } else {
-        snprintf(line, sizeof(line), "POST /v1/transit/%s/%s", requests[load->op].route, load->key);
+        snprintf(r->line, sizeof(r->line), "POST /v1/transit/%s/%s", requests[load->op].route,
+                 load->key);
     }
-    const int n =
-        snprintf(c->buffer, MESSAGE_MAX,
-                 "%s HTTP/1.1\r\nHost: localhost\r\nX-Vault-Token: %.*s\r\n"
-                 "Content-Length: %zu\r\n\r\n%s",
-                 line, (int)token.n, (const char *)token.p, body.n - 1, (const char *)body.p);
+    const int n = snprintf(c->buffer, MESSAGE_MAX,
+                           "%s HTTP/1.1\r\nHost: localhost\r\nX-Vault-Token: %.*s\r\n"
+                           "Content-Length: %zu\r\n\r\n%s",
+                           r->line, (int)token.n, (const char *)token.p, strlen(text), text);
     kit_need(n < MESSAGE_MAX, "a shorter request");
     return BIO_write(c->stream, c->buffer, n) == n;
 }
@@ -139,7 +146,7 @@ static bool call(struct connection *c)
 {
     if ((c->stream || open_stream(c)) && send_request(c) && receive_response(c))
         return strncmp(c->buffer, "HTTP/1.1 200", strlen("HTTP/1.1 200")) == 0 &&
-               strstr(c->buffer, c->expected) && !strstr(c->buffer, "\"error");
+               strstr(c->buffer, c->request.expected) && !strstr(c->buffer, "\"error");
     snprintf(c->buffer, MESSAGE_MAX, "the connection to %s failed", address[c->address]);
     BIO_free_all(c->stream);
     c->stream = NULL;
