@@ -784,6 +784,7 @@ pl_err pl_health_advise(struct pl_health *h)
     advise_on_shares(a);
     advise_on_leftovers(a);
     advise_on_roster(a);
+    pl_health_limits(h, add_warning, a);
     pl_health_mounts(h, add_warning, a);
     pl_health_exposures(h, add_warning, a);
     pl_health_providers(h, add_warning, a);

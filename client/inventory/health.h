@@ -205,6 +205,7 @@ struct pl_records_health {
     bool unspread; /* they have not all been written since the vaults changed */
     bool lost;     /* and most of the earlier vaults have left */
     const struct pl_health_vault *altered; /* one that has an unreadable record; NULL: none */
+    size_t plain;             /* records that are not guarded, including removed ones */
     uint64_t guarded;         /* records in the fullest vault, including removed ones */
     unsigned secrets_percent; /* of their room that is used */
 };
@@ -441,7 +442,9 @@ bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v
 /* Calls `warn` for everything that the quorum does not protect. `name` may be NULL. */
 typedef void pl_health_warning(void *arg, const char *name, const char *text);
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg);
-/* secrets.c: warns of old mounts, and of a store that is nearly full. */
+/* limits.c: warns of each limit of which the team has used four fifths. */
+void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* secrets.c: warns of old mounts. */
 void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg);
 /* versions.c: warns of keys that have used three quarters of their versions or epochs. */
 void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-enum { ALIKE_SOUGHT = 64, NEARLY_FULL_PERCENT = 80 };
+enum { ALIKE_SOUGHT = 64 };
 
 static void add_part(struct pl_health_entry *item, struct pl_health_entry *part)
 {
@@ -267,6 +267,7 @@ pl_err pl_secrets_check_room(struct pl_sources *s)
         PL_TRY(pl_guarded_room(&room, &s->reader->reg));
     const unsigned records = percent_used(room.records, PL_LIMIT_SECRETS);
     const unsigned bytes = percent_used(room.bytes, PL_LIMIT_SECRETS_BYTES);
+    s->report->records.plain = s->listing.names;
     if (!room.supporting)
         return PL_OK;
     s->report->records.guarded =
@@ -293,14 +294,6 @@ struct pl_bytes pl_inventory_old_mount(const struct pl_health *inventory, size_t
 void pl_health_mounts(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     size_t cursor = 0;
-    if (h->records.secrets_percent >= NEARLY_FULL_PERCENT)
-        warn(
-            arg, NULL,
-            pl_health_text(h,
-                           "KV secrets take %u%% of their room in the vaults, and writes fail once "
-                           "it is full; remove unused secrets with `pleiad kv delete --all`, or "
-                           "lower max_versions",
-                           h->records.secrets_percent));
     for (struct pl_bytes mount; (mount = pl_inventory_old_mount(h, &cursor)).n;)
         warn(arg, pl_health_text(h, "%.*s/", (int)mount.n, (const char *)mount.p),
              "secrets in the old format, which one administrator can replace or destroy; upgrade "

@@ -37,6 +37,7 @@ enum {
     PL_ROSTER_MEMBERS = 256,
     PL_ROSTER_ADMINS = 16,
     PL_ROSTER_BUILDS = 8,
+    PL_ROSTER_LIST = 64, /* of groups, of passkeys, and of policies including the annex */
     PL_CHAIN_ROSTERS = 4096,
 };
 

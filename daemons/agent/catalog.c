@@ -57,13 +57,10 @@ static struct key_entry *entry_of(const char *name)
 
 /* ---- Terms ----------------------------------------------------------------------------------- */
 
-/* FNV-1a. Only those who may create keys choose the values. */
+/* Only those who may create keys choose the values. */
 static struct bucket *bucket_of(enum agent_index index, struct pl_span value)
 {
-    uint32_t hash = 2166136261U ^ (uint32_t)index;
-    for (size_t i = 0; i < value.n; i++)
-        hash = (hash ^ value.p[i]) * 16777619U;
-    return &buckets[hash % BUCKETS];
+    return &buckets[(agent_hash(value) + index) % BUCKETS];
 }
 
 static struct pl_span value_of(const struct term *t) { return pl_span(t->value, t->n); }

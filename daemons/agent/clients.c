@@ -15,7 +15,8 @@
 enum { STRANGER_EVENTS_MAX = 60, STRANGER_PERIOD_MS = 60000 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct agent_client *clients;
+static LIST_HEAD(, agent_client) clients;
+static size_t tcp_places; /* that are taken */
 
 /* Only a pattern with a slash matches a path, so that `*` gives keys and no secrets. */
 static bool any_matches(const char *patterns, const char *name, bool is_path)
@@ -182,13 +183,22 @@ static bool share_a_limit(const struct agent_client *a, const struct agent_clien
 static bool has_room(const struct agent_client *c)
 {
     size_t local = 0, same = 0;
-    for (const struct agent_client *other = clients; other; other = other->next) {
+    if (c->socket == AGENT_TCP)
+        return tcp_places < AGENT_TCP_CLIENTS_MAX;
+    for (const struct agent_client *other = LIST_FIRST(&clients); other;
+         other = LIST_NEXT(other, link)) {
         local += other->has_place && other->socket != AGENT_TCP;
         same += other->has_place && share_a_limit(c, other);
     }
-    if (c->socket == AGENT_TCP)
-        return same < AGENT_TCP_CLIENTS_MAX;
     return same < AGENT_USER_CLIENTS_MAX && local < AGENT_CLIENTS_MAX;
+}
+
+/* Call it under the lock. */
+static void set_place(struct agent_client *c, bool has_place)
+{
+    if (c->socket == AGENT_TCP)
+        tcp_places = tcp_places - c->has_place + has_place;
+    c->has_place = has_place;
 }
 
 /* A local connection takes its place now, and a TCP connection when it has authenticated. An HTTP
@@ -199,14 +209,12 @@ static bool enrol(struct agent_client *c)
     static struct pl_slots tcp_slots = PL_SLOTS(AGENT_TCP_CLIENTS_MAX + AGENT_SPARE_SLOTS);
     static struct pl_slots surplus_slots = PL_SLOTS(AGENT_SPARE_SLOTS);
     pthread_mutex_lock(&lock);
-    c->has_place = c->socket != AGENT_TCP && has_room(c);
+    set_place(c, c->socket != AGENT_TCP && has_room(c));
     if (!c->has_place && c->socket >= AGENT_TRANSIT)
         c->slot = pl_slot_take(c->socket == AGENT_TCP ? &tcp_slots : &surplus_slots, c->fd);
     const bool enrolled = c->has_place || c->slot;
-    if (enrolled) {
-        c->next = clients;
-        clients = c;
-    }
+    if (enrolled)
+        LIST_INSERT_HEAD(&clients, c, link);
     pthread_mutex_unlock(&lock);
     return enrolled;
 }
@@ -217,7 +225,7 @@ bool agent_client_claim_place(struct agent_client *c, bool authenticated)
     if (c->has_place == wanted)
         return true;
     pthread_mutex_lock(&lock);
-    c->has_place = wanted && has_room(c);
+    set_place(c, wanted && has_room(c));
     pthread_mutex_unlock(&lock);
     pl_slot_set_authenticated(c->slot, c->has_place);
     if (c->has_place != wanted)
@@ -243,20 +251,17 @@ struct agent_client *agent_client_admit(const struct agent *agent, enum agent_so
 
 void agent_client_release(struct agent_client *c)
 {
+    if (!c)
+        return;
     pthread_mutex_lock(&lock);
-    for (struct agent_client **link = &clients; *link; link = &(*link)->next)
-        if (*link == c) {
-            *link = c->next;
-            break;
-        }
+    set_place(c, false);
+    LIST_REMOVE(c, link);
     pthread_mutex_unlock(&lock);
-    if (c) {
-        pl_slot_release(c->slot);
-        json_decref(c->peer);
-        json_decref(c->token);
-        json_decref(c->certified);
-        agent_credentials_put(&c->credentials);
-    }
+    pl_slot_release(c->slot);
+    json_decref(c->peer);
+    json_decref(c->token);
+    json_decref(c->certified);
+    agent_credentials_put(&c->credentials);
     free(c);
 }
 
@@ -270,7 +275,8 @@ bool agent_client_begin_wait(struct agent_client *c)
 {
     size_t same = 0;
     pthread_mutex_lock(&lock);
-    for (const struct agent_client *other = clients; other; other = other->next)
+    for (const struct agent_client *other = LIST_FIRST(&clients); other;
+         other = LIST_NEXT(other, link))
         same += other->waiting && share_a_limit(c, other);
     c->waiting = same < AGENT_USER_WAITING_MAX;
     pthread_mutex_unlock(&lock);
@@ -289,7 +295,7 @@ size_t agent_clients_sweep(bool stopping)
     const int64_t now_ms = pl_clock_mono_ms();
     size_t n = 0;
     pthread_mutex_lock(&lock);
-    for (struct agent_client *c = clients; c; c = c->next, n++) {
+    for (struct agent_client *c = LIST_FIRST(&clients); c; c = LIST_NEXT(c, link), n++) {
         const int64_t deadline_ms = c->deadline_ms;
         if (deadline_ms && deadline_ms <= now_ms) {
             c->deadline_ms = 0;

@@ -68,13 +68,13 @@ pl_err agent_file_write(const struct agent *agent, const char *name, const char 
 pl_err agent_key_sync(const char *name)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    return agent_sdk(pl_hsm_sync(session->hsm, name));
+    return agent_sdk(pl_hsm_sync(agent_hsm_for(session, name), name));
 }
 
 static enum pl_record_check check_record(const char *name, void (*use)(void *arg), void *arg)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    return pl_hsm_check_record(session->hsm, name, use, arg);
+    return pl_hsm_check_record(agent_hsm_for(session, name), name, use, arg);
 }
 
 static bool is_older(const struct agent_key *key, int64_t age_ms)
@@ -168,7 +168,7 @@ pl_err agent_key_free_name(const struct agent_client *c, struct agent_key *key)
     char archived[PATH_MAX];
     PL_TRY(agent_sdk(pl_hsm_folder_archive(archived, c->agent->config->hsm.folder, key->name)));
     agent_key_expire(key->name);
-    PL_TRY(agent_sdk(pl_hsm_key_forget(key->session->hsm, key->name)));
+    PL_TRY(agent_sdk(pl_hsm_key_forget(agent_hsm_for(key->session, key->name), key->name)));
     pl_event(PL_LOG_INFO, "key-deleted", "key", key->name, "uid", pl_num(c->user), "descriptor",
              archived, NULL);
     return PL_OK;

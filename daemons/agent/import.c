@@ -19,7 +19,8 @@ pl_err agent_key_import(const struct agent_client *c, const struct agent_key_ord
     spec.unwrap_pkcs1 = order->unwrap_pkcs1;
     spec.replicas = 0;
     spec.threshold = !replicate.replicas && pl_hsm_prefers_threshold(session->hsm) ? 0 : 1;
-    const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
+    const pl_err e =
+        agent_sdk(pl_hsm_key_import(&handle, agent_hsm_for(session, name), &spec, material));
     agent_key_log_caveat(handle, &spec);
     pl_hsm_key_close(handle);
     PL_TRY(e);
@@ -28,5 +29,5 @@ pl_err agent_key_import(const struct agent_client *c, const struct agent_key_ord
     agent_key_expire(name);
     if (replicate.replicas < 2)
         return PL_OK;
-    return agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &replicate));
+    return agent_sdk(pl_hsm_key_replicate(NULL, agent_hsm_for(session, name), name, &replicate));
 }

@@ -4,6 +4,7 @@
 #define PL_DAEMONS_AGENT_INTERNAL_H
 
 #include "daemons/agent/agent.h"
+#include "daemons/agent/capacity.h"
 #include "daemons/common/daemon.h"
 #include "integrations/agent_protocol/agent_protocol.h"
 #include "key/key.h"
@@ -17,15 +18,11 @@
 
 #include <jansson.h>
 #include <limits.h>
+#include <sys/queue.h>
 #include <sys/stat.h>
 
 enum {
-    AGENT_CLIENTS_MAX = 2048,     /* local ones */
-    AGENT_USER_CLIENTS_MAX = 512, /* of those, how many may be of one user */
-    AGENT_TCP_CLIENTS_MAX = 4096,
-    AGENT_SPARE_SLOTS = 512, /* for HTTP connections beyond each of those limits */
-    AGENT_OPEN_KEYS_MAX = 16384,
-    AGENT_USER_WAITING_MAX = 128, /* requests of one user that wait for approvals */
+    AGENT_SPARE_SLOTS = 512, /* for HTTP connections beyond each limit of capacity.h */
     AGENT_STACK_BYTES = 1 << 20,
     AGENT_TOKEN_MIN = 16,
     AGENT_TOKEN_MAX = 256,
@@ -34,6 +31,15 @@ enum {
 };
 
 enum agent_socket { AGENT_NATIVE, AGENT_SSH, AGENT_KMS, AGENT_TRANSIT, AGENT_TCP, AGENT_SOCKETS };
+
+/* FNV-1a, for spreading values that no attacker chooses. */
+static inline uint32_t agent_hash(struct pl_span value)
+{
+    uint32_t hash = 2166136261U;
+    for (size_t i = 0; i < value.n; i++)
+        hash = (hash ^ value.p[i]) * 16777619U;
+    return hash;
+}
 
 /* Constant while clients are served. */
 struct agent {
@@ -78,7 +84,7 @@ struct agent_client {
     bool waiting;                /* under the lock of clients.c */
     bool has_place;              /* it counts against the limits; written under that lock too */
     bool surplus;                /* its request has found no place, and ends the connection */
-    struct agent_client *next;
+    LIST_ENTRY(agent_client) link;
     /* Over TCP. */
     struct pl_slot *slot; /* a local HTTP connection that arrived at a limit has one too */
     char address[64];
@@ -202,6 +208,9 @@ bool agent_await_team(const struct agent_config *config, int signals);
 
 struct agent_session {
     struct pl_hsm *hsm;
+    /* Each pl_hsm has one I/O thread, so the keys are spread over `hsm` and these. */
+    struct pl_hsm *further[AGENT_ENGINES_MAX - 1];
+    size_t furthers;
     struct pl_kv *kv;               /* NULL without a KV mount */
     struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
     struct pl_wr grant;
@@ -212,6 +221,8 @@ struct agent_session {
 PL_CHECKED pl_err agent_session_start(struct agent *agent);
 struct agent_session *agent_session_get(void);
 void agent_session_put(struct agent_session **session); /* for PL_CLEANUP */
+/* The pl_hsm for everything about the key with this name. */
+struct pl_hsm *agent_hsm_for(const struct agent_session *session, const char *name);
 bool agent_session_is_current(const struct agent_session *session);
 /* Opens the constellation again, in the background. Success is not logged if `quietly`. */
 void agent_session_reload(bool quietly);

@@ -194,7 +194,7 @@ static pl_err load(struct agent_key **out, const char *name)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key *handle = NULL;
-    const pl_err e = pl_hsm_key_open(&handle, session->hsm, name);
+    const pl_err e = pl_hsm_key_open(&handle, agent_hsm_for(session, name), name);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_OK : agent_sdk(e);
     const struct pl_type_row *type =
@@ -229,7 +229,7 @@ static pl_err load(struct agent_key **out, const char *name)
 static uint64_t stamp_of(const char *name)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    return pl_hsm_key_stamp(session->hsm, name);
+    return pl_hsm_key_stamp(agent_hsm_for(session, name), name);
 }
 
 static bool was_denied(const char *name, uint64_t stamp)
@@ -546,7 +546,7 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     spec.unwrap_pkcs1 = order->unwrap_pkcs1;
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     agent_name_lock(&creating);
-    const pl_err e = agent_sdk(pl_hsm_key_create(&handle, session->hsm, &spec));
+    const pl_err e = agent_sdk(pl_hsm_key_create(&handle, agent_hsm_for(session, name), &spec));
     agent_name_unlock(&creating);
     agent_key_log_caveat(handle, &spec);
     pl_hsm_key_close(handle);

@@ -8,6 +8,7 @@
 #include "private/aftermath.h"
 
 #include <pthread.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -36,6 +37,8 @@ void agent_session_put(struct agent_session **session)
     if (*session && --(*session)->references == 0) {
         pl_kv_close((*session)->kv);
         pl_hsm_close((*session)->hsm);
+        for (size_t i = 0; i < (*session)->furthers; i++)
+            pl_hsm_close((*session)->further[i]);
         pl_wr_free(&(*session)->grant);
         agent_policies_free(&(*session)->fetched);
         free(*session);
@@ -44,6 +47,12 @@ void agent_session_put(struct agent_session **session)
 }
 
 bool agent_session_is_current(const struct agent_session *session) { return session == current; }
+
+struct pl_hsm *agent_hsm_for(const struct agent_session *session, const char *name)
+{
+    const size_t i = agent_hash(pl_span_str(name)) % (session->furthers + 1);
+    return i ? session->further[i - 1] : session->hsm;
+}
 
 static void replace(struct agent_session *session)
 {
@@ -56,10 +65,10 @@ static void replace(struct agent_session *session)
 }
 
 /* A reload must not turn an attested agent, or a measured anchor, into anything less. */
-static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config)
+static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config,
+                       const struct agent_session *before)
 {
     struct pl_app_config app = *config.app;
-    const struct agent_session *before = current; /* only this thread replaces it */
     if (before) {
         app.must_attest |= pl_hsm_attested(before->hsm);
         config.measured_anchor |= pl_hsm_anchor_measured(before->hsm);
@@ -67,7 +76,24 @@ static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config)
     config.app = &app;
     PL_TRY(agent_sdk(pl_hsm_open(out, &config)));
     pl_hsm_wait_for_restore(*out);
+    pl_hsm_on_faulty(*out, agent_faulty_count, NULL);
+    pl_hsm_watch_vaults(*out);
     return PL_OK;
+}
+
+/* Gives the agent an I/O thread for every two cores. It serves with fewer if it must. */
+static void open_further(struct agent_session *session, struct pl_hsm_config config)
+{
+    cpu_set_t cores;
+    const int wanted = sched_getaffinity(0, sizeof(cores), &cores) == 0 ? CPU_COUNT(&cores) / 2 : 1;
+    config.parallel_values = 0;
+    for (int i = 1; i < wanted && i < AGENT_ENGINES_MAX; i++, session->furthers++) {
+        const pl_err e = open_hsm(&session->further[session->furthers], config, session);
+        if (e != PL_OK) {
+            pl_event_error("fewer-threads", agent_detail(), e);
+            return;
+        }
+    }
 }
 
 static pl_err read_grant(struct pl_wr *out, const char *path)
@@ -108,9 +134,8 @@ static pl_err open_session(const struct agent_config *config)
     PL_REQUIRE(session, NO_MEMORY);
     session->references = 1;
     PL_TRY(read_new_key(session, config));
-    PL_TRY(open_hsm(&session->hsm, config->hsm));
-    pl_hsm_on_faulty(session->hsm, agent_faulty_count, NULL);
-    pl_hsm_watch_vaults(session->hsm);
+    PL_TRY(open_hsm(&session->hsm, config->hsm, current)); /* only this thread replaces that */
+    open_further(session, config->hsm);
     PL_TRY(agent_policies_fetch(&session->fetched, session->hsm, config));
     session->new_key.policy = policy_of(session->fetched.transit, config->new_key.policy);
     const struct pl_kv_config kv =

@@ -215,8 +215,9 @@ static pl_err finish_import(const char *name)
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     const struct pl_replicate_order order =
         PL_REPLICATE_ORDER(.replicas = session->new_key.replicas, .update_policy = true);
-    return order.replicas < 2 ? PL_OK
-                              : agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &order));
+    return order.replicas < 2
+               ? PL_OK
+               : agent_sdk(pl_hsm_key_replicate(NULL, agent_hsm_for(session, name), name, &order));
 }
 
 static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version)

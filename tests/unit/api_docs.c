@@ -3,6 +3,7 @@
  * (`dictionary`). */
 #include "api_sample.h"
 #include "client/records/request_head.h"
+#include "daemons/agent/capacity.h"
 #include "pleiad/kv.h"
 #include "pleiad/threshold.h"
 #include "policy/roster.h"
@@ -416,7 +417,9 @@ static void limits(struct pl_wr *w)
     pl_wr_str(w, "# Limits\n\n"
                  "These are the limits that people meet. [`limit.def`](../core/api/limit.def) also "
                  "has those of the protocol, with what\nhappens beyond each, and "
-                 "[openapi.json](openapi.json) has the size of every message field.\n");
+                 "[openapi.json](openapi.json) has the size of every message field.\n"
+                 "`pleiad status` warns when a team has used four fifths of its room for members, "
+                 "groups, passkeys, policies, builds,\nlogins, waiting requests, keys or secrets.\n");
 #define GROUP(heading)                                                                             \
     pl_wr_str(w, "\n## " heading "\n\n| What | At most | Remark |\n|---|--:|---|\n");
 #define COUNT(what, value, remark)   limit(w, what, value, counts, remark);
