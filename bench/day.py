@@ -54,6 +54,7 @@ def measure(bench: Any) -> Row:
         s.maintainer = start_maintainer(s)
         agent.pids.append(s.maintainer)
         settle(agent.pids)
+        s.share_one_core([pid for load in loads.values() for pid in load.pids])
         s.ms = s.ms if bench.quick else ROUND_MS
         for load in loads.values():
             s.run(load, s.ms // 4)

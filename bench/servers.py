@@ -85,6 +85,12 @@ class Servers(contextlib.ExitStack):
         if self.cpu is not None:
             self.w.run(['taskset', '--all-tasks', '--cpu-list', '--pid', str(self.cpu), str(pid)])
 
+    def share_one_core(self, pids: list[int]) -> None:
+        """For a row that has used all cores to fill its store."""
+        self.cpu, self.load_cpu = self.b.cpu(SERVER_CPU), self.b.cpu(LOAD_CPU)
+        for pid in pids:
+            self.pin(pid)
+
     def find_processes(self) -> None:
         status = json.loads(self.pleiad('dev', 'status', '--json'))
         self.vaults: list[int] = [vault['vault_pid'] for vault in status['vaults']]

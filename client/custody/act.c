@@ -380,6 +380,10 @@ static pl_err hold(struct pl_custody *c, struct pl_action a, bool rewrites)
 {
     if (c->order.dry_run || (a.kind == PL_DO_FREEZE && c->order.urgent))
         return PL_OK;
+    /* The write that announces a transfer also takes the lease. */
+    if (c->record && a.kind == PL_DO_CHOOSE)
+        return PL_OK;
+    PL_TRY(c->record && a.kind == PL_DO_TRANSFER ? pl_custody_record(c) : PL_OK);
     return pl_custody_hold(c, rewrites || a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE);
 }
 
@@ -486,10 +490,26 @@ pl_err pl_custody_advance(struct pl_custody *c, struct pl_copy *const *copy, siz
     return PL_OK;
 }
 
+/* The record names the incoming copy already, so another desk would adopt it too. If the adoption
+ * is the last action, one write of the record therefore has its result and ends the lease. */
+static pl_err adopt_and_conclude(struct pl_custody *c, struct pl_action a)
+{
+    PL_TRY(pl_custody_record(c));
+    pl_sync_defer(c->record, true);
+    pl_err e = pl_custody_perform(c, a);
+    const bool is_last = e == PL_OK && !pl_plan_next(&c->plan).kind;
+    if (is_last)
+        e = pl_custody_record(c);
+    pl_sync_defer(c->record, false);
+    PL_TRY(e);
+    return is_last ? pl_sync_finish(c->record) : pl_sync_keep(c->record);
+}
+
 pl_err pl_custody_settle(struct pl_custody *c)
 {
     for (struct pl_action a; (a = pl_plan_next(&c->plan)).kind;)
-        PL_TRY(pl_custody_perform(c, a));
+        PL_TRY(a.kind == PL_DO_ADOPT && c->order.concludes && c->record ? adopt_and_conclude(c, a)
+                                                                        : pl_custody_perform(c, a));
     pl_hsm_enter();
     return pl_custody_record(c);
 }

@@ -30,6 +30,7 @@ struct pl_run {
     const struct pl_place *place;
     size_t places;
     struct pl_meanwhile while_probing;
+    bool reuses_status; /* the probe may take the responses that another run has just had */
 
     pthread_mutex_t lock; /* guards the members below while they are filled */
     struct pl_run_vault {
@@ -86,6 +87,7 @@ struct pl_custody_order {
     bool urgent;        /* likewise, and a freeze is made and noted in the folder even without it */
     bool restricts;     /* see pl_sync_restrict(); it is then taken at once despite `urgent` */
     bool unread;        /* with `lazy`: the record is not pulled, since the caller does that */
+    bool concludes;     /* the caller does not need it after pl_custody_settle() */
     bool pending;       /* the descriptor is still DESCRIPTOR.pending */
     bool only_versions; /* of a typed key, which are the concern of its holders alone */
     unsigned goals;

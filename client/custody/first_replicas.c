@@ -68,7 +68,9 @@ pl_err pl_first_replicas_ask(struct pl_first_replicas *f, struct pl_hsm *hsm,
 {
     pl_run_begin(&f->run, hsm);
     f->run.while_probing = meanwhile;
+    f->run.reuses_status = true;
     f->offers = (struct pl_round){.path = "/v1/import-key?hybrid",
+                                  .reusable = true,
                                   .as = PL_AS_OWNER,
                                   .deadline_ms = pl_round_ms(hsm, 0),
                                   .meanwhile = {probe, f}};

@@ -46,6 +46,7 @@ static pl_err probe(struct pl_run *run)
     struct pl_round status PL_CLEANUP(pl_round_free) = {.vaults = pl_first_vaults(run->places),
                                                         .path = "/v1/status",
                                                         .as = PL_AS_OWNER,
+                                                        .reusable = run->reuses_status,
                                                         .claims = run->claims,
                                                         .self = self,
                                                         .deadline_ms = pl_round_ms(run->hsm, 0),

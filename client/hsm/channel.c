@@ -269,10 +269,12 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     const bool good = r->status >= 200 && r->status < 300;
     const pl_err verdict = good && x->judge ? x->judge(x, &in) : PL_OK;
     if (!good) {
+        pl_reuse_forget(c);
         on_problem(c, x, r, &in);
     } else if (verdict != PL_OK) {
         on_refusal(c->channel, x, &(struct pl_report_vault){.why = verdict});
     } else {
+        pl_reuse_keep(c, x, r->body);
         all->pending--;
         x->done(x, PL_OK, &in, "");
     }
@@ -286,6 +288,7 @@ static void forget(struct connection *c)
     while (*at != c)
         at = &(*at)->next;
     *at = c->next;
+    pl_reuse_forget(c);
     free(c);
 }
 
@@ -452,6 +455,8 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     if (c->channel->stale_since_ms &&
         pl_anchor_accepts_request(anchor_of(c->channel), &c->session, PL_LIT("")) == PL_OK)
         c->channel->stale_since_ms = 0;
+    if (pl_reuse_answers(c, x, now_ms))
+        return PL_OK;
     const struct pl_request r = {
         .method = pl_span_str(x->method),
         .path = pl_wr_span(&path),

@@ -18,6 +18,14 @@ static inline struct pl_queue pl_queue_take(struct pl_queue *q) /* all of it */
     return all;
 }
 
+enum { KEPT_RESPONSES = 3 };
+struct kept_response {
+    const char *path; /* NULL: the entry is free */
+    int64_t asked_ms;
+    uint32_t features;
+    struct pl_wr body;
+};
+
 struct connection {
     struct connection *next;
     struct pl_channel *channel;
@@ -28,6 +36,7 @@ struct connection {
     int64_t heard_ms; /* its last response, or the first request after it was idle */
     bool retired;     /* it takes no more requests, and closes after its last response */
     bool suspected;   /* a round has waited long enough on it to have the vault probed */
+    struct kept_response kept[KEPT_RESPONSES];
     size_t streams, body_bytes;
     struct {
         uint32_t id;
@@ -87,6 +96,14 @@ void pl_channels_close(struct pl_channels *all);
 
 /* exchange.c: ANCHOR_STATEMENT or GRANT_VAULT unless the connection's vault may get the request. */
 PL_CHECKED pl_err pl_replica_accepts(const struct pl_replica *replica, const struct connection *c);
+
+/* ---- reuse.c --------------------------------------------------------------------------------- */
+
+/* Keeps a successful response, if its exchange is `reusable`. */
+void pl_reuse_keep(struct connection *c, const struct pl_exchange *x, struct pl_span body);
+/* Completes such an exchange with a kept response, or returns false. */
+bool pl_reuse_answers(struct connection *c, struct pl_exchange *x, int64_t now_ms);
+void pl_reuse_forget(struct connection *c);
 
 /* ---- spread.c -------------------------------------------------------------------------------- */
 

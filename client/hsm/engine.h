@@ -62,6 +62,7 @@ struct pl_exchange {
     bool idempotent;          /* without a key, it is repeated like a request that has one */
     bool no_redial;           /* fail at once when the last replica refuses the connection */
     bool dispensable; /* others do the same work, so it does not wait for a vault that is down */
+    bool reusable;    /* a recent response will do; `path` must be static. See reuse.c. */
     bool any_version; /* a mismatch may mean that the replica lacks the version */
     const char *if_match;    /* NULL: none */
     int64_t deadline_ms;     /* on the clock of pl_now_ms() */

@@ -70,6 +70,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .as = own.as ? own.as : r->as,
                                 .idempotent = r->idempotent,
                                 .repeatable = !r->once,
+                                .reusable = r->reusable,
                                 .no_redial = true,
                                 .deadline_ms = c->deadline_ms,
                                 .timeout_ms = run->timeout_ms,

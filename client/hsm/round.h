@@ -22,6 +22,7 @@ struct pl_round {
     const struct pl_round_request *each; /* may be NULL */
     unsigned deadline_ms;                /* of each request; 0: that of the pl_hsm */
     enum pl_connect_as as;
+    bool reusable; /* as in struct pl_exchange */
 
     /* Anything but a GET is sent with a random idempotency key, unless one of these is set. */
     bool repeatable; /* no key; it is sent again if the response is lost */

@@ -185,8 +185,9 @@ static pl_err ask_beforehand(struct creation *c, const struct pl_hsm_key_spec *s
 {
     struct pl_run *run = &c->run;
     run->while_probing = (struct pl_meanwhile){pull, c->record};
-    c->offers.round =
-        (struct pl_round){.deadline_ms = pl_round_ms(run->hsm, 0), .meanwhile = {probe, run}};
+    run->reuses_status = true;
+    c->offers.round = (struct pl_round){
+        .reusable = true, .deadline_ms = pl_round_ms(run->hsm, 0), .meanwhile = {probe, run}};
     PL_TRY(pl_party_offers_ask(&c->offers, run->hsm, run->place, run->places));
     PL_REQUIRE(pl_sync_is_current(c->record) && pl_hsm_seems_free(run->hsm, spec), TURN_AGAIN);
     return PL_OK;

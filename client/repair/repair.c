@@ -5,14 +5,13 @@
 #include "client/custody/recall.h"
 #include "client/keys/create.h"
 #include "client/inventory/deletions.h"
-#include "client/inventory/lost.h"
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
+#include "client/repair/job.h"
 #include "client/split.h"
 #include "client/team/team.h"
 #include "client/vault_list/team.h"
 #include "pleiad/custody.h"
-#include "pleiad/repair.h"
 #include "pleiad/team.h"
 
 #include <stdatomic.h>
@@ -22,29 +21,11 @@
 
 #define COPIES_RECORDS "give the team's records to the vaults that lack them"
 
-struct repair {
-    struct pl_run run;
-    struct pl_repair_order order;
-    pthread_mutex_t lock;                /* guards `left`, and calls of order.report */
-    size_t left;                         /* keys with something left */
-    struct pl_health *inventory;         /* its items are sorted by_source; NULL for one key */
-    struct pl_kv_slots abandoned;        /* the interrupted writes of secrets */
-    _Atomic int64_t troubled_ms;         /* when a vault first failed an action; 0: none has */
-    bool is_member, is_admin, maintains; /* the caller; an administrator also maintains */
-};
-
-struct job {
-    struct repair *repair;
-    struct pl_repair_event event;
-    struct pl_custody custody;          /* of its key */
-    struct pl_run renewed;              /* the vaults as a further attempt sees them */
-    const struct pl_health_entry *item; /* that the key is, or is a value of; may be NULL */
-};
-
 static void repair_free(struct repair *r)
 {
     pl_run_end(&r->run);
     pl_health_free(r->inventory);
+    pl_surveyed_free(&r->surveyed);
     free(r->abandoned.at);
 }
 
@@ -69,13 +50,6 @@ static const struct pl_health_entry *find_item(const struct pl_health *h, const 
     return found ? *found : NULL;
 }
 
-/* The other member who made the item's record; NULL if it is the caller's, or has no record. */
-static const char *other_maker(const struct pl_health *h, const struct pl_health_entry *item)
-{
-    const char *maker = item ? item->key.maker : NULL;
-    return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
-}
-
 static void read_role(struct repair *r)
 {
     const struct pl_anchor *anchor = r->run.hsm->anchor;
@@ -90,103 +64,8 @@ static void read_role(struct repair *r)
  * left is everybody's concern. */
 static bool is_out_of_reach(const struct repair *r, const struct pl_health_entry *item)
 {
-    return other_maker(r->inventory, item) && *item->key.maker && !r->maintains &&
+    return pl_other_maker(r->inventory, item) && *item->key.maker && !r->maintains &&
            (item->hidden || item->key.is_path || item->key.outside);
-}
-
-static void report(struct job *j, enum pl_repair_news news, const char *action,
-                   const struct pl_copy *at, const char *text, pl_err e)
-{
-    struct repair *r = j->repair;
-    struct pl_repair_event *event = &j->event;
-    event->news = news;
-    event->action = action;
-    event->vault_id = at ? at->vault_id : NULL;
-    event->text = text;
-    event->error = e;
-    event->actions += news == PL_REPAIR_ACTION;
-    event->left += news == PL_REPAIR_LEFT;
-    pthread_mutex_lock(&r->lock);
-    r->left += news == PL_REPAIR_FINISHED && event->left;
-    if (r->order.report)
-        r->order.report(r->order.arg, event);
-    pthread_mutex_unlock(&r->lock);
-    event->text = "";
-}
-
-static void on_action(void *arg, struct pl_action a)
-{
-    char text[PL_DETAIL_SIZE];
-    const bool at_vault = a.kind != PL_DO_RESHARE && a.kind != PL_DO_UPDATE_PROFILES;
-    struct job *j = arg;
-    const char *absent = j->custody.absent;
-    pl_action_text(text, a);
-    const size_t n = strlen(text);
-    if (a.kind == PL_DO_RESHARE && *absent)
-        snprintf(text + n, sizeof(text) - n,
-                 "; the lost vaults %s could still use it together, so erase their disks", absent);
-    if (a.kind == PL_DO_REBUILD && *pl_hsm_detail())
-        snprintf(text + n, sizeof(text) - n, "; before that, %s", pl_hsm_detail());
-    j->event.replaces_shares = a.kind == PL_DO_RESHARE && !pl_plan_has_members(&j->custody.plan);
-    report(j, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
-    j->event.replaces_shares = false;
-}
-
-static void report_error(struct job *j, const char *what, const struct pl_left *left)
-{
-    char text[2 * PL_DETAIL_SIZE];
-    const char *maker = other_maker(j->repair->inventory, j->item);
-    const bool denied =
-        j->item && left->failed == PL_DO_RESHARE && pl_err_code(left->error) == PL_E_DENIED;
-    if (denied && j->item->key.threshold && j->repair->is_member && !j->repair->is_admin)
-        snprintf(text, sizeof(text), "%sask an administrator to run `pleiad repair --all`", what);
-    else if (denied && maker && !j->item->key.threshold && strcmp(maker, PL_MAKER_APPLICATION) == 0)
-        snprintf(text, sizeof(text), "%sits application must run `pleiad key reshare`", what);
-    else if (denied && maker && !j->item->key.threshold)
-        snprintf(text, sizeof(text),
-                 "%sthat needs the right to read it; run `pleiad repair --all` as %s", what,
-                 *maker ? maker : "a new member with the name of its writer, who has left");
-    else
-        snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
-    report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
-}
-
-/* The custody loop takes a successor's denial for an absence, which only the vaults' lists of
- * copies prove. A repair of all keys has them in its inventory. */
-static void name_loss(struct pl_left *left, const struct job *j, const struct pl_custody *c)
-{
-    char hosts[PL_LOST_HOSTS_SIZE];
-    struct pl_hsm *hsm = j->repair->run.hsm;
-    if (left->obstacle != PL_LEFT_LOST || !c->record || !pl_lost_hosts(hosts, hsm, &c->stored.d))
-        return;
-    const bool lost =
-        j->repair->order.key
-            ? pl_err_code(pl_lost_explain_secret(left->error, hsm, pl_wr_span(&c->stored.text),
-                                                 NULL)) == PL_E_RESTORE_LOST
-            : j->item && !j->item->parts && pl_entry_is_proven_lost(hsm, j->item, true);
-    if (lost)
-        snprintf(left->text, sizeof(left->text), "it was lost with %s; a backup may have it%s",
-                 hosts,
-                 j->item ? pl_lost_remedy(hsm, j->item)
-                         : ", and otherwise `pleiad repair --key KEY --give-up` gives it up");
-}
-
-/* A vault that is silent is an obstacle in several parts of the plan. */
-static void report_left(struct job *j, struct pl_custody *c)
-{
-    struct pl_left left[PL_PLAN_PARTS];
-    char what[64];
-    for (unsigned part = 0; part < PL_PLAN_PARTS; part++) {
-        bool fresh = pl_custody_left(&left[part], c, part);
-        name_loss(&left[part], j, c);
-        for (unsigned earlier = 0; earlier < part; earlier++)
-            fresh &= !left[earlier].error || strcmp(left[earlier].text, left[part].text) != 0;
-        snprintf(what, sizeof(what), "cannot %s: ", pl_action_verb(left[part].failed));
-        if (fresh && left[part].failed)
-            report_error(j, what, &left[part]);
-        else if (fresh)
-            report(j, PL_REPAIR_LEFT, "", left[part].at, left[part].text, left[part].error);
-    }
 }
 
 /* Only the split itself can go on, since nobody else has its secret. */
@@ -196,10 +75,11 @@ static pl_err report_split(struct job *j, const char *path)
     PL_TRY(pl_store_beside(journal, path, PL_STORE_JOURNAL));
     PL_REQUIRE(pl_file_there(journal), NAME_UNKNOWN);
     if (!j->repair->order.changes_only)
-        report(j, PL_REPAIR_LEFT, "", NULL,
-               "its split has not finished, and vaults may hold shares of it; unless the split is "
-               "still running, repeat `pleiad key split`",
-               PL_FAIL(KEYS_SOME));
+        pl_job_report(
+            j, PL_REPAIR_LEFT, "", NULL,
+            "its split has not finished, and vaults may hold shares of it; unless the split is "
+            "still running, repeat `pleiad key split`",
+            PL_FAIL(KEYS_SOME));
     return PL_OK;
 }
 
@@ -223,7 +103,8 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
     const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);
     *out_exists = pl_file_there(path);
     PL_TRY(*out_exists ? PL_OK : e);
-    report(j, PL_REPAIR_ACTION, "create", NULL, "finish or discard an interrupted creation", NULL);
+    pl_job_report(j, PL_REPAIR_ACTION, "create", NULL, "finish or discard an interrupted creation",
+                  NULL);
     return PL_OK;
 }
 
@@ -232,7 +113,7 @@ static pl_err spread_record(struct job *j, struct pl_custody *c)
     bool written;
     PL_TRY(pl_sync_spread(&written, c->record));
     if (written)
-        report(j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
     return PL_OK;
 }
 
@@ -246,7 +127,7 @@ static pl_err report_claimed(void *arg, const char *path, bool temporary)
              "no administrator recorded these former copies; check them, delete them with `pleiad "
              "key delete --descriptor %s`, and remove that file",
              path);
-    report(arg, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(KEYS_SOME));
+    pl_job_report(arg, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(KEYS_SOME));
     return PL_OK;
 }
 
@@ -267,13 +148,6 @@ static const struct pl_health_entry *find_part(const struct job *j, const struct
     return NULL;
 }
 
-static void report_failure(struct job *j, const char *what, pl_err e)
-{
-    struct pl_left failure = {.error = e};
-    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
-    report_error(j, what, &failure);
-}
-
 /* A repair of one key has no inventory, and so cannot tell whether this is needed or possible. */
 static void exchange_cards(struct job *j, const struct pl_descriptor *d)
 {
@@ -283,10 +157,10 @@ static void exchange_cards(struct job *j, const struct pl_descriptor *d)
         return;
     const pl_err e = r->order.dry_run ? PL_OK : pl_shares_exchange_cards(r->run.hsm, d);
     if (part && e == PL_OK)
-        report(j, PL_REPAIR_ACTION, "cards", NULL, "prepare the vaults to rebuild a lost share",
-               NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, "cards", NULL,
+                      "prepare the vaults to rebuild a lost share", NULL);
     else if (part && part->copy->cards.rebuildable && r->maintains)
-        report_failure(j, "cannot prepare the vaults to rebuild a lost share: ", e);
+        pl_job_report_failure(j, "cannot prepare the vaults to rebuild a lost share: ", e);
     pl_hsm_enter();
 }
 
@@ -304,7 +178,7 @@ static void report_single_copy(struct job *j, const struct pl_custody *c)
              "it has 1 of the %u replicas in its policy; run `pleiad key replicate`, and give its "
              "user the new descriptor",
              p->limit);
-    report(j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(REPLICA_LAGS));
+    pl_job_report(j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(REPLICA_LAGS));
 }
 
 static pl_err settle_key(struct job *j, struct pl_run *run, const struct pl_custody_order *order)
@@ -381,10 +255,11 @@ static pl_err repair_key(struct job *j, const char *key)
                                                dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
                                            .goals = all ? goals : PL_GOAL_POLICY,
                                            .lazy = true,
+                                           .concludes = true,
                                            .searches = all,
                                            .rebuilds = j->repair->maintains,
                                            .as = PL_AS_OWNER,
-                                           .acted = on_action,
+                                           .acted = pl_job_on_action,
                                            .arg = j,
                                            .dry_run = dry_run};
     bool exists, removed;
@@ -397,17 +272,28 @@ static pl_err repair_key(struct job *j, const char *key)
     /* Any other descriptor may be outdated, and the further copy the only one in use. */
     PL_TRY(c->record ? pl_custody_freeze_further(c) : PL_OK);
     if (awaits_restore(j->repair)) {
-        report_left(j, c);
+        pl_job_report_left(j, c);
         return PL_OK;
     }
     PL_TRY(pl_custody_remove_files(c, all));
     PL_TRY(pl_custody_forget(&removed, c));
     if (removed)
-        report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key", NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key",
+                      NULL);
     else
-        report_left(j, c);
+        pl_job_report_left(j, c);
     report_single_copy(j, c);
     return removed ? PL_OK : pl_store_leftovers(&c->run->files, c->path, report_claimed, j);
+}
+
+static pl_err repair_unless_unchanged(struct job *j, const char *key)
+{
+    struct pl_surveyed *surveyed = &j->repair->surveyed;
+    const struct pl_fingerprint now = pl_surveyed_fingerprint(surveyed, j->item);
+    PL_TRY(pl_surveyed_has(surveyed, now) ? PL_OK : repair_key(j, key));
+    if (!j->event.actions && !j->event.left)
+        pl_surveyed_add(surveyed, now);
+    return PL_OK;
 }
 
 static void report_unlisted(struct job *j, const char *name)
@@ -417,7 +303,7 @@ static void report_unlisted(struct job *j, const char *name)
              "keep a value that its secret no longer lists; a client of its policy can remove it "
              "with `pleiad key delete --key %s`",
              name);
-    report(j, PL_REPAIR_ACTION, "keep", NULL, text, NULL);
+    pl_job_report(j, PL_REPAIR_ACTION, "keep", NULL, text, NULL);
 }
 
 static pl_err reshare_value(struct job *j)
@@ -446,7 +332,7 @@ static void fill_gap(struct job *j)
         reads |= pl_observed_allows(&pl_location_of(c, copy)->seen, "export");
     }
     if (!reads && live > c->plan.needed) {
-        report(
+        pl_job_report(
             j, PL_REPAIR_ACTION, "keep", NULL,
             "keep a value that lacks a share but has a spare one; its writer's repair or `pleiad "
             "kv migrate` completes it",
@@ -459,10 +345,10 @@ static void fill_gap(struct job *j)
         left.error = reshare_value(j);
     snprintf(left.text, sizeof(left.text), "%s", pl_hsm_detail());
     if (left.error == PL_OK)
-        report(j, PL_REPAIR_ACTION, pl_action_word(PL_DO_RESHARE), NULL,
-               "reshare a value that lacks a share", NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, pl_action_word(PL_DO_RESHARE), NULL,
+                      "reshare a value that lacks a share", NULL);
     else
-        report_error(j, "cannot replace a missing share: ", &left);
+        pl_job_report_error(j, "cannot replace a missing share: ", &left);
 }
 
 static pl_err repair_used_value(struct job *j, const char *name)
@@ -488,7 +374,8 @@ static pl_err repair_value(struct job *j, const char *name)
     if (part == PL_KV_UNLISTED)
         report_unlisted(j, name);
     if (part == PL_KV_GARBAGE)
-        report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has", NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has",
+                      NULL);
     return part == PL_KV_IN_USE ? repair_used_value(j, name) : PL_OK;
 }
 
@@ -503,15 +390,16 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
         return PL_OK;
     if (j.item && is_value)
         j.event.key = j.item->key.name;
-    struct pl_left failure = {.error = is_value ? repair_value(&j, key) : repair_key(&j, key)};
+    struct pl_left failure = {.error = is_value ? repair_value(&j, key)
+                                                : repair_unless_unchanged(&j, key)};
     pl_custody_close(&j.custody);
     pl_run_end(&j.renewed);
     if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
         return failure.error;
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     if (failure.error != PL_OK)
-        report_error(&j, "", &failure);
-    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+        pl_job_report_error(&j, "", &failure);
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
     return PL_OK;
 }
 
@@ -524,8 +412,8 @@ static void collect_entry(void *arg, const struct pl_cell *cell)
     if (pl_kv_collect_entry(abandoned, j->repair->run.hsm, cell, j->repair->order.dry_run) ==
             PL_OK &&
         abandoned->n > before)
-        report(j, PL_REPAIR_ACTION, "record", NULL, "discard an interrupted write of a secret",
-               NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, "record", NULL,
+                      "discard an interrupted write of a secret", NULL);
 }
 
 /* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
@@ -548,15 +436,16 @@ static bool repair_records(struct repair *r)
         failure.error = pl_repair_agent_policies(r->run.hsm);
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     if (order.pinned)
-        report(&j, PL_REPAIR_ACTION, "record", NULL, "pin names to their keys", NULL);
+        pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL, "pin names to their keys", NULL);
     if (order.filled.copied)
-        report(&j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+        pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
     if (failure.error != PL_OK)
-        report_error(&j, "", &failure);
+        pl_job_report_error(&j, "", &failure);
     if (order.filled.unreadable)
-        report(&j, PL_REPAIR_LEFT, "", NULL,
-               "a vault has values that are no records of this team; --accept-loss removes them",
-               PL_FAIL(RECORD_ALTERED));
+        pl_job_report(
+            &j, PL_REPAIR_LEFT, "", NULL,
+            "a vault has values that are no records of this team; --accept-loss removes them",
+            PL_FAIL(RECORD_ALTERED));
     return j.event.left > 0;
 }
 
@@ -583,8 +472,8 @@ static size_t review(struct repair *r, bool outside, bool reports)
         if (!reports || !pl_problem_of(&p, worst))
             continue;
         (void)snprintf(text, sizeof(text), *p.command ? "%s; run `%s`" : "%s%s", p.text, p.command);
-        report(&j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(RECOVER_FEW));
-        report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+        pl_job_report(&j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(RECOVER_FEW));
+        pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
     }
     return found;
 }
@@ -608,12 +497,12 @@ static void repair_tracked(struct repair *r, struct pl_health_entry *e)
         const pl_err result =
             r->order.dry_run ? PL_OK : pl_share_rebuild(r->run.hsm, &d, c->holder.handle);
         if (result == PL_OK)
-            on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
+            pl_job_on_action(&j, (struct pl_action){PL_DO_REBUILD, .at = &at});
         else
-            report_failure(&j, "cannot rebuild a share: ", result);
+            pl_job_report_failure(&j, "cannot rebuild a share: ", result);
     }
     e->lacks_copy &= lacks_copy; /* review() reports only what was not tried here */
-    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
 static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
@@ -621,15 +510,16 @@ static void freeze_tracked(struct repair *r, struct pl_health_entry *e)
     struct job j = {.repair = r, .event.key = e->key.name, .item = e};
     const pl_err result = r->order.dry_run ? PL_OK : pl_generation_freeze(&r->run, e);
     if (result == PL_OK)
-        report(&j, PL_REPAIR_ACTION, "freeze", NULL,
-               !e->replaced ? "finish a freeze that has missed a vault"
-                            : "freeze the shares from before a reshare; after the next backup, "
-                              "`pleiad key delete --key '*@*'` requests their deletion",
-               NULL);
+        pl_job_report(&j, PL_REPAIR_ACTION, "freeze", NULL,
+                      !e->replaced
+                          ? "finish a freeze that has missed a vault"
+                          : "freeze the shares from before a reshare; after the next backup, "
+                            "`pleiad key delete --key '*@*'` requests their deletion",
+                      NULL);
     else
-        report_failure(&j, "", result);
+        pl_job_report_failure(&j, "", result);
     e->superseded = true; /* nothing else is repaired or reported */
-    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
 static void finish_restriction(struct repair *r, const struct pl_health_entry *e)
@@ -639,16 +529,16 @@ static void finish_restriction(struct repair *r, const struct pl_health_entry *e
                                            .mode = PL_CUSTODY_READING,
                                            .goals = PL_GOAL_POLICY | PL_GOAL_VERSIONS,
                                            .as = PL_AS_OWNER,
-                                           .acted = on_action,
+                                           .acted = pl_job_on_action,
                                            .arg = &j,
                                            .dry_run = r->order.dry_run};
     const pl_err result = pl_custody_recall_tracked(&j.custody, &r->run, &order, e);
     if (result == PL_OK)
-        report_left(&j, &j.custody);
+        pl_job_report_left(&j, &j.custody);
     else
-        report_failure(&j, "", result);
+        pl_job_report_failure(&j, "", result);
     pl_custody_close(&j.custody);
-    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
 }
 
 /* Returns how many needed it. */
@@ -679,8 +569,8 @@ static void untrack_deleted(struct repair *r)
         if ((e->ended || !pl_tally(e).possible) && !e->is_outlasted &&
             !pl_entry_may_be_prepared(e) &&
             (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
-            report(&j, PL_REPAIR_ACTION, "record", NULL, "stop tracking copies that are deleted",
-                   NULL);
+            pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
+                          "stop tracking copies that are deleted", NULL);
     }
 }
 
@@ -689,7 +579,7 @@ static void report_keys(struct job *j, const char *action, const char *doing, si
     char text[PL_DETAIL_SIZE];
     (void)snprintf(text, sizeof(text), "%s %zu %s", doing, keys, keys == 1 ? "key" : "keys");
     if (keys)
-        report(j, PL_REPAIR_ACTION, action, NULL, text, NULL);
+        pl_job_report(j, PL_REPAIR_ACTION, action, NULL, text, NULL);
 }
 
 /* Returns whether the item stands for data owners' keys, which are reported together. */
@@ -706,7 +596,7 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
         return false;
     const pl_err e = pl_owners_repair(&order, r->inventory, item);
     if (e != PL_OK)
-        report_failure(&j, "", e);
+        pl_job_report_failure(&j, "", e);
     report_keys(&j, "grant", "relay the owner's newest grant for", order.relayed);
     report_keys(&j, pl_action_word(PL_DO_TRANSFER), "make the missing replicas of", order.copied);
     PL_EACH_PART(part, item) {
@@ -714,13 +604,14 @@ static bool repair_owners(struct repair *r, const struct pl_health_entry *item)
         awaits_owners |= pl_cohort_awaits_owners(&p, part->cohort);
     }
     if (silent)
-        report(&j, PL_REPAIR_LEFT, "", NULL,
-               "a vault that may have some of their copies does not serve; repair again when it "
-               "does, and run `pleiad status` for the cause if that lasts",
-               PL_FAIL(REPLICA_FEW));
+        pl_job_report(
+            &j, PL_REPAIR_LEFT, "", NULL,
+            "a vault that may have some of their copies does not serve; repair again when it "
+            "does, and run `pleiad status` for the cause if that lasts",
+            PL_FAIL(REPLICA_FEW));
     if (awaits_owners)
-        report(&j, PL_REPAIR_LEFT, "", NULL, p.text, PL_FAIL(GRANT_VAULT));
-    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+        pl_job_report(&j, PL_REPAIR_LEFT, "", NULL, p.text, PL_FAIL(GRANT_VAULT));
+    pl_job_report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
     return true;
 }
 
@@ -743,7 +634,10 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
     if (r->order.records_only)
         return PL_OK;
     PL_TRY(r->order.changes_only ? PL_OK : take_inventory(r));
+    if (r->inventory && !r->order.dry_run)
+        pl_surveyed_open(&r->surveyed, &r->run, r->inventory);
     PL_TRY(pl_each_key_run(each));
+    pl_surveyed_save(&r->surveyed);
     if (!r->order.dry_run)
         pl_store_remove_temporary(&r->run.files);
     if (!r->inventory || awaits_restore(r))
@@ -765,10 +659,10 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
 static pl_err refuse_copies(struct repair *r)
 {
     struct job j = {.repair = r, .event.key = "(copies)"};
-    report(&j, PL_REPAIR_LEFT, "", NULL,
-           "no lost copy is replaced while a restore is awaited; repair again after `pleiad "
-           "constellation confirm`, with --no-restore if there is no backup",
-           PL_FAIL(RESTORE_AWAITED));
+    pl_job_report(&j, PL_REPAIR_LEFT, "", NULL,
+                  "no lost copy is replaced while a restore is awaited; repair again after `pleiad "
+                  "constellation confirm`, with --no-restore if there is no backup",
+                  PL_FAIL(RESTORE_AWAITED));
     return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team awaits a restore");
 }
 

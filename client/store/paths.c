@@ -37,7 +37,7 @@ pl_err pl_store_cache_path(char out[static PL_HSM_PATH_SIZE], const char *folder
         [PL_CACHE_DIRECTORY] = "",        [PL_CACHE_RECORD] = "/",
         [PL_CACHE_LOCK] = "/+",           [PL_CACHE_CURSORS] = "/.cursors",
         [PL_CACHE_FOLDER_ID] = "/.desk",  [PL_CACHE_PLAIN] = "/.plain",
-        [PL_CACHE_GUARDED] = "/.guarded",
+        [PL_CACHE_GUARDED] = "/.guarded", [PL_CACHE_SURVEYED] = "/.surveyed",
     };
     const int n = snprintf(out, PL_HSM_PATH_SIZE, "%s" PL_STORE_DIRECTORY "/.records%s%s", folder,
                            prefix[file], name);

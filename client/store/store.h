@@ -68,8 +68,9 @@ enum pl_cache_file {
     PL_CACHE_LOCK,   /* the lock of a name */
     PL_CACHE_CURSORS,
     PL_CACHE_FOLDER_ID,
-    PL_CACHE_PLAIN,   /* the last listing of the plain records */
-    PL_CACHE_GUARDED, /* and of the guarded ones */
+    PL_CACHE_PLAIN,    /* the last listing of the plain records */
+    PL_CACHE_GUARDED,  /* and of the guarded ones */
+    PL_CACHE_SURVEYED, /* the keys that the last repair has found healthy */
 };
 /* `name` is empty except for a record and its lock. */
 PL_CHECKED pl_err pl_store_cache_path(char out[static PL_HSM_PATH_SIZE], const char *folder,

@@ -58,7 +58,8 @@ foreach part : ['promotion', 'retirement', 'template_only', 'without_holds', 'mo
 endforeach
 test('records_recent', executable('test_records_recent', 'test_recent.c', kwargs: records_args), suite: 'unit',
   protocol: 'tap')
-foreach part, tier : {'listing': ['long'], 'idle_keys': [], 'commands': []}
-  test('records_unchanged_' + part, simulated, args: [files('unchanged.py'), part], env: reference_env,
-    suite: ['e2e', 'plain'] + tier, depends: reference_programs, protocol: 'tap', timeout: 600)
+many_cores = shared_module('many_cores', 'many_cores.c', override_options: ['b_sanitize=none'])
+foreach part, tier : {'listing': ['long'], 'idle_keys': [], 'commands': [], 'repairs': ['long'], 'threads': ['long']}
+  test('records_unchanged_' + part, simulated, args: [files('unchanged.py'), part, many_cores.full_path()],
+    env: reference_env, suite: ['e2e', 'plain'] + tier, depends: reference_programs + [many_cores], protocol: 'tap', timeout: 600)
 endforeach

@@ -9,13 +9,16 @@ import os
 import sys
 import time
 
+from harness import simulator_control
 from harness.constellation import replace, stop, vaults
+from harness.parcel import Courier, copies
 from harness.reference import Reference, b64, end, ok, path, play, read, said, skip, write
 from harness.simulator_control import IS_SIMULATED
 
 IDLE_S = 6
 KEPT = '.plain', '.guarded'
 LIST, READ = 'send:*:POST:/v1/team/records/list', 'send:*:POST:/v1/team/records/read'
+PROBE = 'send:*:GET:/v1/[si]*'  # the status and the import offer
 TEXT = b64(b'text')
 
 
@@ -202,7 +205,105 @@ def commands(team):
         'a command keeps the connections on which vaults have confirmed the roster',
         lambda count: count('send:*:POST:/v1/session') <= len(vaults()) + len(vaults()) // 2)
 
+    time.sleep(IDLE_S)
+    points.reset()
+    create(agent, 'first', type='ecdsa-p256')
+    points.check('after a pause, a creation asks the vaults whether they serve', lambda count: count(PROBE) > 2)
+    points.reset()
+    create(agent, 'second', type='ecdsa-p256')
+    points.check("the next one lacks at most the offer of the first one's source", lambda count: count(PROBE) <= 1)
+    away = next(iter(vaults()))
+    stop(away)
+    for number in range(4):
+        create(agent, f'later-{number}', type='ecdsa-p256')
+    holders = [copies(f'{team.folder("agent1")}/keys/later-{number}.key') for number in range(4)]
+    ok('but not the answer of a vault that has stopped', all(len(at) == 3 and away not in at for at in holders))
 
-PARTS = {'listing': listing, 'idle_keys': idle_keys, 'commands': commands}
+
+# ---- Repairs ----
+
+def repairs(team):
+    def repair():
+        points = Points(team.new_name('repair'))
+        return said(team.at('ann', 'repair', '--all', '--jobs', '1', env=points.env)), points
+
+    def surveys(event, *wanted):
+        told, points = repair()
+        points.check(event, lambda count: {name for name, handle in handles.items()
+                                           if count(f'send:*:GET:/v1/keys/{handle}*')} == set(wanted))
+        return told
+
+    def descriptor(name):
+        return f'{team.folder("ann")}/keys/{name}.key'
+
+    agent = team.agent('agent1')
+    create(agent, 'whole', type='ecdsa-p256')
+    create(agent, 'joint', type='ed25519')
+    team.does('ann', 'key', 'list')
+    handles = {name: next(iter(copies(descriptor(name)).values())) for name in ('whole', 'joint')}
+    surveys('the first repair surveys every key', *handles)
+    surveys('the second surveys the key whose wanted state the first has written', 'joint')
+    told = surveys('the third surveys none')
+    ok('and counts them all the same', '2 as wanted' in told, told)
+    agent.put('keys/joint/rotate')
+    agent.stop()
+    surveys('a rotated key is surveyed again', 'joint')
+    write(kept_file(team, 'ann', '.surveyed'), 'damage' * 11)
+    surveys('all are if the file is damaged', *handles)
+    team.does('ann', 'team', 'add', 'guest=' + team.join('guest'), *team.quorum())
+    surveys('or under another roster', *handles)
+    write(descriptor('whole') + '.lapsed', '')
+    surveys('a further file in the folder causes a survey', 'whole')
+
+    first, second, _ = copies(descriptor('whole'))
+    replace(first)
+    team.does('ann', 'repair', '--key', 'joint')
+    _, points = repair()
+    points.check('a lost replica takes two writes of the record',
+                 lambda count: count('send:*:POST:/v1/team/records/accept') == 2 * len(vaults()))
+    team.does('ben', 'key', 'list')
+    ok('after which a colleague has its descriptor',
+       read(descriptor('whole')) == read(team.folder('ben') + '/keys/whole.key'))
+    for _ in range(2):
+        repair()
+    surveys('repaired keys are left alone again')
+    endpoints = {vault: facts['endpoint'] for vault, facts in vaults().items()}
+    Courier(team, 'ann', endpoints).call(second, f'keys/{handles["whole"]}/freeze', {})
+    for which in 'next', 'following':
+        told = surveys(f'the {which} repair surveys a key that has changed only at one vault', 'whole')
+        ok('and reports it', '1 with something left' in told, told)
+    if IS_SIMULATED:
+        simulator_control.skip(24 * 3600)
+    surveys('on the next day, every key is surveyed', *handles)
+
+
+# ---- An agent on many cores ----
+
+def threads(team):
+    points = Points('agent1')
+    preload = f'{os.environ.get("LD_PRELOAD", "")} {sys.argv[2]}'.strip()
+    agent = team.agent('agent1', env={**os.environ, **points.env, 'LD_PRELOAD': preload})
+    names = [f'key-{number}' for number in range(8)]
+
+    def encrypt_all():
+        return [agent.put('encrypt/' + name, plaintext=TEXT)[1] for name in names]
+    before = encrypt_all()
+    points.check('on eight cores, an agent has four connections to each vault',
+                 lambda count: count('send:*:POST:/v1/session') >= 4 * len(vaults()))
+    other = team.agent('agent2')
+    for name in names:
+        other.put(f'keys/{name}/rotate')
+    replace(next(iter(vaults())))
+    team.does('ann', 'repair', '--all')
+    time.sleep(IDLE_S)
+    after = encrypt_all()
+    ok('all its keys follow a rotation and a replacement', all(got.get('key_version') == 2 for got in after), after)
+    ok('and open what they have encrypted',
+       all(agent.put('decrypt/' + name, ciphertext=got['ciphertext'])[1].get('plaintext') == TEXT
+           for name, got in zip(names, before)))
+    ok('it ends cleanly', agent.stop())
+
+
+PARTS = {'listing': listing, 'idle_keys': idle_keys, 'commands': commands, 'repairs': repairs, 'threads': threads}
 
 play(lambda: PARTS[sys.argv[1]](Reference()), end)

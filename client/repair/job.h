@@ -1,0 +1,43 @@
+/* The state of a repair and of its job for one item, and what a job reports to the caller. */
+#ifndef PL_CLIENT_REPAIR_JOB_H
+#define PL_CLIENT_REPAIR_JOB_H
+
+#include "client/kv/kv.h"
+#include "client/repair/surveyed.h"
+#include "pleiad/repair.h"
+
+struct repair {
+    struct pl_run run;
+    struct pl_repair_order order;
+    pthread_mutex_t lock;        /* guards `left`, and calls of order.report */
+    size_t left;                 /* keys with something left */
+    struct pl_health *inventory; /* its items are sorted by_source; NULL for one key */
+    struct pl_surveyed surveyed;
+    struct pl_kv_slots abandoned;        /* the interrupted writes of secrets */
+    _Atomic int64_t troubled_ms;         /* when a vault first failed an action; 0: none has */
+    bool is_member, is_admin, maintains; /* the caller; an administrator also maintains */
+};
+
+struct job {
+    struct repair *repair;
+    struct pl_repair_event event;
+    struct pl_custody custody;          /* of its key */
+    struct pl_run renewed;              /* the vaults as a further attempt sees them */
+    const struct pl_health_entry *item; /* that the key is, or is a value of; may be NULL */
+};
+
+/* The other member who made the item's record; NULL if it is the caller's, or has no record. */
+const char *pl_other_maker(const struct pl_health *h, const struct pl_health_entry *item);
+
+/* Counts an event, and passes it to the caller. `at` and `e` may be NULL. */
+void pl_job_report(struct job *j, enum pl_repair_news news, const char *action,
+                   const struct pl_copy *at, const char *text, pl_err e);
+/* The `acted` of a custody order whose argument is the job. */
+void pl_job_on_action(void *arg, struct pl_action a);
+/* These report that something is left. The text begins with `what`. */
+void pl_job_report_error(struct job *j, const char *what, const struct pl_left *left);
+void pl_job_report_failure(struct job *j, const char *what, pl_err e);
+/* Reports everything that the custody loop has left. */
+void pl_job_report_left(struct job *j, struct pl_custody *c);
+
+#endif
