@@ -64,6 +64,7 @@ class Store:
                  backup.received / sum(file.stat().st_size for file in newest.rglob('*') if file.is_file()))
 
     def count_repairs(self, keys: int) -> None:
+        self.w.run(['pleiad', 'repair', '--all', '--dir', f'{self.home}/maintainer'])  # It notes each key's policy.
         idle, _ = self.repeated('maintainer', 'repair', '--all')
         self.put('a repair with nothing to do, for each key', 'requests', idle.requests / keys)
         lost = json.loads(self.w.run(['pleiad', 'dev', 'status', '--json', '--dir', self.home]))['vaults'][0]

@@ -296,6 +296,7 @@ static pl_err restore_all(struct restoring *r)
 {
     /* A wrong passphrase ends the command, instead of being asked for at each vault. */
     PL_TRY(r->custodian ? pl_custodian_check(r->custodian, &r->target[0].parts) : PL_OK);
+    PL_TRY(pl_team_require_annex(r->team));
     PL_TRY(pl_team_give_holds(r->team, *r->set.path ? r->set.path : NULL));
     r->failure = NULL;
     for (struct target *t = r->target; t < r->target + r->targets; t++) {

@@ -97,7 +97,6 @@ pl_err pl_review_retirements(struct pl_hsm *hsm, struct pl_health *h,
                              const struct pl_review_order *order)
 {
     struct pl_wr seen PL_CLEANUP(pl_wr_free) = pl_wr_heap(DIGESTS_BYTES);
-    PL_TRY(h->holds_unknown ? pl_hsm_holds(&h->holds, hsm) : PL_OK);
     for (size_t i = 0; h->holds.lapses && i < h->vaults; i++) {
         struct pl_replica copy = {.place = h->vault[i]->place};
         if (!pl_review_is_restored(order, copy.place.vault_id))

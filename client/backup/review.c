@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/custody/owners_repair.h"
 #include "client/hsm/round.h"
+#include "client/inventory/holds.h"
 #include "client/records/sync_internal.h"
 #include "client/shares/tracking.h"
 #include "client/store/kv_names.h"
@@ -616,6 +617,7 @@ static pl_err adopt_records(struct review *r, const struct pl_review_order *coun
     note_failure(r, "(records)", pl_sync_all(hsm, &sync));
     note_failure(r, "(the loss report)", pl_loss_list_resume(&r->losses, hsm));
     PL_TRY(pl_inventory_take(&r->inventory, hsm, NULL));
+    PL_TRY(pl_inventory_require_holds(r->inventory));
     PL_TRY(pl_review_entries(&r->losses, hsm, r->inventory, counted));
     sync = (struct pl_sync_order){.accept_loss = true, .values = true};
     note_failure(r, "(records)", pl_sync_all(hsm, &sync));
@@ -764,6 +766,7 @@ pl_err pl_review_as_signer(struct pl_hsm *hsm, struct pl_review_order order,
     note_failure(&r, "(records)", pl_sync_all(hsm, &(struct pl_sync_order){.values = true}));
     r.run.synced = !r.failed;
     PL_TRY(pl_inventory_take(&r.inventory, hsm, NULL));
+    PL_TRY(pl_inventory_require_holds(r.inventory));
     PL_TRY(note_reverted(&r, claimed->items.v, claimed->items.n));
     PL_TRY(review_folder(&r, &counted));
     pin_names(&r);

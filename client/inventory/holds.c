@@ -6,6 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+pl_err pl_inventory_require_holds(const struct pl_health *h)
+{
+    if (!h->holds_unknown || !h->summary.serving)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(ROSTER_UNCONFIRMED),
+                          "the team's suspensions and retirements could not be read");
+}
+
 /* ---- Held copies ----------------------------------------------------------------------------- */
 
 static bool is_alike(const struct pl_copy_health *a, const struct pl_copy_health *b)

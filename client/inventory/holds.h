@@ -4,6 +4,8 @@
 
 #include "client/inventory/health.h"
 
+/* Fails if vaults serve, and the inventory could not exchange the team's holds with them. */
+PL_CHECKED pl_err pl_inventory_require_holds(const struct pl_health *h);
 /* Whether a hold stops one of its copies, although that is like the others, so that no repair can
  * free it. */
 bool pl_entry_awaits_resumption(const struct pl_health_entry *e);

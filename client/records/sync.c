@@ -570,7 +570,8 @@ bool pl_sync_needs_pins(const struct pl_sync *r)
 pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
 {
     const bool may_write = r && r->pulled && !r->held && pl_sync_is_writable(r);
-    *out_written = may_write && pl_sync_needs_pins(r);
+    *out_written =
+        may_write && (pl_sync_needs_pins(r) || (pl_sync_has_own_lease(r) && pl_sync_is_unsent(r)));
     if (*out_written)
         return pl_sync_keep(r);
     *out_written = may_write && !r->cell.value.removed &&

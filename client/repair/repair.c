@@ -5,6 +5,7 @@
 #include "client/custody/recall.h"
 #include "client/keys/create.h"
 #include "client/inventory/deletions.h"
+#include "client/inventory/holds.h"
 #include "client/shares/rebuild.h"
 #include "client/kv/kv.h"
 #include "client/repair/job.h"
@@ -621,8 +622,7 @@ static pl_err take_inventory(struct repair *r)
     PL_TRY(
         pl_inventory_take(&r->inventory, r->run.hsm,
                           &PL_INVENTORY_ORDER(.progress = r->order.progress, .arg = r->order.arg)));
-    if (r->inventory->holds_unknown && r->inventory->summary.serving)
-        PL_TRY(pl_hsm_holds(&r->inventory->holds, r->run.hsm));
+    PL_TRY(pl_inventory_require_holds(r->inventory));
     if (r->inventory->entries)
         qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
               by_source);

@@ -90,8 +90,7 @@ pl_err pl_team_require_annex(const struct pl_team *team)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     const struct pl_anchor *anchor = team->anchor;
-    const struct pl_chain *chain = &anchor->list->chain;
-    struct pl_roster *now = chain->roster[chain->n - 1];
+    struct pl_roster *now = pl_chain_head(&anchor->list->chain);
     pl_err e;
     pl_attempts_begin(&attempts, 0);
     do {

@@ -94,6 +94,7 @@ static pl_err begin(struct pl_team *team)
 {
     if (team->draft)
         return PL_OK;
+    PL_TRY(pl_team_require_annex(team));
     struct pl_roster_draft *d = team->draft = calloc(1, sizeof(*d));
     PL_REQUIRE(d, NO_MEMORY);
     d->kept = pl_wr_heap(1 << 20);

@@ -255,12 +255,21 @@ static pl_err show_config(const struct pl_team *team, struct pl_approval *reques
     return e;
 }
 
+/* The request has the annex that a signer's folder may lack. */
+static pl_err give_signers_holds(const struct pl_team *team, const struct pl_roster_request *r)
+{
+    struct pl_roster *now = pl_chain_head(&team->anchor->list->chain);
+    PL_TRY(pl_annex_offer(now, team->app->crypto, r->current->annex));
+    PL_TRY(pl_team_require_annex(team));
+    return pl_team_give_holds(team, NULL);
+}
+
 pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
 {
     pl_hsm_enter();
     PL_TRY(pl_approval_use_roster(request, pl_anchor_roster(team->anchor)));
     /* After a loss of vaults, a signer's folder may be the only one that has a hold. */
     if (request->content->roster.next && pl_anchor_roster(team->anchor)->m.lost.n)
-        PL_TRY(pl_team_give_holds(team, NULL));
+        PL_TRY(give_signers_holds(team, &request->content->roster));
     return show_config(team, request);
 }

@@ -12,6 +12,7 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <time.h>
 
 enum { RELOAD_MS = 3600000, FOLLOW_S = 5, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
@@ -81,13 +82,24 @@ static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config,
     return PL_OK;
 }
 
-/* Gives the agent an I/O thread for every two cores. It serves with fewer if it must. */
+/* One for every two cores. Each locks memory, and a reload needs that twice. */
+static size_t engines_wanted(void)
+{
+    enum { LOCKABLE_BYTES_EACH = 4 << 20 };
+    struct rlimit locked;
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || getrlimit(RLIMIT_MEMLOCK, &locked) != 0)
+        return 1;
+    const size_t n = (size_t)CPU_COUNT(&cores) / 2, fitting = locked.rlim_cur / LOCKABLE_BYTES_EACH;
+    return n < fitting ? n : fitting;
+}
+
+/* The agent serves with fewer if it must. */
 static void open_further(struct agent_session *session, struct pl_hsm_config config)
 {
-    cpu_set_t cores;
-    const int wanted = sched_getaffinity(0, sizeof(cores), &cores) == 0 ? CPU_COUNT(&cores) / 2 : 1;
+    const size_t wanted = engines_wanted();
     config.parallel_values = 0;
-    for (int i = 1; i < wanted && i < AGENT_ENGINES_MAX; i++, session->furthers++) {
+    for (size_t i = 1; i < wanted && i < AGENT_ENGINES_MAX; i++, session->furthers++) {
         const pl_err e = open_hsm(&session->further[session->furthers], config, session);
         if (e != PL_OK) {
             pl_event_error("fewer-threads", agent_detail(), e);

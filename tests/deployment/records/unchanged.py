@@ -11,6 +11,7 @@ import time
 
 from harness import simulator_control
 from harness.constellation import replace, stop, vaults
+from harness.killing import can_kill, kill
 from harness.parcel import Courier, copies
 from harness.reference import Reference, b64, end, ok, path, play, read, said, skip, write
 from harness.simulator_control import IS_SIMULATED
@@ -236,13 +237,17 @@ def repairs(team):
     def descriptor(name):
         return f'{team.folder("ann")}/keys/{name}.key'
 
+    def is_shared(name):
+        team.does('ben', 'key', 'list')
+        return read(descriptor(name)) == read(f'{team.folder("ben")}/keys/{name}.key')
+
     agent = team.agent('agent1')
     create(agent, 'whole', type='ecdsa-p256')
     create(agent, 'joint', type='ed25519')
     team.does('ann', 'key', 'list')
     handles = {name: next(iter(copies(descriptor(name)).values())) for name in ('whole', 'joint')}
     surveys('the first repair surveys every key', *handles)
-    surveys('the second surveys the key whose wanted state the first has written', 'joint')
+    surveys('so does the second, since the first has noted their policies in their files', *handles)
     told = surveys('the third surveys none')
     ok('and counts them all the same', '2 as wanted' in told, told)
     agent.put('keys/joint/rotate')
@@ -255,15 +260,19 @@ def repairs(team):
     write(descriptor('whole') + '.lapsed', '')
     surveys('a further file in the folder causes a survey', 'whole')
 
-    first, second, _ = copies(descriptor('whole'))
+    first, second, third = copies(descriptor('whole'))
     replace(first)
     team.does('ann', 'repair', '--key', 'joint')
     _, points = repair()
     points.check('a lost replica takes two writes of the record',
                  lambda count: count('send:*:POST:/v1/team/records/accept') == 2 * len(vaults()))
-    team.does('ben', 'key', 'list')
-    ok('after which a colleague has its descriptor',
-       read(descriptor('whole')) == read(team.folder('ben') + '/keys/whole.key'))
+    ok('after which a colleague has its descriptor', is_shared('whole'))
+    if can_kill('a repair that is killed before its second write', ok):
+        replace(third)
+        team.at('ann', 'repair', '--key', 'whole', env=kill('sync:*/keys/', 3))
+        ok('a repair is killed before its second write', not is_shared('whole'))
+        team.does('ann', 'repair', '--key', 'whole')
+        ok('its repetition makes that write', is_shared('whole'))
     for _ in range(2):
         repair()
     surveys('repaired keys are left alone again')
@@ -279,18 +288,21 @@ def repairs(team):
 
 # ---- An agent on many cores ----
 
+def count_threads(agent):
+    return len(os.listdir(f'/proc/{agent.process.pid}/task'))
+
+
 def threads(team):
-    points = Points('agent1')
     preload = f'{os.environ.get("LD_PRELOAD", "")} {sys.argv[2]}'.strip()
-    agent = team.agent('agent1', env={**os.environ, **points.env, 'LD_PRELOAD': preload})
+    agent = team.agent('agent1', env={**os.environ, 'LD_PRELOAD': preload})
     names = [f'key-{number}' for number in range(8)]
 
     def encrypt_all():
         return [agent.put('encrypt/' + name, plaintext=TEXT)[1] for name in names]
+    other = team.agent('agent2', preexec_fn=lambda: os.sched_setaffinity(0, [min(os.sched_getaffinity(0))]))
+    ok('the locked memory allows two more I/O threads than one core does',
+       count_threads(agent) == count_threads(other) + 2, count_threads(agent), count_threads(other))
     before = encrypt_all()
-    points.check('on eight cores, an agent has four connections to each vault',
-                 lambda count: count('send:*:POST:/v1/session') >= 4 * len(vaults()))
-    other = team.agent('agent2')
     for name in names:
         other.put(f'keys/{name}/rotate')
     replace(next(iter(vaults())))
