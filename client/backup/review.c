@@ -750,7 +750,7 @@ pl_err pl_review_as_signer(struct pl_hsm *hsm, struct pl_review_order order,
                                                .lock = PTHREAD_MUTEX_INITIALIZER,
                                                .recorded = pl_wr_heap(RECORDED_BYTES),
                                                .reverted = pl_wr_heap(RECORDED_BYTES)};
-    struct pl_restored vault[PL_VAULTS_MAX];
+    struct pl_restored vault[PL_VAULTS_MAX] = {0};
     size_t n;
     pl_hsm_refresh_now(hsm);
     pl_run_begin(&r.run, hsm);

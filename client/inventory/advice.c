@@ -405,7 +405,7 @@ struct advisor {
     size_t groups;
     struct group {
         struct pl_problem problem;
-        const char *name[NAMES_SHOWN];
+        const char *name[NAMES_SHOWN], *last;
         size_t names;
     } group[GROUPS_MAX];
 };
@@ -434,9 +434,9 @@ static void add(struct advisor *a, const char *name, struct pl_problem p)
         g = &a->group[a->groups++];
         g->problem = p;
     }
-    if (!name ||
-        (g->names && g->name[(g->names < NAMES_SHOWN ? g->names : NAMES_SHOWN) - 1] == name))
+    if (!name || g->last == name)
         return;
+    g->last = name;
     if (g->names < NAMES_SHOWN)
         g->name[g->names] = name;
     g->names++;

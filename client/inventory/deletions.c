@@ -143,6 +143,56 @@ void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h)
 
 #define REMEDY "; the quorum keeps such a key with `pleiad key restore --key NAME`"
 
+/* No repair replaces the copies of a deleted key, so they become fewer as vaults leave. */
+static unsigned count_remaining(const struct pl_health *h, const struct pl_health_entry *e,
+                                const struct pl_place *leaving, size_t n)
+{
+    unsigned remaining = 0;
+    PL_EACH_HOLDER(c, e) {
+        bool stays = c->vault->member || c->vault->leaving;
+        for (size_t i = 0; i < n; i++)
+            stays &= memcmp(leaving[i].vault_id, c->vault->place.vault_id, PL_ID_BYTES) != 0;
+        remaining +=
+            stays && (c->vault->shown.listed ? copy_at(h, c->vault, c->holder.handle) != NULL
+                                             : !c->at_successor);
+    }
+    return remaining;
+}
+
+static const char *outlook_of(struct pl_health *h, const struct pl_health_entry *e)
+{
+    const unsigned remaining = count_remaining(h, e, NULL, 0);
+    if (remaining < e->need.to_survive)
+        return "; too few of its copies are left to restore it, so only a backup may have it";
+    if (remaining == e->key.holders)
+        return REMEDY;
+    return pl_health_text(h, REMEDY ", but only %u of its %zu copies are left, and it needs %u",
+                          remaining, (size_t)e->key.holders, e->need.to_survive);
+}
+
+static bool is_deleted_item(const struct pl_health_entry *e)
+{
+    return !e->parts && !e->key.is_path && e->key.holders && pl_tally(e).deleted;
+}
+
+static bool ends_with(const struct pl_health *h, const struct pl_health_entry *e,
+                      const struct pl_place *leaving, size_t n)
+{
+    return count_remaining(h, e, NULL, 0) >= e->need.to_survive &&
+           count_remaining(h, e, leaving, n) < e->need.to_survive;
+}
+
+void pl_inventory_each_unrestorable(const struct pl_health *h, const struct pl_place *leaving,
+                                    size_t n, void (*found)(void *arg, const char *name), void *arg)
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
+        if (is_pending(h, d) && ends_with(h, d->of, leaving, n))
+            found(arg, d->of->key.name);
+    for (size_t i = 0; i < h->entries; i++)
+        if (is_deleted_item(h->entry[i]) && ends_with(h, h->entry[i], leaving, n))
+            found(arg, h->entry[i]->key.name);
+}
+
 static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_health_warning *warn,
                          void *arg)
 {
@@ -151,7 +201,8 @@ static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_he
     write_full_name(&w, d);
     pl_time_format(date, d->deleted_s + PL_TOMBSTONE_S);
     warn(arg, is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name,
-         pl_health_text(h, "deleted, and to be destroyed on %.*s" REMEDY, DATE_CHARACTERS, date));
+         pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS, date,
+                        outlook_of(h, d->of)));
 }
 
 static bool has_memo(const struct pl_health *h, const uint8_t handle[static PL_HANDLE_BYTES])
@@ -201,8 +252,10 @@ void pl_health_deletions(struct pl_health *h, pl_health_warning *warn, void *arg
         return;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
-        if (!e->parts && !e->key.is_path && e->key.holders && pl_tally(e).deleted)
-            warn(arg, e->key.name, "deleted, and to be destroyed within seven days" REMEDY);
+        if (is_deleted_item(e))
+            warn(arg, e->key.name,
+                 pl_health_text(h, "deleted, and to be destroyed within seven days%s",
+                                outlook_of(h, e)));
     }
     warn_of_nameless(h, warn, arg);
 }

@@ -62,7 +62,8 @@ void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
         {r->m.members.n, PL_ROSTER_MEMBERS, "members", remove},
         {count_administrators(r), PL_ROSTER_ADMINS, "administrators", remove},
         {r->m.groups.n, PL_ROSTER_LIST, "groups",
-         "remove unused ones with `pleiad team remove`, because a restore needs room for its own"},
+         "a restore needs room for its own, so remove unused ones with `pleiad team remove GROUP`; "
+         "`pleiad team show --json` also lists the empty ones"},
         {r->m.passkeys.n, PL_ROSTER_LIST, "passkeys", remove},
         {r->m.policies.n - pl_roster_has_annex(r), PL_ROSTER_LIST - 1, "approved policies", remove},
         {r->m.vault_profiles.n, PL_ROSTER_BUILDS, "accepted builds of the vault",
@@ -72,7 +73,7 @@ void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
         {pl_json_member(r->annex, PL_ANNEX_BUILDS).n, PL_LIMIT_BUILD_LISTS_BYTES,
          "bytes in its lists of builds", "retire old builds with `pleiad profile retire --app`"},
         {count_requests(h), PL_WAITING_SLOTS, "waiting requests",
-         "approve or withdraw them with `pleiad approve`"},
+         "`pleiad approve` lists them, and withdraws those that are no longer wanted"},
         {h->records.plain, CREATORS_RECORDS, "records of keys",
          "destroy unused keys, or deploy a further constellation"},
     };

@@ -415,8 +415,7 @@ pl_err pl_team_draft_policy(struct pl_team *team, size_t at, const struct pl_api
     PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
     if (d->m.policies.n == LIST_MAX)
-        return refuse("a team approves at most 63 policies, or 64 before its upgrade; first "
-                      "withdraw one with `pleiad team remove`",
+        return refuse("a team approves at most 63 policies; withdraw one with `pleiad team remove`",
                       "");
     PL_TRY(add_document(d, text));
     memmove(&d->policy[at + 1], &d->policy[at], (d->m.policies.n++ - at) * sizeof(*entry));

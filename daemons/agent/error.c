@@ -66,7 +66,8 @@ void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
     if (code == PL_E_STATE) /* only a client with the right to ask gets that far */
         snprintf(out, AGENT_DETAIL_SIZE,
                  "permission denied: the key that this needs is frozen, deleted or not yet active; "
-                 "an administrator's `pleiad status` says how to bring it back [%s]",
+                 "the administrators bring it back with `pleiad key unfreeze` or `pleiad key "
+                 "restore` [%s]",
                  pl_error_name(e));
     else if (code == PL_E_TEAM_ROLE && *thread_detail) /* likewise */
         snprintf(out, AGENT_DETAIL_SIZE, "permission denied: %.900s [%s]", thread_detail,

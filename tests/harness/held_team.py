@@ -70,6 +70,7 @@ class Team(Reference):
                        env=killed_at and kill(killed_at))
         if done.returncode != (-signal.SIGKILL if killed_at else 0):
             raise Failed(done.returncode, said(done), 'ann')
+        self.told = said(done)
         self.hosts = [host for host in self.hosts if host not in old] + new
         self.await_vaults()
         return new

@@ -1,5 +1,6 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
+#include "private/deletions.h"
 #include "tools/cli/pins.h"
 #include "tools/team/leaving.h"
 
@@ -226,6 +227,14 @@ static void name_superseded(const struct survey *s)
     }
 }
 
+static void name_unrestorable(void *tool, const char *name)
+{
+    tool_note(tool,
+              "warning: the deleted key %s cannot be restored after this change; to keep it, first "
+              "restore it with `pleiad key restore`, and run `pleiad repair --all`",
+              name);
+}
+
 static const struct pl_inventory_vault *find_vault(const struct survey *s, const struct member *m)
 {
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
@@ -331,6 +340,7 @@ static int check(struct survey *s, bool retiring)
         return without_inventory(c, e);
     name_lost(s);
     name_superseded(s);
+    pl_inventory_each_unrestorable(s->health, s->without, s->n, name_unrestorable, c->t);
     if (!retiring)
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
     const char *unreadable = pl_inventory_summary(s->health)->unreadable;

@@ -53,7 +53,7 @@ static void print_headline(const struct tool *t, const struct pl_inventory_summa
     printf("%s\n\n", tool_tint(t, TOOL_PLAIN));
 }
 
-static void print_counts(const size_t count[static PL_VERDICTS])
+static void print_counts(const size_t count[static PL_VERDICTS], bool may_lack)
 {
     static const char *const words[] = {[PL_VERDICT_UNKNOWN] = "unknown",
                                         [PL_VERDICT_LOST] = "LOST",
@@ -68,7 +68,7 @@ static void print_counts(const size_t count[static PL_VERDICTS])
         any |= count[i] > 0;
     }
     if (!any)
-        printf("none");
+        printf("%s", may_lack ? "unknown" : "none");
 }
 
 static void print_unaccounted(const struct pl_inventory_summary *s)
@@ -91,7 +91,7 @@ static void print_owners(const struct pl_health *h)
         printf("%-10s", rows++ ? "" : "Owners");
         tool_put(stdout, keys.application);
         printf(": ");
-        print_counts(keys.count);
+        print_counts(keys.count, false);
         putchar('\n');
     }
 }
@@ -175,11 +175,11 @@ static void print_rows(const struct tool *t, const struct pl_health *h)
     const struct pl_inventory_summary *s = pl_inventory_summary(h);
     printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
     printf("\nKeys      ");
-    print_counts(s->count[PL_ITEM_KEY]);
+    print_counts(s->count[PL_ITEM_KEY], s->records_unread);
     printf("\nSecrets   ");
-    print_counts(s->count[PL_ITEM_SECRET]);
+    print_counts(s->count[PL_ITEM_SECRET], s->records_unread);
     printf("\nDisks     ");
-    print_counts(s->count[PL_ITEM_DISK]);
+    print_counts(s->count[PL_ITEM_DISK], s->records_unread);
     print_unaccounted(s);
     print_owners(h);
     if (*s->team)

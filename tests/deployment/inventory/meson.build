@@ -18,5 +18,7 @@ test('inventory_hosts_unit', executable('test_hosts', 'test_hosts.c', c_args: te
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap')
 test('inventory_hosts', find_program('hosts.py'), suite: ['e2e', 'long', 'plain'], protocol: 'tap', timeout: 300,
   env: reference_env, depends: reference_programs)
-test('inventory_limits', simulated, args: files('limits.py'), env: reference_env, depends: reference_programs,
-  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+foreach part : ['room', 'deleted']
+  test('inventory_limits_' + part, simulated, args: [files('limits.py'), part], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
+endforeach
