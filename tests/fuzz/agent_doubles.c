@@ -68,7 +68,7 @@ FUZZ_DOUBLE(pl_err, pl_hsm_folder_new_key, (char *out, const char *folder, const
 
 static struct pl_hsm hsm = {.engine = (struct pl_engine *)&hsm};
 static struct pl_kv kv = {.hsm = &hsm, .policy = {.p = (uint8_t *)&kv, .n = 1}, .references = 1};
-static struct agent_session session = {&hsm, &kv, .references = 1};
+static struct agent_session session = {.hsm = &hsm, .kv = &kv, .references = 1};
 
 FUZZ_DOUBLE(struct agent_session *, agent_session_get, (void))
 {

@@ -62,7 +62,7 @@ class Prometheus:
 
 
 def maintain(team, *options):
-    return team.at('maintainer', 'maintain', '--once', '--backup', 'backups',
+    return team.at('maintainer', 'maintain', '--once', '--backup', 'backups', '--archive', 'archive',
                    '--metrics', 'textfiles/maintain.prom', *options)
 
 
