@@ -564,6 +564,7 @@ class TransitKey(Served, Key):
 
 class KvSecret(Served):
     shares_key = True
+    deletion_has_begun = False
 
     def create(self):
         self.label, self.route = 'secret/' + self.name, 'secret/data/' + self.name
@@ -572,7 +573,10 @@ class KvSecret(Served):
     def use(self):
         data, running = {'value': self.team.new_name('text')}, [h.endpoint for h in self.team.hosts if h.process]
         self.written_to = [vault for vault, endpoint in self.team.endpoints.items() if endpoint in running]
-        return data, self.call('PUT', self.route, data=data)['version']
+        version = self.call('PUT', self.route, data=data)['version']
+        if self.deletion_has_begun and version == 1:  # The deletion came first, so this write has made a new secret.
+            self.call('DELETE', 'secret/metadata/' + self.name)
+        return data, version
 
     def holders(self):
         return self.written_to
@@ -587,6 +591,7 @@ class KvSecret(Served):
             self.team.request_once(who, policy('kv'), 'GET', self.route)
 
     def delete(self, admin):
+        self.deletion_has_begun = True
         self.call('DELETE', 'secret/metadata/' + self.name)
 
     def mischief(self):
