@@ -143,25 +143,22 @@ void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h)
 
 #define REMEDY "; the quorum keeps such a key with `pleiad key restore --key NAME`"
 
-/* No repair replaces the copies of a deleted key, so they become fewer as vaults leave. */
-static unsigned count_remaining(const struct pl_health *h, const struct pl_health_entry *e,
-                                const struct pl_place *leaving, size_t n)
+/* No repair replaces the copies of a deleted key, so they become fewer as vaults leave. A vault
+ * without its witnesses lists no deleted copies. */
+static bool may_remain(const struct pl_health *h, const struct pl_copy_health *c)
 {
-    unsigned remaining = 0;
-    PL_EACH_HOLDER(c, e) {
-        bool stays = c->vault->member || c->vault->leaving;
-        for (size_t i = 0; i < n; i++)
-            stays &= memcmp(leaving[i].vault_id, c->vault->place.vault_id, PL_ID_BYTES) != 0;
-        remaining +=
-            stays && (c->vault->shown.listed ? copy_at(h, c->vault, c->holder.handle) != NULL
-                                             : !c->at_successor);
-    }
-    return remaining;
+    if (!c->vault->member && !c->vault->leaving)
+        return false;
+    if (c->vault->shown.listed && !c->vault->unwitnessed)
+        return copy_at(h, c->vault, c->holder.handle) != NULL;
+    return !c->at_successor || c->at_restored;
 }
 
 static const char *outlook_of(struct pl_health *h, const struct pl_health_entry *e)
 {
-    const unsigned remaining = count_remaining(h, e, NULL, 0);
+    unsigned remaining = 0;
+    PL_EACH_HOLDER(c, e)
+        remaining += may_remain(h, c);
     if (remaining < e->need.to_survive)
         return "; too few of its copies are left to restore it, so only a backup may have it";
     if (remaining == e->key.holders)
@@ -175,19 +172,39 @@ static bool is_deleted_item(const struct pl_health_entry *e)
     return !e->parts && !e->key.is_path && e->key.holders && pl_tally(e).deleted;
 }
 
+/* A silent vault that stays may never return, so its copy does not count as kept. */
 static bool ends_with(const struct pl_health *h, const struct pl_health_entry *e,
                       const struct pl_place *leaving, size_t n)
 {
-    return count_remaining(h, e, NULL, 0) >= e->need.to_survive &&
-           count_remaining(h, e, leaving, n) < e->need.to_survive;
+    unsigned remaining = 0, lost = 0, kept = 0;
+    PL_EACH_HOLDER(c, e) {
+        bool leaves = false;
+        if (!may_remain(h, c))
+            continue;
+        for (size_t i = 0; i < n; i++)
+            leaves |= memcmp(leaving[i].vault_id, c->vault->place.vault_id, PL_ID_BYTES) == 0;
+        remaining++;
+        lost += leaves;
+        kept += !leaves && copy_at(h, c->vault, c->holder.handle);
+    }
+    return lost && remaining >= e->need.to_survive && kept < e->need.to_survive;
 }
 
-void pl_inventory_each_unrestorable(const struct pl_health *h, const struct pl_place *leaving,
-                                    size_t n, void (*found)(void *arg, const char *name), void *arg)
+/* The name that `pleiad key restore` takes for it. */
+static const char *name_of(struct pl_health *h, const struct pl_deletion *d)
+{
+    char full[PL_DELETED_NAME_SIZE] = "";
+    struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
+    write_full_name(&w, d);
+    return is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name;
+}
+
+void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *leaving, size_t n,
+                                    void (*found)(void *arg, const char *name), void *arg)
 {
     for (const struct pl_deletion *d = h->deletions; d; d = d->next)
         if (is_pending(h, d) && ends_with(h, d->of, leaving, n))
-            found(arg, d->of->key.name);
+            found(arg, name_of(h, d));
     for (size_t i = 0; i < h->entries; i++)
         if (is_deleted_item(h->entry[i]) && ends_with(h, h->entry[i], leaving, n))
             found(arg, h->entry[i]->key.name);
@@ -196,11 +213,9 @@ void pl_inventory_each_unrestorable(const struct pl_health *h, const struct pl_p
 static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_health_warning *warn,
                          void *arg)
 {
-    char date[PL_TIME_LEN + 1], full[PL_DELETED_NAME_SIZE] = "";
-    struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
-    write_full_name(&w, d);
+    char date[PL_TIME_LEN + 1];
     pl_time_format(date, d->deleted_s + PL_TOMBSTONE_S);
-    warn(arg, is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name,
+    warn(arg, name_of(h, d),
          pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS, date,
                         outlook_of(h, d->of)));
 }

@@ -8,7 +8,7 @@
 
 pl_err pl_inventory_require_holds(const struct pl_health *h)
 {
-    if (!h->holds_unknown || !h->summary.serving)
+    if (!h->holds_unknown)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(ROSTER_UNCONFIRMED),
                           "the team's suspensions and retirements could not be read");

@@ -4,7 +4,7 @@
 
 #include "client/inventory/health.h"
 
-/* Fails if vaults serve, and the inventory could not exchange the team's holds with them. */
+/* Fails if the inventory lacks the team's holds, because it could not get the roster's annex. */
 PL_CHECKED pl_err pl_inventory_require_holds(const struct pl_health *h);
 /* Whether a hold stops one of its copies, although that is like the others, so that no repair can
  * free it. */

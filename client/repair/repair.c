@@ -622,7 +622,7 @@ static pl_err take_inventory(struct repair *r)
     PL_TRY(
         pl_inventory_take(&r->inventory, r->run.hsm,
                           &PL_INVENTORY_ORDER(.progress = r->order.progress, .arg = r->order.arg)));
-    PL_TRY(pl_inventory_require_holds(r->inventory));
+    PL_TRY(r->inventory->summary.serving ? pl_inventory_require_holds(r->inventory) : PL_OK);
     if (r->inventory->entries)
         qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
               by_source);

@@ -17,10 +17,10 @@ enum { PL_DELETED_NAME_SIZE = 2 * PL_HSM_NAME_MAX };
  * *cursor is NULL at first. */
 struct pl_bytes pl_inventory_next_deleted(char out_name[static PL_DELETED_NAME_SIZE],
                                           const struct pl_health *inventory, const void **cursor);
-/* Names each deleted key that can be restored now, but not once these n vaults have left. */
-void pl_inventory_each_unrestorable(const struct pl_health *h, const struct pl_place *leaving,
-                                    size_t n, void (*found)(void *arg, const char *name),
-                                    void *arg);
+/* Names each deleted key that can be restored now, but perhaps not once these n vaults have left.
+ */
+void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *leaving, size_t n,
+                                    void (*found)(void *arg, const char *name), void *arg);
 /* After a restore: gives the key of a memo its name and its files back. Any other key needs
  * nothing. NAME_TAKEN if another key has that name now. */
 pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_admin *restored);

@@ -229,10 +229,11 @@ static void name_superseded(const struct survey *s)
 
 static void name_unrestorable(void *tool, const char *name)
 {
-    tool_note(tool,
-              "warning: the deleted key %s cannot be restored after this change; to keep it, first "
-              "restore it with `pleiad key restore`, and run `pleiad repair --all`",
-              name);
+    tool_note(
+        tool,
+        "warning: the deleted key %s may not be restorable after this change; to keep it, first "
+        "restore it with `pleiad key restore`, and run `pleiad repair --all`",
+        name);
 }
 
 static const struct pl_inventory_vault *find_vault(const struct survey *s, const struct member *m)

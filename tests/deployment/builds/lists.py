@@ -363,6 +363,8 @@ def lost_annex():
     ok('the status shows it despite a new roster', 'cy suspended agent1' in told and 'upgrade' not in told, told)
     done = overtaken(stop_vaults, *retire, 'shop-v4')
     ok('an outage is a temporary failure', done.returncode in (3, 4) and 'upgrade' not in said(done), said(done))
+    told = said(team.at('cy', 'team', 'remove', 'agent2', '--out', 'removal.json'))
+    ok('a draft without vaults says where to get the annex', 'copy the files annex.*.json' in told, told)
 
 
 if __name__ == '__main__':

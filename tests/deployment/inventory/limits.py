@@ -38,6 +38,7 @@ def deleted():
     agent.put('keys/old', type='ed25519')
     agent.put('keys/old/config', deletion_allowed=True)
     ok('an agent deletes a key', agent.http('DELETE', '/v1/transit/keys/old')[0] == 204)
+    agent.put('keys/old', type='ed25519')
     for number in range(5):
         assert agent.http('POST', f'/v1/secret/data/{number}', json.dumps({'data': {'v': 'x'}}))[0] == 200
     agent.stop()
@@ -45,13 +46,13 @@ def deleted():
         team.replace(host)
         team.does('ann', 'repair', '--all')
         ok(f'the replacement that leaves {left} of its shares warns only if they are too few',
-           ('the deleted key old cannot be restored' in team.told) == (left == 1), team.told)
+           ('warning: the deleted key old.deleted-' in team.told) == (left == 1), team.told)
         ok('the status says so', (f'only {left} of its 4' if left > 1 else 'too few of its copies') in team.advice(),
            team.advice())
 
     for host in team.hosts[1:]:
         host.kill()
-    ok('an outage counts each secret once', '3 more: unavailable' in team.advice(), team.advice())
+    ok('an outage counts each secret once', '4 more: unavailable' in team.advice(), team.advice())
     team.hosts[0].kill()
     told = said(team.at('ann', 'status'))
     ok('without vaults, the secrets are unknown', 'Secrets   unknown' in told, told)
