@@ -3,11 +3,10 @@
 #include "client/records/given_up.h"
 #include "client/records/sync_internal.h"
 #include "client/store/kv_names.h"
+#include "client/store/lock.h"
 #include "client/vault_list/team.h"
 #include "pleiad/team.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +20,6 @@ enum {
     RENEW_S = 10,
     SKEW_S = 300,   /* a lease that ends later than this could explain is from a wrong clock */
     CLAIM_S = 3600, /* the life of a key that is prepared */
-    LOCK_RETRY_MS = 20,
     LEASE_RETRY_MS = 100,
     ANCHOR_BYTES = 64 * 1024,
 };
@@ -65,42 +63,18 @@ static pl_err lock_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync 
     return pl_store_cache_path(out, r->cache.folder, PL_CACHE_LOCK, r->cell.name);
 }
 
-/* Its holder removes the file, so the one that was opened may be outdated by now. */
-static pl_err try_lock(struct pl_sync *r, const char *path)
-{
-    struct stat held, there;
-    const int created = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (created < 0)
-        return pl_hsm_explain(pl_file_err(errno), "%s", path);
-    close(created);
-    const pl_err e = pl_update_lock(&r->lock, path);
-    if (e == PL_OK && fstat(r->lock, &held) == 0 && stat(path, &there) == 0 &&
-        held.st_ino == there.st_ino)
-        return PL_OK;
-    if (r->lock >= 0)
-        close(r->lock);
-    r->lock = -1;
-    return PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY);
-}
-
 static pl_err lock(struct pl_sync *r, unsigned patience_ms)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(lock_path(path, r));
-    for (struct pl_retry retry = pl_retry_within(patience_ms, LOCK_RETRY_MS);;) {
-        const pl_err e = try_lock(r, path);
-        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || !pl_retry_pause(&retry))
-            return e;
-    }
+    return pl_store_lock(&r->lock, path, patience_ms);
 }
 
 static void record_free(struct pl_sync *r)
 {
     char path[PL_HSM_PATH_SIZE];
-    if (r->lock >= 0 && lock_path(path, r) == PL_OK)
-        unlink(path);
-    if (r->lock >= 0)
-        close(r->lock);
+    if (lock_path(path, r) == PL_OK)
+        pl_store_unlock(r->lock, path);
     pl_bundle_free(&r->cached.bundle);
     pl_bundle_free(&r->noted);
     pl_bundle_free(&r->staged);

@@ -7,6 +7,7 @@
 #include "client/records/sync.h"
 #include "client/sdk/names.h"
 #include "client/shares/given.h"
+#include "client/store/lock.h"
 #include "pleiad/sdk.h"
 
 #include <stdio.h>
@@ -47,6 +48,21 @@ static pl_err find_path(char out[static PL_HSM_PATH_SIZE], const struct pl_hsm *
     const pl_err e = pl_sdk_new_path(out, hsm, s->name, s->descriptor);
     return pl_err_code(e) == PL_E_NAME_TAKEN && pl_application_record_of(recorded, hsm, out) ? PL_OK
                                                                                              : e;
+}
+
+/* A caller that looked at the files of a running split would take it for an interrupted one. */
+static pl_err split_in_turn(struct pl_hsm *hsm, const struct pl_hsm_secret_spec *s,
+                            const struct pl_split_order *order)
+{
+    char lock[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
+    int fd;
+    PL_TRY(pl_store_beside(lock, order->descriptor, PL_STORE_LOCK));
+    PL_TRY(pl_store_lock(&fd, lock, hsm->deadline_ms));
+    pl_err e = find_path(path, hsm, s); /* the name may be taken by now */
+    if (e == PL_OK)
+        e = split(hsm, order);
+    pl_store_unlock(fd, lock);
+    return e;
 }
 
 pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec *spec,
@@ -90,7 +106,7 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
     order.owner_name = "me";
     order.vendors = (unsigned)s.vendors;
     order.anew = true;
-    return split(hsm, &order);
+    return split_in_turn(hsm, &s, &order);
 }
 
 static pl_err find_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name,

@@ -2,6 +2,7 @@
 """Threads of one application create the same secret or key, under a seccomp filter that lacks the calls that Gramine
 lacks. Gramine itself does not run here. The test starts this file again as that application."""
 import errno
+import itertools
 import json
 import os
 import sys
@@ -32,6 +33,14 @@ def application(folder, anchor):
         with ThreadPoolExecutor(THREADS) as pool:
             return sorted(pool.map(one, range(THREADS)))
 
+    def create_secret(name, policy, arrivals):
+        """With `arrivals`, all threads but the first begin while its split is under way."""
+        is_late, deadline = arrivals and next(arrivals), time.monotonic() + 60
+        while is_late and not any(os.path.exists(f'{folder}/keys/{name}.key{end}') for end in ('.journal', '')):
+            assert time.monotonic() < deadline, 'the first thread has not begun'
+            time.sleep(0.0005)
+        return client.create_secret(name, b'value', grant=policy)
+
     def recovered(name):
         try:
             return client.recover_secret(name).decode()
@@ -47,8 +56,9 @@ def application(folder, anchor):
         with open('secret.json') as secret, open('key.json') as key:
             secret_policy, key_policy = secret.read(), key.read()
         for n in range(ROUNDS):
+            arrivals = itertools.count() if n % 2 else None
             print(json.dumps({
-                'secret': race(lambda: client.create_secret(f's{n}', b'value', grant=secret_policy), n),
+                'secret': race(lambda: create_secret(f's{n}', secret_policy, arrivals), n),
                 'value': recovered(f's{n}'),
                 'key': race(lambda: public(client.create_key(f'k{n}', 'ed25519', grant=key_policy)), n),
                 'stored': public(client.open_key(f'k{n}'))}))
@@ -66,7 +76,8 @@ def test():
     rounds = [json.loads(line) for line in team.does('ann', 'sim', 'run', *app).splitlines()]
     ok('every round has run', len(rounds) == ROUNDS, rounds)
     ok('one thread creates each secret, and the others are told that its name is taken',
-       all(r['secret'] == ['NAME_TAKEN'] * (THREADS - 1) + ['created'] for r in rounds), rounds)
+       all(r['secret'] == ['NAME_TAKEN'] * (THREADS - 1) + ['created'] for r in rounds),
+       [r['secret'] for r in rounds])
     ok('all threads get the one key that is stored', all(r['key'] == [r['stored']] * THREADS for r in rounds), rounds)
     ok('each secret can be recovered', all(r['value'] == 'value' for r in rounds), rounds)
 
