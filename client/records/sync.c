@@ -67,14 +67,14 @@ static pl_err lock(struct pl_sync *r, unsigned patience_ms)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(lock_path(path, r));
-    return pl_store_lock(&r->lock, path, patience_ms);
+    return pl_lock_path(&r->lock, path, patience_ms);
 }
 
 static void record_free(struct pl_sync *r)
 {
     char path[PL_HSM_PATH_SIZE];
     if (lock_path(path, r) == PL_OK)
-        pl_store_unlock(r->lock, path);
+        pl_unlock_path(r->lock, path);
     pl_bundle_free(&r->cached.bundle);
     pl_bundle_free(&r->noted);
     pl_bundle_free(&r->staged);

@@ -57,11 +57,11 @@ static pl_err split_in_turn(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
     char lock[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
     int fd;
     PL_TRY(pl_store_beside(lock, order->descriptor, PL_STORE_LOCK));
-    PL_TRY(pl_store_lock(&fd, lock, hsm->deadline_ms));
+    PL_TRY(pl_lock_path(&fd, lock, hsm->deadline_ms));
     pl_err e = find_path(path, hsm, s); /* the name may be taken by now */
     if (e == PL_OK)
         e = split(hsm, order);
-    pl_store_unlock(fd, lock);
+    pl_unlock_path(fd, lock);
     return e;
 }
 

@@ -27,7 +27,7 @@ static pl_err try_lock(int *out_fd, const char *path)
     return PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY);
 }
 
-pl_err pl_store_lock(int *out_fd, const char *path, unsigned patience_ms)
+pl_err pl_lock_path(int *out_fd, const char *path, unsigned patience_ms)
 {
     *out_fd = -1;
     for (struct pl_retry retry = pl_retry_within(patience_ms, RETRY_MS);;) {
@@ -37,7 +37,7 @@ pl_err pl_store_lock(int *out_fd, const char *path, unsigned patience_ms)
     }
 }
 
-void pl_store_unlock(int fd, const char *path)
+void pl_unlock_path(int fd, const char *path)
 {
     if (fd < 0)
         return;
