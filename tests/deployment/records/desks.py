@@ -38,7 +38,11 @@ def finding(ann, laptop):
     ok('a listing rebuilds keys/', NAME in listed and SECRET in listed and laptop.files() == ann.files(), listed,
        laptop.files(), ann.files())
     laptop.run('status')  # the folder keeps its first listing
+    listed = stamps(laptop)
+    laptop.must('repair', '--all')
     before = stamps(laptop)
+    written = [os.path.basename(file) for file in before if before[file] != listed.get(file)]
+    ok('the first repair of unchanged keys only notes that it has surveyed them', written == ['.surveyed'], written)
     done = laptop.run('repair', '--all')
     laptop.must('key', 'list')
     ok('repairing and listing unchanged keys writes nothing', done.returncode == 0 and stamps(laptop) == before,
