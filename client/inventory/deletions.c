@@ -215,9 +215,14 @@ static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_he
 {
     char date[PL_TIME_LEN + 1];
     pl_time_format(date, d->deleted_s + PL_TOMBSTONE_S);
-    warn(arg, name_of(h, d),
-         pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS, date,
-                        outlook_of(h, d->of)));
+    const char *name = name_of(h, d);
+    const char *text = pl_health_text(h, "deleted, and to be destroyed on %.*s%s", DATE_CHARACTERS,
+                                      date, outlook_of(h, d->of));
+    /* A warning about many keys names only the first few, and nobody could guess a full name. */
+    if (name == d->of->key.name)
+        warn(arg, name, text);
+    else
+        warn(arg, NULL, pl_health_text(h, "%s: %s", name, text));
 }
 
 static bool has_memo(const struct pl_health *h, const uint8_t handle[static PL_HANDLE_BYTES])
