@@ -97,7 +97,7 @@ pl_err pl_team_require_annex(const struct pl_team *team)
         PL_REQUIRE(pl_anchor_roster(anchor)->m.serial == now->m.serial, ROSTER_STALE);
         e = now->annex.n ? PL_OK : keep_annex(team, now, true);
     } while (pl_app_try_again(&attempts, team->app, &anchor, &e));
-    return pl_hsm_explain(e, "neither this folder nor a vault shows the roster's annex; if the "
-                             "vaults are lost, copy the files annex.*.json into this folder, from "
-                             "the newest backup or from another administrator's folder");
+    return pl_hsm_explain(e, "the annex that the roster names is missing; copy the files "
+                             "annex.*.json into this folder from the newest backup or another "
+                             "administrator's folder, or try again once a vault serves");
 }
