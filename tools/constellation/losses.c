@@ -266,13 +266,25 @@ static void name_unaccounted(struct survey *s, const struct member *m)
     }
 }
 
+static bool leaves(const struct survey *s, const struct pl_place *place)
+{
+    for (size_t i = 0; i < s->n; i++)
+        if (memcmp(s->without[i].vault_id, place->vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
 /* The vaults that stay would show what is lost or unaccounted, so nothing is known without them. */
 static bool awaits_vault(const struct survey *s)
 {
     const struct constellation *c = s->c;
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
+    for (size_t i = 0; i < summary->members; i++)
+        if (!summary->vault[i]->listed && !leaves(s, summary->vault[i]->place))
+            return true;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         const struct pl_inventory_vault *v = find_vault(s, m);
-        if (v && !v->listed && (m->retires || !m->leaves))
+        if (v && !v->listed && m->retires)
             return true;
     }
     return false;
