@@ -1,4 +1,5 @@
 #include "client/inventory/deletions.h"
+#include "client/place.h"
 #include "client/records/deleted.h"
 #include "private/deletions.h"
 
@@ -178,11 +179,9 @@ static bool ends_with(const struct pl_health *h, const struct pl_health_entry *e
 {
     unsigned remaining = 0, lost = 0, kept = 0;
     PL_EACH_HOLDER(c, e) {
-        bool leaves = false;
         if (!may_remain(h, c))
             continue;
-        for (size_t i = 0; i < n; i++)
-            leaves |= memcmp(leaving[i].vault_id, c->vault->place.vault_id, PL_ID_BYTES) == 0;
+        const bool leaves = pl_place_find(leaving, n, c->vault->place.vault_id) != NULL;
         remaining++;
         lost += leaves;
         kept += !leaves && copy_at(h, c->vault, c->holder.handle);

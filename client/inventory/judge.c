@@ -1,6 +1,7 @@
 /* The judgement of an item, from the copies that copies.c has assessed. It is pure. */
 #include "client/inventory/holds.h"
 #include "client/inventory/owners.h"
+#include "client/place.h"
 
 #include <string.h>
 
@@ -12,10 +13,7 @@ struct assumption {
 
 static bool is_left_out(const struct assumption *a, const struct pl_copy_health *c)
 {
-    for (size_t i = 0; i < a->n; i++)
-        if (memcmp(a->without[i].vault_id, c->vault->place.vault_id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
+    return pl_place_find(a->without, a->n, c->vault->place.vault_id) != NULL;
 }
 
 static struct pl_tally count(const struct pl_health_entry *e, const struct assumption *a)

@@ -22,14 +22,6 @@ static void check(struct pl_health *h, const char *name, struct usage u, pl_heal
                             u.limit, u.remedy));
 }
 
-static size_t count_administrators(const struct pl_roster *r)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < r->m.members.n; i++)
-        n += r->member[i].admin_bit != 0;
-    return n;
-}
-
 static size_t count_requests(const struct pl_health *h)
 {
     size_t n = 0;
@@ -60,7 +52,7 @@ void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
         return;
     const struct usage all[] = {
         {r->m.members.n, PL_ROSTER_MEMBERS, "members", remove},
-        {count_administrators(r), PL_ROSTER_ADMINS, "administrators", remove},
+        {h->summary.administrators, PL_ROSTER_ADMINS, "administrators", remove},
         {r->m.groups.n, PL_ROSTER_LIST, "groups",
          "a restore needs room for its own, so remove unused ones with `pleiad team remove GROUP`; "
          "`pleiad team show --json` also lists the empty ones"},

@@ -73,7 +73,7 @@ static pl_err lock(struct pl_sync *r, unsigned patience_ms)
 static void record_free(struct pl_sync *r)
 {
     char path[PL_HSM_PATH_SIZE];
-    if (lock_path(path, r) == PL_OK)
+    if (r->lock >= 0 && lock_path(path, r) == PL_OK)
         pl_unlock_path(r->lock, path);
     pl_bundle_free(&r->cached.bundle);
     pl_bundle_free(&r->noted);

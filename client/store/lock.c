@@ -39,8 +39,6 @@ pl_err pl_lock_path(int *out_fd, const char *path, unsigned patience_ms)
 
 void pl_unlock_path(int fd, const char *path)
 {
-    if (fd < 0)
-        return;
     unlink(path);
     close(fd);
 }

@@ -7,7 +7,7 @@
 /* Excludes other threads and processes. DESCRIPTOR_BUSY after patience_ms. *out_fd is -1 after any
  * failure. */
 PL_CHECKED pl_err pl_lock_path(int *out_fd, const char *path, unsigned patience_ms);
-/* Does nothing for -1. */
+/* Releases a lock that is held, and removes its file. */
 void pl_unlock_path(int fd, const char *path);
 
 #endif
