@@ -235,6 +235,7 @@ void pl_hsm_close(struct pl_hsm *hsm)
         hsm->free_losses(hsm->losses);
     pl_silence_free(hsm);
     pl_recent_free(hsm->records);
+    free(hsm->busy_choice);
     pthread_mutex_destroy(&hsm->lock);
     free(hsm->folder);
     free(hsm);

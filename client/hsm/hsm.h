@@ -46,6 +46,7 @@ struct pl_hsm {
     _Atomic unsigned default_threshold; /* likewise */
     pl_hsm_faulty *faulty;
     void *faulty_arg;
+    struct pl_busy_choice *busy_choice; /* for client/threshold/busy.c; may be NULL */
 
     /* For view.c. */
     struct pl_view *view;

@@ -1,20 +1,22 @@
-/* Two savings for a key that is used many times a second. Both apply only for a short time after a
- * call has succeeded without counting towards a quota.
+/* Two savings for a client that makes many calls a second. Both apply only to a key whose last call
+ * has succeeded without counting towards a quota.
  *
- * Calls ask only the members that were fastest when all were last asked. They ask the others as
- * soon as anything is amiss, and then end as if they had asked all from the start.
+ * Calls ask only the vaults that were fastest within the last second, for this key or another. They
+ * ask the others as soon as anything is amiss, and then end as if they had asked all from the
+ * start.
  *
- * Single calls that reach the I/O thread together share one batch. No call waits for others to
- * arrive. A call that fails in the batch is repeated alone, so its error is always its own. */
+ * A key's single calls that reach the I/O thread together share one batch. No call waits for others
+ * to arrive. A call that fails in the batch is repeated alone, so its error is always its own. */
 #include "client/threshold/call.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    CHOICE_MS = 1000, /* for which the first members to answer stay chosen */
-    DOUBT_MS = 250,   /* for which none are chosen after they did not suffice */
-    SLOWDOWN = 3,     /* they may take this many times as long as when they were chosen */
+    CHOICE_MS = 1000, /* for which the first vaults to answer stay chosen */
+    CHOICES_MAX = 64,
+    DOUBT_MS = 250, /* for which a key asks all members after the chosen ones did not suffice */
+    SLOWDOWN = 3,   /* they may take this many times as long as when they were chosen */
     PATIENCE_MIN_MS = 25,
     PATIENCE_MAX_MS = 250,
     DEADLINE_MIN_MS = 1000, /* a call with less time left asks all members, alone */
@@ -27,10 +29,17 @@ enum {
 
 /* For one operation of a key. Only the I/O thread uses it. */
 struct pl_busy_use {
-    pl_member_set chosen; /* 0: none */
-    int64_t until_ms, patience_ms;
-    int64_t shares_until_ms;
+    bool is_uncounted; /* by a quota, when its last call succeeded */
+    int64_t doubted_until_ms, shares_until_ms;
     struct joint *gathering; /* the first call of each batch that others may still join */
+};
+
+/* A vault that was among the first to answer a kind of call. Only the I/O thread uses it. */
+struct pl_busy_choice {
+    const struct joint_kind *kind; /* NULL: this entry and all later ones are unused */
+    unsigned needed;
+    uint8_t vault_id[PL_ID_BYTES];
+    int64_t until_ms, patience_ms;
 };
 
 /* It outlives a call that ends in time, which is cheaper than cancelling it. */
@@ -57,13 +66,46 @@ static bool has_time(const struct joint *j)
     return j->deadline_ms - j->begun_ms >= DEADLINE_MIN_MS;
 }
 
-static bool has_choice(const struct pl_busy_use *use, const struct joint *j)
+/* ---- Asking fewer members ------------------------------------------------------------------- */
+
+/* NULL unless this member's vault is chosen for such calls. */
+static struct pl_busy_choice *choice_of(const struct joint *j, size_t member, int64_t now_ms)
 {
-    return use && use->chosen && !(use->chosen & j->located->lagging) &&
-           j->begun_ms < use->until_ms && has_time(j);
+    struct pl_busy_choice *all = j->key->hsm->busy_choice;
+    const uint8_t *vault_id = j->located->replica[member].place.vault_id;
+    for (size_t i = 0; all && i < CHOICES_MAX && all[i].kind; i++)
+        if (all[i].kind == j->kind && all[i].needed == j->needed && now_ms < all[i].until_ms &&
+            memcmp(all[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+            return &all[i];
+    return NULL;
 }
 
-/* ---- Asking fewer members ------------------------------------------------------------------- */
+/* As many chosen members as the call needs, or none. */
+static pl_member_set find_chosen(int64_t *out_patience_ms, const struct joint *j, int64_t now_ms)
+{
+    pl_member_set chosen = 0;
+    *out_patience_ms = 0;
+    for (size_t m = 0; m < pl_joint_members(j); m++) {
+        const struct pl_busy_choice *choice = choice_of(j, m, now_ms);
+        if (!choice || (j->located->lagging & pl_bit(m)))
+            continue;
+        chosen |= pl_bit(m);
+        if (choice->patience_ms > *out_patience_ms)
+            *out_patience_ms = choice->patience_ms;
+        if (pl_members_count(chosen) == j->needed)
+            return chosen;
+    }
+    return 0;
+}
+
+static void drop_choices(const struct joint *j, int64_t now_ms)
+{
+    for (size_t m = 0; m < pl_joint_members(j); m++) {
+        struct pl_busy_choice *choice = choice_of(j, m, now_ms);
+        if (choice)
+            choice->until_ms = 0;
+    }
+}
 
 /* The call becomes one that asks all, and so chooses again. If all members are merely busy, that
  * gives them more time instead of more requests. */
@@ -77,7 +119,7 @@ static void on_alarm(struct pl_exchange *x, pl_err e, struct pl_api_in *in, cons
     j->alarm = NULL;
     if (!j->unasked)
         return;
-    use_of(j)->until_ms = 0;
+    drop_choices(j, pl_now_ms());
     j->narrowed = false;
     pl_joint_ask_others(j);
 }
@@ -98,19 +140,41 @@ static bool set_alarm(struct joint *j, int64_t due_ms)
 static void run_with_chosen(struct joint *j)
 {
     const struct pl_busy_use *use = use_of(j);
-    j->narrowed = has_choice(use, j) && use->chosen != pl_joint_all(j) &&
-                  set_alarm(j, pl_now_ms() + use->patience_ms);
-    pl_joint_run(j, j->narrowed ? use->chosen : pl_joint_all(j));
+    int64_t patience_ms = 0;
+    const bool may_narrow =
+        use && use->is_uncounted && j->begun_ms >= use->doubted_until_ms && has_time(j);
+    const pl_member_set chosen = may_narrow ? find_chosen(&patience_ms, j, j->begun_ms) : 0;
+    j->narrowed = chosen && chosen != pl_joint_all(j) && set_alarm(j, pl_now_ms() + patience_ms);
+    pl_joint_run(j, j->narrowed ? chosen : pl_joint_all(j));
 }
 
-static void choose(struct pl_busy_use *use, const struct joint *j, int64_t now_ms)
+/* NULL if all entries are in force, and without memory. */
+static struct pl_busy_choice *free_choice(struct pl_hsm *hsm, int64_t now_ms)
 {
-    const int64_t patience_ms = PATIENCE_MIN_MS + SLOWDOWN * (now_ms - j->begun_ms);
-    if (now_ms < use->until_ms || pl_members_count(j->fastest) < j->needed)
+    if (!hsm->busy_choice)
+        hsm->busy_choice = calloc(CHOICES_MAX, sizeof(*hsm->busy_choice));
+    for (size_t i = 0; hsm->busy_choice && i < CHOICES_MAX; i++)
+        if (now_ms >= hsm->busy_choice[i].until_ms)
+            return &hsm->busy_choice[i];
+    return NULL;
+}
+
+static void choose(const struct joint *j, int64_t now_ms)
+{
+    int64_t patience_ms;
+    if (pl_members_count(j->fastest) < j->needed || find_chosen(&patience_ms, j, now_ms))
         return;
-    use->chosen = j->fastest;
-    use->until_ms = now_ms + CHOICE_MS;
-    use->patience_ms = patience_ms < PATIENCE_MAX_MS ? patience_ms : PATIENCE_MAX_MS;
+    patience_ms = PATIENCE_MIN_MS + SLOWDOWN * (now_ms - j->begun_ms);
+    for (size_t m = 0; m < pl_joint_members(j); m++) {
+        const bool is_new = (j->fastest & pl_bit(m)) && !choice_of(j, m, now_ms);
+        struct pl_busy_choice *choice = is_new ? free_choice(j->key->hsm, now_ms) : NULL;
+        if (!choice)
+            continue;
+        *choice = (struct pl_busy_choice){
+            j->kind, j->needed, .until_ms = now_ms + CHOICE_MS,
+            .patience_ms = patience_ms < PATIENCE_MAX_MS ? patience_ms : PATIENCE_MAX_MS};
+        memcpy(choice->vault_id, j->located->replica[m].place.vault_id, PL_ID_BYTES);
+    }
 }
 
 static bool has_succeeded(const struct joint *j)
@@ -132,11 +196,12 @@ void pl_busy_end(struct joint *j)
         return;
     const int64_t now_ms = pl_now_ms();
     use->shares_until_ms = j->lingers ? 0 : now_ms + SHARING_MS;
-    if (j->lingers || (j->narrowed && !j->unasked)) {
-        use->chosen = 0;
-        use->until_ms = now_ms + DOUBT_MS;
-    } else if (!j->narrowed) {
-        choose(use, j, now_ms);
+    use->is_uncounted = !j->lingers;
+    if (j->narrowed && !j->unasked) {
+        drop_choices(j, now_ms);
+        use->doubted_until_ms = now_ms + DOUBT_MS;
+    } else if (!j->narrowed && !j->lingers) {
+        choose(j, now_ms);
     }
 }
 

@@ -8,12 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 PROGRAM = os.path.abspath(sys.argv[1])
 from harness.reference import Reference, constellation, end, ok, play, policy, run, until, write  # noqa: E402
 
+AES = 'aes256_gcm'
 QUOTA = {'id': 'daily', 'ops': ['wrap'], 'max': 10000, 'per': '1d', 'by': 'key'}
 
 
 def create_keys(team):
     usual = policy('transit')
-    for name, kind in ('release', 'ed25519'), ('orders', 'aes256_gcm'), ('counted', 'aes256_gcm'):
+    for name, kind in {'release': 'ed25519', 'orders': AES, 'invoices': AES, 'counted': AES}.items():
         team.does('agent1', 'key', 'create', '--name', name, '--type', kind, '--threshold', '2', '--policy', usual)
     document = json.loads(team.does('ann', 'policy', 'show', '--key', 'counted', '--json'))[0]['policy']
     file = write('counted.json', json.dumps({**document, 'quotas': [QUOTA]}))

@@ -5,6 +5,7 @@
 #include "pleiad/threshold.h"
 #include "test.h"
 
+#include <poll.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -12,7 +13,7 @@
 #include <string.h>
 
 /* On a slow machine a call may rightly ask all members, so a saving gets several tries. */
-enum { MEMBERS = 4, CALLS = 8, TRIES = 500 };
+enum { MEMBERS = 4, CALLS = 8, TRIES = 500, IDLE_TRIES = 20, IDLE_MS = 1100 };
 
 static struct pl_hsm *hsm;
 static struct pl_hsm_key *key;
@@ -152,6 +153,35 @@ TEST(each_unwrap_gets_its_own_plaintext_or_error)
         CHECK_BYTES(pl_span(got.p, got.n), pl_span(&text[i], i != 2 && i != 5));
         pl_hsm_result_free(blob[i]);
     }
+    end();
+}
+
+static unsigned requests_for_one_wrap(struct pl_hsm_key *with)
+{
+    struct pl_hsm_result *blob = NULL;
+    CHECK(run_together() == CALLS);
+    requests = 0;
+    CHECK_OK(pl_hsm_wrap(with, text, 1, NULL, &blob));
+    pl_hsm_result_free(blob);
+    return requests;
+}
+
+TEST(an_idle_key_asks_the_vaults_that_are_fastest_for_a_busy_one)
+{
+    struct pl_hsm_key *idle = NULL, *counted = NULL;
+    unsigned asked = MEMBERS;
+    NEED(begin("orders", PL_HSM_WRAP) && CHECK_OK(pl_hsm_key_open(&idle, hsm, "invoices")) &&
+         CHECK_OK(pl_hsm_key_open(&counted, hsm, "counted")));
+    CHECK(settles_at(3));
+    CHECK(requests_for_one_wrap(idle) == MEMBERS); /* nothing is known of its quotas yet */
+    for (unsigned i = 0; i < IDLE_TRIES && asked != 3; i++) {
+        poll(NULL, 0, IDLE_MS);
+        asked = requests_for_one_wrap(idle);
+    }
+    CHECK(asked == 3);
+    CHECK(requests_for_one_wrap(counted) == MEMBERS && requests_for_one_wrap(counted) == MEMBERS);
+    pl_hsm_key_close(counted);
+    pl_hsm_key_close(idle);
     end();
 }
 
