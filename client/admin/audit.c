@@ -158,6 +158,7 @@ static pl_err take_key_list(const struct visit *x, struct pl_span key_list)
                        self.use[PL_USE_LOG].raw));
     v->trust.quorum = PL_LOG_TRUST_NONE;
     v->trust.logs = 1;
+    memset(v->note_sha256, 0, sizeof(v->note_sha256));
     pl_note_key_write(&text, &v->trust.log[0]);
     return pl_wr_end(&text);
 }
@@ -175,21 +176,35 @@ static pl_err learn_key(const struct visit *x)
     return take_key_list(x, m.key_list);
 }
 
+/* Sets v->noted. The receipts of a page all have the same note, so it is verified only once. */
+static pl_err check_note(const struct visit *x, const struct pl_note *note)
+{
+    const struct pl_span part[] = {note->text, PL_LIT("\n"), note->lines};
+    uint8_t digest[PL_SHA256_BYTES];
+    struct pl_checkpoint checkpoint;
+    PL_TRY(pl_sha256(x->c, digest, part, 3));
+    if (memcmp(digest, x->v->note_sha256, sizeof(digest)) == 0)
+        return PL_OK;
+    PL_TRY(pl_trust_check(&checkpoint, &x->v->trust, note));
+    memcpy(x->v->note_sha256, digest, sizeof(digest));
+    x->v->noted = checkpoint.head;
+    return PL_OK;
+}
+
 static pl_err check_receipt(const struct visit *x, const struct pl_api_key_log_entry *m)
 {
     const struct pl_span part[] = {PL_ARR(m->salt), m->payload};
     uint8_t commitment[PL_SHA256_BYTES];
     struct pl_hash leaf;
     struct pl_receipt receipt;
-    struct pl_checkpoint checkpoint;
     PL_TRY(pl_sha256(x->c, commitment, part, 2));
     PL_TRY(pl_leaf_hash(x->c, &leaf, PL_ARR(commitment)));
     PL_TRY(pl_receipt_read(&receipt, pl_span_str(m->receipt)));
     PL_REQUIRE(receipt.index == m->index, VAULT_ANSWER);
-    PL_TRY(pl_receipt_check(x->c, &receipt, &x->v->trust, &leaf));
-    PL_TRY(pl_checkpoint_read(&checkpoint, receipt.note.text));
-    if (checkpoint.head.size > x->v->proved.size)
-        x->v->proved = checkpoint.head;
+    PL_TRY(check_note(x, &receipt.note));
+    PL_TRY(pl_check_leaf(x->c, &receipt.proof, &x->v->noted, receipt.index, &leaf));
+    if (x->v->noted.size > x->v->proved.size)
+        x->v->proved = x->v->noted;
     return PL_OK;
 }
 

@@ -16,6 +16,8 @@ struct pl_audit_vault {
     uint64_t delivered;        /* entries below this index were delivered */
     uint64_t page;             /* to request next; the vault may skip ahead of `delivered` */
     struct pl_head proved;     /* the largest checkpoint in a receipt */
+    uint8_t note_sha256[32];   /* of the last note that was verified under `trust`, or zeros */
+    struct pl_head noted;      /* the checkpoint in that note */
     struct pl_head kept;       /* the last checkpoint of the public log; size 0: none */
     struct pl_audit_position position;
     char key_list[PL_KEY_LIST_BYTES + 1]; /* from which `trust` was read */

@@ -1,7 +1,9 @@
 #include "api/feature.h"
 
-static const char *const names[PL_FEATURE_COUNT] = {
-#define PL_FEATURE(name, word) word,
+#include <string.h>
+
+static const struct pl_span names[PL_FEATURE_COUNT] = {
+#define PL_FEATURE(name, word) {(const uint8_t *)(word), sizeof(word) - 1},
 #include "api/feature.def"
 #undef PL_FEATURE
 };
@@ -16,7 +18,8 @@ uint32_t pl_features_read(struct pl_span header)
         if (end < header.n && !separates(header.p[end]))
             continue;
         for (unsigned i = 0; i < PL_FEATURE_COUNT; i++)
-            features |= (uint32_t)pl_span_is(pl_span(header.p + start, end - start), names[i]) << i;
+            if (names[i].n == end - start && memcmp(header.p + start, names[i].p, names[i].n) == 0)
+                features |= UINT32_C(1) << i;
         start = end + 1;
     }
     return features;
@@ -29,7 +32,7 @@ struct pl_span pl_features_write(char text[static PL_FEATURES_TEXT], uint32_t fe
         if (!pl_features_have(features, (enum pl_feature)i))
             continue;
         pl_wr_str(&w, w.n ? ", " : "");
-        pl_wr_str(&w, names[i]);
+        pl_wr_bytes(&w, names[i]);
     }
     PL_ASSERT(!w.bad);
     return pl_wr_span(&w);

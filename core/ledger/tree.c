@@ -152,6 +152,25 @@ pl_err pl_prove_leaf(struct pl_crypto *c, struct pl_proof *out, const struct pl_
     return prove(c, out, t, &w);
 }
 
+pl_err pl_prove_other_leaf(struct pl_crypto *c, struct pl_proof *proof, const struct pl_tiles *t,
+                           uint64_t before, uint64_t index, uint64_t size)
+{
+    struct way was, is;
+    unsigned shared = 0;
+    PL_ASSERT(before < size && index < size && size <= PL_TREE_MAX);
+    find_way(&was, before + 1, size, true);
+    find_way(&is, index + 1, size, true);
+    PL_ASSERT(proof->n == was.n);
+    while (shared < was.n && shared < is.n && was.beside[shared].from == is.beside[shared].from)
+        shared++;
+    memmove(&proof->hash[is.n - shared], &proof->hash[was.n - shared],
+            shared * sizeof(*proof->hash));
+    proof->n = is.n;
+    for (unsigned i = shared; i < is.n; i++)
+        PL_TRY(range_root(c, &proof->hash[is.n - 1 - i], t, is.beside[i]));
+    return PL_OK;
+}
+
 pl_err pl_prove_growth(struct pl_crypto *c, struct pl_proof *out, const struct pl_tiles *t,
                        uint64_t old, uint64_t size)
 {

@@ -35,6 +35,8 @@ struct page {
     struct pl_store_view view;
     struct pl_head head; /* that is signed */
     struct pl_wr note;
+    struct pl_proof proof; /* of the last entry that has a receipt; empty before the first */
+    uint64_t proved;       /* that entry's index */
     struct pl_api_key_log_entry item[ENTRIES];
     struct kept kept[ENTRIES];
     size_t n, bytes;
@@ -55,13 +57,15 @@ static const char *keep(char *out, size_t cap, struct pl_span s)
 static pl_err prove(struct page *p, struct pl_wr *out, uint64_t index, struct pl_span commitment)
 {
     const struct pl_tiles tiles = pl_store_tiles(&p->view);
-    struct pl_proof proof;
+    struct pl_proof *proof = &p->proof;
     struct pl_hash leaf;
     PL_TRY(pl_leaf_hash(p->c, &leaf, commitment));
-    PL_TRY(pl_prove_leaf(p->c, &proof, &tiles, index, p->head.size));
-    if (pl_check_leaf(p->c, &proof, &p->head, index, &leaf) != PL_OK)
+    PL_TRY(proof->n ? pl_prove_other_leaf(p->c, proof, &tiles, p->proved, index, p->head.size)
+                    : pl_prove_leaf(p->c, proof, &tiles, index, p->head.size));
+    p->proved = index;
+    if (pl_check_leaf(p->c, proof, &p->head, index, &leaf) != PL_OK)
         return pl_store_tiles_wrong(&p->view);
-    pl_receipt_write(out, index, &proof, pl_wr_span(&p->note));
+    pl_receipt_write(out, index, proof, pl_wr_span(&p->note));
     return pl_wr_end(out);
 }
 

@@ -98,6 +98,24 @@ static bool worth(uint64_t m, uint64_t n)
     return n <= 160 || n - m <= 2 || m <= 2 || (m & (m - 1)) == 0 || (m & (m + 1)) == 0;
 }
 
+TEST(a_proof_becomes_that_of_any_other_leaf)
+{
+    struct pl_proof p, want;
+    NEED(begin());
+    for (uint64_t n = 1; n <= MANY; n += n < 20 ? 1 : 97) {
+        uint64_t before = 0;
+        NEED(CHECK_OK(pl_prove_leaf(c, &p, &g.tiles, before, n)));
+        for (uint64_t step = 0; step < 60; step++) {
+            const uint64_t index = (before + step * step) % n;
+            want.n = 0;
+            path(&want, index, g.level[0], n);
+            NEED(CHECK_OK(pl_prove_other_leaf(c, &p, &g.tiles, before, index, n)) &&
+                 CHECK(same(&p, &want)));
+            before = index;
+        }
+    }
+}
+
 TEST(every_entry_is_proved)
 {
     struct pl_proof p, want;
