@@ -139,21 +139,21 @@ static pl_err drop(const char *path, pl_err e)
     return e;
 }
 
-static pl_err fill(int fd, struct pl_span bytes, unsigned mode)
+static pl_err fill(int fd, struct pl_span bytes, unsigned mode, bool syncs)
 {
     PL_TRY(pl_fd_write(fd, bytes));
-    if (fchmod(fd, mode) != 0 || fsync(fd) != 0)
+    if (fchmod(fd, mode) != 0 || (syncs && fsync(fd) != 0))
         return pl_file_err(errno);
     return PL_OK;
 }
 
-static pl_err write_new(const char *path, struct pl_span bytes, unsigned mode)
+static pl_err write_new(const char *path, struct pl_span bytes, unsigned mode, bool syncs)
 {
     PL_CLEANUP(close_fd)
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode & 0600);
     if (fd < 0)
         return pl_file_err(errno);
-    pl_err e = fill(fd, bytes, mode);
+    pl_err e = fill(fd, bytes, mode, syncs);
     return e == PL_OK ? e : drop(path, e);
 }
 
@@ -221,10 +221,10 @@ pl_err pl_file_write(const char *path, struct pl_span bytes, unsigned mode, enum
     pl_hex(digits, PL_ARR(random));
     int n = snprintf(temporary, sizeof(temporary), "%s.%s", path, digits);
     PL_REQUIRE(n > 0 && (size_t)n < sizeof(temporary), FILE_KIND);
-    PL_TRY(write_new(temporary, bytes, mode));
+    PL_TRY(write_new(temporary, bytes, mode, how != PL_FILE_REPLACE_UNSYNCED));
     if ((how == PL_FILE_NEW ? move_new(temporary, path) : rename(temporary, path)) != 0)
         return drop(temporary, pl_file_err(errno));
-    if (how == PL_FILE_REPLACE_CACHED)
+    if (how == PL_FILE_REPLACE_CACHED || how == PL_FILE_REPLACE_UNSYNCED)
         return PL_OK;
     pl_err e = pl_folder_sync(path);
     return e != PL_OK && how == PL_FILE_NEW ? drop(path, e) : e;

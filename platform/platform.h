@@ -68,6 +68,8 @@ enum pl_file_how {
     /* The same without the fsync of the folder. After a power cut, the path has either these
      * contents or what it had before. */
     PL_FILE_REPLACE_CACHED,
+    /* The same without any fsync. After a power cut, the file may also be empty or damaged. */
+    PL_FILE_REPLACE_UNSYNCED,
 };
 PL_CHECKED pl_err pl_file_write(const char *path, struct pl_span bytes, unsigned mode,
                                 enum pl_file_how how);

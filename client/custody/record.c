@@ -302,6 +302,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     c->records = c->plan.owner && c->stored.locked && pl_sync_is_writable(c->record);
     c->wanted.record = c->record;
     c->wanted.urgent = c->order.urgent;
+    c->wanted.has_hints = c->plan.observes_placement;
     struct pl_api_wanted m = c->wanted.m;
     if (*c->path)
         PL_TRY(pl_custody_read_journals(&m, c));

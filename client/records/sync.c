@@ -114,6 +114,7 @@ pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm, const struct pl
         return e;
     }
     pl_cached_read(r);
+    r->has_synced_note = r->cached.exists;
     r->lease = r->cached.bundle.lease;
     r->outer = innermost;
     *out = innermost = r;

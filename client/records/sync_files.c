@@ -232,12 +232,18 @@ static pl_err write_cached(struct pl_sync *r, const struct pl_bundle *b, enum pl
 
 pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
 {
+    r->has_synced_note = true;
     return write_cached(r, b, PL_FILE_REPLACE);
 }
 
+/* A power cut leaves the name's last synced note. If there is none, it may as well leave a damaged
+ * one, which counts as none too. */
 pl_err pl_cached_write_pushed(struct pl_sync *r, const struct pl_bundle *b)
 {
-    return write_cached(r, b, *r->cache.descriptor ? PL_FILE_REPLACE : PL_FILE_REPLACE_CACHED);
+    if (*r->cache.descriptor)
+        return pl_cached_write(r, b);
+    return write_cached(r, b,
+                        r->has_synced_note ? PL_FILE_REPLACE_CACHED : PL_FILE_REPLACE_UNSYNCED);
 }
 
 pl_err pl_sync_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r, const char *suffix)

@@ -48,11 +48,12 @@ struct pl_sync {
     bool removing;  /* a missing descriptor is not restored */
     bool overruled; /* the files follow the pins, and the newest value does not */
     bool held, deferred;
-    bool pins_restored; /* as in struct pl_sync_order */
-    bool restricts;     /* pl_sync_restrict() by an administrator */
-    bool overrides;     /* and it has waited for a creator's lease */
-    bool interleaved;   /* another desk has written between two writes of this handle */
-    uint64_t written;   /* the version of its last write; 0: none */
+    bool has_synced_note; /* keys/.records/NAME was there at first, or a pull has written it */
+    bool pins_restored;   /* as in struct pl_sync_order */
+    bool restricts;       /* pl_sync_restrict() by an administrator */
+    bool overrides;       /* and it has waited for a creator's lease */
+    bool interleaved;     /* another desk has written between two writes of this handle */
+    uint64_t written;     /* the version of its last write; 0: none */
     int64_t renewed_s;
     pl_err failure; /* of pl_sync_keep(); NULL: none */
     char detail[PL_DETAIL_SIZE];

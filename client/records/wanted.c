@@ -7,6 +7,7 @@
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { FILE_BYTES = 512 * 1024, ID_BYTES = 16 };
@@ -193,15 +194,31 @@ static pl_err forget_position(const struct pl_wanted *w)
     return pl_file_there(path) ? pl_hsm_explain(pl_remove_file(path), "%s", path) : PL_OK;
 }
 
-/* The write of a pending descriptor flushes the same directory, before anybody relies on either. */
-static pl_err store(const struct pl_wanted *w, struct pl_span text)
+/* Whether `is` has each member of `was`, apart from those about former and incoming copies. */
+static bool keeps_all_but_hints(struct pl_span was, struct pl_span is)
 {
-    char path[PL_HSM_PATH_SIZE];
-    const enum pl_file_how how =
-        w->record && w->precedes_key ? PL_FILE_REPLACE_CACHED : PL_FILE_REPLACE;
-    PL_TRY(pl_store_beside(path, w->descriptor, PL_STORE_WANTED));
-    return pl_hsm_explain(pl_file_write(path, text, pl_store_row(PL_STORE_WANTED)->mode, how), "%s",
-                          path);
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, value;
+    struct pl_json j;
+    pl_json_init(&j, was);
+    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_raw(&j, &value);) {
+        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        const bool is_hint =
+            pl_span_is(key, "formers") || pl_span_is(key, "incoming") || pl_span_is(key, "leaving");
+        if (!is_hint && !pl_span_eq(value, pl_json_member(is, name)))
+            return false;
+    }
+    return pl_json_end(&j) == PL_OK;
+}
+
+/* The directory need not be flushed if the write of a pending descriptor does that next, or if a
+ * power cut could only take hints away. */
+static enum pl_file_how how_to_store(const struct pl_wanted *w, struct pl_span wanted)
+{
+    const struct pl_span was = pl_wr_span(&w->written);
+    const bool only_hints = w->has_hints && was.n && keeps_all_but_hints(was, wanted) &&
+                            keeps_all_but_hints(wanted, was);
+    return w->record && (w->precedes_key || only_hints) ? PL_FILE_REPLACE_CACHED : PL_FILE_REPLACE;
 }
 
 static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
@@ -226,7 +243,8 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
     pl_wr_u8(&text, '\n');
     PL_TRY(w->urgent ? PL_OK : pl_sync_stage(w->record, PL_STORE_WANTED, pl_wr_span(&text)));
     PL_TRY(keep_record(w));
-    PL_TRY(store(w, pl_wr_span(&text)));
+    PL_TRY(pl_store_replace_as(w->descriptor, PL_STORE_WANTED, pl_wr_span(&text),
+                               how_to_store(w, file.wanted)));
     w->m.serial = m->serial;
     w->exists = true;
     w->written.n = 0;

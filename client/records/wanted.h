@@ -28,6 +28,7 @@ struct pl_wanted {
     struct pl_sync *record; /* the team's record, which gets each change; may be NULL */
     bool urgent;            /* the file is written even if the record cannot be */
     bool precedes_key; /* the caller writes DESCRIPTOR.pending next, and then keeps the record */
+    bool has_hints;    /* the loop finds the former and incoming copies without this file */
 
     bool has_old_journal; /* `change` is from DESCRIPTOR.change */
     struct pl_wr text, change_text, written;

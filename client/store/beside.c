@@ -34,10 +34,15 @@ bool pl_store_has(const char *descriptor, enum pl_store_kind kind)
 
 pl_err pl_store_replace(const char *descriptor, enum pl_store_kind kind, struct pl_span contents)
 {
+    return pl_store_replace_as(descriptor, kind, contents, PL_FILE_REPLACE);
+}
+
+pl_err pl_store_replace_as(const char *descriptor, enum pl_store_kind kind, struct pl_span contents,
+                           enum pl_file_how how)
+{
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_store_beside(path, descriptor, kind));
-    return pl_hsm_explain(pl_file_write(path, contents, pl_store_row(kind)->mode, PL_FILE_REPLACE),
-                          "%s", path);
+    return pl_hsm_explain(pl_file_write(path, contents, pl_store_row(kind)->mode, how), "%s", path);
 }
 
 pl_err pl_store_remove(const char *descriptor, enum pl_store_kind kind)

@@ -88,6 +88,8 @@ PL_CHECKED pl_err pl_store_former_path(char out[static PL_HSM_PATH_SIZE], const 
 bool pl_store_has(const char *descriptor, enum pl_store_kind kind);
 PL_CHECKED pl_err pl_store_replace(const char *descriptor, enum pl_store_kind kind,
                                    struct pl_span contents);
+PL_CHECKED pl_err pl_store_replace_as(const char *descriptor, enum pl_store_kind kind,
+                                      struct pl_span contents, enum pl_file_how how);
 /* Succeeds also if the file does not exist. */
 PL_CHECKED pl_err pl_store_remove(const char *descriptor, enum pl_store_kind kind);
 
