@@ -12,6 +12,7 @@ from servers import Load, Servers, settle
 
 KEYS, QUICK_KEYS, SECRETS_PER_KEY = int(os.environ.get('BENCH_KEYS', 2000)), 8, 10
 IN_FLIGHT = 64
+FIRST_PASS_S = 3600
 ROUND_MS = 20000  # Three rounds make a minute, which is the period of the maintainer's audit archive.
 
 
@@ -37,7 +38,7 @@ def prepare(server: kv.Server, keys: int) -> Load:
 def start_maintainer(s: Servers) -> int:
     """Returns its process id, once it has done the work that it repeats only daily."""
     s.pleiad('dev', 'up', '--team')
-    wait_until(Path(s.home, 'maintainer/metrics.prom').exists, "the maintainer's first pass")
+    wait_until(Path(s.home, 'maintainer/metrics.prom').exists, "the maintainer's first pass", FIRST_PASS_S)
     return int(next(Path(s.home, 'run').glob('maintainer*.pid')).read_text().split()[0])
 
 

@@ -19,11 +19,11 @@ def free_port() -> int:
         return int(spare.getsockname()[1])
 
 
-def wait_until(condition: Callable[[], object], what: str) -> None:
-    deadline = time.monotonic() + WAIT_S
+def wait_until(condition: Callable[[], object], what: str, limit_s: float = WAIT_S) -> None:
+    deadline = time.monotonic() + limit_s
     while not condition():
         if time.monotonic() > deadline:
-            raise RuntimeError(f'{what} took more than {WAIT_S} s')
+            raise RuntimeError(f'{what} took more than {limit_s} s')
         time.sleep(0.1)
 
 

@@ -29,17 +29,10 @@ pl_err pl_archive_check_caller(const struct pl_hsm *hsm)
     return PL_OK;
 }
 
-static bool is_use(const struct pl_audit_entry *m)
-{
-    return m->error || m->record || strcmp(m->kind, "USE") == 0 || strcmp(m->kind, "EXPORT") == 0 ||
-           strcmp(m->kind, "AUDIT") == 0;
-}
-
 static bool take(void *arg, const struct pl_audit_entry *m)
 {
     struct extension *x = arg;
     x->progress->end = m->index + 1;
-    x->progress->keys_changed |= !is_use(m);
     if (x->is_cut)
         return true;
     x->head.until_s = m->when_s > x->head.until_s ? m->when_s : x->head.until_s;

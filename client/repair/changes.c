@@ -1,9 +1,10 @@
-#include "pleiad/changes.h"
+#include "private/changes.h"
 #include "client/custody/custody.h"
 
 #include <string.h>
 
-static pl_err take_answer(struct pl_vault_changes *out, const struct pl_hsm_result *answer)
+static pl_err take_answer(struct pl_vault_changes *out, uint64_t *out_keys,
+                          const struct pl_hsm_result *answer)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_changes m;
@@ -12,15 +13,24 @@ static pl_err take_answer(struct pl_vault_changes *out, const struct pl_hsm_resu
     out->starts = m.starts;
     out->material = m.material;
     out->changed = m.changed;
+    *out_keys = m.has_keys_changed ? m.keys_changed : m.changed;
     return PL_OK;
 }
 
 pl_err pl_hsm_changes(struct pl_changes *out, struct pl_hsm *hsm)
 {
+    struct pl_key_changes keys;
+    return pl_hsm_key_changes(out, &keys, hsm);
+}
+
+pl_err pl_hsm_key_changes(struct pl_changes *out, struct pl_key_changes *out_keys,
+                          struct pl_hsm *hsm)
+{
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_round round PL_CLEANUP(pl_round_free) = {
         .path = "/v1/team/changes", .as = PL_AS_OWNER, .deadline_ms = pl_round_ms(hsm, 0)};
     *out = (struct pl_changes){0};
+    *out_keys = (struct pl_key_changes){0};
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     pl_hsm_refresh_now(hsm);
     pl_run_begin(&run, hsm);
@@ -37,7 +47,7 @@ pl_err pl_hsm_changes(struct pl_changes *out, struct pl_hsm *hsm)
     pl_err best = PL_FAIL(RECORD_FEW);
     for (size_t i = 0; i < run.places; i++) {
         memcpy(out->vault[i].vault_id, run.place[i].vault_id, PL_ID_BYTES);
-        const pl_err e = take_answer(&out->vault[i], round.answer[i]);
+        const pl_err e = take_answer(&out->vault[i], &out_keys->changed[i], round.answer[i]);
         best = best == PL_OK ? best : e;
     }
     return best;

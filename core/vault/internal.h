@@ -380,6 +380,8 @@ enum { CELL_BYTES = 2 * PL_LIMIT_RECORD_BYTES + 1024 };
 void pl_note_approved_export(struct pl_vault *v, const struct change *ch);
 PL_CHECKED pl_err pl_registers_reserve(struct pl_vault *v, const struct change *ch);
 /* Before v->applied moves. */
+/* Whether it is about a guarded record, and so about nothing but a KV secret. */
+bool pl_change_is_guarded(const struct change *ch);
 void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index);
 void pl_registers_free(struct pl_vault *v);
 /* Appends the item of the next cell that is older than entry `applied`. False if there is none. */
@@ -394,7 +396,7 @@ struct milestones {
     uint64_t vault_left;        /* the entry by which a vault last left; 0: none has */
     struct backup_start backup; /* the last one with a receipt */
     /* The members of the message `changes`. They are not stored, so a restart may advance them. */
-    uint64_t material, changed;
+    uint64_t material, changed, keys_changed;
 };
 /* Notes the last change of a record that has been stored. */
 void pl_milestones_note(struct milestones *m, const struct record *r);

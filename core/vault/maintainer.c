@@ -11,8 +11,10 @@ pl_err pl_vault_changes(struct pl_api_changes *out, const struct pl_vault *v,
 {
     const struct pl_roster *roster = pl_chain_head(&v->rosters);
     PL_REQUIRE(peer->has_key && pl_roster_by_key(roster, peer->spki_sha256), DENIED);
-    *out = (struct pl_api_changes){
-        .changed = v->milestones.changed, .material = v->milestones.material, .starts = v->boots};
+    *out = (struct pl_api_changes){.changed = v->milestones.changed,
+                                   .keys_changed = v->milestones.keys_changed,
+                                   .material = v->milestones.material,
+                                   .starts = v->boots};
     return PL_OK;
 }
 

@@ -293,6 +293,14 @@ static void remove_converted(struct pl_vault *v, const struct cell *guarded, uin
         mark->dropped = index;
 }
 
+bool pl_change_is_guarded(const struct change *ch)
+{
+    enum pl_register_op op;
+    struct cell cell;
+    return ch->kind == PL_ENTRY_RECORD && read_entry(&op, &cell, ch->cell) == PL_OK &&
+           cell.guarded && !cell.converts;
+}
+
 void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index)
 {
     enum pl_register_op op;

@@ -368,8 +368,11 @@ static void track_backups(struct pl_vault *v, const struct change *ch, uint64_t 
         pl_milestones_note(&v->milestones, fresh);
     if (ch->hold.n && index >= v->milestones.material)
         v->milestones.material = index + 1;
-    if (fresh || ch->kind == PL_ENTRY_RECORD || ch->kind == PL_ENTRY_BOOT || ch->hold.n)
+    if (fresh || ch->kind == PL_ENTRY_RECORD || ch->kind == PL_ENTRY_BOOT || ch->hold.n) {
         v->milestones.changed = index < v->applied ? v->applied : index + 1;
+        if (!pl_change_is_guarded(ch))
+            v->milestones.keys_changed = v->milestones.changed;
+    }
     if (ch->stored.size > v->milestones.backup.size)
         v->milestones.backup = ch->stored;
 }

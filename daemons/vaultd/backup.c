@@ -75,11 +75,12 @@ pl_err serve_changes(const struct routed *q, struct parked *p)
 {
     const struct worker *w = q->w;
     const struct client *cl = pl_conn_user(q->c);
-    struct pl_api_changes m;
+    struct pl_api_changes m = {0};
     PL_REQUIRE(!witnesses_away(w->vd), WITNESSES_AWAY);
     pthread_mutex_lock(&w->vd->mutex);
     const pl_err e = pl_vault_changes(&m, w->vd->vault, &cl->peer);
     pthread_mutex_unlock(&w->vd->mutex);
+    m.has_keys_changed = pl_features_have(q->r->features, PL_FEATURE_KEY_CHANGES);
     return e == PL_OK ? pl_api_write_changes(&p->body, &m) : e;
 }
 

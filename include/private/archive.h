@@ -18,10 +18,9 @@
 pl_err pl_archive_check_caller(const struct pl_hsm *hsm);
 
 struct pl_archive_progress {
-    uint64_t next;     /* the archive has the entries below this index */
-    uint64_t end;      /* the index behind the last entry that was seen, proved or not */
-    bool has_more;     /* the call has stopped before the end of the log */
-    bool keys_changed; /* an entry was about something other than a use */
+    uint64_t next; /* the archive has the entries below this index */
+    uint64_t end;  /* the index behind the last entry that was seen, proved or not */
+    bool has_more; /* the call has stopped before the end of the log */
 };
 /* Adds up to one file of a vault's new entries to the archive, atomically. Errors: those of
  * pl_audit_read_vault() and pl_audit_check_growth(), FILE_*, DISK_FULL, ROSTER_TEAM, and AUDIT_TILE

@@ -82,7 +82,6 @@ static pl_err extend(struct pl_departures *answers, struct archive *a, size_t i)
     struct pl_archive_progress p;
     PL_TRY(pl_archive_extend(&p, a->hsm, &vault, a->folder));
     a->is_behind |= p.has_more;
-    a->has_names &= !p.keys_changed;
     if (goal->asked != d->asked && !p.has_more)
         *goal = (struct goal){d->asked, p.end};
     if (goal->asked > d->done && p.next >= goal->end)

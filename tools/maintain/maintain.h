@@ -4,8 +4,8 @@
 #define PL_TOOLS_MAINTAIN_MAINTAIN_H
 
 #include "pleiad/backup.h"
-#include "pleiad/changes.h"
 #include "private/archive.h"
+#include "private/changes.h"
 #include "tools/status/status.h"
 
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
@@ -70,6 +70,7 @@ struct maintainer {
     const char *folder; /* of the backups; NULL: none are taken */
     int64_t interval_ms;
     struct pl_changes now;
+    struct pl_key_changes keys; /* of the vaults in `now` */
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
     struct chore repair, backup, verify, inventory, requests;
     struct archive archive;

@@ -7,7 +7,10 @@
 #include "tools/approve/attend.h"
 #include "tools/maintain/maintain.h"
 
+#include <poll.h>
+#include <pthread.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <time.h>
 
 enum {
@@ -145,50 +148,109 @@ static void start_afresh(struct maintainer *m)
     m->archive.is_current = false;
 }
 
-static void note_changes(struct maintainer *m, const struct pl_changes *before)
+/* Whether the roster has changed, or a vault has returned. */
+static bool has_other_vaults(const struct pl_changes *now, const struct pl_changes *before)
 {
-    if (m->now.serial != before->serial)
+    bool differs = now->serial != before->serial;
+    for (size_t i = 0; i < now->vaults; i++)
+        differs |= now->vault[i].starts && now->vault[i].starts != before->vault[i].starts;
+    return differs;
+}
+
+/* An inventory reads the whole store, so writes of KV secrets wait for the hourly one. */
+static void note_changes(struct maintainer *m, const struct pl_changes *before,
+                         const struct pl_key_changes *keys_before)
+{
+    if (has_other_vaults(&m->now, before))
         start_afresh(m);
     for (size_t i = 0; i < m->now.vaults; i++) {
-        const struct pl_vault_changes *is = &m->now.vault[i], *was = &before->vault[i];
-        if (is->starts && is->starts != was->starts)
-            start_afresh(m);
-        if (is->material > was->material)
+        if (m->now.vault[i].material > before->vault[i].material)
             m->backup.retry_ms = 0;
-        m->inventory.wanted |= is->changed != was->changed;
-        m->archive.is_current &= is->changed == was->changed;
+        if (m->keys.changed[i] == keys_before->changed[i])
+            continue;
+        m->inventory.wanted = true;
+        m->archive.is_current = m->archive.has_names = false;
     }
 }
 
 static bool ask_vaults(struct maintainer *m)
 {
     const struct pl_changes before = m->now;
-    pl_err e = pl_hsm_changes(&m->now, m->use.hsm);
+    const struct pl_key_changes keys_before = m->keys;
+    pl_err e = pl_hsm_key_changes(&m->now, &m->keys, m->use.hsm);
     const char *detail = pl_hsm_detail();
     if (pl_err_code(e) == PL_E_TEAM_MEMBER || (m->now.serial && !m->now.maintains)) {
         e = PL_FAIL(TEAM_ROLE);
         detail = "this folder's key is no maintainer of a team; ask the administrators to run "
                  "`pleiad team add --role maintainer NAME=FILE` with its identity.pem.pub";
     }
-    note_changes(m, &before);
+    note_changes(m, &before, &keys_before);
     if (m->now.awaiting_restore && !before.awaiting_restore)
         maintain_say(m, "waiting", NULL,
                      "nothing is repaired or backed up until the restore is confirmed");
     return (e == PL_OK || !m->failing[STEP_VAULTS]) && maintain_outcome(m, STEP_VAULTS, e, detail);
 }
 
-/* Returns whether it has tried to change anything. */
-static bool look_after(struct maintainer *m)
+static bool attend_repair(struct maintainer *m)
 {
     const bool repaired = attend(m, &m->repair, DAY_S, repair);
     if (m->repair.wanted && m->repair.failures > 0 && m->repair.failures < PROMPT_REPAIRS)
         m->repair.rested_ms = 0;
+    return repaired;
+}
+
+/* ---- Repairs beside a backup ----------------------------------------------------------------- */
+
+struct watch {
+    struct maintainer *m;
+    struct pollfd ended; /* readable once the backup has ended */
+};
+
+/* Of the maintainer's state, this thread changes only what belongs to the repair. The next pass
+ * therefore still finds every change, and takes its backup and inventory. */
+static void *watch_vaults(void *arg)
+{
+    struct watch *w = arg;
+    struct maintainer *m = w->m;
+    for (struct pl_changes now, before = m->now; poll(&w->ended, 1, (int)m->interval_ms) <= 0;) {
+        if (pl_hsm_changes(&now, m->use.hsm) != PL_OK || !now.maintains || now.awaiting_restore)
+            continue;
+        if (has_other_vaults(&now, &before))
+            m->repair = (struct chore){.wanted = true};
+        before = now;
+        (void)attend_repair(m);
+    }
+    return NULL;
+}
+
+/* A large backup and its upload can take an hour, and a replaced vault must not stay empty for so
+ * long. If no thread can be started, the repair waits for the next pass. */
+static bool back_up_and_repair(struct maintainer *m)
+{
+    const int ended PL_CLEANUP(pl_fd_cleanup) = eventfd(0, EFD_CLOEXEC);
+    struct watch w = {m, {.fd = ended, .events = POLLIN}};
+    pthread_t thread;
+    if (tool_flag(m->t, "once") || ended < 0 ||
+        pthread_create(&thread, NULL, watch_vaults, &w) != 0)
+        return maintain_back_up(m);
+    const bool has_succeeded = maintain_back_up(m);
+    PL_ASSERT(eventfd_write(ended, 1) == 0);
+    PL_ASSERT(pthread_join(thread, NULL) == 0);
+    return has_succeeded;
+}
+
+/* ---- One pass -------------------------------------------------------------------------------- */
+
+/* Returns whether it has tried to change anything. */
+static bool look_after(struct maintainer *m)
+{
+    const bool repaired = attend_repair(m);
     if (!m->folder || (repaired && !ask_vaults(m)) || m->now.awaiting_restore)
         return repaired;
     m->backup.wanted |= maintain_backup_is_due(m);
     (void)attend(m, &m->verify, HOUR_S, maintain_verify);
     const bool was_limited = m->backup.pace.is_limiting;
-    const bool backed_up = attend(m, &m->backup, 0, maintain_back_up);
+    const bool backed_up = attend(m, &m->backup, 0, back_up_and_repair);
     m->backup.pace.is_urgent &= m->backup.wanted;
     if (m->backup.pace.is_limiting && !was_limited)
         maintain_say(m, "backup", NULL, "keys change so often that backups are now %d s apart",

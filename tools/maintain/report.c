@@ -37,6 +37,7 @@ void maintain_say(struct maintainer *m, const char *event, pl_err e, const char 
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
+    flockfile(stdout);
     if (m->t->json) {
         print_json(m->t, event, e, text);
     } else {
@@ -48,6 +49,7 @@ void maintain_say(struct maintainer *m, const char *event, pl_err e, const char 
         putchar('\n');
     }
     (void)fflush(stdout);
+    funlockfile(stdout);
 }
 
 bool maintain_outcome(struct maintainer *m, enum step step, pl_err e, const char *detail)

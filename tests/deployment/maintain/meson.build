@@ -5,6 +5,8 @@ foreach name, tier : {'rights': ['long'], 'service': ['long'], 'forged_records':
     suite: ['e2e'] + tier, protocol: 'tap', timeout: 900,
     env: reference_env + {'VAULTD': vaultd.full_path()}, depends: reference_programs + [vaultd])
 endforeach
+test('maintain_cost', simulated, args: files('cost.py'), suite: ['e2e', 'long'], protocol: 'tap', timeout: 900,
+  env: reference_env, depends: reference_programs)
 foreach part : ['reading', 'gaps', 'replacing', 'joining']
   test('maintain_archive_' + part, simulated, args: [files('archive.py'), part], suite: ['e2e', 'long'],
     protocol: 'tap', timeout: 900, env: reference_env, depends: reference_programs)
