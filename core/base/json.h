@@ -22,6 +22,7 @@
 enum {
     PL_JSON_DEPTH_MAX = 16,
     PL_JSON_KEYS_MAX = 512,    /* keys of all objects open at one time */
+    PL_JSON_WIDE_KEYS = 16384, /* the same for the functions whose names end in _wide */
     PL_JSON_KEY_BYTES = 128,   /* a key after resolving escapes; a longer one is refused */
     PL_JSON_POINTER_MAX = 256, /* room for a pointer worth reporting, with its NUL */
 };
@@ -52,12 +53,17 @@ struct pl_json {
         uint32_t key_at;    /* objects: offset of the current key, behind its quote */
     } level[PL_JSON_DEPTH_MAX];
     uint16_t keys;
+    bool wide;
     uint64_t key_hash[PL_JSON_KEYS_MAX];
     uint8_t key_text[PL_JSON_KEY_BYTES];
 };
 
 /* `in` stays in use until the pointer of an error has been asked for. */
 void pl_json_init(struct pl_json *j, struct pl_span in);
+/* The same for a document whose objects may have thousands of members. This reader finds a repeated
+ * key only if the first is among the PL_JSON_KEYS_MAX that it remembers, so act only on text that
+ * pl_jcs_wide() has written. */
+void pl_json_init_wide(struct pl_json *j, struct pl_span in);
 
 /* The type of the value that comes next; moves nothing but white space. NONE without an error where
  * no value can come (the document has been read, or a key must be read first). */
@@ -93,6 +99,7 @@ bool pl_json_raw(struct pl_json *j, struct pl_span *out);
 bool pl_json_skip(struct pl_json *j);
 /* The raw value of this member; empty: there is none, or `object` is no object. */
 struct pl_span pl_json_member(struct pl_span object, const char *name);
+struct pl_span pl_json_member_wide(struct pl_span object, const char *name);
 
 /* Sets the error from outside (first one wins), at the value that was read last. */
 void pl_json_refuse(struct pl_json *j, pl_err e);
@@ -147,6 +154,8 @@ void pl_jw_put_open(struct pl_jw *j, const char *key, char bracket);
  * the same. Appends to out, and while it sorts uses up to as much room again behind what it wrote:
  * a fixed writer needs twice the length. Work is bounded by the limits above: O(n * depth). */
 PL_CHECKED pl_err pl_jcs(struct pl_wr *out, struct pl_span in);
+/* The same for up to PL_JSON_WIDE_KEYS keys. It finds every repeated key, and allocates memory. */
+PL_CHECKED pl_err pl_jcs_wide(struct pl_wr *out, struct pl_span in);
 /* Is `in` already its own canonical form? scratch: any writer; its content is used up. PL_OK, or
  * JCS_FORM when it is valid but not canonical, or why it has no canonical form. */
 PL_CHECKED pl_err pl_jcs_check(struct pl_wr *scratch, struct pl_span in);

@@ -4,6 +4,7 @@
  * holds more than the reader's limit of keys in open objects. */
 #include "base/json_internal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 struct member {
@@ -14,8 +15,8 @@ struct member {
 struct jcs {
     struct pl_json *j;
     struct pl_wr *w;
-    size_t count;
-    struct member seen[PL_JSON_KEYS_MAX];
+    size_t count, room;
+    struct member *seen;
 };
 
 /* Characters that are assigned in Unicode 14, stand alone (combining class 0, never the second of a
@@ -128,7 +129,7 @@ static struct pl_span key_of(const struct jcs *c, const struct member *m)
 static bool insert(struct jcs *c, size_t from, struct member m)
 {
     size_t low = from, high = c->count;
-    PL_ASSERT(c->count < PL_JSON_KEYS_MAX);
+    PL_ASSERT(c->count < c->room);
     if (high > from && key_cmp(key_of(c, &c->seen[high - 1]), key_of(c, &m)) < 0)
         low = high; /* canonical input pays one comparison a member */
     while (low < high) {
@@ -138,6 +139,8 @@ static bool insert(struct jcs *c, size_t from, struct member m)
         else
             high = mid;
     }
+    if (low < c->count && key_cmp(key_of(c, &c->seen[low]), key_of(c, &m)) == 0)
+        pl_json_refuse(c->j, PL_FAIL(JSON_DUPLICATE)); /* which a wide reader can miss */
     memmove(&c->seen[low + 1], &c->seen[low], (c->count - low) * sizeof(m));
     c->seen[low] = m;
     return low == c->count++;
@@ -237,19 +240,33 @@ static void put_value(struct jcs *c)
     }
 }
 
+static pl_err put_document(struct jcs *c)
+{
+    size_t from = c->w->n;
+    put_value(c);
+    pl_err e = c->j->err == PL_OK ? pl_wr_end(c->w) : c->j->err;
+    if (e == PL_OK)
+        e = pl_json_end(c->j);
+    if (e != PL_OK)
+        c->w->n = from;
+    return e;
+}
+
 pl_err pl_jcs(struct pl_wr *out, struct pl_span in)
 {
+    struct member seen[PL_JSON_KEYS_MAX];
     struct pl_json j;
-    struct jcs c = {.j = &j, .w = out};
-    size_t from = out->n;
     pl_json_init(&j, in);
-    put_value(&c);
-    pl_err e = j.err == PL_OK ? pl_wr_end(out) : j.err;
-    if (e == PL_OK)
-        e = pl_json_end(&j);
-    if (e != PL_OK)
-        out->n = from;
-    return e;
+    return put_document(&(struct jcs){.j = &j, .w = out, .room = PL_JSON_KEYS_MAX, .seen = seen});
+}
+
+pl_err pl_jcs_wide(struct pl_wr *out, struct pl_span in)
+{
+    struct member *seen PL_CLEANUP(pl_heap_cleanup) = malloc(PL_JSON_WIDE_KEYS * sizeof(*seen));
+    struct pl_json j;
+    PL_REQUIRE(seen, NO_MEMORY);
+    pl_json_init_wide(&j, in);
+    return put_document(&(struct jcs){.j = &j, .w = out, .room = PL_JSON_WIDE_KEYS, .seen = seen});
 }
 
 pl_err pl_jcs_check(struct pl_wr *scratch, struct pl_span in)

@@ -32,10 +32,17 @@ void pl_json_init(struct pl_json *j, struct pl_span in)
     j->err = PL_OK;
     j->depth = 0;
     j->keys = 0;
+    j->wide = false;
     j->pending = true;
     j->expected = PL_JSON_NONE;
     if (in.n >= UINT32_MAX)
         fail(j, PL_FAIL(JSON_LENGTH));
+}
+
+void pl_json_init_wide(struct pl_json *j, struct pl_span in)
+{
+    pl_json_init(j, in);
+    j->wide = true;
 }
 
 /* Skips white space; true at the end of the input. */
@@ -449,7 +456,8 @@ static bool seen(struct pl_json *j, struct pl_span key)
     for (size_t i = 0; i < key.n; i++)
         h = (h ^ key.p[i]) * 0x100000001b3;
     unsigned hits = 0;
-    for (size_t i = top(j)->keys_from; i < j->keys; i++)
+    const size_t remembered = j->keys < PL_JSON_KEYS_MAX ? j->keys : PL_JSON_KEYS_MAX;
+    for (size_t i = top(j)->keys_from; i < remembered; i++)
         hits += j->key_hash[i] == h;
     if (j->keys < PL_JSON_KEYS_MAX)
         j->key_hash[j->keys] = h;
@@ -471,7 +479,7 @@ bool pl_json_key(struct pl_json *j, struct pl_span *out_key)
     top(j)->named = true;
     if (seen(j, pl_span(j->key_text, n)))
         return fail(j, PL_FAIL(JSON_DUPLICATE));
-    if (j->keys == PL_JSON_KEYS_MAX)
+    if (j->keys == (j->wide ? PL_JSON_WIDE_KEYS : PL_JSON_KEYS_MAX))
         return fail(j, PL_FAIL(JSON_KEYS));
     j->keys++;
     if (!more(j))

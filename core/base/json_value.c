@@ -48,11 +48,12 @@ bool pl_json_time(struct pl_json *j, int64_t *out_s)
     return e == PL_OK || refuse(j, e);
 }
 
-struct pl_span pl_json_member(struct pl_span object, const char *name)
+static struct pl_span find_member(struct pl_span object, const char *name, bool wide)
 {
     struct pl_json j;
     struct pl_span key, value;
     pl_json_init(&j, object);
+    j.wide = wide;
     if (object.n == 0 || pl_json_peek(&j) != PL_JSON_OBJECT)
         return (struct pl_span){0};
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
@@ -61,4 +62,14 @@ struct pl_span pl_json_member(struct pl_span object, const char *name)
             return value;
     }
     return (struct pl_span){0};
+}
+
+struct pl_span pl_json_member(struct pl_span object, const char *name)
+{
+    return find_member(object, name, false);
+}
+
+struct pl_span pl_json_member_wide(struct pl_span object, const char *name)
+{
+    return find_member(object, name, true);
 }

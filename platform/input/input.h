@@ -108,7 +108,10 @@ PL_CHECKED pl_err pl_input_document(struct pl_wr *file, const char *path);
 bool pl_input_is_signed(struct pl_span json);
 /* JSON_* unless `text`, which was read from `path`, is one JSON value; records a fault. */
 PL_CHECKED pl_err pl_input_json_check(struct pl_span text, const char *path);
-/* The error of pl_jcs() for valid JSON, such as a fraction, with a fault at that value. */
+/* The same with the reader of pl_json_init_wide(). */
+PL_CHECKED pl_err pl_input_json_check_wide(struct pl_span text, const char *path);
+/* The error of pl_jcs_wide() for text that has passed one of those checks, such as a fraction, with
+ * a fault at that value. */
 PL_CHECKED pl_err pl_input_json_strict(struct pl_span text, const char *path);
 /* Where the value at this JSON pointer is, or else its nearest ancestor. A member's place is that
  * of its value. */

@@ -46,11 +46,11 @@ static const char *syntax_cause(struct pl_span text, size_t at)
     return "";
 }
 
-pl_err pl_input_json_check(struct pl_span text, const char *path)
+static pl_err check(struct pl_span text, const char *path, bool wide)
 {
     struct pl_json j;
     char pointer[PL_JSON_POINTER_MAX], cause[PL_JSON_POINTER_MAX + 128];
-    pl_json_init(&j, text);
+    (wide ? pl_json_init_wide : pl_json_init)(&j, text);
     pl_json_skip(&j);
     const pl_err e = pl_json_end(&j);
     if (e == PL_OK)
@@ -63,6 +63,16 @@ pl_err pl_input_json_check(struct pl_span text, const char *path)
     snprintf(cause, sizeof(cause), "at %s%s%s", *pointer ? pointer : "the document",
              *why ? ": " : "", why);
     return pl_input_blame(e, path, place_of(text, j.p), cause);
+}
+
+pl_err pl_input_json_check(struct pl_span text, const char *path)
+{
+    return check(text, path, false);
+}
+
+pl_err pl_input_json_check_wide(struct pl_span text, const char *path)
+{
+    return check(text, path, true);
 }
 
 /* The value that one step of a pointer names; empty when there is none. */
@@ -108,7 +118,7 @@ struct pl_input_place pl_input_locate(struct pl_span text, const char *pointer)
 static bool has_canonical_form(struct pl_span json)
 {
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * json.n + 64);
-    return pl_jcs(&out, json) == PL_OK;
+    return pl_jcs_wide(&out, json) == PL_OK;
 }
 
 /* The first member or element that has no canonical form; empty when there is none. */
@@ -116,7 +126,7 @@ static struct pl_span uncanonical_child(struct pl_span json)
 {
     struct pl_json j;
     struct pl_span key, child;
-    pl_json_init(&j, json);
+    pl_json_init_wide(&j, json);
     const bool object = pl_json_peek(&j) == PL_JSON_OBJECT;
     bool more = object ? pl_json_object(&j) : pl_json_array(&j);
     while (more) {
@@ -131,7 +141,7 @@ pl_err pl_input_json_strict(struct pl_span text, const char *path)
 {
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * text.n + 64);
     struct pl_span value = text;
-    const pl_err e = pl_jcs(&out, text);
+    const pl_err e = pl_jcs_wide(&out, text);
     if (e == PL_OK)
         return e;
     for (struct pl_span child; (child = uncanonical_child(value)).n > 0;)

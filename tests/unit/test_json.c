@@ -221,6 +221,26 @@ static void many_keys(struct pl_wr *w, unsigned from, unsigned n)
     }
 }
 
+TEST(a_wide_document_has_more_keys_and_none_twice)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 20);
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 20);
+    many_keys(&w, 0, PL_JSON_WIDE_KEYS - 1);
+    const size_t open = w.n;
+    pl_wr_str(&w, ",\"a\":7}");
+    CHECK_ERR(pl_jcs(&out, pl_wr_span(&w)), JSON_KEYS);
+    CHECK_OK(pl_jcs_wide(&out, pl_wr_span(&w)));
+    CHECK(out.n == w.n && memcmp(out.p, "{\"a\":7,\"k0\":0,\"k1\":0,\"k10\":0,", 29) == 0);
+    CHECK(pl_span_is(pl_json_member_wide(pl_wr_span(&w), "a"), "7"));
+    CHECK(pl_json_member(pl_wr_span(&w), "a").n == 0);
+    w.n = open;
+    pl_wr_str(&w, ",\"k9999\":0}");
+    CHECK_ERR(pl_jcs_wide(&out, pl_wr_span(&w)), JSON_DUPLICATE);
+    w.n = open;
+    pl_wr_str(&w, ",\"a\":0,\"b\":0}");
+    CHECK_ERR(pl_jcs_wide(&out, pl_wr_span(&w)), JSON_KEYS);
+}
+
 TEST(keys_are_bounded_in_number_and_length)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 20);
