@@ -205,10 +205,9 @@ bool pl_cell_is_writable(const struct cell *c, const struct pl_register_call *ca
            (c->claim && c->open_s <= call->now.earliest_s);
 }
 
-/* Creators leave a quarter of the room to administrators, and applications another to creators. */
 static uint64_t quarters_for(const struct pl_register_caller *by)
 {
-    return by->admin ? 4 : by->application ? 2 : 3;
+    return by->admin ? 4 : by->application ? PL_APPLICATION_QUARTERS : PL_CREATOR_QUARTERS;
 }
 
 /* A value can always be replaced by one that is no larger. */

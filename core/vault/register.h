@@ -48,6 +48,10 @@ enum {
     PL_ROUND_CREATOR = 0x7fffffff, /* higher ones are reserved for administrators */
 };
 
+/* How many quarters of the room for records a caller may use. Creators leave one to administrators,
+ * and applications another to creators. */
+enum { PL_CREATOR_QUARTERS = 3, PL_APPLICATION_QUARTERS = 2 };
+
 /* The roster in force, and what it says of the caller. */
 struct pl_register_caller {
     uint64_t serial; /* 0: the vault has no team */
