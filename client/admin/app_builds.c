@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+_Static_assert((int)PL_TEMPLATES_MAX == (int)PL_LIMIT_APPROVED_POLICIES, "a list has room for all");
+
 /* ---- Templates ------------------------------------------------------------------------------- */
 
 static bool is_of_application(const char *name)
@@ -24,8 +26,8 @@ void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm)
     *out = (struct pl_templates){0};
     pl_hsm_lock(hsm);
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    for (size_t i = 0; roster && i < roster->m.policies.n; i++) {
-        const struct pl_api_team_policy *approved = &roster->m.policies.v[i];
+    for (size_t i = 0; roster && i < roster->approved.n; i++) {
+        const struct pl_api_team_policy *approved = &roster->approved.v[i];
         if (!is_of_application(approved->name))
             continue;
         struct pl_template *template = &out->at[out->n++];

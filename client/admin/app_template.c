@@ -68,16 +68,16 @@ static bool is_changing(const struct pl_update_seat *s)
            !(pl_policy_reference(s->next) && s->act.op == PL_OP_UPDATE_POLICY);
 }
 
-static void find_templates(struct approved *t, const struct pl_api_roster *m,
+static void find_templates(struct approved *t, struct pl_approved_policies all,
                            const struct pl_origin *origin)
 {
-    for (size_t i = 0; !t->name && i < m->policies.n; i++)
-        if (origin->before_annex ? has_digest(t, t->seat->was, m->policies.v[i].sha256)
-                                 : strcmp(m->policies.v[i].name, origin->approved_policy) == 0)
-            t->name = m->policies.v[i].name;
-    for (size_t i = 0; t->name && i < m->policies.n; i++)
-        if (strcmp(m->policies.v[i].name, t->name) == 0)
-            memcpy(t->digest[t->templates++], m->policies.v[i].sha256, PL_SHA256_BYTES);
+    for (size_t i = 0; !t->name && i < all.n; i++)
+        if (origin->before_annex ? has_digest(t, t->seat->was, all.v[i].sha256)
+                                 : strcmp(all.v[i].name, origin->approved_policy) == 0)
+            t->name = all.v[i].name;
+    for (size_t i = 0; t->name && i < all.n; i++)
+        if (strcmp(all.v[i].name, t->name) == 0)
+            memcpy(t->digest[t->templates++], all.v[i].sha256, PL_SHA256_BYTES);
 }
 
 static pl_err find(struct approved *t, struct pl_admin *a)
@@ -96,7 +96,7 @@ static pl_err find(struct approved *t, struct pl_admin *a)
     if (!pl_policy_group(t->seat->was, PL_GROUP_APPS))
         return PL_OK;
     PL_REQUIRE(origin.described || origin.refused, RECOVER_FEW);
-    find_templates(t, &roster->m, &origin);
+    find_templates(t, roster->approved, &origin);
     return PL_OK;
 }
 

@@ -40,8 +40,8 @@ __attribute__((format(printf, 2, 3))) static void say(struct review *r, const ch
 
 static void begin(struct pl_json *j, struct pl_span object, const char *member)
 {
-    const struct pl_span value = pl_json_member(object, member);
-    pl_json_init(j, value.n ? value : PL_LIT("null"));
+    const struct pl_span value = pl_json_member_wide(object, member);
+    pl_json_init_wide(j, value.n ? value : PL_LIT("null"));
 }
 
 static bool next_named(struct review *r, struct pl_json *j, struct pl_span *out)
@@ -226,9 +226,9 @@ static void review_mount(struct review *r, struct pl_span mount)
     /* The issuers of the clusters of AWS, Google and Azure. */
     static const char *const rotating[] = {"//oidc.eks.", "//container.googleapis.com/",
                                            ".oic.prod-aks.azure.com/"};
-    const struct pl_span issuer = pl_json_member(mount, "issuer");
+    const struct pl_span issuer = pl_json_member_wide(mount, "issuer");
     for (size_t i = 0; issuer.n && i < sizeof(rotating) / sizeof(*rotating); i++)
-        if (pl_json_member(mount, "keys").n && pl_text_from(issuer, rotating[i]).n)
+        if (pl_json_member_wide(mount, "keys").n && pl_text_from(issuer, rotating[i]).n)
             say(r,
                 "logins at the mount %s will fail once its provider rotates the cluster's keys; "
                 "give jwks_url instead of keys",
@@ -241,7 +241,7 @@ pl_err pl_logins_warn_unescaped(struct pl_span document, pl_logins_warning *warn
     char more[TEXT_SIZE];
     struct pl_span value;
     struct pl_json j;
-    r.is_first_version = pl_span_is(pl_json_member(document, "pleiad_logins"), "1");
+    r.is_first_version = pl_span_is(pl_json_member_wide(document, "pleiad_logins"), "1");
     begin(&j, document, "mounts");
     for (pl_json_object(&j); next_named(&r, &j, &value);)
         review_mount(&r, value);

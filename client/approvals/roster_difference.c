@@ -239,6 +239,15 @@ static void tell_lost(const struct page *p)
             pl_display_line(p->w,
                             "Declare the vault %s LOST, with any change that only it knows of.",
                             vault_name(p, p->is->m.lost.v[i].p).text);
+    size_t lost = 0;
+    for (size_t i = 0; i < p->was->m.vaults.n; i++)
+        lost += pl_roster_has_lost(p->is, p->was->m.vaults.v[i].vault_id);
+    if (2 * lost > p->was->m.vaults.n && p->was->m.custodians.n && !pl_roster_awaits_restore(p->is))
+        pl_display_line(
+            p->w, "WARNING: agents and creators will NOT WAIT for the restore, because this roster "
+                  "lacks the group " PL_GROUP_AWAITING ", for which a team with 64 groups has no "
+                  "room. They could give the names of lost keys and secrets to new ones, so stop "
+                  "them until the restore is confirmed.");
 }
 
 static void tell_successors(const struct page *p, const struct pl_roster *of,
@@ -335,9 +344,9 @@ static pl_err tell_config(const struct page *p)
 
 static bool has_policy(const struct pl_roster *r, const struct pl_api_team_policy *one)
 {
-    for (size_t i = 0; i < r->m.policies.n; i++)
-        if (memcmp(r->m.policies.v[i].sha256, one->sha256, sizeof(one->sha256)) == 0 &&
-            strcmp(r->m.policies.v[i].name, one->name) == 0)
+    for (size_t i = 0; i < r->approved.n; i++)
+        if (memcmp(r->approved.v[i].sha256, one->sha256, sizeof(one->sha256)) == 0 &&
+            strcmp(r->approved.v[i].name, one->name) == 0)
             return true;
     return false;
 }
@@ -346,8 +355,8 @@ static bool has_policy(const struct pl_roster *r, const struct pl_api_team_polic
 static size_t count_kept(const struct pl_roster *r, const struct pl_roster *other, const char *name)
 {
     size_t n = 0;
-    for (size_t i = 0; i < r->m.policies.n; i++)
-        n += strcmp(r->m.policies.v[i].name, name) == 0 && has_policy(other, &r->m.policies.v[i]);
+    for (size_t i = 0; i < r->approved.n; i++)
+        n += strcmp(r->approved.v[i].name, name) == 0 && has_policy(other, &r->approved.v[i]);
     return n;
 }
 
@@ -363,14 +372,19 @@ static pl_err tell_policy_text(const struct page *p, const struct pl_policy *pol
     return PL_OK;
 }
 
+/* `digests` has those of the request's first documents, and gains the others as they are needed. */
 static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy *one,
-                          struct pl_spans given)
+                          struct pl_wr *digests)
 {
     struct pl_policy *policy PL_CLEANUP(pl_policy_cleanup) = NULL;
-    uint8_t digest[32];
+    const struct pl_spans given = p->request->m.policies;
     for (size_t i = 0; i < given.n; i++) {
-        PL_TRY(pl_policy_common(p->c, digest, given.v[i]));
-        if (memcmp(digest, one->sha256, sizeof(digest)) != 0)
+        if (digests->n == i * PL_SHA256_BYTES) {
+            uint8_t *digest = pl_wr_take(digests, PL_SHA256_BYTES);
+            PL_REQUIRE(digest, NO_MEMORY);
+            PL_TRY(pl_policy_common(p->c, digest, given.v[i]));
+        }
+        if (memcmp(digests->p + i * PL_SHA256_BYTES, one->sha256, PL_SHA256_BYTES) != 0)
             continue;
         PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
         pl_display_line(
@@ -410,39 +424,80 @@ static void tell_withdrawal(const struct page *p, const struct pl_api_team_polic
                                                              : "");
 }
 
+/* Appends a document with one string for each approved policy. */
+static void list_policies(struct pl_wr *out, const struct pl_roster *r)
+{
+    char text[PL_POLICY_NAME + sizeof(struct hex) + 1];
+    struct pl_jw j = pl_jw(out);
+    pl_jw_open(&j, '{');
+    pl_jw_put_open(&j, "policies", '[');
+    for (size_t i = 0; i < r->approved.n; i++) {
+        const struct pl_api_team_policy *one = &r->approved.v[i];
+        (void)snprintf(text, sizeof(text), "%s %s", one->name, hex(one->sha256).text);
+        if (strcmp(one->name, PL_ANNEX_POLICY) != 0)
+            pl_jw_text(&j, text);
+    }
+    pl_jw_close(&j, ']');
+    pl_jw_close(&j, '}');
+}
+
+static bool has_further_policies(const struct page *p)
+{
+    return p->was->approved.n > PL_ROSTER_LIST || p->is->approved.n > PL_ROSTER_LIST;
+}
+
+/* A comparison of the rosters themselves would miss a new order in their supplements. */
+static void tell_order_of_policies(const struct page *p)
+{
+    static const char *const told[] = {"/policies[]", NULL};
+    struct pl_wr was PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
+    struct pl_wr is PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
+    list_policies(&was, p->was);
+    list_policies(&is, p->is);
+    p->w->bad |= was.bad || is.bad;
+    pl_display_paths(p->w, pl_wr_span(&was), pl_wr_span(&is), told);
+}
+
 static pl_err tell_policies(const struct page *p)
 {
-    for (size_t i = 0; i < p->was->m.policies.n; i++)
-        if (is_changed_policy(&p->was->m.policies.v[i], p->is))
-            tell_withdrawal(p, &p->was->m.policies.v[i]);
-    for (size_t i = 0; i < p->is->m.policies.n; i++) {
-        const struct pl_api_team_policy *one = &p->is->m.policies.v[i];
+    struct pl_wr digests PL_CLEANUP(pl_wr_free) =
+        pl_wr_heap(p->request->m.policies.n * PL_SHA256_BYTES);
+    for (size_t i = 0; i < p->was->approved.n; i++)
+        if (is_changed_policy(&p->was->approved.v[i], p->is))
+            tell_withdrawal(p, &p->was->approved.v[i]);
+    for (size_t i = 0; i < p->is->approved.n; i++) {
+        const struct pl_api_team_policy *one = &p->is->approved.v[i];
         if (!is_changed_policy(one, p->was))
             continue;
         if (count_kept(p->is, p->was, one->name))
             pl_display_line(p->w, "Add a version of the policy %s. The present one stays approved.",
                             one->name);
-        PL_TRY(tell_policy(p, one, p->request->m.policies));
+        PL_TRY(tell_policy(p, one, &digests));
     }
     return PL_OK;
 }
 
-static bool issues_tokens(const struct pl_roster *r, const char *logins, const char *member)
+/* The group whose members issue the tokens of a logins document. */
+static struct pl_span agents_of(struct pl_span document)
 {
-    const struct pl_span document = pl_json_member(pl_json_member(r->annex, "logins"), logins);
-    const struct pl_span quoted = pl_json_member(document, "agents"); /* a name needs no escapes */
+    const struct pl_span quoted = pl_json_member_wide(document, "agents"); /* it has no escapes */
+    return quoted.n > 2 ? pl_span_sub(quoted, 1, quoted.n - 2) : (struct pl_span){0};
+}
+
+static bool issues_tokens(const struct pl_roster *r, struct pl_span agents, const char *member)
+{
     const struct pl_roster_member *who = pl_roster_named(r, pl_span_str(member));
-    return who && !who->admin_bit && quoted.n > 2 &&
-           pl_roster_in_group(r, who, pl_span_sub(quoted, 1, quoted.n - 2));
+    return who && !who->admin_bit && pl_roster_in_group(r, who, agents);
 }
 
 static void tell_token_issuers(const struct page *p, const char *name, struct pl_span document)
 {
-    (void)document;
+    const struct pl_span old = agents_of(pl_json_member_wide(pl_roster_logins(p->was), name));
+    const struct pl_span agents = agents_of(document);
     for (size_t i = 0; pl_is_policy_name(pl_span_str(name)) && i < p->is->m.members.n; i++) {
         const struct pl_api_team_member *is = &p->is->m.members.v[i];
-        if (issues_tokens(p->is, name, is->name) &&
-            !(issues_tokens(p->was, name, is->name) &&
+        if (issues_tokens(p->is, agents, is->name) &&
+            !(issues_tokens(p->was, old, is->name) &&
               pl_span_eq(member_in(p->was, is->name)->key, is->key)))
             pl_display_line(p->w, "Let %s ISSUE TOKENS for every role of the logins %s.", is->name,
                             name);
@@ -454,11 +509,11 @@ static void tell_warning(void *w, const char *text) { pl_display_line(w, "WARNIN
 /* A new version changes the meaning of rules that the difference does not show. */
 static void tell_logins(const struct page *p, const char *name, struct pl_span is)
 {
-    const struct pl_span was = pl_json_member(pl_json_member(p->was->annex, "logins"), name);
+    const struct pl_span was = pl_json_member_wide(pl_roster_logins(p->was), name);
     if (pl_span_eq(was, is))
         return;
-    if (was.n &&
-        !pl_span_eq(pl_json_member(was, "pleiad_logins"), pl_json_member(is, "pleiad_logins")))
+    if (was.n && !pl_span_eq(pl_json_member_wide(was, "pleiad_logins"),
+                             pl_json_member_wide(is, "pleiad_logins")))
         pl_display_line(p->w,
                         "The logins %s change their version, and with it the meaning of ALL "
                         "their patterns; see pleiad-logins(5). Agents of release 0.3.0 serve "
@@ -471,11 +526,11 @@ static void tell_logins(const struct page *p, const char *name, struct pl_span i
 static void each_logins(const struct page *p, void (*tell)(const struct page *p, const char *name,
                                                            struct pl_span document))
 {
-    const struct pl_span all = pl_json_member(p->is->annex, "logins");
+    const struct pl_span all = pl_roster_logins(p->is);
     char name[PL_JSON_KEY_BYTES + 1];
     struct pl_span key, document;
     struct pl_json j;
-    pl_json_init(&j, all.n ? all : PL_LIT("{}"));
+    pl_json_init_wide(&j, all.n ? all : PL_LIT("{}"));
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         if (pl_json_raw(&j, &document))
@@ -489,6 +544,11 @@ static void tell_rules(const struct page *p)
         pl_display_line(p->w, "Let any one administrator suspend members or all keys, and have the "
                               "vaults pass restrictions on. This cannot be undone, and release "
                               "0.3.0 can then no longer request or sign a roster.");
+    if (pl_annex_has_supplements(p->is) && !pl_annex_has_supplements(p->was))
+        pl_display_line(p->w,
+                        "Have more than 63 policies or 48 KiB of logins. Release 0.3.0 can then "
+                        "neither sign a roster nor use the further policies, and its agents "
+                        "serve no logins that are this large.");
     if (p->is->strict && !p->was->strict)
         pl_display_line(p->w,
                         "Let only the quorum destroy a key before its seven days are over, or "
@@ -496,11 +556,35 @@ static void tell_rules(const struct page *p)
                         "application. This cannot be undone.");
 }
 
+/* Appends an annex that has only the roster's logins, wherever those are. */
+static void put_logins(struct pl_wr *out, const struct pl_roster *r)
+{
+    const struct pl_span logins = pl_roster_logins(r);
+    struct pl_jw j = pl_jw(out);
+    pl_jw_open(&j, '{');
+    if (logins.n)
+        pl_jw_put_raw(&j, PL_ANNEX_LOGINS, logins);
+    pl_jw_close(&j, '}');
+}
+
+static void tell_paths_of_logins(const struct page *p)
+{
+    struct pl_wr was PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
+    struct pl_wr is PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
+    put_logins(&was, p->was);
+    put_logins(&is, p->is);
+    p->w->bad |= was.bad || is.bad;
+    pl_display_paths(p->w, pl_wr_span(&was), pl_wr_span(&is), NULL);
+}
+
 static void tell_annex(const struct page *p)
 {
-    /* pl_display_holds(), tell_rules() and pl_display_applications() put these into words. A first
-     * manifest should be empty, so anything in it is shown as it is. */
-    static const char *const told[] = {"/holds", "/strict", "/" PL_ANNEX_BUILDS, NULL};
+    /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths_of_logins() and
+     * tell_policies() show these. A first manifest should be empty, so anything in it is shown as
+     * it is. */
+    static const char *const told[] = {
+        "/holds",        "/strict",        "/applications",    "/logins",
+        "/logins_bytes", "/logins_sha256", "/policies_sha256", NULL};
     const bool tells_holds =
         pl_roster_takes_holds(p->was) || pl_span_is(pl_json_member(p->is->annex, "holds"), "{}");
     const size_t before = p->w->n;
@@ -512,13 +596,14 @@ static void tell_annex(const struct page *p)
               "name "
               "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
     const size_t headed = p->w->n;
+    tell_paths_of_logins(p);
     pl_display_paths(p->w, p->was->annex, p->is->annex, told + !tells_holds);
     if (p->w->n == headed)
         p->w->n = before;
     tell_rules(p);
     pl_display_applications(p->w, p->was, p->is);
-    const struct pl_span logins = pl_json_member(p->is->annex, "logins");
-    if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
+    const struct pl_span logins = pl_roster_logins(p->is);
+    if (logins.n && !pl_span_eq(logins, pl_roster_logins(p->was)))
         pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
                               "mount's keys or jwks_url has all of its roles.");
     each_logins(p, tell_logins);
@@ -566,6 +651,8 @@ static void tell_descent(const struct page *p)
 
 /* A path belongs here only if each change of it alters the sentences. */
 static const char *const explained[] = {
+    /* Only with tell_order_of_policies(). */
+    "/policies",
     /* pl_roster_request_read() allows only one value of these, and the title has the date. */
     "/basis", "/serial", "/team", "/typ", "-/nonce", "/date",
     /* tell_descent() */
@@ -588,7 +675,10 @@ static void tell_rest(const struct page *p)
     const size_t before = p->w->n;
     pl_display_line(p->w, "Also change the roster at these paths:");
     const size_t headed = p->w->n;
-    pl_display_paths(p->w, p->was->statement, p->is->statement, explained);
+    pl_display_paths(p->w, p->was->statement, p->is->statement,
+                     explained + !has_further_policies(p));
+    if (has_further_policies(p))
+        tell_order_of_policies(p);
     if (p->w->n == headed)
         p->w->n = before;
 }
@@ -686,14 +776,17 @@ pl_err pl_roster_compare(struct pl_wr *out, struct pl_crypto *c, const struct pl
     pl_display_builds(out, was->m.vault_profiles, is->m.vault_profiles);
     if (!same_config(was, is))
         pl_display_line(out, "Change the vaults' configuration.");
-    for (size_t i = 0; i < was->m.policies.n; i++)
-        if (is_changed_policy(&was->m.policies.v[i], is))
-            tell_withdrawal(&p, &was->m.policies.v[i]);
-    for (size_t i = 0; i < is->m.policies.n; i++)
-        if (is_changed_policy(&is->m.policies.v[i], was))
+    for (size_t i = 0; i < was->approved.n; i++)
+        if (is_changed_policy(&was->approved.v[i], is))
+            tell_withdrawal(&p, &was->approved.v[i]);
+    for (size_t i = 0; i < is->approved.n; i++)
+        if (is_changed_policy(&is->approved.v[i], was))
             pl_display_line(out, "Approve version %.8s of the policy %s.",
-                            hex(is->m.policies.v[i].sha256).text, is->m.policies.v[i].name);
-    if (was->annex.n && is->annex.n)
+                            hex(is->approved.v[i].sha256).text, is->approved.v[i].name);
+    if (pl_roster_lacks_policies(was) || pl_roster_lacks_policies(is))
+        pl_display_line(out, "The lists of policies may differ otherwise than shown, because the "
+                             "file with the rest of one is missing.");
+    if (was->annex.n && is->annex.n && pl_annex_is_complete(was) && pl_annex_is_complete(is))
         tell_annex(&p);
     if (pl_roster_has_annex(was) &&
         (!pl_roster_has_annex(is) || memcmp(was->annex_sha256, is->annex_sha256, 32) != 0))

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CHILDREN_MAX = 512, PATH_BYTES = 1 << 20 };
+enum { PATH_BYTES = 1 << 20 };
 
 void pl_display_text(struct pl_wr *w, struct pl_span text)
 {
@@ -39,9 +39,19 @@ void pl_display_line(struct pl_wr *w, const char *format, ...)
 /* ---- The members of an object, or the elements of an array ----------------------------------- */
 
 struct children {
-    struct pl_span id[CHILDREN_MAX], value[CHILDREN_MAX];
-    size_t n;
+    struct pl_span *id, *value;
+    size_t n, room;
 };
+
+/* Makes room for the children of this text, each of which takes at least two bytes. */
+static struct children children_for(struct pl_span text)
+{
+    const size_t room = text.n / 2 < PL_JSON_WIDE_KEYS ? text.n / 2 : PL_JSON_WIDE_KEYS;
+    struct pl_span *all = malloc((2 * room + 1) * sizeof(*all));
+    return all ? (struct children){all, all + room, 0, room} : (struct children){0};
+}
+
+static void children_free(struct children *c) { free(c->id); }
 
 static uint8_t first_byte(struct pl_span value) { return value.n ? value.p[0] : 0; }
 
@@ -82,11 +92,11 @@ static bool split(struct children *out, struct pl_span text, bool is_object)
     struct pl_json j;
     if (!text.n)
         return true;
-    pl_json_init(&j, text);
+    pl_json_init_wide(&j, text);
     (is_object ? pl_json_object : pl_json_array)(&j);
     while ((is_object ? pl_json_key(&j, &key) : pl_json_item(&j)) && pl_json_raw(&j, &value)) {
         const struct pl_span id = is_object ? name_between(end, value.p) : identity(value);
-        if (out->n == CHILDREN_MAX || find(out, id) < out->n)
+        if (out->n == out->room || find(out, id) < out->n)
             return false;
         out->id[out->n] = id;
         out->value[out->n++] = value;
@@ -172,20 +182,19 @@ static void compare_child(struct walk *k, bool is_member, struct pl_span id, str
 static bool compare_children(struct walk *k, struct pl_span before, struct pl_span after)
 {
     const bool is_object = first_byte(after.n ? after : before) == '{';
-    struct children *was PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*was));
-    struct children *is PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*is));
+    struct children was PL_CLEANUP(children_free) = children_for(before);
+    struct children is PL_CLEANUP(children_free) = children_for(after);
     const struct pl_span none = {0};
-    if (!was || !is || !split(was, before, is_object) || !split(is, after, is_object) ||
-        was->n + is->n == 0)
+    if (!split(&was, before, is_object) || !split(&is, after, is_object) || was.n + is.n == 0)
         return false;
-    for (size_t i = 0; i < was->n; i++)
-        if (find(is, was->id[i]) == is->n)
-            compare_child(k, is_object, was->id[i], was->value[i], none);
-    for (size_t i = 0; i < is->n; i++) {
-        const size_t at = find(was, is->id[i]);
-        compare_child(k, is_object, is->id[i], at < was->n ? was->value[at] : none, is->value[i]);
+    for (size_t i = 0; i < was.n; i++)
+        if (find(&is, was.id[i]) == is.n)
+            compare_child(k, is_object, was.id[i], was.value[i], none);
+    for (size_t i = 0; i < is.n; i++) {
+        const size_t at = find(&was, is.id[i]);
+        compare_child(k, is_object, is.id[i], at < was.n ? was.value[at] : none, is.value[i]);
     }
-    compare_order(k, was, is);
+    compare_order(k, &was, &is);
     return true;
 }
 

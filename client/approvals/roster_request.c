@@ -62,6 +62,34 @@ struct pl_span pl_roster_request_config(const struct pl_roster_request *r, struc
     return (struct pl_span){0};
 }
 
+/* The reader of the logins relies on their being canonical, and on no key being repeated. */
+static pl_err check_logins(struct pl_span text)
+{
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * text.n + 64);
+    const bool is_canonical = text.p[0] == '{' && pl_jcs_wide(&canonical, text) == PL_OK &&
+                              pl_span_eq(pl_wr_span(&canonical), text);
+    return pl_hsm_explain(is_canonical ? PL_OK : PL_FAIL(ROSTER_ANNEX),
+                          "its logins are not a canonical JSON object");
+}
+
+static pl_err read_supplements(struct pl_roster_request *r, struct pl_crypto *c)
+{
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(pl_supplements_unpack(&plain, r->m.supplements));
+    struct pl_rd in = pl_rd(pl_wr_span(&plain));
+    for (size_t i = 0; i < (size_t)2 * (PL_ANNEX_PARTS - 1) && pl_rd_left(&in); i++) {
+        const struct pl_span text = pl_rd_vec(&in, PL_SUPPLEMENT_BYTES);
+        PL_TRY(pl_annex_offer(r->current, c, text));
+        PL_TRY(pl_annex_offer(r->next, c, text));
+    }
+    PL_REQUIRE(pl_rd_end(&in) == PL_OK, APPROVAL_FILE);
+    if (pl_annex_has_supplements(r->current) && !pl_annex_is_complete(r->current))
+        return pl_hsm_explain(PL_FAIL(ROSTER_ANNEX),
+                              "the request lacks a supplement of the present annex");
+    const struct pl_span logins = pl_annex_part_text(r->next, PL_PART_LOGINS);
+    return logins.n ? check_logins(logins) : PL_OK;
+}
+
 static pl_err read_annexes(struct pl_roster_request *r, struct pl_crypto *c)
 {
     const char *why = "";
@@ -69,6 +97,7 @@ static pl_err read_annexes(struct pl_roster_request *r, struct pl_crypto *c)
         PL_TRY(pl_annex_offer(r->current, c, r->m.policies.v[i]));
         PL_TRY(pl_annex_offer(r->next, c, r->m.policies.v[i]));
     }
+    PL_TRY(read_supplements(r, c));
     const pl_err e = pl_annex_follows(r->current, r->next, &why);
     if (pl_roster_has_annex(r->next) && !r->next->annex.n)
         return pl_hsm_explain(e,

@@ -27,6 +27,15 @@ PL_CHECKED pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
 /* Writes r->display again. */
 PL_CHECKED pl_err pl_roster_request_show(struct pl_roster_request *r, struct pl_crypto *c);
 
+/* roster_supplements.c. Packs the supplements of the next roster, which are indexed by their part,
+ * and those of `current`. *out stays empty if there are none. Free it in any case. */
+enum { PL_PACKED_BYTES = 768 * 1024 }; /* as in api.def */
+PL_CHECKED pl_err pl_supplements_pack(struct pl_wr *out,
+                                      const struct pl_span next[static PL_ANNEX_PARTS],
+                                      const struct pl_roster *current);
+/* Gives a vec for each of them. Free *out in any case. APPROVAL_FILE. */
+PL_CHECKED pl_err pl_supplements_unpack(struct pl_wr *out, struct pl_span packed);
+
 /* roster_difference.c. Fails with APPROVAL_FILE if a document that the change refers to is missing.
  */
 PL_CHECKED pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,

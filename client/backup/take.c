@@ -131,20 +131,30 @@ static pl_err add_config(struct taking *t)
     return PL_OK;
 }
 
-/* A new vault needs the annex of each roster in the chain. */
-static pl_err add_annex(struct taking *t, const struct pl_roster *r)
+/* A new vault needs the annex of each roster in the chain, with its supplements. Other threads may
+ * be using the roster, so they go into a copy. */
+static pl_err add_annex(struct taking *t, const struct pl_roster *of)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
     char name[PL_DOCUMENT_NAME_SIZE];
-    if (!pl_roster_has_annex(r))
+    if (!pl_roster_has_annex(of))
         return PL_OK;
-    pl_annex_file_name(name, r->annex_sha256);
+    pl_annex_file_name(name, of->annex_sha256);
     if (pl_hsm_has_file(t->d.path, name))
         return PL_OK;
+    PL_TRY(pl_roster_load(&r, t->d.crypto, of->text, NULL));
     const struct pl_document_sources from = {
         .app = pl_hsm_lock(t->d.hsm), .folder = t->d.hsm->folder, .vaults = &t->d.roster->m};
-    PL_TRY(pl_hsm_unlock(t->d.hsm, pl_annex_obtain(&text, from, r)));
-    return add_file(t, name, pl_wr_span(&text));
+    const pl_err e = pl_annex_inherit(r, t->d.crypto, of, PL_PART_LOGINS);
+    PL_TRY(pl_hsm_unlock(t->d.hsm, e == PL_OK ? pl_annex_complete(r, from, PL_PART_LOGINS) : e));
+    for (enum pl_annex_part part = 0; part < PL_ANNEX_PARTS; part++) {
+        if (!pl_annex_part_sha256(r, part))
+            continue;
+        pl_annex_file_name(name, pl_annex_part_sha256(r, part));
+        if (!pl_hsm_has_file(t->d.path, name))
+            PL_TRY(add_file(t, name, pl_annex_part_text(r, part)));
+    }
+    return PL_OK;
 }
 
 /* A restore gives them to the new vaults before it sends any key. */

@@ -198,6 +198,7 @@ pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from
         return PL_OK;
     PL_TRY(pl_roster_load(&r, from.app->crypto, of->text, NULL));
     PL_TRY(pl_annex_offer(r, from.app->crypto, pl_wr_span(&annex)));
+    PL_TRY(pl_annex_inherit(r, from.app->crypto, of, PL_PART_POLICIES));
     PL_REQUIRE(pl_roster_takes_holds(r), ROSTER_ANNEX);
     out->roster = r;
     r = NULL;

@@ -2,6 +2,7 @@
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/vault_list/team.h"
 #include "policy/transfer.h"
+#include "policy/annex.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -55,9 +56,12 @@ static pl_err read_anchor(struct pl_anchor **out, const struct pl_hsm *hsm)
                                 : pl_hsm_folder_anchor(out, hsm->app, hsm->folder);
 }
 
+/* `a` is the newer one, which also differs if it has the approved policies that `b` lacked. */
 static bool same_view(const struct pl_view *a, const struct pl_view *b)
 {
     return serial_of(a->anchor) == serial_of(b->anchor) && a->places == b->places &&
+           pl_roster_lacks_policies(pl_anchor_roster(a->anchor)) >=
+               pl_roster_lacks_policies(pl_anchor_roster(b->anchor)) &&
            memcmp(a->anchor->profile_sha256, b->anchor->profile_sha256,
                   sizeof(a->anchor->profile_sha256)) == 0 &&
            memcmp(a->place, b->place, sizeof(a->place)) == 0;

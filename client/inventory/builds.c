@@ -146,9 +146,9 @@ static pl_err load_policy(struct pl_policy **out, const struct pl_health *h, str
 /* The newest template of this name, if its text is known. */
 static void load_newest(struct pl_policy **out, const struct pl_health *h, const char *name)
 {
-    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
-    for (size_t i = roster->policies.n; i-- > 0;) {
-        const struct pl_api_team_policy *approved = &roster->policies.v[i];
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    for (size_t i = roster->approved.n; i-- > 0;) {
+        const struct pl_api_team_policy *approved = &roster->approved.v[i];
         if (strcmp(approved->name, name) != 0)
             continue;
         (void)!load_policy(out, h, template_of(h, approved->sha256).policy, approved->sha256);
@@ -221,7 +221,7 @@ static struct finding compare(struct pl_health *h, const struct pl_policy *p, co
 
 static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_copy_health *c)
 {
-    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_replica copy = {.place = c->vault->place};
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = &copy,
@@ -242,9 +242,9 @@ static pl_err examine(struct finding *out, struct pl_health *h, const struct pl_
         return PL_OK;
     PL_TRY(pl_origins_read(&origin, h->hsm, &copy, 1));
     PL_REQUIRE(origin.described, RECOVER_FEW);
-    for (size_t i = 0; i < roster->policies.n; i++)
-        if (strcmp(roster->policies.v[i].name, origin.approved_policy) == 0) {
-            *out = compare(h, p, roster->policies.v[i].name);
+    for (size_t i = 0; i < roster->approved.n; i++)
+        if (strcmp(roster->approved.v[i].name, origin.approved_policy) == 0) {
+            *out = compare(h, p, roster->approved.v[i].name);
             break;
         }
     return PL_OK;
@@ -366,8 +366,8 @@ static void warn_of_keys(struct warner *w)
 static bool has_had_another(const struct pl_chain *chain, const struct pl_api_team_policy *approved)
 {
     for (size_t at = 0; at < chain->n; at++)
-        for (size_t i = 0; i < chain->roster[at]->m.policies.n; i++) {
-            const struct pl_api_team_policy *p = &chain->roster[at]->m.policies.v[i];
+        for (size_t i = 0; i < chain->roster[at]->approved.n; i++) {
+            const struct pl_api_team_policy *p = &chain->roster[at]->approved.v[i];
             if (strcmp(p->name, approved->name) == 0 &&
                 memcmp(p->sha256, approved->sha256, sizeof(p->sha256)) != 0)
                 return true;
@@ -379,15 +379,15 @@ static bool has_had_another(const struct pl_chain *chain, const struct pl_api_te
 static bool has_changed_a_build(const struct pl_health *h)
 {
     const struct pl_chain *chain = &h->hsm->anchor->list->chain;
-    const struct pl_api_roster *now = &pl_chain_head(chain)->m;
+    const struct pl_roster *now = pl_chain_head(chain);
     if (h->holds.roster && h->holds.roster->listed.n)
         return true;
     for (const struct pl_build_memo *m = h->memos; m; m = m->next)
         if (*m->retirement.build)
             return true;
-    for (size_t i = 0; i < now->policies.n; i++)
-        if (template_of(h, now->policies.v[i].sha256).policy.n &&
-            has_had_another(chain, &now->policies.v[i]))
+    for (size_t i = 0; i < now->approved.n; i++)
+        if (template_of(h, now->approved.v[i].sha256).policy.n &&
+            has_had_another(chain, &now->approved.v[i]))
             return true;
     return false;
 }
@@ -416,10 +416,10 @@ static void warn_of_template(struct warner *w, const struct pl_api_team_policy *
 
 void pl_builds_warn(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
-    const struct pl_api_roster *roster = &pl_anchor_roster(h->hsm->anchor)->m;
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
     struct warner w = {.report = h, .warn = warn, .arg = arg};
-    for (size_t i = 0; i < roster->policies.n; i++)
-        warn_of_template(&w, &roster->policies.v[i]);
+    for (size_t i = 0; i < roster->approved.n; i++)
+        warn_of_template(&w, &roster->approved.v[i]);
     if (has_changed_a_build(h))
         warn_of_keys(&w);
     tell_retirements(h, warn, arg);

@@ -1,12 +1,15 @@
 /* The warnings that a team has used four fifths of a limit. */
+#include "client/holds/holds.h"
+#include "client/hsm/silence.h"
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
 #include "policy/builds.h"
 #include "private/requests.h"
+#include "vault/register.h"
 
 #include <string.h>
 
-enum { NEARLY_FULL_PERCENT = 80, CREATORS_RECORDS = PL_LIMIT_RECORDS / 4 * 3 };
+enum { NEARLY_FULL_PERCENT = 80, CREATORS_RECORDS = PL_LIMIT_RECORDS / 4 * PL_CREATOR_QUARTERS };
 
 struct usage {
     size_t used, limit;
@@ -44,6 +47,57 @@ static void check_lists(struct pl_health *h, const struct pl_roster *r, pl_healt
     }
 }
 
+static bool has_older_vault(const struct pl_health *h)
+{
+    for (size_t i = 0; i < h->vaults; i++) {
+        const struct pl_health_vault *v = h->vault[i];
+        if (v->member && v->answered && !v->inspected && v->error == PL_OK &&
+            !pl_vault_has_feature(h->hsm, &v->place, PL_FEATURE_SUPPLEMENTS))
+            return true;
+    }
+    return false;
+}
+
+/* Leaves *out empty if the roster names no annex, or if no source has it. The inventory has then
+ * reported that it lacks the holds. */
+static void read_annex(struct pl_wr *out, struct pl_hsm *hsm, const struct pl_roster *r)
+{
+    if (!pl_roster_has_annex(r))
+        return;
+    pl_hsm_lock(hsm);
+    if (pl_hsm_unlock(hsm, pl_annex_obtain(out, pl_hsm_sources(hsm), r)) != PL_OK)
+        pl_failure_clear();
+}
+
+/* The limits on policies and logins are lower for a team that cannot have supplements. */
+static void check_annex(struct pl_health *h, const struct pl_roster *r, pl_health_warning *warn,
+                        void *arg)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    read_annex(&text, h->hsm, r);
+    const struct pl_span annex = pl_wr_span(&text);
+    struct usage policies = {r->approved.n - pl_roster_has_annex(r), PL_LIMIT_APPROVED_POLICIES,
+                             "approved policies",
+                             "remove unused ones with `pleiad team remove --policy`"};
+    struct usage logins = {pl_annex_logins_bytes(annex), PL_LIMIT_LOGINS_BYTES,
+                           "bytes of logins documents",
+                           "remove unused roles, or use patterns and jwks_url"};
+    if (!pl_roster_has_annex(r) || has_older_vault(h)) {
+        policies.limit = PL_ROSTER_LIST - 1;
+        logins.limit = PL_LIMIT_ANNEX_LOGINS_BYTES;
+        policies.remedy = logins.remedy = pl_roster_has_annex(r)
+                                              ? "it rises once all vaults are updated"
+                                              : "`pleiad team upgrade` raises it";
+    }
+    check(h, NULL, policies, warn, arg);
+    check(h, NULL, logins, warn, arg);
+    check(h, NULL,
+          (struct usage){pl_json_member(annex, PL_ANNEX_BUILDS).n, PL_LIMIT_BUILD_LISTS_BYTES,
+                         "bytes in its lists of builds",
+                         "retire old builds with `pleiad profile retire --app`"},
+          warn, arg);
+}
+
 void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
 {
     static const char remove[] = "remove unused ones with `pleiad team remove`";
@@ -57,13 +111,8 @@ void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
          "a restore needs room for its own, so remove unused ones with `pleiad team remove GROUP`; "
          "`pleiad team show --json` also lists the empty ones"},
         {r->m.passkeys.n, PL_ROSTER_LIST, "passkeys", remove},
-        {r->m.policies.n - pl_roster_has_annex(r), PL_ROSTER_LIST - 1, "approved policies", remove},
         {r->m.vault_profiles.n, PL_ROSTER_BUILDS, "accepted builds of the vault",
          "run the same build on all hosts"},
-        {pl_json_member(r->annex, "logins").n, PL_LIMIT_LOGINS_BYTES, "bytes of logins documents",
-         "remove unused roles, or use patterns and jwks_url"},
-        {pl_json_member(r->annex, PL_ANNEX_BUILDS).n, PL_LIMIT_BUILD_LISTS_BYTES,
-         "bytes in its lists of builds", "retire old builds with `pleiad profile retire --app`"},
         {count_requests(h), PL_WAITING_SLOTS, "waiting requests",
          "`pleiad approve` lists them, and withdraws those that are no longer wanted"},
         {h->records.plain, CREATORS_RECORDS, "records of keys",
@@ -71,6 +120,7 @@ void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg)
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         check(h, NULL, all[i], warn, arg);
+    check_annex(h, r, warn, arg);
     check_lists(h, r, warn, arg);
     if (h->records.secrets_percent >= NEARLY_FULL_PERCENT)
         warn(

@@ -129,12 +129,12 @@ static pl_err require_no_rival(struct pl_kv *kv, const char *mount, const char *
                                                .mount = mount};
     PL_TRY(pl_kv_entry_new(&r.reader, kv->hsm, NULL, ""));
     const struct pl_register *reg = &r.reader->reg;
-    const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
+    const struct pl_roster *roster = pl_anchor_roster(reg->anchor);
     PL_TRY(pl_register_list(reg, &r.listing));
     if (!pl_sets_covered(reg, r.listing.mark.sets, r.listing.vaults))
         return pl_register_few(reg, r.listing.error, "a listing needs a majority");
-    for (size_t i = 0; i < roster->policies.n; i++) {
-        const struct pl_api_team_policy *other = &roster->policies.v[i];
+    for (size_t i = 0; i < roster->approved.n; i++) {
+        const struct pl_api_team_policy *other = &roster->approved.v[i];
         if (strcmp(other->name, usual) == 0 || strcmp(other->name, PL_ANNEX_POLICY) == 0)
             continue;
         if (r.has_old_values)

@@ -13,10 +13,10 @@
 
 static const char *approved_as(const struct pl_hsm *hsm, const uint8_t digest[static 32])
 {
-    const struct pl_api_roster *m = &pl_anchor_roster(hsm->anchor)->m;
-    for (size_t i = 0; i < m->policies.n; i++)
-        if (memcmp(m->policies.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
-            return m->policies.v[i].name;
+    const struct pl_approved_policies all = pl_anchor_roster(hsm->anchor)->approved;
+    for (size_t i = 0; i < all.n; i++)
+        if (memcmp(all.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
+            return all.v[i].name;
     return NULL;
 }
 

@@ -102,22 +102,6 @@ pl_err pl_logins_secret_id(const char *name, int64_t expires_s, struct pl_hsm_re
 
 /* ---- Any method ------------------------------------------------------------------------------ */
 
-/* A role that has an id is found only by that. Sets t->role. */
-static struct pl_span find_role(struct login_token *t, struct pl_span mount, struct pl_span wanted)
-{
-    char id[LOGIN_TEXT_SIZE];
-    struct pl_span key, role;
-    struct pl_json j;
-    pl_json_init(&j, pl_json_member(mount, "roles"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(t->role, sizeof(t->role), "%.*s", (int)key.n, (const char *)key.p);
-        if (pl_json_raw(&j, &role) &&
-            pl_span_is(wanted, *pl_login_text(id, pl_json_member(role, "role_id")) ? id : t->role))
-            return role;
-    }
-    return (struct pl_span){0};
-}
-
 pl_err pl_logins_admit(struct pl_logins *l, const char *mount, const char *role,
                        const char *credential, struct pl_hsm_result **out)
 {
@@ -134,9 +118,11 @@ pl_err pl_logins_admit(struct pl_logins *l, const char *mount, const char *role,
         wanted = pl_span_str(pl_login_text(fallback, pl_json_member(m->text, "default_role")));
     if (!wanted.n)
         return LOGIN_REFUSED("the login names no role, and no default_role applies");
-    const struct pl_span found = find_role(&t, m->text, wanted);
-    if (!found.n) /* the text is not quoted, since it may be a misplaced secret */
+    const struct login_entry *entry = pl_login_find(&m->by_login, wanted);
+    if (!entry) /* the text is not quoted, since it may be a misplaced secret */
         return LOGIN_REFUSED("the mount has no such role");
+    const struct pl_span found = entry->value;
+    memcpy(t.role, entry->name, sizeof(t.role));
     memcpy(t.mount, m->name, sizeof(t.mount));
     PL_TRY(pl_json_member(found, "role_id").n
                ? admit_secret(&t, l, found, pl_trimmed(pl_span_str(credential)))

@@ -26,7 +26,7 @@ bool pl_login_optional_text(char out[static LOGIN_TEXT_SIZE], struct pl_span obj
 
 unsigned pl_login_version(struct pl_span document)
 {
-    const struct pl_span version = pl_json_member(document, "pleiad_logins");
+    const struct pl_span version = pl_json_member_wide(document, "pleiad_logins");
     return pl_span_is(version, "1") ? 1 : pl_span_is(version, "2") ? 2 : 0;
 }
 
@@ -52,8 +52,10 @@ int64_t pl_login_ttl_s(struct pl_span value)
 struct reader {
     struct pl_json j;
     struct pl_crypto *c;
-    struct pl_span document, mount, secret_ids;
-    const struct member *role; /* the members of this mount's roles */
+    struct pl_span mount, secret_ids;
+    struct login_index policies, role_ids; /* the latter of this mount */
+    bool fills_templates;                  /* this mount */
+    const struct member *role;             /* the members of this mount's roles */
     size_t mounts;
     unsigned version;
     bool denies;                /* the rule that is being read */
@@ -94,7 +96,8 @@ static void check_object(struct reader *r, const struct member *members)
     struct pl_span key;
     require(r, object.p[0] == '{', "expected an object");
     for (const struct member *m = members; m->name; m++)
-        require(r, m->optional || pl_json_member(object, m->name).n, "\"%s\" is missing", m->name);
+        require(r, m->optional || pl_json_member_wide(object, m->name).n, "\"%s\" is missing",
+                m->name);
     for (pl_json_object(&r->j); pl_json_key(&r->j, &key);) {
         const struct member *m = members;
         while (m->name && !pl_span_is(key, m->name))
@@ -140,17 +143,15 @@ static void check_text(struct reader *r)
     pl_json_skip(&r->j);
 }
 
-/* The next value is this member of one of the container's objects. */
-static void require_unique(struct reader *r, struct pl_span container, const char *member)
+/* The next value is this member of one of the role's secret ids. */
+static void require_unique(struct reader *r, const char *member)
 {
     const struct pl_span own = peek(r);
-    const bool named = container.p[0] == '{';
-    struct pl_span key, other;
+    struct pl_span other;
     struct pl_json j;
     size_t same = 0;
-    pl_json_init(&j, container);
-    (named ? pl_json_object : pl_json_array)(&j);
-    while ((named ? pl_json_key(&j, &key) : pl_json_item(&j)) && pl_json_raw(&j, &other))
+    pl_json_init_wide(&j, r->secret_ids);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &other);)
         same += pl_span_eq(pl_json_member(other, member), own);
     require(r, same == 1, "another entry has the same %s", member);
 }
@@ -226,11 +227,9 @@ static bool has_template(struct pl_span rules)
 static void check_policy_name(struct reader *r)
 {
     check_text(r);
-    const struct pl_span rules = pl_json_member(pl_json_member(r->document, "policies"), r->text);
-    require(r, rules.n, "the document has no such policy");
-    require(r,
-            r->version == 1 || !has_template(rules) ||
-                pl_span_is(pl_json_member(r->mount, "type"), "\"kubernetes\""),
+    const struct login_entry *policy = pl_login_find(&r->policies, pl_span_str(r->text));
+    require(r, policy, "the document has no such policy");
+    require(r, !policy || r->version == 1 || r->fills_templates || !has_template(policy->value),
             "this policy has a template, which only a role of the type kubernetes can fill");
 }
 
@@ -279,20 +278,22 @@ static void check_accounts(struct reader *r) { check_some(r, check_account); }
 
 static void check_role_id(struct reader *r)
 {
-    require_unique(r, pl_json_member(r->mount, "roles"), "role_id");
+    pl_login_text(r->text, peek(r));
+    require(r, !pl_login_is_repeated(&r->role_ids, pl_span_str(r->text)),
+            "another entry has the same role_id");
     check_text(r);
 }
 
 static void check_secret_name(struct reader *r)
 {
-    require_unique(r, r->secret_ids, "name");
+    require_unique(r, "name");
     check_text(r);
     require_name(r);
 }
 
 static void check_digest(struct reader *r)
 {
-    require_unique(r, r->secret_ids, "sha256");
+    require_unique(r, "sha256");
     check_text(r);
     require(r, strspn(r->text, "0123456789abcdef") == 64 && !r->text[64],
             "expected 64 lower-case hex digits, as `pleiad team secret-id` prints them");
@@ -327,7 +328,14 @@ static void check_role(struct reader *r)
     check_object(r, r->role);
 }
 
-static void check_roles(struct reader *r) { check_named(r, check_role); }
+static void check_roles(struct reader *r)
+{
+    pl_login_index_free(&r->role_ids);
+    const pl_err e = pl_login_index(&r->role_ids, peek(r), "role_id");
+    if (e != PL_OK)
+        pl_json_refuse(&r->j, e);
+    check_named(r, check_role);
+}
 
 /* ---- Mounts ---------------------------------------------------------------------------------- */
 
@@ -353,7 +361,7 @@ static void check_keys(struct reader *r)
 static void check_ca(struct reader *r)
 {
     const struct pl_span pem = peek(r);
-    require(r, pl_json_member(r->mount, "jwks_url").n, "ca goes with jwks_url");
+    require(r, pl_json_member_wide(r->mount, "jwks_url").n, "ca goes with jwks_url");
     require(r,
             pem.p[0] == '"' && pl_text_from(pem, "-----BEGIN CERTIFICATE-----").n &&
                 !pl_text_from(pem, "PRIVATE KEY").n,
@@ -364,7 +372,7 @@ static void check_ca(struct reader *r)
 static void check_default_role(struct reader *r)
 {
     check_text(r);
-    require(r, pl_json_member(pl_json_member(r->mount, "roles"), r->text).n,
+    require(r, pl_json_member_wide(pl_json_member_wide(r->mount, "roles"), r->text).n,
             "the mount has no such role");
 }
 
@@ -407,13 +415,15 @@ static void check_mount(struct reader *r)
     require(r, ++r->mounts <= LOGIN_MOUNTS_MAX, "a document has at most 32 mounts");
     require(r, strcmp(r->text, "cert") != 0 && strcmp(r->text, "token") != 0,
             "the names cert and token are reserved");
-    pl_login_text(r->text, pl_json_member(r->mount, "type"));
+    pl_login_text(r->text, pl_json_member_wide(r->mount, "type"));
+    r->fills_templates = strcmp(r->text, "kubernetes") == 0;
     for (size_t i = 0; i < sizeof(methods) / sizeof(*methods); i++) {
         if (strcmp(methods[i].type, r->text) != 0)
             continue;
         require(r,
                 methods[i].mount != issuer_mount ||
-                    !pl_json_member(r->mount, "keys").n != !pl_json_member(r->mount, "jwks_url").n,
+                    !pl_json_member_wide(r->mount, "keys").n !=
+                        !pl_json_member_wide(r->mount, "jwks_url").n,
                 "give either keys or jwks_url");
         r->role = methods[i].role;
         check_object(r, methods[i].mount);
@@ -430,6 +440,12 @@ static void check_version(struct reader *r)
     pl_json_skip(&r->j);
 }
 
+static void reader_free(struct reader *r)
+{
+    pl_login_index_free(&r->policies);
+    pl_login_index_free(&r->role_ids);
+}
+
 pl_err pl_logins_validate(struct pl_crypto *c, struct pl_span document)
 {
     static const struct member members[] = {{"pleiad_logins", check_version, false},
@@ -437,9 +453,10 @@ pl_err pl_logins_validate(struct pl_crypto *c, struct pl_span document)
                                             {"policies", check_policies, false},
                                             {"mounts", check_mounts, false},
                                             {0}};
-    struct reader r = {.c = c, .document = document, .version = pl_login_version(document)};
+    struct reader r PL_CLEANUP(reader_free) = {.c = c, .version = pl_login_version(document)};
     char pointer[PL_JSON_POINTER_MAX];
-    pl_json_init(&r.j, document);
+    PL_TRY(pl_login_index(&r.policies, pl_json_member_wide(document, "policies"), NULL));
+    pl_json_init_wide(&r.j, document);
     check_object(&r, members);
     const pl_err e = pl_json_end(&r.j);
     pl_json_pointer(&r.j, pointer, sizeof(pointer));

@@ -196,7 +196,7 @@ pl_err pl_login_keys_read(struct login_keys *out, struct pl_crypto *c, const str
     struct pl_json j;
     size_t skipped = 0;
     PL_REQUIRE(set.n, TRUNCATED);
-    pl_login_text(issuer, pl_json_member(m->text, "issuer"));
+    pl_login_text(issuer, pl_json_member_wide(m->text, "issuer"));
     pl_json_init(&j, set);
     pl_json_skip(&j);
     PL_TRY(pl_json_end(&j));

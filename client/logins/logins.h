@@ -40,14 +40,27 @@ struct login_jwt {
     uint8_t signature[PL_RSA_BYTES_MAX], room[PL_TOKEN_TEXT];
 };
 
+/* The members of an object, sorted by a key. Zeroed: empty. */
+struct login_index {
+    struct login_entry {
+        char *key;
+        char name[LOGIN_NAME_SIZE];
+        struct pl_span value;
+    } *entry;
+    size_t n;
+};
+
 struct login_mount {
     char name[LOGIN_NAME_SIZE];
-    struct pl_span text;
-    struct login_keys keys;   /* under the lock of pl_logins; none until they are fetched */
-    int64_t fetched_ms;       /* likewise */
-    pthread_mutex_t fetching; /* is taken before that lock */
-    int64_t fetch_after_ms;   /* under `fetching` */
-    uint8_t set_sha256[32];   /* likewise, of the text that was fetched last */
+    struct pl_span text;      /* which has no roles, so that reading it takes no longer with many */
+    struct pl_wr settings;    /* holds `text` */
+    struct login_index roles; /* by name */
+    struct login_index by_login; /* the same by their role_id, or by name if they have none */
+    struct login_keys keys;      /* under the lock of pl_logins; none until they are fetched */
+    int64_t fetched_ms;          /* likewise */
+    pthread_mutex_t fetching;    /* is taken before that lock */
+    int64_t fetch_after_ms;      /* under `fetching` */
+    uint8_t set_sha256[32];      /* likewise, of the text that was fetched last */
 };
 
 struct pl_logins {
@@ -92,6 +105,20 @@ bool pl_login_optional_text(char out[static LOGIN_TEXT_SIZE], struct pl_span obj
 unsigned pl_login_version(struct pl_span document);
 /* A role's `ttl`; 0 if it is invalid. */
 int64_t pl_login_ttl_s(struct pl_span value);
+
+/* ---- index.c --------------------------------------------------------------------------------- */
+
+/* Indexes an object, which may be empty or invalid. The key of each value is its member `by`, or
+ * its name if `by` is NULL or that is no string. *out borrows from the object. Free it in any case.
+ */
+PL_CHECKED pl_err pl_login_index(struct login_index *out, struct pl_span object, const char *by);
+void pl_login_index_free(struct login_index *index);
+const struct login_entry *pl_login_find(const struct login_index *index, struct pl_span key);
+bool pl_login_is_repeated(const struct login_index *index, struct pl_span key);
+/* Appends the object with this member, or without it if the value is empty. An object without
+ * members is written as nothing. */
+PL_CHECKED pl_err pl_login_with_member(struct pl_wr *out, struct pl_span object, const char *name,
+                                       struct pl_span value);
 
 /* ---- patterns.c ------------------------------------------------------------------------------ */
 

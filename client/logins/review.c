@@ -12,13 +12,13 @@ static pl_err review_keys(struct pl_span mounts, struct login_listener listener)
     struct pl_json j;
     PL_REQUIRE(mounts.n, JSON_VALUE);
     PL_TRY(pl_crypto_new(&c));
-    pl_json_init(&j, mounts);
+    pl_json_init_wide(&j, mounts);
     for (pl_json_object(&j); pl_json_key(&j, &name);) {
         struct login_keys keys PL_CLEANUP(pl_login_keys_free) = {0};
         struct login_mount m = {0};
         snprintf(m.name, sizeof(m.name), "%.*s", (int)name.n, (const char *)name.p);
         pl_json_raw(&j, &m.text);
-        const struct pl_span set = pl_json_member(m.text, "keys");
+        const struct pl_span set = pl_json_member_wide(m.text, "keys");
         PL_TRY(set.n ? pl_login_keys_read(&keys, c, &m, set, listener) : PL_OK);
     }
     return pl_json_end(&j);
@@ -31,6 +31,6 @@ pl_err pl_logins_review(struct pl_bytes document, pl_logins_warning *warn, void 
     pl_input_marks_unescape(&meant, pl_span_of(document));
     PL_TRY(pl_wr_end(&meant));
     PL_TRY(pl_logins_warn_unescaped(pl_wr_span(&meant), warn, arg));
-    return review_keys(pl_json_member(pl_wr_span(&meant), "mounts"),
+    return review_keys(pl_json_member_wide(pl_wr_span(&meant), "mounts"),
                        (struct login_listener){warn, arg});
 }

@@ -32,7 +32,8 @@ struct login_mount *pl_login_mount(struct pl_logins *l, const char *name)
 static struct pl_span role_of(struct pl_logins *l, const struct login_token *t)
 {
     const struct login_mount *m = pl_login_mount(l, t->mount);
-    return m ? pl_json_member(pl_json_member(m->text, "roles"), t->role) : (struct pl_span){0};
+    const struct login_entry *role = m ? pl_login_find(&m->roles, pl_span_str(t->role)) : NULL;
+    return role ? role->value : (struct pl_span){0};
 }
 
 struct pl_span pl_login_secret_entry(struct pl_span role, const char *member, const char *text)

@@ -47,10 +47,10 @@ bool pl_chain_has_approved(const struct pl_chain *rosters, const uint8_t policy[
                            const char *name)
 {
     for (size_t at = 0; at < rosters->n; at++) {
-        const struct pl_api_roster *m = &rosters->roster[at]->m;
-        for (size_t i = 0; i < m->policies.n; i++)
-            if (memcmp(m->policies.v[i].sha256, policy, PL_SHA256_BYTES) == 0 &&
-                (!name || strcmp(m->policies.v[i].name, name) == 0))
+        const struct pl_approved_policies all = rosters->roster[at]->approved;
+        for (size_t i = 0; i < all.n; i++)
+            if (memcmp(all.v[i].sha256, policy, PL_SHA256_BYTES) == 0 &&
+                (!name || strcmp(all.v[i].name, name) == 0))
                 return true;
     }
     return false;
@@ -160,8 +160,8 @@ pl_err pl_acting_find_existing(struct pl_hsm *hsm)
     PL_TRY(pl_policy_common(c, digest, pl_wr_span(&as->policy)));
     const struct pl_chain *chain = &anchor->list->chain;
     for (size_t at = 0; at < chain->n; at++)
-        for (size_t i = 0; i < chain->roster[at]->m.policies.n; i++) {
-            const struct pl_api_team_policy *p = &chain->roster[at]->m.policies.v[i];
+        for (size_t i = 0; i < chain->roster[at]->approved.n; i++) {
+            const struct pl_api_team_policy *p = &chain->roster[at]->approved.v[i];
             if (memcmp(p->sha256, digest, sizeof(digest)) != 0 ||
                 strcmp(p->name, as->application) == 0 || !is_new_name(chain, at, p) ||
                 !pl_app_name_join(name, pl_span_str(p->name), pl_app_name_split(NULL, as->name)))

@@ -16,9 +16,9 @@ enum { NAMES = sizeof(names) / sizeof(*names), TEXT_BYTES = 2 * PL_POLICY_BYTES 
 /* NULL if the roster approves no such policy. */
 static const uint8_t *digest_in(const struct pl_roster *r, const char *name)
 {
-    for (size_t i = 0; r && i < r->m.policies.n; i++)
-        if (strcmp(r->m.policies.v[i].name, name) == 0)
-            return r->m.policies.v[i].sha256;
+    for (size_t i = 0; r && i < r->approved.n; i++)
+        if (strcmp(r->approved.v[i].name, name) == 0)
+            return r->approved.v[i].sha256;
     return NULL;
 }
 

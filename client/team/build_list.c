@@ -150,10 +150,10 @@ pl_err pl_builds_read(struct pl_builds **out, struct pl_hsm *hsm, const char *ap
 
 bool pl_builds_has_older_template(const struct pl_builds *builds, const char *application)
 {
-    const struct pl_api_roster *roster = &builds->holds.roster->m;
+    const struct pl_roster *roster = builds->holds.roster;
     size_t n = 0;
-    for (size_t i = 0; i < roster->policies.n; i++)
-        n += strcmp(roster->policies.v[i].name, application) == 0;
+    for (size_t i = 0; i < roster->approved.n; i++)
+        n += strcmp(roster->approved.v[i].name, application) == 0;
     return n > 1;
 }
 

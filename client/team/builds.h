@@ -31,8 +31,8 @@ struct pl_template_texts {
     struct pl_team *team;
     const struct pl_roster *next;
     bool read;
-    uint64_t dropped;                          /* those that the draft has withdrawn since */
-    struct pl_policy *policy[PL_APPROVED_MAX]; /* for each of next's policies; NULL: not known */
+    bool dropped[PL_ROSTER_POLICIES];             /* those that the draft has withdrawn since */
+    struct pl_policy *policy[PL_ROSTER_POLICIES]; /* for each of next's policies; NULL: not known */
 };
 void pl_template_texts_free(struct pl_template_texts *texts);
 /* Whether a template may spell this build out. One whose text is not known may. */

@@ -6,8 +6,24 @@
 
 #include <stdio.h>
 
-pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
-                              const char *annex, bool must_answer)
+/* `novelty` is what the vaults must be able to serve. They need `feature`, unless that is
+ * PL_FEATURE_COUNT. */
+struct requirement {
+    const char *annex, *novelty;
+    enum pl_feature feature;
+    bool must_answer;
+};
+
+static bool is_older(const struct pl_hsm_result *answer, enum pl_feature feature)
+{
+    if (answer->error == PL_OK)
+        return feature != PL_FEATURE_COUNT && !pl_features_have(answer->features, feature);
+    return pl_older_lacks(answer->error, PL_NEW_ROUTE) ||
+           pl_err_code(answer->error) == PL_E_ROSTER_NONE;
+}
+
+static pl_err require(const struct pl_team *team, const struct pl_api_roster *m,
+                      struct requirement q)
 {
     struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
     const struct pl_document_sources from = {.app = team->app, .vaults = m};
@@ -16,22 +32,40 @@ pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_ro
     if (m->vaults.n == 0)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
                               "the team has no vaults yet, and is upgraded with its first ones");
-    PL_TRY(pl_annex_digest(team->app->crypto, digest, pl_span_str(annex)));
+    PL_TRY(pl_annex_digest(team->app->crypto, digest, pl_span_str(q.annex)));
     PL_TRY(pl_roster_round_new(&r, from, pl_annex_route(route, digest)));
     PL_TRY(pl_roster_round_run(r, from));
     for (size_t i = 0; i < m->vaults.n; i++) {
-        const pl_err e = r->round.answer[i]->error;
-        const bool is_older = pl_older_lacks(e, PL_NEW_ROUTE) || pl_err_code(e) == PL_E_ROSTER_NONE;
-        if (e == PL_OK || (!must_answer && !is_older))
-            continue;
-        return pl_hsm_explain(
-            PL_FAIL(TEAM_CHANGE), "the vault at %s %s", m->vaults.v[i].endpoint,
-            is_older
-                ? "runs a release that cannot serve an upgraded team; update it first"
-                : "does not serve, so its release is unknown; try again when it serves, and run "
-                  "`pleiad status` for the cause if that lasts");
+        const char *endpoint = m->vaults.v[i].endpoint;
+        if (is_older(r->round.answer[i], q.feature))
+            return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                                  "the vault at %s runs a release that cannot serve %s; update it "
+                                  "first",
+                                  endpoint, q.novelty);
+        if (q.must_answer && r->round.answer[i]->error != PL_OK)
+            return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                                  "the vault at %s does not serve, so its release is unknown; try "
+                                  "again when it serves, and run `pleiad status` for the cause if "
+                                  "that lasts",
+                                  endpoint);
     }
     return PL_OK;
+}
+
+pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
+                              const char *annex, bool must_answer)
+{
+    return require(team, m,
+                   (struct requirement){annex, "an upgraded team", PL_FEATURE_COUNT, must_answer});
+}
+
+pl_err pl_team_supports_supplements(const struct pl_team *team, const struct pl_api_roster *m,
+                                    bool must_answer)
+{
+    return require(team, m,
+                   (struct requirement){PL_ANNEX_EMPTY,
+                                        "a team with more than 63 policies or 48 KiB of logins",
+                                        PL_FEATURE_SUPPLEMENTS, must_answer});
 }
 
 struct pl_document_sources pl_team_sources(const struct pl_team *team)
@@ -59,30 +93,26 @@ pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
     return pl_wr_end(out);
 }
 
-/* The file is only a cache, so a folder that cannot be written is no error. */
-static pl_err keep_annex(const struct pl_team *team, struct pl_roster *r, bool is_required)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
-    if (!pl_roster_has_annex(r) || pl_annex_is_known(r->annex))
-        return PL_OK;
-    const pl_err e = r->annex.n ? PL_OK : pl_annex_obtain(&text, pl_team_sources(team), r);
-    PL_TRY(is_required ? e : PL_OK);
-    if (e != PL_OK)
-        pl_failure_clear();
-    PL_TRY(pl_annex_offer(r, team->app->crypto, pl_wr_span(&text)));
-    pl_annex_file_name(name, r->annex_sha256);
-    PL_TRY(pl_hsm_join(path, team->folder, name));
-    if (r->annex.n && !pl_file_there(path))
-        (void)!pl_file_write(path, r->annex, 0644, PL_FILE_REPLACE);
-    return PL_OK;
-}
-
 pl_err pl_team_keep_annexes(const struct pl_team *team)
 {
     const struct pl_chain *chain = &team->anchor->list->chain;
-    for (size_t i = 0; i < chain->n; i++)
-        PL_TRY(keep_annex(team, chain->roster[i], false));
+    for (size_t i = 0; i < chain->n; i++) {
+        const pl_err e = pl_annex_complete(chain->roster[i], pl_team_sources(team), PL_PART_LOGINS);
+        PL_TRY(pl_err_code(e) == PL_E_NO_MEMORY ? e : PL_OK);
+        if (e != PL_OK)
+            pl_failure_clear();
+    }
+    pl_annexes_keep(chain, team->app->crypto, team->folder);
+    return PL_OK;
+}
+
+static pl_err complete_newest(const struct pl_team *team)
+{
+    const struct pl_chain *chain = &team->anchor->list->chain;
+    if (pl_annex_is_complete(pl_chain_head(chain)))
+        return PL_OK;
+    PL_TRY(pl_annex_complete(pl_chain_head(chain), pl_team_sources(team), PL_PART_LOGINS));
+    pl_annexes_keep(chain, team->app->crypto, team->folder);
     return PL_OK;
 }
 
@@ -90,12 +120,12 @@ pl_err pl_team_require_annex(const struct pl_team *team)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     const struct pl_anchor *anchor = team->anchor;
-    struct pl_roster *now = pl_chain_head(&anchor->list->chain);
+    const struct pl_roster *now = pl_anchor_roster(anchor);
     pl_err e;
     pl_attempts_begin(&attempts, 0);
     do {
         PL_REQUIRE(pl_anchor_roster(anchor)->m.serial == now->m.serial, ROSTER_STALE);
-        e = now->annex.n ? PL_OK : keep_annex(team, now, true);
+        e = complete_newest(team);
     } while (pl_app_try_again(&attempts, team->app, &anchor, &e));
     return pl_hsm_explain(e, "the annex that the roster names is missing; copy the files "
                              "annex.*.json into this folder from the newest backup or another "

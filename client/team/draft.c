@@ -2,7 +2,7 @@
 #include "client/approvals/roster_request.h"
 #include "client/records/followers.h"
 #include "client/team/builds.h"
-#include "client/team/documents.h"
+#include "client/team/draft.h"
 #include "client/custodians/custodian.h"
 #include "pleiad/backup.h"
 #include "policy/config.h"
@@ -10,31 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    MEMBERS_MAX = PL_ROSTER_MEMBERS,
-    LIST_MAX = PL_ROSTER_LIST,
-    DOCUMENTS_MAX = LIST_MAX + PL_CUSTODIANS_MAX
-};
-
-struct pl_roster_draft {
-    struct pl_api_roster m; /* it borrows from the present roster, and from `kept` */
-    struct pl_api_team_member member[MEMBERS_MAX];
-    struct pl_api_team_passkey passkey[LIST_MAX];
-    struct pl_api_team_group group[LIST_MAX];
-    struct pl_span in_group[LIST_MAX][MEMBERS_MAX];
-    struct pl_api_team_policy policy[LIST_MAX];
-    struct pl_api_team_vault vault[PL_VAULTS_MAX];
-    struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
-    struct pl_span lost[PL_VAULTS_MAX];
-    struct pl_api_team_restore restore[PL_VAULTS_MAX];
-    /* Then come the lists of holds, the retirements that end, and both annexes. */
-    struct pl_span document[DOCUMENTS_MAX + PL_VAULTS_MAX + PL_ENDED_RETIREMENTS + 2];
-    struct pl_span config[2];
-    size_t documents, configs;
-    struct pl_span annex; /* empty: it stays as it is */
-    bool new_basis, needs_annex;
-    struct pl_wr kept; /* pointers to free */
-};
+enum { MEMBERS_MAX = PL_ROSTER_MEMBERS, LIST_MAX = PL_ROSTER_LIST };
 
 void pl_roster_draft_free(struct pl_roster_draft **d)
 {
@@ -60,8 +36,7 @@ static void *own(struct pl_roster_draft *d, void *p)
     return d->kept.bad ? NULL : p;
 }
 
-/* A copy with a NUL that is not counted. */
-static struct pl_span keep(struct pl_roster_draft *d, struct pl_span s)
+struct pl_span pl_draft_keep(struct pl_roster_draft *d, struct pl_span s)
 {
     const char *copy = own(d, pl_text_copy(s));
     return copy ? pl_span(copy, s.n) : pl_span_str("");
@@ -69,14 +44,14 @@ static struct pl_span keep(struct pl_roster_draft *d, struct pl_span s)
 
 static const char *keep_text(struct pl_roster_draft *d, const char *text)
 {
-    return (const char *)keep(d, pl_span_str(text)).p;
+    return (const char *)pl_draft_keep(d, pl_span_str(text)).p;
 }
 
 static pl_err parse_kept(struct pl_roster_draft *d, enum pl_api_msg kind, void *out,
                          struct pl_span text)
 {
     struct pl_parsed parsed = {0};
-    const pl_err e = pl_parse(&parsed, kind, out, keep(d, text));
+    const pl_err e = pl_parse(&parsed, kind, out, pl_draft_keep(d, text));
     PL_REQUIRE(own(d, parsed.scratch), NO_MEMORY);
     return e;
 }
@@ -90,7 +65,7 @@ static pl_err parse_kept(struct pl_roster_draft *d, enum pl_api_msg kind, void *
 #define REMOVE_AT(array, n, i)                                                                     \
     memmove(&(array)[i], &(array)[(i) + 1], (--(n) - (i)) * sizeof(*(array)))
 
-static pl_err begin(struct pl_team *team)
+pl_err pl_draft_begin(struct pl_team *team)
 {
     if (team->draft)
         return PL_OK;
@@ -98,7 +73,12 @@ static pl_err begin(struct pl_team *team)
     struct pl_roster_draft *d = team->draft = calloc(1, sizeof(*d));
     PL_REQUIRE(d, NO_MEMORY);
     d->kept = pl_wr_heap(1 << 20);
-    d->m = pl_anchor_roster(team->anchor)->m;
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    d->m = now->m;
+    d->m.policies.v = now->approved.v;
+    d->m.policies.n = now->approved.n;
+    for (enum pl_annex_part part = PL_PART_POLICIES; part < PL_ANNEX_PARTS; part++)
+        d->supplement[part] = pl_annex_part_text(now, part);
     COPY_LIST(d->member, d->m.members);
     COPY_LIST(d->passkey, d->m.passkeys);
     COPY_LIST(d->group, d->m.groups);
@@ -121,12 +101,13 @@ static pl_err check_name(const char *name)
                : refuse("a name has 1 to 31 of a-z A-Z 0-9 - _ . and no other character", name);
 }
 
-/* For the signers. */
-static pl_err add_document(struct pl_roster_draft *d, struct pl_span text)
+pl_err pl_draft_add_document(struct pl_roster_draft *d, struct pl_span text)
 {
-    if (d->documents == DOCUMENTS_MAX)
-        return refuse("a team has at most 64 policies and 16 custodians", "");
-    d->document[d->documents++] = keep(d, text);
+    if (d->documents == PL_DRAFT_DOCUMENTS)
+        return refuse("one request has at most 80 new policies and certificates; make the change "
+                      "in several steps",
+                      "");
+    d->document[d->documents++] = pl_draft_keep(d, text);
     return PL_OK;
 }
 
@@ -198,7 +179,7 @@ static pl_err set_member(struct pl_roster_draft *d, const struct pl_team_change 
     if (!m->role)
         return refuse("a role is admin, creator, maintainer or user", c->role);
     m->has_key |= c->key.n > 0;
-    m->key = c->key.n ? keep(d, pl_span_of(c->key)) : m->key;
+    m->key = c->key.n ? pl_draft_keep(d, pl_span_of(c->key)) : m->key;
     if (c->drop_passkeys)
         drop_passkeys(d, c->member);
     return c->passkey.n ? add_passkey(d, c->member, pl_without_bom(pl_span_of(c->passkey))) : PL_OK;
@@ -238,7 +219,7 @@ static pl_err join_group(struct pl_roster_draft *d, const char *group, const cha
         d->group[d->m.groups.n++] =
             (struct pl_api_team_group){{d->in_group[g], 0}, keep_text(d, group)};
     if (member && find_in_group(d, g, member) == d->group[g].members.n)
-        d->in_group[g][d->group[g].members.n++] = keep(d, pl_span_str(member));
+        d->in_group[g][d->group[g].members.n++] = pl_draft_keep(d, pl_span_str(member));
     return PL_OK;
 }
 
@@ -349,7 +330,7 @@ static pl_err add_certificate(struct pl_roster_draft *d, struct pl_bytes certifi
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     const struct pl_api_custodian_certificate m = {pl_span_of(certificate)};
     return pl_api_write_custodian_certificate(&text, &m) == PL_OK
-               ? add_document(d, pl_wr_span(&text))
+               ? pl_draft_add_document(d, pl_wr_span(&text))
                : PL_OK;
 }
 
@@ -370,7 +351,7 @@ pl_err pl_team_draft_custodian(struct pl_team *team, struct pl_span entry,
                                struct pl_bytes certificate)
 {
     struct pl_api_team_custodian next;
-    PL_TRY(begin(team));
+    PL_TRY(pl_draft_begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(parse_kept(d, PL_API_team_custodian, &next, entry));
     const struct pl_api_team_custodian *old = pl_roster_custodian(&d->m, next.fingerprint);
@@ -402,73 +383,11 @@ static pl_err change_custodians(struct pl_team *team, const struct pl_team_chang
     return c->renew_custodian ? renew_custodian(team, c) : PL_OK;
 }
 
-/* ---- Policies, vaults and the configuration -------------------------------------------------- */
-
-const struct pl_api_roster *pl_team_draft_roster(const struct pl_team *team)
-{
-    return team->draft ? &team->draft->m : &pl_anchor_roster(team->anchor)->m;
-}
-
-pl_err pl_team_draft_policy(struct pl_team *team, size_t at, const struct pl_api_team_policy *entry,
-                            struct pl_span text)
-{
-    PL_TRY(begin(team));
-    struct pl_roster_draft *d = team->draft;
-    if (d->m.policies.n == LIST_MAX)
-        return refuse("a team approves at most 63 policies; withdraw one with `pleiad team remove`",
-                      "");
-    PL_TRY(add_document(d, text));
-    memmove(&d->policy[at + 1], &d->policy[at], (d->m.policies.n++ - at) * sizeof(*entry));
-    d->policy[at] = *entry;
-    d->policy[at].name = keep_text(d, entry->name);
-    return pl_wr_end(&d->kept);
-}
-
-pl_err pl_team_draft_withdrawal(struct pl_team *team, size_t at)
-{
-    PL_TRY(begin(team));
-    REMOVE_AT(team->draft->policy, team->draft->m.policies.n, at);
-    return PL_OK;
-}
-
-static size_t find_policy(const struct pl_roster_draft *d, const char *name)
-{
-    size_t i = 0;
-    while (i < d->m.policies.n && strcmp(d->policy[i].name, name) != 0)
-        i++;
-    return i;
-}
-
-static pl_err set_annex(struct pl_team *team, struct pl_span canonical)
-{
-    struct pl_roster_draft *d = team->draft;
-    const size_t i = find_policy(d, PL_ANNEX_POLICY);
-    if (i == LIST_MAX)
-        return refuse("the annex counts as one of a team's 64 policies; first withdraw one", "");
-    PL_TRY(pl_annex_digest(team->app->crypto, d->policy[i].sha256, canonical));
-    d->policy[i].name = PL_ANNEX_POLICY;
-    d->m.policies.n += i == d->m.policies.n;
-    d->annex = keep(d, canonical);
-    d->new_basis |= !team->info.upgraded;
-    return PL_OK;
-}
-
-struct pl_span pl_team_draft_annex(const struct pl_team *team)
-{
-    const struct pl_roster_draft *d = team->draft;
-    return d && d->annex.n ? d->annex : pl_anchor_roster(team->anchor)->annex;
-}
+/* ---- Vaults and the configuration ------------------------------------------------------------ */
 
 struct pl_spans pl_team_draft_documents(const struct pl_team *team)
 {
     return (struct pl_spans){team->draft->document, team->draft->documents};
-}
-
-pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical)
-{
-    PL_TRY(begin(team));
-    PL_TRY(set_annex(team, canonical));
-    return pl_wr_end(&team->draft->kept);
 }
 
 /* Unless it is `required`, a team whose vaults cannot take this annex goes on without it. */
@@ -478,26 +397,11 @@ static pl_err upgrade(struct pl_team *team, const char *annex, bool required)
         return PL_OK;
     pl_err e = pl_team_supports_annex(team, &team->draft->m, annex, true);
     if (e == PL_OK)
-        e = set_annex(team, pl_span_str(annex));
+        e = pl_team_draft_set_annex(team, pl_span_str(annex));
     if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
         return e;
     pl_hsm_enter();
     return PL_OK;
-}
-
-static pl_err check_newcomers(const struct pl_team *team)
-{
-    const struct pl_roster_draft *d = team->draft;
-    struct pl_api_team_vault vault[PL_VAULTS_MAX];
-    struct pl_api_roster added = {.vaults.v = vault};
-    for (size_t i = 0; i < d->m.vaults.n; i++)
-        if (!pl_roster_vault(pl_anchor_roster(team->anchor), d->vault[i].vault_id))
-            vault[added.vaults.n++] = d->vault[i];
-    const bool holds = pl_roster_takes_holds(pl_anchor_roster(team->anchor));
-    return team->info.upgraded && added.vaults.n
-               ? pl_team_supports_annex(team, &added, holds ? PL_ANNEX_FIRST : PL_ANNEX_EMPTY,
-                                        false)
-               : PL_OK;
 }
 
 static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spec *spec)
@@ -518,7 +422,7 @@ static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spe
     d->m.successors.v = list.successors.v;
     d->m.successors.n = list.successors.n;
     d->m.vault_profiles = list.vault_profiles;
-    return check_newcomers(team);
+    return pl_draft_check_newcomers(team);
 }
 
 static bool keeps_vault(const struct pl_roster_draft *d, const uint8_t *id)
@@ -529,8 +433,17 @@ static bool keeps_vault(const struct pl_roster_draft *d, const uint8_t *id)
     return false;
 }
 
+/* The group of an earlier restore has served its purpose once there is another. */
+static pl_err remove_restore_groups(struct pl_roster_draft *d)
+{
+    for (size_t g = d->m.groups.n; g-- > 0;)
+        if (pl_is_restore_group(d->group[g].name))
+            PL_TRY(remove_group(d, d->group[g].name, NULL));
+    return PL_OK;
+}
+
 /* The loss of a majority loses records. A team that has no room for the group must still be able to
- * replace its vaults. */
+ * replace its vaults, so the signers then get a warning instead (roster_difference.c). */
 static pl_err await_restore(struct pl_team *team)
 {
     const struct pl_api_roster *now = &pl_anchor_roster(team->anchor)->m;
@@ -541,9 +454,10 @@ static pl_err await_restore(struct pl_team *team)
     /* The lost vaults may have logged a roster that nobody here knows. Without a new basis, its
      * holders would silently follow this history once it has passed their serial. */
     d->new_basis |= 2 * lost > now->vaults.n;
-    if (!now->custodians.n || 2 * lost <= now->vaults.n || d->m.groups.n == LIST_MAX)
+    if (!now->custodians.n || 2 * lost <= now->vaults.n)
         return PL_OK;
-    return join_group(d, PL_GROUP_AWAITING, NULL);
+    PL_TRY(find_group(d, PL_GROUP_AWAITING) == LIST_MAX ? remove_restore_groups(d) : PL_OK);
+    return d->m.groups.n < LIST_MAX ? join_group(d, PL_GROUP_AWAITING, NULL) : PL_OK;
 }
 
 /* A loss is stated until the vaults next change with their quorum, since the team's records may
@@ -570,7 +484,8 @@ static pl_err change_config(struct pl_team *team, const struct pl_team_change *c
     struct pl_roster_draft *d = team->draft;
     const struct pl_bytes given[] = {c->config, c->replaced_config};
     for (d->configs = 0; d->configs < 2 && given[d->configs].n; d->configs++)
-        d->config[d->configs] = keep(d, pl_json_member(pl_span_of(given[d->configs]), "config"));
+        d->config[d->configs] =
+            pl_draft_keep(d, pl_json_member(pl_span_of(given[d->configs]), "config"));
     d->m.has_config = true;
     return pl_config_root(team->app->crypto, d->m.config, d->config[0]);
 }
@@ -609,14 +524,12 @@ static pl_err add_report(struct pl_team *team, struct pl_span report)
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_roster_draft *d = team->draft;
     char group[PL_POLICY_NAME + 1];
-    for (size_t g = d->m.groups.n; g-- > 0;)
-        if (pl_is_restore_group(d->group[g].name))
-            PL_TRY(remove_group(d, d->group[g].name, NULL));
+    PL_TRY(remove_restore_groups(d));
     PL_TRY(pl_restore_group_name(group, team->app->crypto, report));
     for (size_t i = 0; find_group(d, group) < LIST_MAX && i < now->m.members.n; i++)
         if (pl_member_must_follow(now, i) && find_member(d, now->member[i].name) < d->m.members.n)
             PL_TRY(join_group(d, group, now->member[i].name));
-    return add_document(d, report);
+    return pl_draft_add_document(d, report);
 }
 
 static pl_err change_restore(struct pl_team *team, const struct pl_team_change *c)
@@ -664,7 +577,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     struct pl_team_change c;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), given));
-    PL_TRY(begin(team));
+    PL_TRY(pl_draft_begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(change_numbers(&d->m, &c));
     PL_TRY(names_maintainer(&c) ? check_maintainer(team) : PL_OK);
@@ -685,15 +598,17 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
 
 /* ---- The request ----------------------------------------------------------------------------- */
 
-static pl_err load_draft(struct pl_roster **out, const struct pl_team *team,
-                         const struct pl_api_roster *m)
+/* `m` is the draft's, or a copy with another serial. */
+static pl_err load_draft(struct pl_roster **out, struct pl_team *team, struct pl_api_roster m)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     struct pl_refusal why;
     pl_roster_put(*out);
     *out = NULL;
-    if (pl_api_write_roster(&text, m) != PL_OK ||
+    PL_TRY(pl_draft_supplement_policies(team));
+    m.policies.n = m.policies.n < LIST_MAX ? m.policies.n : LIST_MAX;
+    if (pl_api_write_roster(&text, &m) != PL_OK ||
         pl_api_write_signed_roster(
             &whole, &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}) != PL_OK)
         PL_TRY(refuse("the roster would exceed 70 KiB, or a key is malformed", ""));
@@ -701,17 +616,19 @@ static pl_err load_draft(struct pl_roster **out, const struct pl_team *team,
     PL_TRY(pl_hsm_explain(pl_err_code(e) == PL_E_ROSTER_FORM ? PL_FAIL(TEAM_CHANGE) : e, "%s",
                           why.text));
     PL_ASSERT(*out);
-    return PL_OK;
+    if (!pl_roster_lacks_policies(*out))
+        return PL_OK;
+    PL_TRY(pl_annex_offer(*out, team->app->crypto, pl_team_draft_annex(team)));
+    return pl_annex_offer(*out, team->app->crypto, team->draft->supplement[PL_PART_POLICIES]);
 }
 
-pl_err pl_roster_draft_load(struct pl_roster **r, const struct pl_team *team)
+pl_err pl_roster_draft_load(struct pl_roster **r, struct pl_team *team)
 {
-    return load_draft(r, team, &team->draft->m);
+    return load_draft(r, team, team->draft->m);
 }
 
 /* *next is the draft under the present serial, and becomes the roster that follows `now`. */
-static pl_err number(struct pl_roster **next, const struct pl_team *team,
-                     const struct pl_rivals *rivals)
+static pl_err number(struct pl_roster **next, struct pl_team *team, const struct pl_rivals *rivals)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_span previous[1 + PL_RIVALS_MAX] = {PL_ARR(now->sha256)};
@@ -726,7 +643,7 @@ static pl_err number(struct pl_roster **next, const struct pl_team *team,
     memcpy(m.basis, now->basis, sizeof(m.basis));
     memcpy(m.team, now->team, sizeof(m.team));
     PL_TRY(pl_clock_wall(&m.date));
-    return load_draft(next, team, &m);
+    return load_draft(next, team, m);
 }
 
 static struct pl_spans list_documents(struct pl_roster_draft *d, const struct pl_roster *now,
@@ -756,7 +673,7 @@ static pl_err complete(struct pl_roster **next, struct pl_wr *lists, struct pl_t
     PL_TRY(is_new || rivals->has_annex ? upgrade(team, PL_ANNEX_EMPTY, false) : PL_OK);
     PL_TRY(d->needs_annex ? check_annex(team) : PL_OK);
     PL_TRY(pl_team_begin_lists(team));
-    PL_TRY(load_draft(next, team, &d->m));
+    PL_TRY(load_draft(next, team, d->m));
     const bool changes =
         rivals->n || d->new_basis || !pl_span_eq((*next)->statement, now->statement);
     PL_TRY(changes || team->resumed.any ? pl_team_draft_manifest(&resumes, lists, team, *next)
@@ -774,25 +691,30 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_wr lists PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
+    struct pl_wr packed PL_CLEANUP(pl_wr_free) = {0};
     struct pl_rivals rivals;
     *out = NULL;
     pl_hsm_enter();
-    PL_TRY(begin(team));
+    PL_TRY(pl_draft_begin(team));
     struct pl_roster_draft *d = team->draft;
     PL_TRY(pl_team_rivals(&rivals, team));
     PL_TRY(complete(&next, &lists, team, &rivals));
     if (!next)
         return PL_OK;
+    PL_TRY(pl_draft_check_supplements(team));
+    PL_TRY(pl_supplements_pack(&packed, d->supplement, now));
     const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
                                             .current = now->text,
                                             .next = next->text,
                                             .policies = list_documents(d, now, pl_wr_span(&lists)),
                                             .has_reason = reason && *reason,
-                                            .reason = reason};
+                                            .reason = reason,
+                                            .has_supplements = packed.n > 0,
+                                            .supplements = pl_wr_span(&packed)};
     const pl_err e = pl_api_write_roster_request(&text, &m);
     if (e != PL_OK)
-        return refuse(pl_err_code(e) == PL_E_NO_SPACE
-                          ? "a request has at most 1 MiB; approve fewer policies at once"
+        return refuse(pl_err_code(e) == PL_E_NO_SPACE || packed.n > PL_PACKED_BYTES
+                          ? "a request has at most 1 MiB; change fewer policies or roles at once"
                           : "a reason is UTF-8 text of at most 1024 bytes",
                       "");
     PL_TRY(pl_approval_open(out, text.p, text.n));

@@ -139,31 +139,25 @@ pl_err pl_team_keep_rosters(const struct pl_team *team)
 
 /* ---- Documents ------------------------------------------------------------------------------- */
 
-static struct pl_span find_file(const struct pl_team_state *s, const char *path)
-{
-    struct pl_state_file file;
-    for (struct pl_rd files = pl_rd(pl_wr_span(&s->files)); pl_state_next_file(&file, &files);)
-        if (strcmp(file.path, path) == 0)
-            return file.content;
-    return (struct pl_span){0};
-}
-
 /* Empty unless the state has the configuration that this roster names. */
 static struct pl_span find_config(const struct pl_team_state *s, const struct pl_roster *of)
 {
     char name[PL_DOCUMENT_NAME_SIZE];
     pl_config_file_name(name, of);
-    const struct pl_span config = pl_json_member(find_file(s, name), "config");
+    const struct pl_span config = pl_json_member(pl_state_find_file(s, name), "config");
     return config.n && pl_roster_names_config(of, s->crypto, config) ? config : (struct pl_span){0};
 }
 
 static pl_err offer_annex(const struct pl_team_state *s, struct pl_roster *to)
 {
     char name[PL_DOCUMENT_NAME_SIZE];
-    if (!pl_roster_has_annex(to))
-        return PL_OK;
-    pl_annex_file_name(name, to->annex_sha256);
-    return pl_annex_offer(to, s->crypto, find_file(s, name));
+    for (enum pl_annex_part part = 0; part < PL_ANNEX_PARTS; part++) {
+        if (!pl_annex_lacks(to, part))
+            continue;
+        pl_annex_file_name(name, pl_annex_part_sha256(to, part));
+        PL_TRY(pl_annex_offer(to, s->crypto, pl_state_find_file(s, name)));
+    }
+    return PL_OK;
 }
 
 static pl_err keep_documents(const char *folder, const struct pl_team_state *s,
@@ -180,10 +174,14 @@ static pl_err keep_documents(const char *folder, const struct pl_team_state *s,
     if (config.n && !pl_hsm_has_file(folder, name))
         PL_TRY(pl_folder_write_trusted(folder, name, pl_wr_span(&document)));
     PL_TRY(offer_annex(s, of));
-    if (!of->annex.n || pl_annex_is_known(of->annex))
-        return PL_OK;
-    pl_annex_file_name(name, of->annex_sha256);
-    return pl_folder_write_trusted(folder, name, of->annex);
+    for (enum pl_annex_part part = 0; part < PL_ANNEX_PARTS; part++) {
+        const struct pl_span text = pl_annex_part_text(of, part);
+        if (!text.n || pl_annex_is_known(text))
+            continue;
+        pl_annex_file_name(name, pl_annex_part_sha256(of, part));
+        PL_TRY(pl_folder_write_trusted(folder, name, text));
+    }
+    return PL_OK;
 }
 
 /* Whether a hold is in force is decided whenever the folder's holds are read. */

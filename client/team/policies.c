@@ -2,13 +2,14 @@
  * newest. */
 #include "client/approvals/approval.h"
 #include "client/records/template.h"
-#include "client/team/team.h"
+#include "client/team/documents.h"
 #include "policy/annex.h"
 #include "policy/change.h"
 #include "policy/data_owner.h"
 #include "private/agent_policies.h"
 #include "private/templates.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static pl_err refuse(const char *cause, const char *name)
@@ -49,12 +50,12 @@ pl_err pl_team_change_policy(struct pl_team *team, const struct pl_team_change *
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_api_team_policy entry = {.name = c->policy_name};
-    const size_t n = pl_team_draft_roster(team)->policies.n;
+    const size_t n = pl_team_draft_policies(team).n;
     size_t first = n;
     PL_TRY(check_name(entry.name));
     PL_TRY(c->remove ? PL_OK : load(&p, &entry, team, c->policy));
     for (size_t i = n; i-- > 0;)
-        if (strcmp(pl_team_draft_roster(team)->policies.v[i].name, entry.name) == 0) {
+        if (strcmp(pl_team_draft_policies(team).v[i].name, entry.name) == 0) {
             first = i;
             PL_TRY(pl_team_draft_withdrawal(team, i));
         }
@@ -67,19 +68,52 @@ pl_err pl_team_add_template(struct pl_team *team, const char *name, struct pl_by
 {
     struct pl_policy *p PL_CLEANUP(pl_policy_cleanup) = NULL;
     struct pl_api_team_policy entry = {.name = name};
-    const struct pl_api_roster *m = pl_team_draft_roster(team);
-    size_t at = m->policies.n;
     pl_hsm_enter();
+    PL_TRY(pl_team_require_annex(team));
+    const struct pl_approved_policies all = pl_team_draft_policies(team);
+    size_t at = all.n;
     PL_TRY(check_name(name));
     PL_TRY(load(&p, &entry, team, policy));
-    for (size_t i = 0; i < m->policies.n; i++) {
-        if (strcmp(m->policies.v[i].name, name) != 0)
+    for (size_t i = 0; i < all.n; i++) {
+        if (strcmp(all.v[i].name, name) != 0)
             continue;
-        if (memcmp(m->policies.v[i].sha256, entry.sha256, sizeof(entry.sha256)) == 0)
+        if (memcmp(all.v[i].sha256, entry.sha256, sizeof(entry.sha256)) == 0)
             return PL_OK;
         at = i + 1;
     }
     return pl_team_draft_policy(team, at, &entry, pl_policy_text(p));
+}
+
+/* ---- In the present roster ------------------------------------------------------------------- */
+
+bool pl_team_approved(const struct pl_team *team, size_t i, struct pl_template *out)
+{
+    const struct pl_roster *r = pl_anchor_roster(team->anchor);
+    size_t annex = 0;
+    while (annex < r->approved.n && strcmp(r->approved.v[annex].name, PL_ANNEX_POLICY) != 0)
+        annex++;
+    i += i >= annex;
+    if (i >= r->approved.n)
+        return false;
+    *out = (struct pl_template){0};
+    (void)snprintf(out->name, sizeof(out->name), "%s", r->approved.v[i].name);
+    memcpy(out->sha256, r->approved.v[i].sha256, sizeof(out->sha256));
+    return true;
+}
+
+size_t pl_team_versions_of(const struct pl_team *team, const char *name)
+{
+    const struct pl_approved_policies all = pl_anchor_roster(team->anchor)->approved;
+    size_t n = 0;
+    for (size_t i = 0; i < all.n; i++)
+        n += strcmp(all.v[i].name, name) == 0;
+    return n;
+}
+
+pl_err pl_team_require_policies(const struct pl_team *team)
+{
+    return pl_roster_lacks_policies(pl_anchor_roster(team->anchor)) ? pl_team_require_annex(team)
+                                                                    : PL_OK;
 }
 
 /* ---- Their texts ----------------------------------------------------------------------------- */
@@ -90,8 +124,8 @@ static bool is_template(struct pl_crypto *c, const struct pl_roster *r, struct p
     uint8_t digest[PL_SHA256_BYTES];
     if (pl_policy_common(c, digest, document) != PL_OK)
         return false;
-    for (size_t i = 0; i < r->m.policies.n; i++) {
-        const struct pl_api_team_policy *entry = &r->m.policies.v[i];
+    for (size_t i = 0; i < r->approved.n; i++) {
+        const struct pl_api_team_policy *entry = &r->approved.v[i];
         if (memcmp(entry->sha256, digest, sizeof(digest)) == 0 &&
             strcmp(entry->name, PL_POLICY_TRANSIT) != 0 && strcmp(entry->name, PL_POLICY_KV) != 0)
             return true;

@@ -102,10 +102,12 @@ pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
 
 static pl_err put(struct delivery *d, const struct pl_roster *roster, uint64_t vaults)
 {
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
     struct pl_round r PL_CLEANUP(pl_round_free) = round_of(d, vaults);
+    PL_TRY(vaults ? pl_roster_send(&body, roster) : PL_OK);
     r.method = "PUT";
     r.path = "/v1/team/roster";
-    r.body = roster->whole;
+    r.body = pl_wr_span(&body);
     PL_TRY(vaults ? pl_round_run_as(&r, d->team->app, NULL) : PL_OK);
     for (size_t i = 0; i < d->vaults; i++)
         if (vaults >> i & 1)
@@ -259,7 +261,7 @@ static pl_err show_config(const struct pl_team *team, struct pl_approval *reques
 static pl_err give_signers_holds(const struct pl_team *team, const struct pl_roster_request *r)
 {
     struct pl_roster *now = pl_chain_head(&team->anchor->list->chain);
-    PL_TRY(pl_annex_offer(now, team->app->crypto, r->current->annex));
+    PL_TRY(pl_annex_inherit(now, team->app->crypto, r->current, PL_PART_LOGINS));
     PL_TRY(pl_team_require_annex(team));
     return pl_team_give_holds(team, NULL);
 }

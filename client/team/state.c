@@ -65,6 +65,15 @@ bool pl_state_next_file(struct pl_state_file *out, struct pl_rd *files)
     return true;
 }
 
+struct pl_span pl_state_find_file(const struct pl_team_state *s, const char *path)
+{
+    struct pl_state_file file;
+    for (struct pl_rd files = pl_rd(pl_wr_span(&s->files)); pl_state_next_file(&file, &files);)
+        if (strcmp(file.path, path) == 0)
+            return file.content;
+    return (struct pl_span){0};
+}
+
 bool pl_is_collateral_path(const char *path)
 {
     return pl_folder_is_trusted_path(path) && (fnmatch("/collateral/*", path, 0) == 0 ||
@@ -185,6 +194,20 @@ static pl_err read_document(struct pl_team_state *s, const char *folder, const c
     return add_file(s, name, pl_wr_span(&text));
 }
 
+/* The roster names its supplements only once it has its annex. */
+static pl_err read_annex(struct pl_team_state *s, const char *folder, struct pl_roster *of)
+{
+    char name[PL_DOCUMENT_NAME_SIZE];
+    for (enum pl_annex_part part = 0; part < PL_ANNEX_PARTS; part++) {
+        if (!pl_annex_part_sha256(of, part))
+            continue;
+        pl_annex_file_name(name, pl_annex_part_sha256(of, part));
+        PL_TRY(pl_state_find_file(s, name).n ? PL_OK : read_document(s, folder, name));
+        PL_TRY(pl_annex_offer(of, s->crypto, pl_state_find_file(s, name)));
+    }
+    return PL_OK;
+}
+
 static pl_err read_holds(struct pl_team_state *s, const char *folder)
 {
     char path[PL_HSM_PATH_SIZE];
@@ -220,10 +243,7 @@ static pl_err read_directory(struct pl_team_state *s, const char *folder, const 
     for (size_t i = 0; i < s->list->chain.n; i++) {
         pl_config_file_name(path, s->list->chain.roster[i]);
         PL_TRY(read_document(s, folder, path));
-        if (!pl_roster_has_annex(s->list->chain.roster[i]))
-            continue;
-        pl_annex_file_name(path, s->list->chain.roster[i]->annex_sha256);
-        PL_TRY(read_document(s, folder, path));
+        PL_TRY(read_annex(s, folder, s->list->chain.roster[i]));
     }
     PL_TRY(read_holds(s, folder));
     return pl_folder_each_trusted(folder, add_collateral, s);

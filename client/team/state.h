@@ -26,6 +26,8 @@ struct pl_state_file {
 };
 /* Reads the next of a state's files. False after the last. */
 bool pl_state_next_file(struct pl_state_file *out, struct pl_rd *files);
+/* The bytes of one of them; empty if there is none. */
+struct pl_span pl_state_find_file(const struct pl_team_state *s, const char *path);
 bool pl_is_collateral_path(const char *path);
 
 /* ROSTER_FORK unless one of the chains continues the other. */

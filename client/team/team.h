@@ -5,7 +5,7 @@
 #include "client/vault_list/team.h"
 #include "policy/builds.h"
 
-/* ---- draft.c, publish.c ---------------------------------------------------------------------- */
+/* ---- draft.c, draft_annex.c, publish.c ------------------------------------------------------- */
 
 enum { PL_ENDED_RETIREMENTS = 32 }; /* whose holds one request carries for its signers */
 /* The holds that the next roster is to end; see private/holds.h. */
@@ -26,9 +26,9 @@ struct pl_team {
 };
 void pl_roster_draft_free(struct pl_roster_draft **d);
 /* Replaces *r, which may be NULL, by the draft under the present serial. */
-PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, const struct pl_team *team);
-/* The next roster as far as it is drafted. */
-const struct pl_api_roster *pl_team_draft_roster(const struct pl_team *team);
+PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, struct pl_team *team);
+/* The approved policies of the next roster, as far as it is drafted. */
+struct pl_approved_policies pl_team_draft_policies(const struct pl_team *team);
 /* Inserts an approved policy into its list, with the text that the signers see. TEAM_CHANGE. */
 PL_CHECKED pl_err pl_team_draft_policy(struct pl_team *team, size_t at,
                                        const struct pl_api_team_policy *entry, struct pl_span text);

@@ -1,10 +1,16 @@
 #include "client/hsm/attempts.h"
 #include "client/vault_list/roster_round.h"
+#include "client/vault_list/list.h"
 #include "platform/input/input.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+enum { FILE_BYTES = 4 * PL_SUPPLEMENT_BYTES }; /* an editor may have indented it */
 
 pl_err pl_roster_round_new(struct pl_roster_round **out, struct pl_document_sources from,
                            const char *route)
@@ -42,21 +48,46 @@ void pl_roster_round_free(struct pl_roster_round **r)
 
 /* ---- Finding a document ---------------------------------------------------------------------- */
 
+static bool is_wanted(const struct pl_named_document *w, struct pl_crypto *c, struct pl_span text)
+{
+    uint8_t digest[32];
+    if (!w->annex_sha256)
+        return w->is_named(w->by, c, text);
+    return pl_annex_digest(c, digest, text) == PL_OK &&
+           memcmp(digest, w->annex_sha256, sizeof(digest)) == 0;
+}
+
 static void consider(struct pl_wr *out, struct pl_crypto *c, const struct pl_named_document *w,
                      struct pl_span found)
 {
     const struct pl_span text = w->member ? pl_json_member(found, w->member) : found;
-    if (!out->n && w->is_named(w->by, c, text))
+    if (!out->n && is_wanted(w, c, text))
         pl_wr_bytes(out, text);
+}
+
+struct search {
+    struct pl_wr *out;
+    struct pl_crypto *crypto;
+    const struct pl_named_document *wanted;
+};
+
+/* The first copy ends the round, since its digest proves it. */
+static bool answered(struct pl_round *r, size_t i)
+{
+    const struct search *s = r->user;
+    if (r->answer[i]->error == PL_OK)
+        consider(s->out, s->crypto, s->wanted, pl_span(r->answer[i]->bytes, r->answer[i]->n));
+    r->stop = s->out->n > 0;
+    return false;
 }
 
 static pl_err consider_file(struct pl_wr *out, struct pl_document_sources from,
                             const struct pl_named_document *w)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_CONFIG_BYTES);
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, from.folder, w->file));
-    if (pl_file_read(&file, path, PL_LIMIT_CONFIG_BYTES) == PL_OK) {
+    if (pl_file_read(&file, path, FILE_BYTES) == PL_OK) {
         pl_input_canonical(&file);
         consider(out, from.app->crypto, w, pl_wr_span(&file));
     }
@@ -67,17 +98,19 @@ pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sources from,
                           const struct pl_named_document *wanted)
 {
     struct pl_roster_round *r PL_CLEANUP(pl_roster_round_free) = NULL;
+    struct search search = {out, from.app->crypto, wanted};
     PL_TRY(from.folder ? consider_file(out, from, wanted) : PL_OK);
     if (out->n)
         return pl_wr_end(out);
     PL_TRY(pl_roster_round_new(&r, from, wanted->route));
+    r->round.answered = answered;
+    r->round.user = &search;
     PL_TRY(pl_roster_round_run(r, from));
     const struct pl_hsm_result *failed = NULL;
-    for (size_t i = 0; i < from.vaults->vaults.n; i++) {
+    for (size_t i = 0; !out->n && i < from.vaults->vaults.n; i++) {
         const struct pl_hsm_result *answer = r->round.answer[i];
-        if (answer->error == PL_OK)
-            consider(out, from.app->crypto, wanted, pl_span(answer->bytes, answer->n));
-        else if (!failed || pl_more_hopeful(failed->error, answer->error) == answer->error)
+        if (answer->error != PL_OK &&
+            (!failed || pl_more_hopeful(failed->error, answer->error) == answer->error))
             failed = answer;
     }
     PL_TRY(pl_wr_end(out));
@@ -103,25 +136,141 @@ void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sh
     snprintf(out, PL_DOCUMENT_NAME_SIZE, "/annex.%s.json", hex);
 }
 
-static bool names_annex(const struct pl_roster *r, struct pl_crypto *c, struct pl_span text)
+static pl_err obtain_part(struct pl_wr *out, struct pl_document_sources from,
+                          const uint8_t sha256[static 32])
 {
-    uint8_t digest[32];
-    return pl_annex_digest(c, digest, text) == PL_OK && memcmp(digest, r->annex_sha256, 32) == 0;
+    struct pl_named_document w = {.annex_sha256 = sha256};
+    pl_annex_file_name(w.file, sha256);
+    pl_annex_route(w.route, sha256);
+    PL_TRY(pl_document_obtain(out, from, &w));
+    PL_REQUIRE(out->n, ROSTER_ANNEX);
+    return PL_OK;
 }
 
 pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources from,
                        const struct pl_roster *of)
 {
-    struct pl_named_document w = {.by = of, .is_named = names_annex};
     struct pl_span known;
     *out = pl_wr_heap(PL_ANNEX_BYTES);
     PL_TRY(pl_annex_known(&known, from.app->crypto, of->annex_sha256));
     pl_wr_bytes(out, known.n ? known : of->annex);
-    if (out->n)
-        return pl_wr_end(out);
-    pl_annex_file_name(w.file, of->annex_sha256);
-    pl_annex_route(w.route, of->annex_sha256);
-    PL_TRY(pl_document_obtain(out, from, &w));
-    PL_REQUIRE(out->n, ROSTER_ANNEX);
+    return out->n ? pl_wr_end(out) : obtain_part(out, from, of->annex_sha256);
+}
+
+pl_err pl_annex_complete(struct pl_roster *r, struct pl_document_sources from,
+                         enum pl_annex_part last)
+{
+    for (enum pl_annex_part part = 0; part <= last; part++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENT_BYTES);
+        if (!pl_annex_lacks(r, part))
+            continue;
+        PL_TRY(obtain_part(&text, from, pl_annex_part_sha256(r, part)));
+        PL_TRY(pl_annex_offer(r, from.app->crypto, pl_wr_span(&text)));
+    }
+    return PL_OK;
+}
+
+/* ---- The copies in a folder ------------------------------------------------------------------ */
+
+/* Sources that have no vaults. */
+static struct pl_document_sources only_folder(struct pl_app *app, const char *folder)
+{
+    static const struct pl_api_roster none;
+    return (struct pl_document_sources){.app = app, .folder = folder, .vaults = &none};
+}
+
+/* Appends the names of the files of a roster's parts. The roster itself may lack its annex. */
+static pl_err list_files(struct pl_wr *out, const struct pl_roster *r, struct pl_crypto *c,
+                         const char *folder)
+{
+    struct pl_roster *copy PL_CLEANUP(pl_roster_cleanup) = NULL;
+    char name[PL_DOCUMENT_NAME_SIZE];
+    if (pl_annex_lacks(r, PL_PART_ANNEX)) {
+        PL_TRY(pl_roster_load(&copy, c, r->text, NULL));
+        const pl_err e = pl_annex_complete(copy, only_folder(&(struct pl_app){.crypto = c}, folder),
+                                           PL_PART_ANNEX);
+        PL_TRY(pl_err_code(e) == PL_E_ROSTER_ANNEX ? PL_OK : e);
+        r = copy;
+    }
+    for (enum pl_annex_part part = 0; part < PL_ANNEX_PARTS; part++) {
+        if (!pl_annex_part_sha256(r, part))
+            continue;
+        pl_annex_file_name(name, pl_annex_part_sha256(r, part));
+        pl_wr_str(out, name);
+    }
+    return pl_wr_end(out);
+}
+
+static pl_err remove_unnamed(const struct pl_chain *chain, struct pl_crypto *c, const char *folder)
+{
+    struct pl_wr named PL_CLEANUP(pl_wr_free) =
+        pl_wr_heap(chain->n * PL_ANNEX_PARTS * PL_DOCUMENT_NAME_SIZE);
+    char name[PL_DOCUMENT_NAME_SIZE];
+    for (size_t i = 0; i < chain->n; i++)
+        PL_TRY(list_files(&named, chain->roster[i], c, folder));
+    pl_annex_file_name(name, pl_chain_head(chain)->sha256); /* which shows the length of a name */
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(folder);
+    for (const struct dirent *file; dir && (file = readdir(dir));)
+        if (strlen(file->d_name) == strlen(name + 1) &&
+            fnmatch("annex.*.json", file->d_name, 0) == 0 &&
+            !pl_span_contains(pl_wr_span(&named), file->d_name))
+            (void)unlinkat(dirfd(dir), file->d_name, 0);
+    return PL_OK;
+}
+
+/* Returns whether it has written a file. */
+static bool keep_part(const struct pl_roster *r, enum pl_annex_part part, const char *folder)
+{
+    const struct pl_span text = pl_annex_part_text(r, part);
+    char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
+    if (!text.n || pl_annex_is_known(text))
+        return false;
+    pl_annex_file_name(name, pl_annex_part_sha256(r, part));
+    return pl_hsm_join(path, folder, name) == PL_OK && !pl_file_there(path) &&
+           pl_file_write(path, text, 0644, PL_FILE_REPLACE) == PL_OK;
+}
+
+void pl_annexes_keep(const struct pl_chain *chain, struct pl_crypto *c, const char *folder)
+{
+    bool has_grown = false;
+    for (size_t i = 0; folder && i < chain->n; i++)
+        for (enum pl_annex_part part = 0; part < PL_ANNEX_PARTS; part++)
+            has_grown |= keep_part(chain->roster[i], part, folder) && part != PL_PART_ANNEX;
+    if (has_grown)
+        (void)!remove_unnamed(chain, c, folder);
+}
+
+/* ---- Approved policies ----------------------------------------------------------------------- */
+
+static pl_err complete_policies(struct pl_roster *r, struct pl_document_sources from,
+                                const struct pl_chain *known)
+{
+    for (size_t i = known ? known->n : 0; i-- > 0;)
+        PL_TRY(pl_annex_inherit(r, from.app->crypto, known->roster[i], PL_PART_POLICIES));
+    return pl_annex_complete(r, from, PL_PART_POLICIES);
+}
+
+/* Unless the vaults have confirmed the roster, too few of them serve for any use of an approved
+ * policy. An older roster whose parts no vault has is one that their chains have dropped. */
+pl_err pl_anchor_complete_policies(struct pl_anchor *a, struct pl_app *app,
+                                   const struct pl_chain *known, bool is_confirmed)
+{
+    const struct pl_chain *chain = &a->list->chain;
+    struct pl_document_sources from = only_folder(app, app->list_folder);
+    bool has_any = false;
+    if (is_confirmed && chain->n) {
+        from.vaults = &pl_chain_head(chain)->m;
+        from.anchor = a;
+    }
+    for (size_t i = 0; i < chain->n; i++) {
+        if (!pl_roster_lacks_policies(chain->roster[i]))
+            continue;
+        const pl_err e = complete_policies(chain->roster[i], from, known);
+        const bool is_required = is_confirmed && i == chain->n - 1;
+        PL_TRY(pl_err_code(e) == PL_E_ROSTER_ANNEX && !is_required ? PL_OK : e);
+        has_any = true;
+    }
+    if (has_any && is_confirmed)
+        pl_annexes_keep(chain, app->crypto, app->list_folder);
     return PL_OK;
 }

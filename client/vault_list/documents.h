@@ -20,6 +20,7 @@ enum { PL_DOCUMENT_NAME_SIZE = 96, PL_DOCUMENT_ROUTE_SIZE = sizeof(PL_ANNEX_ROUT
 
 /* A document that a roster names by its digest. */
 struct pl_named_document {
+    const uint8_t *annex_sha256; /* of a part of an annex; otherwise NULL, and these two decide: */
     const struct pl_roster *by;
     bool (*is_named)(const struct pl_roster *by, struct pl_crypto *c, struct pl_span text);
     const char *member; /* of the file or answer that is the document; NULL: all of it */
@@ -32,11 +33,25 @@ PL_CHECKED pl_err pl_document_obtain(struct pl_wr *out, struct pl_document_sourc
 
 const char *pl_annex_route(char out[static PL_DOCUMENT_ROUTE_SIZE],
                            const uint8_t sha256[static 32]);
-/* The name of an annex's file in a folder or a backup, with a leading slash. */
+/* The name of the file of an annex or a supplement in a folder or a backup, with a leading slash.
+ */
 void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sha256[static 32]);
 /* Fails like pl_document_obtain(), or with ROSTER_ANNEX if no source has the annex. Vaults forget
  * most annexes when the next roster comes. Free *out in any case. */
 PL_CHECKED pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources from,
                                   const struct pl_roster *of);
+/* Gives the roster the parts of its annex up to the `last` one, and fails like pl_annex_obtain().
+ * No other thread may be using the roster. */
+PL_CHECKED pl_err pl_annex_complete(struct pl_roster *r, struct pl_document_sources from,
+                                    enum pl_annex_part last);
+/* Stores the parts that these rosters have in the folder, unless that is NULL. With each new
+ * supplement, it removes the parts that none of them names. The files are only a cache, so a folder
+ * that cannot be written is no error. */
+void pl_annexes_keep(const struct pl_chain *chain, struct pl_crypto *c, const char *folder);
+/* Completes the approved policies of the anchor's rosters from `known`, which may be NULL, from the
+ * app's folder, and from the vaults if they have confirmed the newest roster. It then fails like
+ * pl_annex_obtain(). No other thread may be using the anchor. */
+PL_CHECKED pl_err pl_anchor_complete_policies(struct pl_anchor *a, struct pl_app *app,
+                                              const struct pl_chain *known, bool is_confirmed);
 
 #endif

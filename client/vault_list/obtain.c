@@ -2,6 +2,7 @@
  * candidate is current when a quorum of its own vaults, attested over fresh connections, knows no
  * newer one; that test needs neither a clock nor storage. */
 #include "client/vault_list/ask.h"
+#include "client/vault_list/documents.h"
 #include "client/vault_list/team.h"
 #include "platform/input/input.h"
 #include "platform/retry.h"
@@ -28,6 +29,7 @@ struct search {
     char saved[SOURCE_SIZE]; /* the file for the newest list; "": none */
     uint64_t stored;         /* the highest serial in any of the app's files */
     bool redial;             /* nothing else has helped, so the vaults may be starting */
+    bool lacks_policies;     /* the roster is confirmed, but its supplement has not come */
     pl_err why;              /* there is no current list so far */
     char detail[400];        /* of `why` */
 };
@@ -295,11 +297,28 @@ static pl_err search_again(struct search *s)
     return search(s);
 }
 
+/* A roster counts as confirmed only with all its approved policies. */
+static pl_err search_with_policies(struct search *s)
+{
+    const struct pl_anchor *known = s->app->refreshing;
+    PL_TRY(search_patiently(s));
+    PL_TRY(s->why == PL_OK ? PL_OK : search_again(s));
+    if (!s->anchor->list)
+        return PL_OK;
+    const pl_err e = pl_anchor_complete_policies(
+        s->anchor, s->app, known ? &known->list->chain : NULL, s->why == PL_OK);
+    s->lacks_policies = e != PL_OK;
+    if (s->lacks_policies)
+        pl_app_say(s->app, "no vault has sent the roster's list of approved policies", "");
+    return e;
+}
+
 static pl_err obtain(struct search *s)
 {
     struct pl_anchor *a = s->anchor;
-    PL_TRY(search_patiently(s));
-    PL_TRY(s->why == PL_OK ? PL_OK : search_again(s));
+    const pl_err e = search_with_policies(s);
+    /* The vaults drop a roster's annex for the next one's, which may have come meanwhile. */
+    PL_TRY(s->lacks_policies ? search_with_policies(s) : e);
     if (s->why == PL_OK && s->settled && *s->saved && known_serial(s) > s->stored)
         (void)!pl_file_write(s->saved, pl_wr_span(&a->list->text), 0644, PL_FILE_REPLACE);
     a->unconfirmed = s->why != PL_OK && a->is_folders && a->list && has_required_roster(s);

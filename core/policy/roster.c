@@ -124,7 +124,7 @@ uint32_t pl_roster_signers(const struct pl_roster *r, const struct pl_roster *of
     return admins;
 }
 
-static bool is_built_in(struct pl_span group)
+bool pl_roster_is_built_in(struct pl_span group)
 {
     return pl_span_is(group, PL_GROUP_ADMINS) || pl_span_is(group, PL_GROUP_CREATORS);
 }
@@ -139,13 +139,13 @@ static const struct pl_api_team_group *find_group(const struct pl_roster *r, str
 
 bool pl_roster_has_group(const struct pl_roster *r, struct pl_span group)
 {
-    return r && (is_built_in(group) || find_group(r, group));
+    return r && (pl_roster_is_built_in(group) || find_group(r, group));
 }
 
 bool pl_roster_in_group(const struct pl_roster *r, const struct pl_roster_member *who,
                         struct pl_span group)
 {
-    if (who && is_built_in(group))
+    if (who && pl_roster_is_built_in(group))
         return pl_span_is(group, PL_GROUP_ADMINS) ? who->admin_bit != 0 : pl_member_creates(who);
     const struct pl_api_team_group *g = find_group(r, group);
     return who && g && lists(g->members, pl_span_str(who->name));
@@ -220,7 +220,7 @@ static pl_err check_name(const struct loader *l, const char *pointer, const char
 {
     if (!pl_is_policy_name(pl_span_str(name)))
         return refuse(l, pointer, "is not a valid name: use 1 to 31 of a-z A-Z 0-9 - _ .", name);
-    if (is_built_in(pl_span_str(name)))
+    if (pl_roster_is_built_in(pl_span_str(name)))
         return refuse(l, pointer, "is a group that follows from the members' roles", name);
     return first ? PL_OK : refuse(l, pointer, "is the name of another member or group", name);
 }
@@ -403,6 +403,7 @@ static pl_err load_proof(const struct loader *l, struct pl_span proof)
 static pl_err load_annex(const struct loader *l, struct pl_span given)
 {
     struct pl_roster *r = l->r;
+    r->approved = (struct pl_approved_policies){r->m.policies.v, r->m.policies.n};
     for (size_t i = 0; i < r->m.policies.n; i++)
         if (strcmp(r->m.policies.v[i].name, PL_ANNEX_POLICY) == 0)
             r->annex_sha256 = r->m.policies.v[i].sha256;
@@ -497,6 +498,9 @@ void pl_roster_put(struct pl_roster *r)
     free(r->copy);
     free(r->annexed);
     free(r->manifest_ids);
+    free(r->further);
+    for (size_t i = 0; i < PL_ANNEX_PARTS; i++)
+        free(r->supplement[i].memory);
     pl_build_lists_free(&r->listed);
     free(r);
 }

@@ -38,6 +38,7 @@ enum {
     PL_ROSTER_ADMINS = 16,
     PL_ROSTER_BUILDS = 8,
     PL_ROSTER_LIST = 64, /* of groups, of passkeys, and of policies including the annex */
+    PL_ROSTER_POLICIES = PL_LIMIT_APPROVED_POLICIES + 1, /* with the annex and its supplement */
     PL_CHAIN_ROSTERS = 4096,
 };
 
@@ -62,6 +63,21 @@ struct pl_build_lists {
     bool malformed;
 };
 
+/* An annex and its supplements, in the order in which they are obtained; see policy/annex.h. */
+enum pl_annex_part { PL_PART_ANNEX, PL_PART_POLICIES, PL_PART_LOGINS, PL_ANNEX_PARTS };
+
+struct pl_supplement {
+    bool is_named;
+    uint8_t sha256[32];
+    struct pl_span text; /* empty while it is not known */
+    void *memory;
+};
+
+struct pl_approved_policies {
+    const struct pl_api_team_policy *v;
+    size_t n;
+};
+
 struct pl_roster {
     uint32_t refs;
     struct pl_api_roster m;
@@ -70,6 +86,9 @@ struct pl_roster {
     uint8_t sha256[32], team[32];
     uint8_t basis[32];               /* of the rosters that follow it */
     struct pl_roster_member *member; /* one for each of m.members */
+    /* Read this instead of m.policies, which is only its beginning. One entry may be the annex's.
+     * It is complete unless pl_roster_lacks_policies(), which a vault's roster never does. */
+    struct pl_approved_policies approved;
     /* See policy/annex.h. `annex` is empty if the roster names none, or if its text is not known.
      * `whole` is `text` with that annex, as vaults exchange and store it. */
     struct pl_span annex, whole;
@@ -85,7 +104,8 @@ struct pl_roster {
     struct pl_roster_proof *proof;
     size_t proofs;
     struct pl_profile *build;
-    void *scratch, *copy, *annexed, *manifest_ids;
+    struct pl_supplement supplement[PL_ANNEX_PARTS]; /* the annex's own place is unused */
+    void *scratch, *copy, *annexed, *manifest_ids, *further;
 };
 
 /* Reads a signed_roster and verifies each of its proofs, however few there are. `why` may be NULL.
@@ -139,6 +159,8 @@ size_t pl_roster_credentials(struct pl_span *out, size_t max, const struct pl_ro
 const struct pl_roster_member *pl_roster_by_signer(const struct pl_roster *r,
                                                    const struct pl_signer *s);
 bool pl_roster_has_passkey(const struct pl_roster *r, const struct pl_api_team_passkey *passkey);
+/* Whether this is the name of a group that every roster has. */
+bool pl_roster_is_built_in(struct pl_span group);
 bool pl_roster_has_group(const struct pl_roster *r, struct pl_span group);
 bool pl_roster_in_group(const struct pl_roster *r, const struct pl_roster_member *who,
                         struct pl_span group);

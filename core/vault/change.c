@@ -44,6 +44,7 @@
  *     CONFIG_CHANGE     vec the signed document that will be in force
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
  *     ROSTER            vec the signed roster
+ *     SUPPLEMENT        vec a supplement that the next roster names, and the last one did not
  *     HOLD              vec the signed hold; if empty, 16 id of a hold, 8 tag of a key and u64 the
  *                       entry that made the copy, which has made the hold's change
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
@@ -63,6 +64,7 @@
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry
  * that an auditor is shown holds nothing of it.
  */
+#include "policy/annex.h"
 #include "vault/internal.h"
 
 #include <string.h>
@@ -178,6 +180,8 @@ static void code_start(struct coder *k, struct change *ch)
         pl_code_vec(k, &ch->config, PL_CONFIG_BYTES);
     if (ch->kind == PL_ENTRY_ROSTER)
         pl_code_vec(k, &ch->config, PL_ROSTER_BYTES);
+    if (ch->kind == PL_ENTRY_SUPPLEMENT)
+        pl_code_vec(k, &ch->config, PL_SUPPLEMENT_BYTES);
     if (ch->kind == PL_ENTRY_BOOT) {
         pl_code_bytes(k, ch->random, sizeof(ch->random));
         pl_code_u64(k, &ch->count);

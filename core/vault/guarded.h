@@ -26,7 +26,7 @@ struct pl_vault;
 
 enum {
     PL_VOTERS_MAX = 64,
-    PL_APPROVED_MAX = 64,
+    PL_APPROVED_MAX = PL_LIMIT_APPROVED_POLICIES + 1, /* as PL_ROSTER_POLICIES */
     PL_POLICY_NAME_SIZE = 32,
     PL_VAULT_TAG = 16, /* the bytes of a vault's id that a set holds */
     PL_SETS_BYTES = 8 * (1 + PL_VAULT_TAG * PL_VOTERS_MAX),

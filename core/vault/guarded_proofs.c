@@ -58,9 +58,9 @@ pl_err pl_guarded_check_writer(struct pl_register_call *call, struct pl_crypto *
                                         .now = call->now});
     PL_REQUIRE(!call->by.maintainer && (facts.is & pl_policy_group(p, PL_GROUP_CLIENTS)),
                RECORD_WRITER);
-    for (size_t i = 0; i < roster->m.policies.n && i < PL_APPROVED_MAX; i++)
-        if (memcmp(roster->m.policies.v[i].sha256, w->digest, sizeof(w->digest)) == 0)
-            rights->policy[rights->policies++] = roster->m.policies.v[i].name;
+    for (size_t i = 0; i < roster->approved.n && i < PL_APPROVED_MAX; i++)
+        if (memcmp(roster->approved.v[i].sha256, w->digest, sizeof(w->digest)) == 0)
+            rights->policy[rights->policies++] = roster->approved.v[i].name;
     PL_REQUIRE(rights->policies > 0, RECORD_WRITER);
     memcpy(rights->digest, w->digest, sizeof(rights->digest));
     return PL_OK;

@@ -51,9 +51,9 @@ static bool is_of(const struct record *r, const uint8_t policy[static 32])
 
 static bool is_of_replaced_policy(const struct pl_vault *v, const struct record *r)
 {
-    const struct pl_api_roster *m = &pl_chain_head(&v->rosters)->m;
-    for (size_t i = 0; i < m->policies.n; i++)
-        if (is_of(r, m->policies.v[i].sha256))
+    const struct pl_approved_policies all = pl_chain_head(&v->rosters)->approved;
+    for (size_t i = 0; i < all.n; i++)
+        if (is_of(r, all.v[i].sha256))
             return false;
     return true;
 }

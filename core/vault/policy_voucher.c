@@ -18,9 +18,9 @@ static bool is_app_of_team(const struct pl_roster *roster, const struct pl_polic
 
 static const char *listed_application(const struct pl_roster *roster, const char *name)
 {
-    for (size_t i = 0; i < roster->m.policies.n; i++)
-        if (strcmp(roster->m.policies.v[i].name, name) == 0)
-            return roster->m.policies.v[i].name;
+    for (size_t i = 0; i < roster->approved.n; i++)
+        if (strcmp(roster->approved.v[i].name, name) == 0)
+            return roster->approved.v[i].name;
     return strcmp(name, PL_UNNAMED_APPLICATION) == 0 ? PL_UNNAMED_APPLICATION : NULL;
 }
 

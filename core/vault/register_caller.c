@@ -50,9 +50,9 @@ static const uint8_t application_tag[] = {0, 'a', 'p', 'p', 0};
 
 const char *pl_roster_template(const struct pl_roster *roster, const uint8_t digest[static 32])
 {
-    for (size_t i = roster->m.policies.n; i-- > 0;)
-        if (memcmp(roster->m.policies.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
-            return roster->m.policies.v[i].name;
+    for (size_t i = roster->approved.n; i-- > 0;)
+        if (memcmp(roster->approved.v[i].sha256, digest, PL_SHA256_BYTES) == 0)
+            return roster->approved.v[i].name;
     return NULL;
 }
 

@@ -221,6 +221,8 @@ static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
         return replay_create(v, c, ch, index);
     if (ch->kind == PL_ENTRY_CONFIG || ch->kind == PL_ENTRY_CONFIG_CHANGE)
         return replay_config(v, c, ch, index);
+    if (ch->kind == PL_ENTRY_SUPPLEMENT)
+        PL_TRY(pl_vault_load_supplement(v, ch->config));
     if (ch->kind == PL_ENTRY_ROSTER)
         PL_TRY(pl_vault_load_roster(v, c, ch->config, index));
     if (ch->kind == PL_ENTRY_HOLD)

@@ -2,6 +2,7 @@
  * while the state goes on changing. A step is short, and what it takes is of one moment; together
  * they hold all that was done when the first began, and some of what was done since, which replay
  * does again: every entry is applied at most once to what it changes. */
+#include "policy/annex.h"
 #include "vault/data_owner.h"
 #include "vault/internal.h"
 
@@ -24,6 +25,7 @@ enum tag {
     TAG_RENEWED,    /* may follow a record */
     TAG_COLLATERAL, /* these come before the end */
     TAG_HOLD,       /* these follow the rosters */
+    TAG_SUPPLEMENT, /* before a roster, unless the previous roster names it too */
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -306,6 +308,18 @@ static void take_milestones(struct pl_frozen *f)
     end_item(&f->item, from);
 }
 
+static void take_supplements(struct pl_frozen *f, size_t at)
+{
+    const struct pl_roster *r = f->rosters.roster[at];
+    for (enum pl_annex_part part = PL_PART_POLICIES; part < PL_ANNEX_PARTS; part++) {
+        if (!pl_annex_part_is_new(r, part, at ? f->rosters.roster[at - 1] : NULL))
+            continue;
+        const size_t from = begin_item(&f->item, TAG_SUPPLEMENT);
+        pl_wr_bytes(&f->item, pl_annex_part_text(r, part));
+        end_item(&f->item, from);
+    }
+}
+
 /* The head, and then one roster or hold in each step; false when that was the last. */
 static bool take_head(struct pl_frozen *f)
 {
@@ -313,6 +327,8 @@ static bool take_head(struct pl_frozen *f)
     struct pl_span config[] = {text_of(f->config), text_of(f->next_config)};
     const bool is_hold = f->part > f->rosters.n;
     const enum tag later = is_hold ? TAG_HOLD : TAG_ROSTER;
+    if (f->part && !is_hold)
+        take_supplements(f, f->part - 1);
     size_t from = begin_item(&f->item, f->part ? later : TAG_HEAD);
     if (is_hold)
         pl_obeyed_write(&f->item, f->holds.at[f->part - f->rosters.n - 1]);
@@ -505,6 +521,8 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
         return load_record(v, c, &k); /* checks its own end */
     if (tag == TAG_COLLATERAL)
         return load_collateral(v, &k);
+    if (tag == TAG_SUPPLEMENT)
+        return pl_vault_load_supplement(v, body);
     if (tag == TAG_ROSTER)
         return pl_vault_load_roster(v, c, body, 0);
     if (tag == TAG_HOLD)

@@ -62,6 +62,8 @@ void pl_vault_free(struct pl_vault *v)
     pl_map_free(&v->pages);
     pl_wr_free(&v->loading);
     pl_wr_free(&v->material);
+    pl_wr_free(&v->supplement[0]);
+    pl_wr_free(&v->supplement[1]);
     pl_config_put(v->config);
     pl_config_put(v->next);
     pl_chain_free(&v->rosters);

@@ -35,6 +35,20 @@ static pl_err check_team(const struct pl_vault *v, struct pl_crypto *c, const st
     return PL_OK;
 }
 
+/* The supplements come first, so that a log which ends among these entries has the old roster. */
+static pl_err write_roster(struct pl_vault *v, const struct pl_log *log, const struct pl_roster *r,
+                           struct pl_interval now)
+{
+    for (enum pl_annex_part part = PL_PART_POLICIES; part < PL_ANNEX_PARTS; part++) {
+        struct change ch = {
+            .kind = PL_ENTRY_SUPPLEMENT, .now = now, .config = pl_annex_part_text(r, part)};
+        if (pl_annex_part_is_new(r, part, pl_chain_head(&v->rosters)))
+            PL_TRY(pl_vault_write(v, log, &ch));
+    }
+    return pl_vault_write(
+        v, log, &(struct change){.kind = PL_ENTRY_ROSTER, .now = now, .config = r->whole});
+}
+
 pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const struct pl_log *log,
                              struct pl_roster *r, struct pl_interval now)
 {
@@ -43,12 +57,11 @@ pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const stru
     PL_TRY(pl_chain_check(&is_new, &v->rosters, r));
     if (!is_new)
         return PL_OK;
-    if (pl_roster_has_annex(r)) /* a released client sends none */
-        PL_TRY(pl_annex_offer(r, c, pl_annex_find(&v->rosters, r->annex_sha256)));
+    for (size_t i = v->rosters.n; i-- > 0;) /* a released client sends no annex */
+        PL_TRY(pl_annex_inherit(r, c, v->rosters.roster[i], PL_PART_LOGINS));
     PL_TRY(pl_annex_follows(pl_chain_head(&v->rosters), r, NULL));
     PL_TRY(pl_chain_reserve(&v->rosters));
-    struct change ch = {.kind = PL_ENTRY_ROSTER, .now = now, .config = r->whole};
-    PL_TRY(pl_vault_write(v, log, &ch));
+    PL_TRY(write_roster(v, log, r, now));
     pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, v->applied - 1);
     pl_chain_append(&v->rosters, r);
     pl_holds_follow(v, now.earliest_s);
@@ -56,11 +69,27 @@ pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const stru
     return PL_OK;
 }
 
+/* A roster has two at most. Any before those are left from an adoption that was cut short. */
+pl_err pl_vault_load_supplement(struct pl_vault *v, struct pl_span text)
+{
+    pl_wr_free(&v->supplement[0]);
+    v->supplement[0] = v->supplement[1];
+    v->supplement[1] = pl_wr_heap(PL_SUPPLEMENT_BYTES);
+    pl_wr_bytes(&v->supplement[1], text);
+    return pl_wr_end(&v->supplement[1]);
+}
+
 pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_span text,
                             uint64_t index)
 {
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
     PL_TRY(pl_roster_load(&r, c, text, NULL));
+    for (size_t i = 0; i < sizeof(v->supplement) / sizeof(*v->supplement); i++) {
+        PL_TRY(pl_annex_offer(r, c, pl_wr_span(&v->supplement[i])));
+        pl_wr_free(&v->supplement[i]);
+    }
+    PL_TRY(pl_annex_inherit(r, c, pl_chain_head(&v->rosters), PL_PART_LOGINS));
+    PL_REQUIRE(!pl_annex_has_supplements(r) || pl_annex_is_complete(r), ROSTER_ANNEX);
     if (index)
         pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, index);
     PL_TRY(pl_chain_extend(&v->rosters, r));
@@ -253,7 +282,7 @@ bool pl_team_could_create(const struct pl_turn *t)
     const struct pl_roster_member *member = caller_of(t);
     const size_t annexes = pl_roster_has_annex(t->roster);
     return pl_team_manages(t) ||
-           (t->roster && t->roster->m.policies.n > annexes && (member || t->peer.claims));
+           (t->roster && t->roster->approved.n > annexes && (member || t->peer.claims));
 }
 
 /* A parcel brings the key's provenance, and so does the voucher of a ceremony. The quorum needs no

@@ -1,4 +1,5 @@
 /* The routes that take a backup and restore one: see vault/backup.h. */
+#include "policy/annex.h"
 #include "routes.h"
 
 #include <stdlib.h>
@@ -15,6 +16,19 @@ static pl_err parse(void *out, enum pl_api_msg kind, struct worker *w, struct pl
 
 /* ---- Taking ---------------------------------------------------------------------------------- */
 
+/* The client adds the annexes to a backup. An older one would leave out their supplements, without
+ * which no new vault takes the rosters. */
+static bool would_lack_supplements(const struct routed *q)
+{
+    struct vaultd *vd = q->w->vd;
+    if (pl_features_have(q->r->features, PL_FEATURE_SUPPLEMENTS))
+        return false;
+    pthread_mutex_lock(&vd->mutex);
+    const bool has_any = pl_chain_has_supplements(pl_vault_rosters(vd->vault));
+    pthread_mutex_unlock(&vd->mutex);
+    return has_any;
+}
+
 pl_err serve_backup(const struct routed *q, struct parked *p)
 {
     struct worker *w PL_CLEANUP(wipe_entropy) = q->w;
@@ -28,6 +42,7 @@ pl_err serve_backup(const struct routed *q, struct parked *p)
                                   .holds = &vd->backup_holds,
                                   .key_list = pl_wr_span(&vd->key_list)};
     PL_TRY(parse(&m, PL_API_backup_request, w, q->r->body));
+    PL_REQUIRE(!would_lack_supplements(q), ROSTER_ANNEX);
     PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
     PL_TRY(vaultd_about(vd, &call.now_s));
     PL_TRY(pl_entropy(w->env.entropy, sizeof(w->env.entropy)));

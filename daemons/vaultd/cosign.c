@@ -64,7 +64,7 @@ static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
         a->pairing = (struct pairing){.vd = a->w->vd, .c = c, .peer = a->x.log.keys};
         PL_TRY(paired_check(&a->pairing, query, body));
     } else if (team_differs(a->w, query, &a->x, a->p)) {
-        pl_conn_budget(a->c, 1);
+        pl_conn_budget(a->c, 1 + team_work(a->p->body.n));
         return pl_wr_end(&a->p->body);
     }
     read_page(a->w, a->x.id, &a->x.before, &a->p->on.size);
@@ -105,7 +105,7 @@ static pl_err respond(const struct routed *q, struct parked *p, bool add)
 {
     struct asked a = {.w = q->w, .c = q->c, .p = p};
     p->type = "text/plain; charset=utf-8";
-    p->body = pl_wr_heap(PL_NET_REQUEST_MAX);
+    p->body = pl_wr_heap(PL_NET_RESPONSE_MAX);
     pl_err e = route(&a, q, add);
     if (e == PL_OK)
         return PL_OK;

@@ -1,4 +1,5 @@
 #include "generation.h"
+#include "routes.h"
 
 #include "api/api.h"
 #include <poll.h>
@@ -123,6 +124,7 @@ static pl_err serve(struct vaultd *vd)
         .handler = &vaultd_handler,
         .arg = vd,
         .features = PL_FEATURES_ALL,
+        .large_path = route_path(serve_new_roster),
         .requests_per_s = vd->opt.rate,
         .requests_burst = vd->opt.rate / 5,
         .pace_ms = PACE_MS,

@@ -35,14 +35,24 @@ pl_err team_newest(struct team_state *out, struct vaultd *vd, struct pl_crypto *
     return e;
 }
 
+unsigned team_work(size_t bytes) { return bytes > PL_ROSTER_BYTES ? (unsigned)(bytes >> 14) : 0; }
+
 /* Appends the roster that follows this serial, if there is one. */
 static void put_next(struct pl_wr *out, struct vaultd *vd, uint64_t serial)
 {
     pthread_mutex_lock(&vd->mutex);
     const struct pl_chain *chain = pl_vault_rosters(vd->vault);
     const size_t at = pl_chain_from(chain, serial + 1);
-    if (at < chain->n)
-        pl_wr_bytes(out, chain->roster[at]->whole);
+    struct pl_roster *next = at < chain->n ? chain->roster[at] : NULL;
+    if (next)
+        next->refs++;
+    pthread_mutex_unlock(&vd->mutex);
+    if (!next)
+        return;
+    if (pl_roster_send(out, next) != PL_OK)
+        out->n = 0;
+    pthread_mutex_lock(&vd->mutex);
+    pl_roster_put(next);
     pthread_mutex_unlock(&vd->mutex);
 }
 
@@ -59,7 +69,7 @@ void team_start(struct vaultd *vd)
 static pl_err adopt(struct vaultd *vd, struct pl_crypto *c, struct pl_span text, uint64_t *out_wait)
 {
     struct pl_roster *r;
-    PL_TRY(pl_roster_load(&r, c, text, NULL));
+    PL_TRY(pl_roster_receive(&r, c, text));
     const uint64_t serial = r->m.serial;
     struct generation_job job = {.vd = vd, .c = c};
     pl_err e = generation_prepare(&job, r);
@@ -83,7 +93,7 @@ static pl_err adopt(struct vaultd *vd, struct pl_crypto *c, struct pl_span text,
 pl_err serve_new_roster(const struct routed *q, struct parked *p)
 {
     struct worker *w = q->w;
-    PL_REQUIRE(pl_conn_budget(q->c, ROSTER_WORK), PEER_BUDGET);
+    PL_REQUIRE(pl_conn_budget(q->c, ROSTER_WORK + team_work(q->r->body.n)), PEER_BUDGET);
     PL_TRY(adopt(w->vd, w->env.crypto, q->r->body, &p->on.size));
     return pl_api_write_roster_status(
         &p->body, &(struct pl_api_roster_status){.serial = atomic_load(&w->vd->roster_serial)});
@@ -121,6 +131,7 @@ pl_err serve_annex(const struct routed *q, struct parked *p)
     pthread_mutex_unlock(&w->vd->mutex);
     PL_TRY(pl_wr_end(&p->body));
     PL_REQUIRE(p->body.n > 0, ROSTER_NONE);
+    pl_conn_budget(q->c, team_work(p->body.n));
     return PL_OK;
 }
 
@@ -200,7 +211,7 @@ static uint64_t read_claim(uint8_t out[static PL_ROSTER_CLAIM_BYTES], struct pl_
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p)
 {
-    struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
     uint8_t claim[PL_ROSTER_CLAIM_BYTES];
     const uint64_t generation = countersign_asked(&query), theirs = read_claim(claim, query);
     struct team_state ours;
@@ -249,7 +260,7 @@ pl_err team_catch_up(struct team_errand *out, struct vaultd *vd, struct pl_crypt
         return PL_OK;
     if (m.has_holds && m.serial == ours && memcmp(m.holds, claimed, sizeof(m.holds)) != 0)
         return holds_begin_exchange(out, vd);
-    *out = (struct team_errand){ERRAND_ROSTER, pl_wr_heap(PL_ROSTER_BYTES)};
+    *out = (struct team_errand){ERRAND_ROSTER, pl_wr_heap(PL_SUPPLEMENTED_BYTES)};
     put_next(&out->body, vd, m.serial);
     PL_REQUIRE(out->body.n > 0, ROSTER_FORK);
     return pl_wr_end(&out->body);

@@ -516,6 +516,8 @@ PL_CHECKED pl_err heads_tile(struct vaultd *vd, struct pl_crypto *c, struct pl_w
                              struct pl_span path);
 
 /* team.c */
+/* The further work units that a roster or a supplement of this length costs its caller. */
+unsigned team_work(size_t bytes);
 bool team_configures(const struct vaultd *vd); /* now, or under the next configuration */
 void team_start(struct vaultd *vd);            /* once the log is replayed */
 /* What vaults must agree on to cosign for each other. */

@@ -11,6 +11,9 @@
 /* What Kubernetes allows in the name of a namespace or of a service account. */
 #define PL_LOGIN_ACCOUNT_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789.-"
 
+/* Fails if pl_team_logins() would miss some, because neither the folder nor a vault has them. */
+pl_err pl_team_require_logins(const struct pl_team *team);
+
 /* Receives one sentence. It may quote a document or an issuer, so escape it for display. */
 typedef void pl_logins_warning(void *arg, const char *text);
 

@@ -8,7 +8,7 @@
 
 struct pl_policy;
 
-enum { PL_TEMPLATES_MAX = 64, PL_TEMPLATE_NAME_SIZE = 32 };
+enum { PL_TEMPLATES_MAX = 512, PL_TEMPLATE_NAME_SIZE = 32 };
 
 /* ---- In the next roster ---------------------------------------------------------------------- */
 
@@ -30,7 +30,14 @@ struct pl_templates {
     struct pl_template at[PL_TEMPLATES_MAX]; /* of one name, the last is the newest */
     size_t n;
 };
-/* Lists them without their texts. Without a team there are none. */
+/* Gives approved policy i without its text. That may also be one of the agents'. False after the
+ * last. */
+bool pl_team_approved(const struct pl_team *team, size_t i, struct pl_template *out);
+/* How many approved policies have this name. */
+size_t pl_team_versions_of(const struct pl_team *team, const char *name);
+/* Fails if those two may miss some, because neither the folder nor a vault has the whole list. */
+pl_err pl_team_require_policies(const struct pl_team *team);
+/* Lists the templates without their texts. Without a team there are none. */
 void pl_templates_list(struct pl_templates *out, struct pl_hsm *hsm);
 void pl_templates_free(struct pl_templates *all);
 /* Reads its text from the team's records, if they have it. RECORD_*. */

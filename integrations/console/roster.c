@@ -3,6 +3,7 @@
 #include "integrations/console/roster.h"
 #include "pleiad/custodian.h"
 #include "private/cleanup.h"
+#include "private/templates.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -123,6 +124,18 @@ json_t *roster_own(const struct console *c, const struct reading *r)
     return find_own(c->roster, roster);
 }
 
+static json_t *approved_policies(const struct pl_team *team)
+{
+    json_t *all = json_array();
+    struct pl_template policy;
+    char digest[ID_SIZE];
+    for (size_t i = 0; pl_team_approved(team, i, &policy); i++) {
+        pl_hex(digest, PL_ARR(policy.sha256));
+        json_array_append_new(all, json_pack("{ss,ss}", "name", policy.name, "sha256", digest));
+    }
+    return all;
+}
+
 /* `own` is the member whose folder this is, unless the roster does not list its key. */
 static json_t *describe(struct roster *r)
 {
@@ -132,6 +145,7 @@ static json_t *describe(struct roster *r)
     pthread_mutex_lock(&r->lock);
     const struct pl_team_info *info = pl_team_about(r->now.team);
     json_t *roster = json_loadb(info->roster.p, info->roster.n, 0, NULL);
+    json_object_set_new(roster, "policies", approved_policies(r->now.team));
     pl_hex(id, PL_ARR(info->id));
     pl_hex(digest, PL_ARR(info->roster_sha256));
     json_t *team = json_pack("{ss,ss,sb,so}", "id", id, "roster_sha256", digest, "confirmed",

@@ -174,6 +174,7 @@ static pl_err on_verdict(struct net_wire *wire, bool *out_resumable)
         .response_ms = cfg->response_ms,
         .parked_ms = cfg->parked_ms,
         .features = cfg->features,
+        .large_path = cfg->large_path,
     };
     c->accepted = true;
     pl_net_peer_give(&c->worker->server->peers, &c->peer->hellos, 1);

@@ -62,6 +62,7 @@ struct pl_h2_config {
     void *arg;
     unsigned request_ms, response_ms, parked_ms; /* servers */
     uint32_t features;                           /* servers */
+    struct pl_span large_path;                   /* servers */
     const char *authority;                       /* clients; borrowed. NULL: "pleiad" */
 };
 

@@ -172,7 +172,7 @@ static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct 
 pl_err pl_h2_request(struct pl_h2 *h, uint32_t *out_stream, const struct pl_request *r,
                      uint64_t deadline_ms)
 {
-    PL_ASSERT(!h->cfg.server && r->method.n && r->path.n && r->body.n <= PL_NET_REQUEST_MAX);
+    PL_ASSERT(!h->cfg.server && r->method.n && r->path.n && r->body.n <= PL_NET_RESPONSE_MAX);
     PL_REQUIRE(!h->shut && h->err == PL_OK, NET_CLOSED);
     PL_REQUIRE(h->streams < PL_NET_STREAMS_MAX, NET_STREAMS);
     struct h2_stream *s = pl_h2_stream_new(h, 0);

@@ -92,6 +92,8 @@ struct pl_server_config {
     const struct pl_handler *handler;
     void *arg;         /* on_start's; pl_worker_arg without on_start */
     uint32_t features; /* named in every response; see api/feature.h */
+    /* The path whose requests may have bodies of PL_NET_RESPONSE_MAX; empty: none. Borrowed. */
+    struct pl_span large_path;
     /* 0: the default of the limits above. */
     unsigned connections, connections_per_peer; /* per peer: one IPv4 address or IPv6 /64 */
     unsigned handshake_ms, idle_ms, request_ms, response_ms, parked_ms;

@@ -144,9 +144,10 @@ static int64_t decimal(struct pl_span v)
     return n;
 }
 
-static size_t body_max(const struct pl_h2 *h)
+static size_t body_max(const struct pl_h2 *h, const struct h2_stream *s)
 {
-    return h->cfg.server ? PL_NET_REQUEST_MAX : PL_NET_RESPONSE_MAX;
+    const bool is_large = h->cfg.large_path.n && pl_span_eq(s->field[H2_PATH], h->cfg.large_path);
+    return h->cfg.server && !is_large ? PL_NET_REQUEST_MAX : PL_NET_RESPONSE_MAX;
 }
 
 /* Tokens with many groups exceed the arena. The limit on the header list still bounds them. */
@@ -173,7 +174,7 @@ static pl_err keep_field(struct pl_h2 *h, struct h2_stream *s, enum h2_field f, 
     if (f != H2_CONTENT_LENGTH)
         return PL_OK;
     int64_t n = decimal(v);
-    PL_REQUIRE(n >= 0 && (size_t)n <= body_max(h), NET_REQUEST_SIZE);
+    PL_REQUIRE(n >= 0 && (size_t)n <= body_max(h, s), NET_REQUEST_SIZE);
     return PL_OK;
 }
 
@@ -190,7 +191,7 @@ pl_err pl_h2_header(struct pl_h2 *h, struct h2_stream *s, struct pl_span name, s
 
 pl_err pl_h2_data(struct pl_h2 *h, struct h2_stream *s, struct pl_span data)
 {
-    PL_REQUIRE(data.n <= body_max(h) - s->in.n, NET_REQUEST_SIZE);
+    PL_REQUIRE(data.n <= body_max(h, s) - s->in.n, NET_REQUEST_SIZE);
     PL_REQUIRE(pl_h2_block_grow(h, s, &s->in, data.n), NET_MEMORY);
     memcpy(s->in.p + s->in.n, data.p, data.n);
     s->in.n += data.n;

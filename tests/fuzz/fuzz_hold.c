@@ -1,8 +1,9 @@
 /* A manifest and lists of builds, and then a hold, a vault's list of holds, a folder's file of them
- * or the staged builds. The input is a letter, a signed roster, its annex and that document, with a
- * line `--` between them. */
+ * or the staged builds or a supplement. The input is a letter, a signed roster, its annex and that
+ * document, with a line `--` between them. Packed supplements come alone after their letter. */
 #include "named_files.h"
 
+#include "client/approvals/roster_request.h"
 #include "client/holds/holds.h"
 #include "client/records/proposals.h"
 #include "policy/annex.h"
@@ -107,6 +108,41 @@ static void read_proposals(struct pl_span rest)
                    p->profile.n > 0 && r->m.date - p->date_s <= PL_PROPOSAL_LIFE_S);
 }
 
+/* Any text is accepted as the supplement with the policies. What a vault is sent reads again. */
+static void read_supplement(struct pl_span rest)
+{
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = read_roster(&rest);
+    struct pl_roster *again PL_CLEANUP(pl_roster_cleanup) = NULL;
+    struct pl_wr sent PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
+    if (!r)
+        return;
+    FUZZ_CHECK(pl_annex_digest(crypto, r->supplement[PL_PART_POLICIES].sha256, rest) == PL_OK);
+    (void)!pl_annex_offer(r, crypto, rest);
+    FUZZ_CHECK(r->approved.n >= r->m.policies.n && r->approved.n <= PL_ROSTER_POLICIES);
+    for (size_t i = r->m.policies.n; i < r->approved.n; i++)
+        FUZZ_CHECK(strcmp(r->approved.v[i].name, PL_ANNEX_POLICY) != 0);
+    FUZZ_CHECK(pl_annex_follows(NULL, r, NULL) != PL_OK || !pl_roster_lacks_policies(r));
+    if (pl_roster_send(&sent, r) == PL_OK &&
+        pl_roster_receive(&again, crypto, pl_wr_span(&sent)) == PL_OK)
+        FUZZ_CHECK(pl_span_eq(again->text, r->text));
+}
+
+/* The input is also packed as a supplement, which must give it back. */
+static void unpack(struct pl_span rest)
+{
+    static const struct pl_roster none;
+    const struct pl_span next[PL_ANNEX_PARTS] = {[PL_PART_LOGINS] = rest};
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr packed PL_CLEANUP(pl_wr_free) = {0};
+    (void)!pl_supplements_unpack(&plain, rest);
+    pl_wr_free(&plain);
+    if (!rest.n || pl_supplements_pack(&packed, next, &none) != PL_OK)
+        return;
+    FUZZ_CHECK(pl_supplements_unpack(&plain, pl_wr_span(&packed)) == PL_OK);
+    struct pl_rd in = pl_rd(pl_wr_span(&plain));
+    FUZZ_CHECK(pl_span_eq(pl_rd_vec(&in, rest.n), rest) && pl_rd_end(&in) == PL_OK);
+}
+
 /* A folder with one empty file of holds, for which the input stands in. */
 static char folder[] = "/tmp/pleiad-fuzz-hold.XXXXXX", directory[64], file[80];
 
@@ -139,8 +175,13 @@ static void read_folder(struct pl_span rest)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct fuzz_parser parsers[] = {
-        {'h', read_hold}, {'l', read_list}, {'f', read_folder}, {'p', read_proposals}, {0}};
+    static const struct fuzz_parser parsers[] = {{'h', read_hold},
+                                                 {'l', read_list},
+                                                 {'f', read_folder},
+                                                 {'p', read_proposals},
+                                                 {'s', read_supplement},
+                                                 {'u', unpack},
+                                                 {0}};
     if (!crypto) {
         FUZZ_CHECK(pl_crypto_new(&crypto) == PL_OK);
         make_folder();

@@ -87,7 +87,7 @@ static int add_policy(struct tool *t, struct tool_team *team, const char *kind, 
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char path[PATH_MAX];
-    if (tool_team_find(team, "policies", kind).n) {
+    if (pl_team_versions_of(team->team, kind)) {
         tool_note(t, "the approved policy %s stays as it is", kind);
         return -1;
     }

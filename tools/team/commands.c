@@ -4,6 +4,7 @@
 #include "policy/roster.h"
 #include "private/archive.h"
 #include "private/cleanup.h"
+#include "private/templates.h"
 #include "tools/team/logins.h"
 #include "tools/console/send.h"
 #include "tools/constellation/vault_list.h"
@@ -99,7 +100,7 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
         return code;
     if (promotes_automatically(pl_wr_span(&policy)) && !tool_flag(t, "auto-migrate"))
         return tool_fail(t, path, PL_FAIL(POLICY_MIGRATES));
-    if (tool_team_find(team, "policies", argument).n)
+    if (pl_team_versions_of(team->team, argument))
         warn_of_replacement(t, argument, (struct pl_bytes){policy.p, policy.n});
     return change(t, team, path,
                   PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));

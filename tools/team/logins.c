@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { FILE_MAX = 1 << 20, DAY_S = 86400 };
+enum { FILE_MAX = 4 << 20, DAY_S = 86400 };
 
 /* A roster has no control characters, so spaces replace the line ends in a string with PEM. */
 static void flatten_pem(struct pl_wr *json)
@@ -24,9 +24,9 @@ static void note(void *t, const char *text) { tool_note(t, "%s", text); }
 /* `team show --logins` prints all documents by name, and that output is accepted too. */
 static struct pl_span document_in(struct pl_span file, const char *name)
 {
-    const struct pl_span shown = pl_json_member(file, name);
-    return shown.n && !pl_json_member(file, "pleiad_logins").n &&
-                   pl_json_member(shown, "pleiad_logins").n
+    const struct pl_span shown = pl_json_member_wide(file, name);
+    return shown.n && !pl_json_member_wide(file, "pleiad_logins").n &&
+                   pl_json_member_wide(shown, "pleiad_logins").n
                ? shown
                : file;
 }
@@ -38,7 +38,7 @@ int tool_logins_add(struct tool *t, struct tool_team *team, const char *name)
     const char *path = tool_text(t, "logins");
     pl_err e = pl_input_read(&text, path, FILE_MAX);
     if (e == PL_OK)
-        e = pl_input_json_check(pl_wr_span(&text), path);
+        e = pl_input_json_check_wide(pl_wr_span(&text), path);
     if (e == PL_OK) {
         flatten_pem(&text);
         pl_input_marks_escape(&escaped, pl_wr_span(&text));
@@ -77,7 +77,7 @@ static void review_all(const struct tool *t, struct pl_span all)
     struct shown shown = {.t = t};
     struct pl_span key, document;
     struct pl_json j;
-    pl_json_init(&j, all);
+    pl_json_init_wide(&j, all);
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         snprintf(shown.name, sizeof(shown.name), "%.*s", (int)key.n, (const char *)key.p);
         if (pl_json_raw(&j, &document) &&
@@ -89,10 +89,13 @@ static void review_all(const struct tool *t, struct pl_span all)
 
 int tool_logins_show(struct tool *t, const struct tool_team *team)
 {
+    pl_err e = pl_team_require_logins(team->team);
+    if (e != PL_OK)
+        return tool_use_fail(t, "logins", e);
     const struct pl_bytes all = pl_team_logins(team->team, NULL);
     if (all.n)
         review_all(t, pl_span(all.p, all.n));
-    pl_err e = tool_out_bytes(all.n ? pl_span(all.p, all.n) : PL_LIT("{}"), false);
+    e = tool_out_bytes(all.n ? pl_span(all.p, all.n) : PL_LIT("{}"), false);
     if (e == PL_OK)
         e = tool_out_bytes(PL_LIT("\n"), false);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);

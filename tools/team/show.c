@@ -1,7 +1,8 @@
 /* pleiad team show: the roster, for people. */
 #include "api/api.h"
-#include "policy/annex.h"
+#include "policy/roster.h"
 #include "private/builds.h"
+#include "private/templates.h"
 #include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
@@ -77,17 +78,13 @@ static pl_err print_vaults(const struct page *p)
 }
 
 /* A name with several policies gets one line, at its first. */
-static void print_policy(const struct pl_api_roster *m, size_t at)
+static void print_policy(const struct pl_team *team, size_t at, const char *name)
 {
-    const char *name = m->policies.v[at].name;
-    size_t first = at, versions = 0;
-    for (size_t i = m->policies.n; i-- > 0;)
-        if (strcmp(m->policies.v[i].name, name) == 0) {
-            first = i;
-            versions++;
-        }
-    if (first != at || strcmp(name, PL_ANNEX_POLICY) == 0)
-        return;
+    const size_t versions = pl_team_versions_of(team, name);
+    struct pl_template earlier;
+    for (size_t i = 0; versions > 1 && i < at && pl_team_approved(team, i, &earlier); i++)
+        if (strcmp(earlier.name, name) == 0)
+            return;
     printf("policy  %s is approved", name);
     if (versions > 1)
         printf(", in %zu versions", versions);
@@ -103,8 +100,9 @@ static void print_builds(const struct page *p)
         printf("%sbuild   %.*s %.*s\n", i ? "" : "\n", (int)tee.n, (const char *)tee.p,
                (int)measurements.n, (const char *)measurements.p);
     }
-    for (size_t i = 0; i < p->m.policies.n; i++)
-        print_policy(&p->m, i);
+    struct pl_template policy;
+    for (size_t i = 0; pl_team_approved(p->team, i, &policy); i++)
+        print_policy(p->team, i, policy.name);
 }
 
 static void print_applications(const struct pl_team *team)
@@ -154,12 +152,28 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
     return PL_OK;
 }
 
-static pl_err print_json(const struct tool *t, const struct pl_team_info *info)
+/* The roster's own list has at most 63 of them. */
+static void put_policies(struct pl_jw *j, const struct pl_team *team)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * info->roster.n + 1024);
+    struct pl_template policy;
+    pl_jw_put_open(j, "policies", '[');
+    for (size_t i = 0; pl_team_approved(team, i, &policy); i++) {
+        pl_jw_open(j, '{');
+        pl_jw_put_text(j, "name", policy.name);
+        pl_jw_put_hex(j, "sha256", PL_ARR(policy.sha256));
+        pl_jw_close(j, '}');
+    }
+    pl_jw_close(j, ']');
+}
+
+static pl_err print_json(const struct tool *t, const struct pl_team *team)
+{
+    const struct pl_team_info *info = pl_team_about(team);
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_ROSTER_BYTES);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
     pl_jw_put_bool(&j, "confirmed", info->confirmed);
+    put_policies(&j, team);
     pl_jw_put_raw(&j, "roster", pl_span(info->roster.p, info->roster.n));
     pl_jw_put_hex(&j, "roster_sha256", PL_ARR(info->roster_sha256));
     pl_jw_put_hex(&j, "team", PL_ARR(info->id));
@@ -194,9 +208,12 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
 {
     struct page p PL_CLEANUP(page_free) = {.t = t, .team = team->team};
     const struct pl_team_info *info = pl_team_about(team->team);
-    pl_err e = read_page(&p, info);
+    pl_err e = pl_team_require_policies(team->team);
+    if (e != PL_OK)
+        return tool_use_fail(t, "roster", e);
+    e = read_page(&p, info);
     if (e == PL_OK && (t->json || whole))
-        e = t->json ? print_json(t, info) : print_page(&p, info);
+        e = t->json ? print_json(t, team->team) : print_page(&p, info);
     else if (e == PL_OK)
         printf("roster %llu is in force\n", (unsigned long long)info->serial);
     if (e == PL_OK && whole && !t->json)

@@ -116,7 +116,7 @@ void tool_templates_readmit(struct tool_templates *all, const struct tool *t,
 static pl_err save(char path[static PATH_MAX], const char *folder,
                    const struct tool_template *draft)
 {
-    (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
+    (void)snprintf(path, PATH_MAX, "%s/%.31s.template", folder, draft->name);
     return pl_file_write(path, pl_span_str(draft->policy), 0644, PL_FILE_REPLACE);
 }
 
@@ -151,9 +151,9 @@ static pl_err save_beside_approved(char path[static PATH_MAX], const struct tool
                                    const struct tool_template *draft)
 {
     const char *folder = tool_home_name(t);
-    (void)snprintf(path, PATH_MAX, "%s/%s.template", folder, draft->name);
+    (void)snprintf(path, PATH_MAX, "%s/%.31s.template", folder, draft->name);
     for (unsigned n = 1; must_stay(t, path); n++)
-        (void)snprintf(path, PATH_MAX, "%s/%s.draft-%u.template", folder, draft->name, n);
+        (void)snprintf(path, PATH_MAX, "%s/%.31s.draft-%u.template", folder, draft->name, n);
     return pl_file_write(path, pl_span_str(draft->policy), 0644, PL_FILE_REPLACE);
 }
 

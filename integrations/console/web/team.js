@@ -44,7 +44,7 @@ export async function teamPage(view) {
         ['Digest', el('code', '', team.roster_sha256)],
         ['Proposed', date(roster.date)],
         ['Replicas', `${roster.replicas} of each new typed key`],
-        ['Policies', roster.policies.map(({ name }) => name).filter((name) => name !== 'pleiad.annex').join(', ')],
+        ['Policies', roster.policies.map(({ name }) => name).join(', ')],
         ['Console', own && `Runs in the folder of ${own.name}`]])));
   }, () => 2000);
 }

@@ -5,7 +5,7 @@ import sys
 
 from harness.held_team import Team
 from harness.listed_app import ListedApp
-from harness.reference import Reference, end, ok, play, policy, refused, said
+from harness.reference import Reference, end, ok, play, said
 
 
 def warnings(team):
@@ -20,14 +20,6 @@ def room():
     ok('there is no warning below four fifths', warnings(team) == [], warnings(team))
     app.promote(25)
     ok('a long list of builds is named', any('shop' in text and '26 builds' in text for text in warnings(team)),
-       warnings(team))
-
-    for number in range(64):
-        done = team.at('ann', 'team', 'add', '--policy', policy('signing'), f'policy-{number}', *team.quorum())
-        if done.returncode:
-            break
-    refused('a policy beyond the limit is refused', done, 'at most 63 policies', 'pleiad team remove')
-    ok('the status shows it', any('63 approved policies, and the limit is 63' in text for text in warnings(team)),
        warnings(team))
     ok('such warnings are only notes', team.status()['status'] == 'ok')
 

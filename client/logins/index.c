@@ -1,0 +1,96 @@
+/* Objects with thousands of members, such as the roles of a mount. */
+#include "client/logins/logins.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static int by_key(const void *a, const void *b)
+{
+    return strcmp(((const struct login_entry *)a)->key, ((const struct login_entry *)b)->key);
+}
+
+static size_t count_members(struct pl_span object)
+{
+    struct pl_span key;
+    struct pl_json j;
+    size_t n = 0;
+    pl_json_init_wide(&j, object);
+    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_skip(&j);)
+        n++;
+    return n;
+}
+
+pl_err pl_login_index(struct login_index *out, struct pl_span object, const char *by)
+{
+    const size_t n = count_members(object);
+    char name[PL_JSON_KEY_BYTES + 1], text[LOGIN_TEXT_SIZE];
+    struct pl_span key;
+    struct pl_json j;
+    *out = (struct login_index){.entry = calloc(n + 1, sizeof(*out->entry))};
+    PL_REQUIRE(out->entry, NO_MEMORY);
+    pl_json_init_wide(&j, object);
+    for (pl_json_object(&j); out->n < n && pl_json_key(&j, &key); out->n++) {
+        struct login_entry *e = &out->entry[out->n];
+        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        (void)snprintf(e->name, sizeof(e->name), "%.*s", (int)sizeof(e->name) - 1, name);
+        pl_json_raw(&j, &e->value);
+        e->key = strdup(by && *pl_login_text(text, pl_json_member(e->value, by)) ? text : name);
+        PL_REQUIRE(e->key, NO_MEMORY);
+    }
+    qsort(out->entry, out->n, sizeof(*out->entry), by_key);
+    return PL_OK;
+}
+
+void pl_login_index_free(struct login_index *index)
+{
+    for (size_t i = 0; i < index->n; i++)
+        free(index->entry[i].key);
+    free(index->entry);
+    *index = (struct login_index){0};
+}
+
+const struct login_entry *pl_login_find(const struct login_index *index, struct pl_span key)
+{
+    char text[LOGIN_TEXT_SIZE] = "";
+    if (!index->n || !key.n || key.n >= sizeof(text))
+        return NULL;
+    memcpy(text, key.p, key.n);
+    const struct login_entry *found = bsearch(&(struct login_entry){.key = text}, index->entry,
+                                              index->n, sizeof(*index->entry), by_key);
+    pl_wipe(text, sizeof(text)); /* a client may have sent a secret in place of its role */
+    return found;
+}
+
+bool pl_login_is_repeated(const struct login_index *index, struct pl_span key)
+{
+    const struct login_entry *e = pl_login_find(index, key);
+    return e && ((e > index->entry && by_key(e, e - 1) == 0) ||
+                 (e + 1 < index->entry + index->n && by_key(e, e + 1) == 0));
+}
+
+pl_err pl_login_with_member(struct pl_wr *out, struct pl_span object, const char *name,
+                            struct pl_span value)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(out->max);
+    char other[PL_JSON_KEY_BYTES + 1];
+    struct pl_jw w = pl_jw(&text);
+    struct pl_span key, kept;
+    struct pl_json j;
+    pl_jw_open(&w, '{');
+    pl_json_init_wide(&j, object.n ? object : PL_LIT("{}"));
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        snprintf(other, sizeof(other), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&j, &kept) || strcmp(other, name) == 0)
+            continue;
+        pl_jw_put_raw(&w, other, kept);
+    }
+    if (value.n)
+        pl_jw_put_raw(&w, name, value);
+    pl_jw_close(&w, '}');
+    PL_TRY(pl_json_end(&j));
+    PL_TRY(pl_wr_end(&text));
+    if (text.n > 2)
+        pl_wr_bytes(out, pl_wr_span(&text));
+    return pl_wr_end(out);
+}
