@@ -137,10 +137,10 @@ static pl_err read_manifest(struct pl_roster *r, struct pl_span text)
 static void name_supplement(struct pl_supplement *s, struct pl_span digest)
 {
     struct pl_json j;
-    s->is_named = digest.n > 0;
     pl_json_init(&j, digest);
     if (!pl_json_hex_exact(&j, s->sha256, sizeof(s->sha256)))
-        memset(s->sha256, 0, sizeof(s->sha256));
+        *s = (struct pl_supplement){0};
+    s->is_named = digest.n > 0;
 }
 
 static pl_err take_annex(struct pl_roster *r, struct pl_crypto *c, struct pl_span text)

@@ -501,9 +501,8 @@ struct pl_vault {
     /* A snapshot is read from a state that changes meanwhile: it holds all that the entries below
      * `applied` did, and perhaps some of what those below `until` did. Replay does these again. */
     uint64_t applied, until;
-    struct pl_wr loading;  /* replay: part of a snapshot's item */
+    struct pl_wr loading, supplement[2]; /* replay: part of an item; those since the last roster */
     struct pl_wr material; /* replay: of the last MATERIAL entry: handle, sealed bytes */
-    struct pl_wr supplement[2]; /* replay: the last ones since a roster */
 };
 
 /* boot.c: does the configuration let this vault make no more keys? */
@@ -514,8 +513,6 @@ PL_CHECKED pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, s
 /* team.c. A roster from this entry of the log, or from a snapshot if `index` is 0. */
 PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_span text,
                                        uint64_t index);
-/* Keeps a supplement of the log or of a snapshot for the roster that follows it there. */
-PL_CHECKED pl_err pl_vault_load_supplement(struct pl_vault *v, struct pl_span text);
 /* Whether the roster could let this caller create a key, before its policy is compiled. */
 bool pl_team_could_create(const struct pl_turn *t);
 /* Sets t->facts.restores if a rotation comes with another listed vault's statement that it already

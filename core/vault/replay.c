@@ -3,6 +3,7 @@
 #include "policy/change.h"
 #include "vault/internal.h"
 #include "vault/survivor.h"
+#include "vault/team.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,6 +5,7 @@
 #include "policy/annex.h"
 #include "vault/data_owner.h"
 #include "vault/internal.h"
+#include "vault/team.h"
 
 #include <stdlib.h>
 #include <string.h>

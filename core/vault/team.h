@@ -23,6 +23,8 @@ PL_CHECKED pl_err pl_vault_changes(struct pl_api_changes *out, const struct pl_v
 PL_CHECKED pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c,
                                         const struct pl_log *log, struct pl_roster *r,
                                         struct pl_interval now);
+/* Keeps a supplement of the log or of a snapshot for the roster that follows it there. */
+PL_CHECKED pl_err pl_vault_load_supplement(struct pl_vault *v, struct pl_span text);
 
 /* A signature over pl_vault_claimed() and a checkpoint, by the generation's key, or else the log's.
  * A host cannot replay it for a vault that it has rolled back. */

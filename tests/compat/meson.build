@@ -50,6 +50,8 @@ test('compat_logins', simulated, args: files('logins.py'), env: compat_env, depe
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_roles', simulated, args: files('roles.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_supplements', simulated, args: files('supplements.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_records', simulated, args: files('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_kv', simulated, args: files('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],

@@ -1,6 +1,6 @@
 /* pleiad team show: the roster, for people. */
 #include "api/api.h"
-#include "policy/roster.h"
+#include "policy/annex.h"
 #include "private/builds.h"
 #include "private/templates.h"
 #include "tools/custodian/custodian.h"
@@ -125,6 +125,7 @@ static pl_err read_page(struct page *p, const struct pl_team_info *info)
     const size_t size = pl_api_scratch(PL_API_roster) + 64;
     p->scratch = malloc(size);
     PL_REQUIRE(p->scratch, NO_MEMORY);
+    PL_TRY(pl_team_require_policies(p->team));
     struct pl_arena scratch = pl_arena(p->scratch, size);
     struct pl_api_in in = {.body = pl_span(info->roster.p, info->roster.n), .scratch = &scratch};
     PL_TRY(pl_api_read_roster(&p->m, &in));
@@ -208,10 +209,7 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
 {
     struct page p PL_CLEANUP(page_free) = {.t = t, .team = team->team};
     const struct pl_team_info *info = pl_team_about(team->team);
-    pl_err e = pl_team_require_policies(team->team);
-    if (e != PL_OK)
-        return tool_use_fail(t, "roster", e);
-    e = read_page(&p, info);
+    pl_err e = read_page(&p, info);
     if (e == PL_OK && (t->json || whole))
         e = t->json ? print_json(t, team->team) : print_page(&p, info);
     else if (e == PL_OK)
@@ -219,7 +217,7 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
     if (e == PL_OK && whole && !t->json)
         e = tool_custodians_print(t, team->team);
     if (e != PL_OK)
-        return tool_fail(t, "roster", e);
+        return tool_use_fail(t, "roster", e);
     if (whole)
         tool_custodians_warn(t, team->team);
     if (!info->confirmed && p.m.vaults.n)

@@ -63,6 +63,31 @@ FULL = {**BARE, 'adopted': b64u(spki('owner')), 'threshold': 2, 'nonce': b64u(by
                                                          'applications': {'shop': {'shop-v1': PROFILE}}}}]}
 
 
+# supplemented() puts `further` and `logins` into supplements.
+LARGE = {**BARE, 'policies': [{'name': f'p{i}', 'sha256': {'n': i}} for i in range(63)],
+         'further': [{'name': name, 'sha256': hexed(name)} for name in ('q0', 'q1', 'q2')],
+         'logins': {'apps': {'agents': 'jobs', 'roles': {'billing': {'policies': ['a', 'b']}}}}}
+
+
+def supplements_of(roster):
+    return [{'policies': roster['further']}, roster['logins']] if 'further' in roster else []
+
+
+def supplemented(roster):
+    if 'further' not in roster:
+        return roster
+    policies, logins = (annex_entry(each)['sha256'] for each in supplements_of(roster))
+    annex = {**ANNEX, 'policies_sha256': policies, 'logins_sha256': logins,
+             'logins_bytes': len(canonical(roster['logins']))}
+    rest = {key: value for key, value in roster.items() if key not in ('further', 'logins')}
+    return {**rest, 'policies': [{'name': 'pleiad.annex', 'sha256': annex}, *roster['policies']]}
+
+
+def packed(documents):
+    plain = b''.join(len(text).to_bytes(4, 'big') + text for text in (canonical(each).encode() for each in documents))
+    return b''.join(bytes([len(run)]) + run + b'\0' for run in (plain[at:at + 255] for at in range(0, len(plain), 255)))
+
+
 def policy_entry(name, document):
     if name == 'pleiad.annex':
         return annex_entry(document)
@@ -83,9 +108,12 @@ def request(was, now):
         if 'config' in roster:
             roster['config'] = config_root(roster['config'])
         return {'proofs': [], 'roster': roster}
+    documents = supplements_of(was) + supplements_of(now)
+    was, now = supplemented(was), supplemented(now)
     current, following = signed(was), signed(now)
     following['roster'].update(serial=now['serial'] + 1, previous=[digest(current['roster']), *now['previous']])
     return {'typ': 'pleiad-roster-request-1', 'current': current, 'next': following,
+            **({'supplements': b64u(packed(documents))} if documents else {}),
             'configs': [each['config'] for each in (now, was) if 'config' in each],
             'policies': [each['sha256'] for each in now['policies']] +
                         [each['sha256'] for each in was['policies'] if each not in now['policies']]}
@@ -140,7 +168,8 @@ def check(name, was, now, altered, least):
 def leaves():
     schema = re.findall(r'PL_FIELD\((?:roster|annex|succession|team_(?:member|passkey|group|vault|policy|custodian|'
                         r'restore)), \w+, \w+, (\w+)', read(ROOT + '/core/api/api.def'))
-    ok('the sample has every field of the schema', schema and all(f'"{name}":' in canonical(FULL) for name in schema))
+    sample = canonical([FULL, supplemented(LARGE)])
+    ok('the samples have every field of the schema', schema and all(f'"{name}":' in sample for name in schema))
     now = {**FULL, 'new_basis': True}
     first = {**BARE, 'vaults': FULL['vaults'][1:], 'vault_profiles': [{**PROFILE, 'min_svn': 9}]}
     without_nonce = {key: value for key, value in FULL.items() if key != 'nonce'}
@@ -195,6 +224,18 @@ def headings():
        shown(policies=[{'name': 'pleiad.annex', 'sha256': {**ANNEX, 'later': 1}}]) is None)
 
 
+def supplements():
+    now = {**LARGE, 'previous': []}
+    further = LARGE['further']
+    check('logins in a supplement', LARGE, now, [(path, {**now, 'logins': other})
+                                                 for path, other in alterations(LARGE['logins'])], 4)
+    check('further policies', LARGE, now, [('order', {**now, 'further': further[::-1]}),
+                                           ('withdrawal', {**now, 'further': further[1:]})], 2)
+    for name, entry in ('without its text', {'name': 'q3', 'sha256': hexed('q3')}), ('as a second annex', {
+            'name': 'pleiad.annex', 'sha256': hexed('q3')}):
+        ok(f'signers refuse a further policy {name}', displays(LARGE, [{**now, 'further': further + [entry]}]) == [None])
+
+
 def summary():
     first = {**BARE, 'vaults': FULL['vaults'][1:], 'vault_profiles': [{**PROFILE, 'tee': 'sgx'}]}
     now = {**FULL, 'previous': [], 'new_basis': True}
@@ -206,7 +247,7 @@ def summary():
 
 
 def test():
-    for case in [policies] if sys.argv[1:] == ['--policies'] else [leaves, headings, summary]:
+    for case in [policies] if sys.argv[1:] == ['--policies'] else [leaves, headings, supplements, summary]:
         case()
 
 
