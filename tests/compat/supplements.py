@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The supplements of an annex in a log, a snapshot, a folder and a request, as commit 8bbf16eb wrote them. TAP.
+"""The supplements of an annex in a log, a snapshot, a folder and a request, in the format of 8bbf16eb. TAP.
 
     supplements.py            opens 8bbf16eb/supplements.tar.gz
     supplements.py --write    wrote it; never write it again
@@ -15,6 +15,7 @@ from released import Commands, Folder
 from harness.e2e_scene import ok, play, work
 
 ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "8bbf16eb", "supplements.tar.gz")
+QUORUM = "--sign-with", "ben.pem"
 NAMES = [f"policy-{number}" for number in range(65)]
 
 
@@ -39,10 +40,8 @@ def write(c):
     c.must("policy", "new", "secret", "--application", "billing", "--out", "billing.json")
     for name in NAMES:
         c.must("team", "add", "--policy", "billing.json", name)
-    c.must("team", "add", "--role", "admin", "ben=ben.pem.pub")  # which writes a snapshot
-    c.must("dev", "down")
-    c.must("dev", "up")
-    add_logins(c, 600)
+    c.must("team", "add", "--role", "admin", "--quorum", "2", "ben=ben.pem.pub", *QUORUM)  # which writes a snapshot
+    add_logins(c, 600, *QUORUM)
     add_logins(c, 601, "--out", "request.json")
     c.must("dev", "down")
     c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
@@ -62,7 +61,7 @@ def test():
     ok("the request shows the role that it adds", "roles/r600 " in shown and "r599" not in shown, shown[:2000])
     for path in glob.glob(f.path("home/annex.*.json")):
         os.remove(path)
-    f.must("dev", "up")
+    f.must("dev", "up", *QUORUM)
     ok("the vault has them too", has_everything())
 
 

@@ -14,8 +14,8 @@ from harness.agents import must  # noqa: E402
 from harness.constellation import vaults  # noqa: E402
 from harness.held_team import Team  # noqa: E402
 from harness.parcel import Courier  # noqa: E402
-from harness.reference import (APP, CUSTODIANS, HOME, Failed, OlderTeam, WithVaults, end, ok, play, policy,  # noqa: E402
-                               read, refused, said, until, works, write)
+from harness.reference import (APP, CUSTODIANS, HOME, Failed, OlderTeam, WithVaults, end, ok, play,  # noqa: E402
+                               policy, read, refused, said, until, works, write)
 
 SUPPLEMENTS = 'policies_sha256', 'logins_sha256'
 
@@ -210,7 +210,8 @@ def older_vault():
     team = WithVaults(OLDER_VAULTD)
     add_policies(team, 63)
     marker = write(f'{HOME}/vault-{min(vault["number"] for vault in vaults().values())}/older', '')
-    ok('the status shows the lower limit', 'the limit is 63; it rises once all vaults' in warnings(team), warnings(team))
+    ok('the status shows the lower limit', 'the limit is 63; it rises once all vaults' in warnings(team),
+       warnings(team))
     causes = 'more than 63 policies or 48 KiB of logins', 'update it first'
     refused('one older vault keeps a team at 63 policies',
             team.at('ann', 'team', 'add', '--policy', policy('disk'), 'more', *team.quorum()), *causes)
@@ -219,6 +220,11 @@ def older_vault():
     done = add_logins(team, logins(300))
     ok('after its update, the signers learn what release 0.3.0 loses',
        done.returncode == 0 and 'Release 0.3.0 can then' in said(done), said(done)[-600:])
+    team.at('ann', 'team', 'add', '--logins', logins(2000), 'main')
+    waiting, = json.loads(team.does('ben', 'approve', '--json'))
+    team.does('ben', 'approve', waiting['id'], '--yes')
+    ok('a request with 2,000 roles can wait in the vaults for a colleague',
+       'r1999' in team.does('cy', 'team', 'show', '--logins'))
 
 
 def without_holds():
