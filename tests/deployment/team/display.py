@@ -233,7 +233,8 @@ def supplements():
                                            ('withdrawal', {**now, 'further': further[1:]})], 2)
     for name, entry in ('without its text', {'name': 'q3', 'sha256': hexed('q3')}), ('as a second annex', {
             'name': 'pleiad.annex', 'sha256': hexed('q3')}):
-        ok(f'signers refuse a further policy {name}', displays(LARGE, [{**now, 'further': further + [entry]}]) == [None])
+        ok(f'signers refuse a further policy {name}',
+           displays(LARGE, [{**now, 'further': further + [entry]}]) == [None])
 
 
 def summary():
