@@ -503,7 +503,7 @@ struct pl_vault {
     /* A snapshot is read from a state that changes meanwhile: it holds all that the entries below
      * `applied` did, and perhaps some of what those below `until` did. Replay does these again. */
     uint64_t applied, until;
-    struct pl_wr loading;  /* replay: part of a snapshot's item */
+    struct pl_wr loading, supplement[2]; /* replay: part of an item; those since the last roster */
     struct pl_wr material; /* replay: of the last MATERIAL entry: handle, sealed bytes */
 };
 
