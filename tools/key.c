@@ -1,6 +1,7 @@
 /* pleiad key: the table of its verbs, and splitting and recovering a secret. */
 #include "platform/platform.h"
 #include "pleiad/team.h"
+#include "private/splits.h"
 #include "tools/cli/tracking.h"
 #include "tools/key/access.h"
 #include "tools/key/custody.h"
@@ -92,20 +93,16 @@ static pl_err do_split(struct tool *t, struct tool_seats *j, enum pl_resumed *ho
     struct pl_wr grant PL_CLEANUP(pl_wr_free) = {0};
     struct pl_split_order o;
     PL_TRY(split_order(t, j, &o, &grant, places));
-    PL_TRY(pl_split_resume(j->j.app, &o, how, &j->j.report));
+    PL_TRY(tool_split_secret(t, &secret));
+    o.secret = &secret;
+    const pl_err e = pl_split_in_turn(j->j.app, &o, how, &j->j.report);
     if (*how == PL_RESUMED_DONE)
         tool_note(t, "an interrupted split was completed");
-    if (*how == PL_RESUMED_DONE)
-        PL_TRY(pl_descriptor_sync(j->j.app, o.anchor, o.descriptor));
-    if (*how == PL_RESUMED_DONE && tool_number(t, "generate", 0))
-        return PL_FAIL(SPLIT_EARLIER);
     if (*how == PL_RESUMED_UNDONE)
         tool_note(t, "an interrupted split was discarded, and the secret was split again");
-    PL_TRY(tool_split_secret(t, &secret));
+    PL_TRY(e);
     if (*how == PL_RESUMED_DONE)
-        return check_same(j, &o, &secret);
-    o.secret = &secret;
-    PL_TRY(pl_split(j->j.app, &o, &j->j.report));
+        return tool_number(t, "generate", 0) ? PL_FAIL(SPLIT_EARLIER) : check_same(j, &o, &secret);
     if (*pl_app_detail(j->j.app)) /* a split that succeeds leaves only a warning there */
         tool_note(t, "warning: %s", pl_app_detail(j->j.app));
     return PL_OK;

@@ -7,8 +7,8 @@
 #include "client/records/sync.h"
 #include "client/sdk/names.h"
 #include "client/shares/given.h"
-#include "client/store/lock.h"
 #include "pleiad/sdk.h"
+#include "private/splits.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,10 +17,9 @@ static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *o
                               struct pl_report *report)
 {
     enum pl_resumed earlier;
-    PL_TRY(pl_split_resume(app, order, &earlier, report));
+    PL_TRY(pl_split_in_turn(app, order, &earlier, report));
     if (earlier != PL_RESUMED_DONE)
-        return pl_split(app, order, report);
-    PL_TRY(pl_descriptor_sync(app, order->anchor, order->descriptor));
+        return PL_OK;
     pl_app_say(app, "", "its interrupted creation is now complete");
     return PL_FAIL(NAME_TAKEN);
 }
@@ -48,21 +47,6 @@ static pl_err find_path(char out[static PL_HSM_PATH_SIZE], const struct pl_hsm *
     const pl_err e = pl_sdk_new_path(out, hsm, s->name, s->descriptor);
     return pl_err_code(e) == PL_E_NAME_TAKEN && pl_application_record_of(recorded, hsm, out) ? PL_OK
                                                                                              : e;
-}
-
-/* A caller that looked at the files of a running split would take it for an interrupted one. */
-static pl_err split_in_turn(struct pl_hsm *hsm, const struct pl_hsm_secret_spec *s,
-                            const struct pl_split_order *order)
-{
-    char lock[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE];
-    int fd;
-    PL_TRY(pl_store_beside(lock, order->descriptor, PL_STORE_LOCK));
-    PL_TRY(pl_lock_path(&fd, lock, hsm->deadline_ms));
-    pl_err e = find_path(path, hsm, s); /* the name may be taken by now */
-    if (e == PL_OK)
-        e = split(hsm, order);
-    pl_unlock_path(fd, lock);
-    return e;
 }
 
 pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec *spec,
@@ -106,7 +90,11 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
     order.owner_name = "me";
     order.vendors = (unsigned)s.vendors;
     order.anew = true;
-    return split_in_turn(hsm, &s, &order);
+    const pl_err e = split(hsm, &order);
+    /* Another caller may have created it while this one waited for its turn. */
+    if (pl_err_code(e) == PL_E_FILE_EXISTS && !s.descriptor && pl_file_there(path))
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", path);
+    return e;
 }
 
 static pl_err find_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name,

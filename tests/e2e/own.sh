@@ -122,17 +122,21 @@ if can_kill "interrupted splits"; then
     ok "a split that dies is repeated, wherever it died" test "$all" = good
     ok "and there were moments to die at" test "$at" -gt 8
     # Two at once: whoever says that it is split is right.
-    all=good
+    all=good turns=good
     for i in $(seq 10); do
         rm -f race.key*
-        "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name race --generate 20 --descriptor race.key > /dev/null 2>&1 & first=$!
+        "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name race --generate 20 --descriptor race.key > first.said 2>&1 & first=$!
         sleep "0.0$((i % 9))"
-        "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name race --generate 20 --descriptor race.key > /dev/null 2>&1
+        "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name race --generate 20 --descriptor race.key > second.said 2>&1
         second=$?
         wait "$first" && second=0
         [ $second = 0 ] && "$PLEIAD" key recover --as owner --anchor anchor.json --descriptor race.key > again 2> said || all=bad
+        [ "$(cat first.said second.said | grep -c FILE_EXISTS)" = 1 ] || { turns=bad; sed 's/^/# /' first.said second.said; }
     done
     ok "two splits at once: one succeeds, and its key is there" test "$all" = good
+    ok "the other has waited for its turn, and finds the descriptor" test "$turns" = good
+    ok "a split whose turn does not come gives up for now" run 3 flock turn.key.lock "$PLEIAD" key split -n 3 --anchor anchor.json --policy own.json --name turn --generate 20 --descriptor turn.key --deadline 500
+    ok "and says so" says DESCRIPTOR_BUSY
     # Whole but for its name. The owner's is dropped, whatever comes next: he may not even read it back.
     die() { rm -f half.key*; SIMULATION_FAULT='kill at=file:rename:*/half.key' "$@" --descriptor half.key < secret > /dev/null 2>&1; [ -e half.key.new ]; }
     comes_back() { "$PLEIAD" key recover --as owner --anchor anchor.json --descriptor half.key > again && cmp other again; }
