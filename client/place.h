@@ -3,11 +3,9 @@
 #define PL_CLIENT_PLACE_H
 
 #include "client/internal.h"
+#include "private/places.h"
 
 void pl_place_of(struct pl_place *out, const struct pl_api_descriptor_vault *v);
-/* The first with this id, or NULL. */
-const struct pl_place *pl_place_find(const struct pl_place *place, size_t n,
-                                     const uint8_t *vault_id);
 /* pl_places_file(). With `strict`, each vault needs a port and is listed once; DEV_LIST. */
 PL_CHECKED pl_err pl_places_read(struct pl_place *out, size_t cap, size_t *out_n, const char *path,
                                  bool strict);

@@ -239,9 +239,14 @@ static const struct tool_opt *own(const struct tool *t, const char *name)
     return o;
 }
 
+int tool_add_value(struct tool *t, const char *name, const char *value)
+{
+    return take(t, own(t, name), value);
+}
+
 int tool_default(struct tool *t, const char *name, const char *value)
 {
-    return given(t, own(t, name), 0) ? -1 : take(t, own(t, name), value);
+    return given(t, own(t, name), 0) ? -1 : tool_add_value(t, name, value);
 }
 
 bool tool_flag(const struct tool *t, const char *name) { return given(t, own(t, name), 0) != NULL; }

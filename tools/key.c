@@ -240,7 +240,6 @@ static int unfreeze(struct tool *t)
         return tool_usage(t, "--include-deliberate goes with --all");
     return tool_key_change_state(t, PL_HSM_UNFREEZE);
 }
-static int restore(struct tool *t) { return tool_key_change_state(t, PL_HSM_RESTORE); }
 static int destroy(struct tool *t) { return tool_key_change_state(t, PL_HSM_DESTROY); }
 
 /* ---- the table ---- */
@@ -483,7 +482,7 @@ const struct tool_cmd tool_key[] = {
      .args = "",
      .opts = each_opts,
      .example = "pleiad key restore " ONE,
-     .run = restore},
+     .run = tool_key_restore},
     {.verb = "destroy",
      .summary = "destroy a deleted key permanently, without waiting seven days",
      .args = "",

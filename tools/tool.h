@@ -97,6 +97,8 @@ uint64_t tool_number(const struct tool *t, const char *name, uint64_t absent);
 int64_t tool_time(const struct tool *t, const char *name, int64_t absent);
 /* Gives an option this value unless it has one. Returns -1, or an exit code. */
 int tool_default(struct tool *t, const char *name, const char *value);
+/* The same for a further value of an option that repeats. */
+int tool_add_value(struct tool *t, const char *name, const char *value);
 /* The i-th value of an option that repeats; NULL when there is none. */
 const char *tool_nth(const struct tool *t, const char *name, unsigned i);
 /* The same for an option that not every command has. */

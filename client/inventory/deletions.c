@@ -1,6 +1,7 @@
 #include "client/inventory/deletions.h"
 #include "client/place.h"
 #include "client/records/deleted.h"
+#include "client/records/transit.h"
 #include "private/deletions.h"
 
 #include <string.h>
@@ -16,6 +17,7 @@ struct pl_deletion {
     struct pl_deletion *next;
     const char *memo;           /* the name of its record */
     struct pl_health_entry *of; /* NULL: the memo has been removed. It is no item of the report. */
+    struct pl_span transit;     /* the agent's file, which names the keys of versions from Vault */
     int64_t deleted_s;
 };
 
@@ -46,6 +48,9 @@ void pl_deletions_take(struct pl_health *h, const char *name, const struct pl_bu
     if (!d)
         return;
     d->of = e;
+    const struct pl_bundled *transit = e ? pl_bundle_file(files, PL_STORE_TRANSIT) : NULL;
+    const void *copy = transit ? pl_health_copy(h, transit->bytes.p, transit->bytes.n) : NULL;
+    d->transit = copy ? pl_span(copy, transit->bytes.n) : (struct pl_span){0};
     d->deleted_s = e ? (int64_t)(files->version & UINT32_MAX) : 0;
 }
 
@@ -93,20 +98,34 @@ static void write_full_name(struct pl_wr *out, const struct pl_deletion *d)
     pl_wr_str(out, id);
 }
 
-struct pl_bytes pl_inventory_deleted(const struct pl_health *inventory, const char *name)
+/* The name that `pleiad key restore` takes for it. */
+static const char *name_of(struct pl_health *h, const struct pl_deletion *d)
 {
-    for (const struct pl_deletion *d = inventory->deletions; d; d = d->next) {
+    char full[PL_DELETED_NAME_SIZE] = "";
+    struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
+    write_full_name(&w, d);
+    return is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name;
+}
+
+static const struct pl_deletion *find_memo(const struct pl_health *h, const char *name)
+{
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next) {
         char full[PL_DELETED_NAME_SIZE];
         struct pl_wr w = pl_wr_fixed(full, sizeof(full));
         if (!d->of)
             continue;
         write_full_name(&w, d);
         if (pl_span_is(pl_wr_span(&w), name) ||
-            (strcmp(d->of->key.name, name) == 0 && is_pending(inventory, d) &&
-             !is_ambiguous(inventory, d)))
-            return d->of->key.descriptor;
+            (strcmp(d->of->key.name, name) == 0 && is_pending(h, d) && !is_ambiguous(h, d)))
+            return d;
     }
-    return (struct pl_bytes){0};
+    return NULL;
+}
+
+struct pl_bytes pl_inventory_deleted(const struct pl_health *inventory, const char *name)
+{
+    const struct pl_deletion *d = find_memo(inventory, name);
+    return d ? d->of->key.descriptor : (struct pl_bytes){0};
 }
 
 struct pl_bytes pl_inventory_next_deleted(char out_name[static PL_DELETED_NAME_SIZE],
@@ -138,6 +157,38 @@ void pl_deletions_expire(struct pl_hsm *hsm, const struct pl_health *h)
     for (const struct pl_deletion *d = h->deletions; d; d = d->next)
         if (d->of && time(NULL) > d->deleted_s + PL_TOMBSTONE_S + SLACK_S && !may_exist(h, d))
             (void)!pl_deleted_remove(hsm, d->memo); /* or else a later repair does it */
+}
+
+/* ---- Versions from Vault --------------------------------------------------------------------- */
+
+/* The name of such a key has a fingerprint of its material, so one key of that name is enough. */
+static bool has_better_namesake(const struct pl_health *h, const struct pl_deletion *d)
+{
+    for (const struct pl_deletion *other = h->deletions; other; other = other->next)
+        if (is_pending(h, other) && strcmp(other->of->key.name, d->of->key.name) == 0 &&
+            other->deleted_s > d->deleted_s)
+            return true;
+    for (size_t i = 0; i < h->entries; i++)
+        if (strcmp(h->entry[i]->key.name, d->of->key.name) == 0 && !h->entry[i]->ended &&
+            pl_tally(h->entry[i]).possible)
+            return true;
+    return false;
+}
+
+pl_err pl_inventory_deleted_versions(struct pl_wr *out, struct pl_health *h, const char *name,
+                                     struct pl_bytes transit)
+{
+    const struct pl_deletion *key = find_memo(h, name);
+    const struct pl_span file = key ? key->transit : pl_span_of(transit);
+    for (const struct pl_deletion *d = h->deletions; file.n && d; d = d->next) {
+        if (!is_pending(h, d) || !pl_transit_names_key(file, d->of->key.name) ||
+            has_better_namesake(h, d))
+            continue;
+        pl_wr_str(out, out->n ? "," : "");
+        pl_wr_str(out, name_of(h, d));
+    }
+    PL_REQUIRE(!h->no_memory, NO_MEMORY);
+    return pl_wr_end(out);
 }
 
 /* ---- Warnings -------------------------------------------------------------------------------- */
@@ -173,40 +224,42 @@ static bool is_deleted_item(const struct pl_health_entry *e)
     return !e->parts && !e->key.is_path && e->key.holders && pl_tally(e).deleted;
 }
 
-/* A silent vault that stays may never return, so its copy does not count as kept. */
-static bool ends_with(const struct pl_health *h, const struct pl_health_entry *e,
-                      const struct pl_place *leaving, size_t n)
+enum ending { OUTLASTS, ENDS_ANYWAY, ENDS_AVOIDABLY };
+
+/* A silent vault that stays may never return, so its copy does not count as kept. A silent one that
+ * leaves is taken to be dead, so nobody can save a key that needs its copy. */
+static enum ending ending_of(const struct pl_health *h, const struct pl_health_entry *e,
+                             const struct pl_place *leaving, size_t n)
 {
-    unsigned remaining = 0, lost = 0, kept = 0;
+    unsigned remaining = 0, lost = 0, dead = 0, kept = 0;
     PL_EACH_HOLDER(c, e) {
         if (!may_remain(h, c))
             continue;
         const bool leaves = pl_place_find(leaving, n, c->vault->place.vault_id) != NULL;
         remaining++;
         lost += leaves;
+        dead += leaves && !c->vault->shown.listed;
         kept += !leaves && copy_at(h, c->vault, c->holder.handle);
     }
-    return lost && remaining >= e->need.to_survive && kept < e->need.to_survive;
-}
-
-/* The name that `pleiad key restore` takes for it. */
-static const char *name_of(struct pl_health *h, const struct pl_deletion *d)
-{
-    char full[PL_DELETED_NAME_SIZE] = "";
-    struct pl_wr w = pl_wr_fixed(full, sizeof(full) - 1);
-    write_full_name(&w, d);
-    return is_ambiguous(h, d) ? pl_health_text(h, "%s", full) : d->of->key.name;
+    if (!lost || remaining < e->need.to_survive || kept >= e->need.to_survive)
+        return OUTLASTS;
+    return lost > dead && remaining - dead >= e->need.to_survive ? ENDS_AVOIDABLY : ENDS_ANYWAY;
 }
 
 void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *leaving, size_t n,
-                                    void (*found)(void *arg, const char *name), void *arg)
+                                    pl_unrestorable_callback *found, void *arg)
 {
-    for (const struct pl_deletion *d = h->deletions; d; d = d->next)
-        if (is_pending(h, d) && ends_with(h, d->of, leaving, n))
-            found(arg, name_of(h, d));
-    for (size_t i = 0; i < h->entries; i++)
-        if (is_deleted_item(h->entry[i]) && ends_with(h, h->entry[i], leaving, n))
-            found(arg, h->entry[i]->key.name);
+    for (const struct pl_deletion *d = h->deletions; d; d = d->next) {
+        const enum ending ending = is_pending(h, d) ? ending_of(h, d->of, leaving, n) : OUTLASTS;
+        if (ending != OUTLASTS)
+            found(arg, name_of(h, d), ending == ENDS_AVOIDABLY);
+    }
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        const enum ending ending = is_deleted_item(e) ? ending_of(h, e, leaving, n) : OUTLASTS;
+        if (ending != OUTLASTS)
+            found(arg, e->key.name, ending == ENDS_AVOIDABLY);
+    }
 }
 
 static void warn_of_memo(struct pl_health *h, const struct pl_deletion *d, pl_health_warning *warn,

@@ -30,6 +30,28 @@ bool pl_transit_is_kept(struct pl_span payload, struct pl_span later)
                               pl_payload_file(later, PL_STORE_TRANSIT));
 }
 
+static bool lists_key(struct pl_span list, const char *name)
+{
+    struct pl_span entry, text;
+    struct pl_json entries, j;
+    pl_json_init(&entries, list);
+    for (pl_json_array(&entries); pl_json_item(&entries) && pl_json_raw(&entries, &entry);) {
+        const struct pl_span key = pl_json_member(entry, "key");
+        pl_json_init(&j, key.n ? key : entry);
+        if (pl_json_plain(&j, &text) && pl_span_is(text, name))
+            return true;
+    }
+    return false;
+}
+
+bool pl_transit_names_key(struct pl_span file, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    return canonicalise(&text, file) &&
+           (lists_key(pl_json_member(pl_wr_span(&text), "older"), name) ||
+            lists_key(pl_json_member(pl_wr_span(&text), "hmac"), name));
+}
+
 bool pl_transit_is_complete(struct pl_span payload)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};

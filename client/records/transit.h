@@ -11,6 +11,8 @@
 bool pl_transit_is_same(struct pl_span a, struct pl_span b);
 /* The same for the files in two payloads. */
 bool pl_transit_is_kept(struct pl_span payload, struct pl_span later);
+/* Whether the file gives this name to the key of an older version, or to an HMAC key. */
+bool pl_transit_names_key(struct pl_span file, const char *name);
 /* False while a restore has not stored all versions. A pin would keep them out for good. */
 bool pl_transit_is_complete(struct pl_span payload);
 

@@ -17,10 +17,19 @@ enum { PL_DELETED_NAME_SIZE = 2 * PL_HSM_NAME_MAX };
  * *cursor is NULL at first. */
 struct pl_bytes pl_inventory_next_deleted(char out_name[static PL_DELETED_NAME_SIZE],
                                           const struct pl_health *inventory, const void **cursor);
+/* Appends the names of the deleted keys that have versions from Vault of the key `name`, with a
+ * comma before each unless *out is empty. `transit` is the folder's file NAME.transit, or empty; it
+ * counts only if the key has no memo. */
+struct pl_wr;
+pl_err pl_inventory_deleted_versions(struct pl_wr *out, struct pl_health *h, const char *name,
+                                     struct pl_bytes transit);
+/* `name` is the one that `pleiad key restore` takes, and lasts as long as the inventory.
+ * `is_avoidable`: the key could be restored without the leaving vaults that do not answer. */
+typedef void pl_unrestorable_callback(void *arg, const char *name, bool is_avoidable);
 /* Names each deleted key that can be restored now, but perhaps not once these n vaults have left.
  */
 void pl_inventory_each_unrestorable(struct pl_health *h, const struct pl_place *leaving, size_t n,
-                                    void (*found)(void *arg, const char *name), void *arg);
+                                    pl_unrestorable_callback *found, void *arg);
 /* After a restore: gives the key of a memo its name and its files back. Any other key needs
  * nothing. NAME_TAKEN if another key has that name now. */
 pl_err pl_hsm_regain_name(bool *out_named, struct pl_hsm *hsm, const struct pl_admin *restored);

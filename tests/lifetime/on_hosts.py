@@ -251,6 +251,8 @@ def replace(life, thing, admin):
         if life.is_crowded:
             raise
         life.team.exchange = None
+        if 'wait until it is destroyed' in refusal.text and life.model.having(DELETED):
+            return
         if 'pleiad key track' in refusal.text:
             advice.track_all(life)
         elif not life.model.missing() or '`pleiad status` advises' not in refusal.text:

@@ -1,11 +1,15 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
 #include "private/deletions.h"
+#include "private/holds.h"
+#include "private/places.h"
 #include "tools/cli/pins.h"
 #include "tools/team/leaving.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+#define KEEP_DELETED "first restore it with `pleiad key restore`, and run `pleiad repair --all`"
 
 enum { NAMED_MAX = 10, WITHOUT_QUORUM_MS = 1000 };
 
@@ -15,6 +19,7 @@ struct survey {
     size_t n;
     struct pl_health *health;
     size_t lost, doubts;
+    size_t deleted; /* those of the lost keys that are deleted, and can still be restored */
     const char *first_lost;
 };
 
@@ -227,13 +232,37 @@ static void name_superseded(const struct survey *s)
     }
 }
 
-static void name_unrestorable(void *tool, const char *name)
+static void warn_of_deleted(void *survey, const char *name, bool is_avoidable)
 {
-    tool_note(
-        tool,
-        "warning: the deleted key %s may not be restorable after this change; to keep it, first "
-        "restore it with `pleiad key restore`, and run `pleiad repair --all`",
-        name);
+    const struct survey *s = survey;
+    tool_note(s->c->t, "warning: the deleted key %s may not be restorable after this change%s",
+              name, is_avoidable ? "; to keep it, " KEEP_DELETED : "");
+}
+
+static void count_deleted(void *survey, const char *name, bool is_avoidable)
+{
+    struct survey *s = survey;
+    if (!is_avoidable) {
+        warn_of_deleted(s, name, false);
+        return;
+    }
+    if (s->lost++ == 0)
+        s->first_lost = name;
+    s->deleted++;
+    if (accepts_losses(s->c))
+        tool_note(s->c->t, "the deleted key %s is lost with this change", name);
+    else if (s->deleted <= NAMED_MAX)
+        tool_note(s->c->t, "the deleted key %s could no longer be restored", name);
+}
+
+/* A vault that is being retired has left already, so keeping it would save no deleted key. Sole
+ * owners and teams that are not upgraded were promised that a deleted key prevents no removal. */
+static void name_deleted(struct survey *s, bool retiring)
+{
+    const struct pl_team *team = s->c->team.team;
+    const bool refuses = !retiring && team && pl_team_takes_holds(team);
+    pl_inventory_each_unrestorable(s->health, s->without, s->n,
+                                   refuses ? count_deleted : warn_of_deleted, s);
 }
 
 static const struct pl_inventory_vault *find_vault(const struct survey *s, const struct member *m)
@@ -266,21 +295,14 @@ static void name_unaccounted(struct survey *s, const struct member *m)
     }
 }
 
-static bool leaves(const struct survey *s, const struct pl_place *place)
-{
-    for (size_t i = 0; i < s->n; i++)
-        if (memcmp(s->without[i].vault_id, place->vault_id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
-}
-
 /* The vaults that stay would show what is lost or unaccounted, so nothing is known without them. */
 static bool awaits_vault(const struct survey *s)
 {
     const struct constellation *c = s->c;
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
     for (size_t i = 0; i < summary->members; i++)
-        if (!summary->vault[i]->listed && !leaves(s, summary->vault[i]->place))
+        if (!summary->vault[i]->listed &&
+            !pl_place_find(s->without, s->n, summary->vault[i]->place->vault_id))
             return true;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         const struct pl_inventory_vault *v = find_vault(s, m);
@@ -315,6 +337,11 @@ static int refuse(const struct survey *s, bool retiring)
                      "%s, because a vault that stays does not serve, and %zu %s would be lost "
                      "without it; repeat the command once `pleiad status` shows that it serves",
                      outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets");
+    else if (s->lost && s->lost == s->deleted)
+        tool_fail_as(c->t, NULL, e,
+                     "%s, because %zu deleted %s would be lost; to keep such a key, " KEEP_DELETED
+                     "; otherwise wait until it is destroyed, or %s --force",
+                     outcome, s->lost, s->lost == 1 ? "key" : "keys", give);
     else if (s->lost)
         tool_fail_as(c->t, NULL, e,
                      "%s, because %zu %s would be lost; first do what `pleiad status` advises or "
@@ -353,7 +380,7 @@ static int check(struct survey *s, bool retiring)
         return without_inventory(c, e);
     name_lost(s);
     name_superseded(s);
-    pl_inventory_each_unrestorable(s->health, s->without, s->n, name_unrestorable, c->t);
+    name_deleted(s, retiring);
     if (!retiring)
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
     const char *unreadable = pl_inventory_summary(s->health)->unreadable;

@@ -47,6 +47,7 @@ pl_err tool_key_leave_out(const struct tool_changing *k, const char *why);
 
 int tool_key_status(struct tool *t);
 int tool_key_change_state(struct tool *t, enum pl_hsm_change change);
+int tool_key_restore(struct tool *t); /* restore.c */
 /* unfreeze.c: the `survey` and `answered` of `unfreeze --all`. */
 int tool_unfreeze_survey(struct tool_each *e, const struct tool_change *change);
 PL_CHECKED pl_err tool_unfreeze_recheck(struct tool_each *e);

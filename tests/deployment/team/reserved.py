@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What only the quorum may do to a team's key, whatever its policy allows. The argument names a scenario. TAP."""
 import copy
+import glob
 import json
 import sys
 import time
@@ -8,6 +9,7 @@ import time
 from harness.desks import paused
 from harness.reference import OlderTeam, Reference, b64, constellation, end, ok, play, policy, read, said, until, write
 from harness.vault_keys import RECORDED, accepts
+from harness.waiting import CODE, approve
 
 SILENCE_S = 15  # for so long, an agent may take a vault that did not answer to be down
 
@@ -220,6 +222,19 @@ def transit_deletions(team):
     ok('the quorum restores it by its name, with its versions from Vault',
        until(lambda: accepts(two, 'chacha', 'chacha', made['chacha']['results'][-1])), read(two.log))
     ok('the agents manage it again', one.put('keys/chacha/config', deletion_allowed=False)[0] == 200, read(one.log))
+
+    ok('a signing key is deleted with the keys of its versions', delete('ed25519')[0] == 204, read(one.log))
+    archived, = glob.glob(team.folder('agent1') + '/keys/ed25519.key.deleted-*[0-9]')
+    done = team.at('ann', 'key', 'restore', '--key', archived, '--out', 'unused')
+    ok('a restore from its file names them', 'also restore' in done.stderr and 'ed25519.vault-v*' in done.stderr,
+       said(done))
+    told = said(team.at('ann', 'key', 'restore', '--key', 'ed25519'))
+    ok('a restore by its name says that it includes them', 'unfreeze those too' in told, told)
+    ok('a colleague approves that', approve(team, 'ben', CODE.search(told)[1]).returncode == 0)
+    ok('no key stays deleted', not team.advice('deleted, and to be destroyed'), team.status())
+    team.by_quorum('key', 'unfreeze', '--key', 'ed25519', '--key', told.split('with --key ')[1].split()[0])
+    ok('and its older version verifies', until(lambda: accepts(two, 'ed25519', 'ed25519', made['ed25519']['results'][1])),
+       read(two.log))
 
     one.put('keys/reused', deletion_allowed=True)
     one.put('keys/reused/config', deletion_allowed=True)
