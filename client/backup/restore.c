@@ -5,6 +5,7 @@
 #include "client/approvals/roster_request.h"
 #include "client/backup/instance.h"
 #include "client/backup/reply.h"
+#include "client/holds/holds.h"
 #include "client/team/state.h"
 #include "policy/generation.h"
 #include "private/restoring.h"
@@ -32,6 +33,7 @@ struct restoring {
     const struct pl_roster *roster; /* the team's, or one that a request proposes */
     struct pl_backup_order order;
     struct pl_backup_set set; /* zeroed: no page is sent */
+    struct pl_hold_set holds; /* of the folder and the backup */
     struct target target[PL_VAULTS_MAX];
     size_t targets;
     bool empty;     /* a lost vault's file has neither keys nor records */
@@ -42,8 +44,10 @@ static void restoring_free(struct restoring **r)
 {
     for (size_t i = 0; *r && i < PL_VAULTS_MAX; i++)
         pl_parts_free(&(*r)->target[i].parts);
-    if (*r)
+    if (*r) {
         pl_backup_close(&(*r)->set);
+        pl_hold_set_free(&(*r)->holds);
+    }
     free(*r);
 }
 
@@ -279,8 +283,10 @@ static pl_err send_pages(const struct restoring *r, struct target *t)
     return PL_OK;
 }
 
+/* A successor gets nothing until it has the holds, which may stop the copies in the backup. */
 static pl_err restore(const struct restoring *r, struct target *t)
 {
+    PL_TRY(t->status.complete ? PL_OK : pl_hold_set_is_delivered(&r->holds, t->event.successor));
     if (r->custodian && !t->status.opened && !t->status.complete)
         PL_TRY(send_part(r, t, &t->parts));
     PL_TRY(*r->set.path ? send_pages(r, t) : PL_OK);
@@ -297,7 +303,7 @@ static pl_err restore_all(struct restoring *r)
     /* A wrong passphrase ends the command, instead of being asked for at each vault. */
     PL_TRY(r->custodian ? pl_custodian_check(r->custodian, &r->target[0].parts) : PL_OK);
     PL_TRY(pl_team_require_annex(r->team));
-    PL_TRY(pl_team_give_holds(r->team, *r->set.path ? r->set.path : NULL));
+    PL_TRY(pl_team_give_holds(&r->holds, r->team, *r->set.path ? r->set.path : NULL));
     r->failure = NULL;
     for (struct target *t = r->target; t < r->target + r->targets; t++) {
         pl_hsm_enter();

@@ -32,6 +32,13 @@ pl_err pl_hsm_keep_holds_of(struct pl_hsm *hsm, const char *backups)
     return pl_hsm_unlock(hsm, keep_holds_of(pl_hsm_sources(hsm), backups));
 }
 
+pl_err pl_review_delivery(const struct pl_health *h, const struct pl_review_order *order)
+{
+    for (size_t i = 0; i < order->vaults; i++)
+        PL_TRY(pl_hold_set_is_delivered(&h->holds, order->vault[i].vault_id));
+    return PL_OK;
+}
+
 /* ---- Retirements that have lapsed ------------------------------------------------------------ */
 
 /* Anybody who stores backups can add a hold to one. */

@@ -52,6 +52,9 @@ PL_CHECKED pl_err pl_review_disks(struct pl_run *run, const struct pl_health *h,
 
 /* ---- restore_holds.c ------------------------------------------------------------------------- */
 
+/* Fails unless each restored vault has shown that it has the folder's holds. */
+PL_CHECKED pl_err pl_review_delivery(const struct pl_health *h,
+                                     const struct pl_review_order *order);
 /* Retires each build again whose retirement has lapsed, if a restored copy admits it. */
 PL_CHECKED pl_err pl_review_retirements(struct pl_hsm *hsm, struct pl_health *h,
                                         const struct pl_review_order *order);

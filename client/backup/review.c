@@ -666,6 +666,7 @@ static pl_err review_folder(struct review *r, const struct pl_review_order *coun
     PL_TRY(review_records(r));
     PL_TRY(pl_each_key_run(&each));
     note_failure(r, "(builds)", pl_review_retirements(r->run.hsm, r->inventory, counted));
+    note_failure(r, "(holds)", pl_review_delivery(r->inventory, counted));
     pl_review_tell_holds(r->inventory, *counted);
     return pl_review_disks(&r->run, r->inventory, counted);
 }

@@ -22,15 +22,14 @@ struct pl_hold_set {
      * restore may need them again. */
     struct pl_hold **lapsed;
     size_t lapses;
+    /* After an exchange, for each vault of the roster: why it may lack a hold, or else NULL. */
+    pl_err undelivered[PL_VAULTS_MAX];
 };
 void pl_hold_set_free(struct pl_hold_set *set);
 const struct pl_hold *pl_hold_set_find(const struct pl_hold_set *set,
                                        const uint8_t id[static PL_HOLD_ID]);
 /* The administrators of whom the set has more holds than a vault takes, one bit each. */
 uint32_t pl_hold_set_flooding(const struct pl_hold_set *set);
-/* Finds the roster's annex, and leaves a zeroed *out empty unless that has a manifest. */
-PL_CHECKED pl_err pl_annex_with_holds(struct pl_wr *out, struct pl_document_sources from,
-                                      const struct pl_roster *of);
 /* Finds the roster's annex, and reads the folder's holds. It asks the vaults only for an annex that
  * the folder lacks. Free a zeroed *out in any case. */
 PL_CHECKED pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from,
@@ -39,10 +38,26 @@ PL_CHECKED pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_s
 PL_CHECKED pl_err pl_hold_set_read(struct pl_hold_set *set, struct pl_crypto *c,
                                    const char *folder);
 /* Gives the vaults that answer what they lack, and adds what they have to the set and the folder.
- */
+ * The failure of a vault is no error. */
 PL_CHECKED pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_document_sources from);
+/* Fails unless this vault has shown in the last exchange that it has all holds of the set. The
+ * error is the vault's own, or HOLD_FEW. */
+PL_CHECKED pl_err pl_hold_set_is_delivered(const struct pl_hold_set *set,
+                                           const uint8_t vault_id[static PL_ID_BYTES]);
 /* The sources for a pl_hsm whose lock the caller holds. */
 struct pl_document_sources pl_hsm_sources(struct pl_hsm *hsm);
+/* A search for the annex of the newest roster. */
+struct pl_annex_search {
+    /* Gives the sources and the anchor for each attempt. If it is NULL, the caller sets both, and a
+     * newer roster ends the search with ROSTER_STALE. */
+    struct pl_hsm *hsm;
+    struct pl_document_sources from; /* a deadline_ms that the caller sets stays */
+    const struct pl_anchor *anchor;
+    bool never_waits; /* only a newer roster leads to another attempt */
+};
+/* Obtains that annex, and waits for vaults that are restarting. *out is empty if the roster has
+ * none. Free a zeroed *out in any case. */
+PL_CHECKED pl_err pl_annex_await(struct pl_wr *out, struct pl_annex_search *s);
 /* Opens and exchanges through a pl_hsm, which need not be a team's. */
 PL_CHECKED pl_err pl_hsm_holds_within(struct pl_hold_set *out, struct pl_hsm *hsm,
                                       unsigned deadline_ms, bool waits);

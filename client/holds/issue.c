@@ -12,24 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-static pl_err find_manifest(bool *out, struct pl_hsm *hsm)
-{
-    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
-    pl_hsm_lock(hsm);
-    const struct pl_document_sources from = pl_hsm_sources(hsm);
-    const pl_err e = pl_annex_with_holds(&annex, from, pl_anchor_roster(from.anchor));
-    *out = e == PL_OK && annex.n;
-    return pl_hsm_unlock(hsm, e);
-}
-
 pl_err pl_hsm_takes_holds(bool *out, struct pl_hsm *hsm)
 {
-    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    pl_err e;
-    pl_attempts_begin(&attempts, 0);
-    do
-        e = find_manifest(out, hsm);
-    while (pl_try_again(&attempts, hsm, &e));
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    const pl_err e = pl_annex_await(&annex, &(struct pl_annex_search){.hsm = hsm});
+    *out = e == PL_OK && pl_json_member(pl_wr_span(&annex), "holds").n;
     return e;
 }
 

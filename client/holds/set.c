@@ -176,32 +176,34 @@ pl_err pl_hold_set_read(struct pl_hold_set *set, struct pl_crypto *c, const char
     return read_folder(set, c, folder, false);
 }
 
-pl_err pl_annex_with_holds(struct pl_wr *out, struct pl_document_sources from,
+static pl_err obtain_annex(struct pl_wr *out, struct pl_document_sources from,
                            const struct pl_roster *of)
 {
-    if (!pl_roster_has_annex(of))
-        return PL_OK;
-    PL_TRY(pl_annex_obtain(out, from, of));
-    if (!pl_json_member(pl_wr_span(out), "holds").n)
-        out->n = 0;
-    return PL_OK;
+    pl_wr_free(out);
+    return pl_roster_has_annex(of) ? pl_annex_obtain(out, from, of) : PL_OK;
 }
 
 /* Other threads may be using the caller's roster, so the annex goes into a copy. */
-pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from,
-                        const struct pl_roster *of)
+static pl_err open_with(struct pl_hold_set *out, struct pl_document_sources from,
+                        const struct pl_roster *of, struct pl_span annex)
 {
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
-    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(pl_annex_with_holds(&annex, from, of));
-    if (!annex.n)
+    if (!pl_json_member(annex, "holds").n)
         return PL_OK;
     PL_TRY(pl_roster_load(&r, from.app->crypto, of->text, NULL));
-    PL_TRY(pl_annex_offer(r, from.app->crypto, pl_wr_span(&annex)));
+    PL_TRY(pl_annex_offer(r, from.app->crypto, annex));
     PL_REQUIRE(pl_roster_takes_holds(r), ROSTER_ANNEX);
     out->roster = r;
     r = NULL;
     return read_folder(out, from.app->crypto, from.folder, true);
+}
+
+pl_err pl_hold_set_open(struct pl_hold_set *out, struct pl_document_sources from,
+                        const struct pl_roster *of)
+{
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(obtain_annex(&annex, from, of));
+    return open_with(out, from, of, pl_wr_span(&annex));
 }
 
 /* ---- The vaults ------------------------------------------------------------------------------ */
@@ -215,6 +217,7 @@ struct exchange {
         struct pl_parsed parsed;
         struct pl_api_hold_exchange m; /* its last answer; only `have` and `flooded` stay valid */
         struct pl_wr body;
+        pl_err error; /* of its last answer */
         bool answered, progresses;
     } side[PL_VAULTS_MAX];
 };
@@ -260,6 +263,14 @@ static size_t count_common(struct pl_span ids, struct pl_span others)
     return n;
 }
 
+static pl_err read_answer(struct side *s, const struct pl_hsm_result *answer)
+{
+    PL_TRY(answer->error);
+    PL_TRY(pl_parse(&s->parsed, PL_API_hold_exchange, &s->m, pl_span(answer->bytes, answer->n)));
+    PL_REQUIRE(pl_is_ascending(s->m.have, PL_HOLD_ID), HOLD_FORM);
+    return PL_OK;
+}
+
 /* A vault is asked again only if it has taken a hold of ours, or the pass has brought a valid one.
  * Ids that it merely claims to have count for nothing. */
 static pl_err take_answer(struct exchange *x, struct side *s, const struct pl_hsm_result *answer,
@@ -269,10 +280,8 @@ static pl_err take_answer(struct exchange *x, struct side *s, const struct pl_hs
     const size_t before = count_common(had, s->m.have);
     pl_parsed_free(&s->parsed);
     s->answered = true;
-    if (answer->error != PL_OK ||
-        pl_parse(&s->parsed, PL_API_hold_exchange, &s->m, pl_span(answer->bytes, answer->n)) !=
-            PL_OK ||
-        !pl_is_ascending(s->m.have, PL_HOLD_ID)) {
+    s->error = read_answer(s, answer);
+    if (s->error != PL_OK) {
         s->m = (struct pl_api_hold_exchange){0};
         s->progresses = false;
         return PL_OK;
@@ -312,6 +321,18 @@ static pl_err run_pass(bool *out_asked, struct exchange *x)
     return PL_OK;
 }
 
+static void note_delivery(struct pl_hold_set *set, const struct side *s,
+                          const uint8_t vault_id[static PL_ID_BYTES])
+{
+    const struct pl_api_team_vault *vault = pl_roster_vault(set->roster, vault_id);
+    pl_err why = NULL;
+    for (size_t i = 0; !why && i < set->n; i++)
+        if (pl_hold_is_wanted(set->at[i], set->roster, &s->m))
+            why = s->answered && s->error != PL_OK ? s->error : PL_FAIL(HOLD_FEW);
+    if (vault)
+        set->undelivered[vault - set->roster->m.vaults.v] = why;
+}
+
 pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_document_sources from)
 {
     if (!set->roster)
@@ -327,7 +348,20 @@ pl_err pl_hold_set_exchange(struct pl_hold_set *set, struct pl_document_sources 
     for (const int64_t end_ms = pl_clock_mono_ms() + EXCHANGE_MS;
          asked && pl_clock_mono_ms() < end_ms;)
         PL_TRY(run_pass(&asked, x));
+    for (size_t i = 0; i < from.vaults->vaults.n; i++)
+        note_delivery(set, &x->side[i], from.vaults->vaults.v[i].vault_id);
     return PL_OK;
+}
+
+pl_err pl_hold_set_is_delivered(const struct pl_hold_set *set,
+                                const uint8_t vault_id[static PL_ID_BYTES])
+{
+    const struct pl_api_team_vault *vault = set->n ? pl_roster_vault(set->roster, vault_id) : NULL;
+    const pl_err why = vault ? set->undelivered[vault - set->roster->m.vaults.v] : NULL;
+    if (!why)
+        return PL_OK;
+    return pl_hsm_explain(why, "the vault at %s has not confirmed the team's restrictions",
+                          vault->endpoint);
 }
 
 /* ---- Through a pl_hsm ------------------------------------------------------------------------ */
@@ -343,27 +377,44 @@ struct pl_document_sources pl_hsm_sources(struct pl_hsm *hsm)
                                         .deadline_ms = pl_round_ms(hsm, 0)};
 }
 
-static pl_err open_and_exchange(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms)
+static pl_err search_once(struct pl_wr *out, struct pl_annex_search *s, unsigned deadline_ms)
 {
-    pl_hsm_lock(hsm);
-    struct pl_document_sources from = pl_hsm_sources(hsm);
-    from.deadline_ms = deadline_ms ? deadline_ms : from.deadline_ms;
-    const pl_err e = pl_hold_set_open(out, from, pl_anchor_roster(from.anchor));
-    return pl_hsm_unlock(hsm, e == PL_OK ? pl_hold_set_exchange(out, from) : e);
+    if (!s->hsm) {
+        const struct pl_roster *of = pl_anchor_roster(s->anchor);
+        PL_REQUIRE(of->m.serial == s->from.vaults->serial, ROSTER_STALE);
+        return obtain_annex(out, s->from, of);
+    }
+    pl_hsm_lock(s->hsm);
+    s->from = pl_hsm_sources(s->hsm);
+    s->from.deadline_ms = deadline_ms ? deadline_ms : s->from.deadline_ms;
+    s->anchor = s->from.anchor;
+    return pl_hsm_unlock(s->hsm, obtain_annex(out, s->from, pl_anchor_roster(s->anchor)));
+}
+
+pl_err pl_annex_await(struct pl_wr *out, struct pl_annex_search *s)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    const unsigned deadline_ms = s->from.deadline_ms;
+    pl_err e;
+    pl_attempts_begin(&attempts, deadline_ms);
+    attempts.never_waits = s->never_waits;
+    do
+        e = search_once(out, s, deadline_ms);
+    while (s->hsm ? pl_try_again(&attempts, s->hsm, &e)
+                  : pl_app_try_again(&attempts, s->from.app, &s->anchor, &e));
+    return e;
 }
 
 pl_err pl_hsm_holds_within(struct pl_hold_set *out, struct pl_hsm *hsm, unsigned deadline_ms,
                            bool waits)
 {
-    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    pl_err e;
-    pl_attempts_begin(&attempts, deadline_ms);
-    attempts.never_waits = !waits;
-    do {
-        pl_hold_set_free(out);
-        e = open_and_exchange(out, hsm, deadline_ms);
-    } while (pl_try_again(&attempts, hsm, &e));
-    return e;
+    struct pl_wr annex PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_annex_search s = {.hsm = hsm, .from.deadline_ms = deadline_ms, .never_waits = !waits};
+    pl_hold_set_free(out);
+    PL_TRY(pl_annex_await(&annex, &s));
+    pl_hsm_lock(hsm);
+    const pl_err e = open_with(out, s.from, pl_anchor_roster(s.anchor), pl_wr_span(&annex));
+    return pl_hsm_unlock(hsm, e == PL_OK ? pl_hold_set_exchange(out, s.from) : e);
 }
 
 pl_err pl_hsm_holds(struct pl_hold_set *out, struct pl_hsm *hsm)

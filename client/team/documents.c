@@ -1,5 +1,5 @@
 #include "client/team/documents.h"
-#include "client/hsm/attempts.h"
+#include "client/holds/holds.h"
 #include "client/hsm/older.h"
 #include "client/approvals/roster_request.h"
 #include "client/vault_list/roster_round.h"
@@ -59,18 +59,16 @@ pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
     return pl_wr_end(out);
 }
 
-/* The file is only a cache, so a folder that cannot be written is no error. */
-static pl_err keep_annex(const struct pl_team *team, struct pl_roster *r, bool is_required)
+static bool needs_annex(const struct pl_roster *r)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    return pl_roster_has_annex(r) && !pl_annex_is_known(r->annex);
+}
+
+/* The file is only a cache, so a folder that cannot be written is no error. */
+static pl_err keep_annex(const struct pl_team *team, struct pl_roster *r, struct pl_span text)
+{
     char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
-    if (!pl_roster_has_annex(r) || pl_annex_is_known(r->annex))
-        return PL_OK;
-    const pl_err e = r->annex.n ? PL_OK : pl_annex_obtain(&text, pl_team_sources(team), r);
-    PL_TRY(is_required ? e : PL_OK);
-    if (e != PL_OK)
-        pl_failure_clear();
-    PL_TRY(pl_annex_offer(r, team->app->crypto, pl_wr_span(&text)));
+    PL_TRY(pl_annex_offer(r, team->app->crypto, text));
     pl_annex_file_name(name, r->annex_sha256);
     PL_TRY(pl_hsm_join(path, team->folder, name));
     if (r->annex.n && !pl_file_there(path))
@@ -81,22 +79,30 @@ static pl_err keep_annex(const struct pl_team *team, struct pl_roster *r, bool i
 pl_err pl_team_keep_annexes(const struct pl_team *team)
 {
     const struct pl_chain *chain = &team->anchor->list->chain;
-    for (size_t i = 0; i < chain->n; i++)
-        PL_TRY(keep_annex(team, chain->roster[i], false));
+    for (size_t i = 0; i < chain->n; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+        struct pl_roster *r = chain->roster[i];
+        if (!needs_annex(r))
+            continue;
+        if (!r->annex.n && pl_annex_obtain(&text, pl_team_sources(team), r) != PL_OK)
+            pl_failure_clear();
+        PL_TRY(keep_annex(team, r, pl_wr_span(&text)));
+    }
     return PL_OK;
 }
 
 pl_err pl_team_require_annex(const struct pl_team *team)
 {
-    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    const struct pl_anchor *anchor = team->anchor;
-    struct pl_roster *now = pl_chain_head(&anchor->list->chain);
-    pl_err e;
-    pl_attempts_begin(&attempts, 0);
-    do {
-        PL_REQUIRE(pl_anchor_roster(anchor)->m.serial == now->m.serial, ROSTER_STALE);
-        e = now->annex.n ? PL_OK : keep_annex(team, now, true);
-    } while (pl_app_try_again(&attempts, team->app, &anchor, &e));
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_annex_search s = {.from = pl_team_sources(team), .anchor = team->anchor};
+    struct pl_roster *now = pl_chain_head(&team->anchor->list->chain);
+    if (now->annex.n || !needs_annex(now))
+        return PL_OK;
+    const pl_err e = pl_annex_await(&text, &s);
+    if (e == PL_OK)
+        return keep_annex(team, now, pl_wr_span(&text));
+    if (pl_err_code(e) == PL_E_ROSTER_STALE)
+        return e;
     return pl_hsm_explain(e, "the annex that the roster names is missing; copy the files "
                              "annex.*.json into this folder from the newest backup or another "
                              "administrator's folder, or try again once a vault serves");

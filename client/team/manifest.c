@@ -341,16 +341,15 @@ pl_err pl_team_upgrade_fully(struct pl_team *team)
     return pl_team_draft_set_annex(team, pl_wr_span(&annex));
 }
 
-pl_err pl_team_give_holds(const struct pl_team *team, const char *backup)
+pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_team *team, const char *backup)
 {
-    struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_document_sources from = pl_team_sources(team);
     from.deadline_ms = LISTS_MS;
     if (!pl_roster_takes_holds(now))
         return PL_OK;
-    PL_TRY(pl_hold_set_open(&set, from, now));
-    PL_TRY(pl_hold_set_read(&set, from.app->crypto, backup));
-    pl_hold_set_keep(&set, backup ? from.folder : NULL);
-    return set.n || now->manifest.kept.n ? pl_hold_set_exchange(&set, from) : PL_OK;
+    PL_TRY(pl_hold_set_open(out, from, now));
+    PL_TRY(pl_hold_set_read(out, from.app->crypto, backup));
+    pl_hold_set_keep(out, backup ? from.folder : NULL);
+    return out->n || now->manifest.kept.n ? pl_hold_set_exchange(out, from) : PL_OK;
 }

@@ -3,6 +3,7 @@
 #include "client/hsm/round.h"
 #include "client/approvals/approval.h"
 #include "client/approvals/roster_request.h"
+#include "client/holds/holds.h"
 #include "client/team/documents.h"
 
 #include <stdio.h>
@@ -205,6 +206,13 @@ static pl_err explain_fork(pl_err e)
                              "again");
 }
 
+/* New vaults may not serve yet, and get the holds from their peers or from the restore. */
+static pl_err spread_holds(const struct pl_team *team)
+{
+    struct pl_hold_set set PL_CLEANUP(pl_hold_set_free) = {0};
+    return pl_team_give_holds(&set, team, NULL);
+}
+
 pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
                      struct pl_report *report)
 {
@@ -236,7 +244,7 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     PL_TRY(pl_anchor_follow(team->anchor, team->app, taken));
     team->anchor->unconfirmed = false;
     PL_TRY(pl_team_keep_annexes(team));
-    PL_TRY(pl_team_give_holds(team, NULL));
+    PL_TRY(spread_holds(team));
     return pl_team_inform(team);
 }
 
@@ -261,7 +269,7 @@ static pl_err give_signers_holds(const struct pl_team *team, const struct pl_ros
     struct pl_roster *now = pl_chain_head(&team->anchor->list->chain);
     PL_TRY(pl_annex_offer(now, team->app->crypto, r->current->annex));
     PL_TRY(pl_team_require_annex(team));
-    return pl_team_give_holds(team, NULL);
+    return spread_holds(team);
 }
 
 pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)

@@ -57,8 +57,11 @@ PL_CHECKED pl_err pl_team_check_peers(const struct pl_team *team, const struct p
  * that team->resumed names. */
 PL_CHECKED pl_err pl_team_draft_manifest(bool *out_resumes, struct pl_wr *documents,
                                          struct pl_team *team, const struct pl_roster *next);
-/* Gives the vaults the holds that the folder has, and those of a backup unless that is NULL. */
-PL_CHECKED pl_err pl_team_give_holds(const struct pl_team *team, const char *backup);
+/* Gives the vaults the holds that the folder has, and those of a backup unless that is NULL. *out
+ * then shows which vaults have them. Free a zeroed *out in any case. */
+struct pl_hold_set;
+PL_CHECKED pl_err pl_team_give_holds(struct pl_hold_set *out, const struct pl_team *team,
+                                     const char *backup);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
 

@@ -10,6 +10,7 @@ import re
 import shutil
 import sys
 
+from harness.agents import events
 from harness.constellation import stop, vaults
 from harness.killing import can_kill, kill
 from harness.reference import (CUSTODIANS, HOME, Reference, end, ok, path, play, policy, read, refused, said, until,
@@ -17,6 +18,9 @@ from harness.reference import (CUSTODIANS, HOME, Reference, end, ok, path, play,
 from stepped import once, take
 
 FILE = 'restore.json'
+# The leader's connections fail for the three seconds of its second exchange of holds, which precedes the pages.
+HOLDS_CUT_OFF = {'SIMULATION_NODE': 'cut-off',
+                 'SIMULATION_FAULT': 'reset for=3500 nth=5 at=send:*:POST:/v1/team/holds/exchange'}
 
 
 class Disaster(Reference):
@@ -73,6 +77,10 @@ def turn(step, done):
     ok(f'the next step is "{step}"', done.returncode == 0 and json.loads(done.stdout) == {'next': step}, said(done))
 
 
+def count_restored():
+    return sum(bool(events(read(log), 'restored')) for log in glob.glob(HOME + '/log/vault-*.log'))
+
+
 def empty():
     """No participant has a folder, so the instance id can come only from the backup."""
     team = Disaster()
@@ -108,7 +116,13 @@ def empty():
     ok('nobody has the instance id yet', instance not in read(FILE))
     for custodian, step in zip(CUSTODIANS, ('open', 'restore')):
         turn(step, team.open(custodian, '--dir', custodian + '-laptop', '--team', team.id))
+    if can_kill('a restore whose holds do not arrive', ok):
+        done = team.lead('laptop', env=HOLDS_CUT_OFF)
+        lacking = done.stderr.count("has not confirmed the team's restrictions")
+        ok('a vault gets no page until it has the holds',
+           done.returncode == 3 and lacking and count_restored() + lacking <= 4, count_restored(), said(done))
     turn('approve', team.lead('laptop'))
+    ok('and afterwards each gets them', count_restored() == 4)
     works('the colleague confirms', team.approve('bens'))
     ok('the running agent serves again', until(lambda: agent.http('GET', '/v1/secret/data/db')[0] == 200))
     team.check_keys()
