@@ -20,11 +20,13 @@ void pl_surveyed_open(struct pl_surveyed *out, const struct pl_run *run,
                       const struct pl_health *inventory)
 {
     char path[PL_HSM_PATH_SIZE];
+    struct pl_crypto *crypto;
     if (!run->synced || !pl_sync_has_cache(run->hsm) || run->hsm->anchor != run->anchor ||
-        !shows_everything(inventory))
+        !shows_everything(inventory) || pl_crypto_new(&crypto) != PL_OK)
         return;
-    *out = (struct pl_surveyed){run, inventory, pl_wr_heap(FILE_BYTES), PTHREAD_MUTEX_INITIALIZER,
-                                pl_wr_heap(FILE_BYTES)};
+    *out = (struct pl_surveyed){
+        run,   inventory, pl_wr_heap(FILE_BYTES), PTHREAD_MUTEX_INITIALIZER, pl_wr_heap(FILE_BYTES),
+        crypto};
     if (pl_store_cache_path(path, run->hsm->folder, PL_CACHE_SURVEYED, "") != PL_OK ||
         pl_file_read(&out->before, path, FILE_BYTES) != PL_OK)
         pl_wr_free(&out->before);
@@ -48,6 +50,7 @@ void pl_surveyed_free(struct pl_surveyed *s)
 {
     pl_wr_free(&s->before);
     pl_wr_free(&s->after);
+    pl_crypto_free(s->crypto);
 }
 
 bool pl_surveyed_has(const struct pl_surveyed *s, struct pl_fingerprint key)
@@ -118,25 +121,33 @@ static pl_err add_vault(struct pl_wr *facts, struct pl_crypto *c, const struct p
     return pl_api_write_key_item(facts, copy->item);
 }
 
-static pl_err digest_facts(uint8_t out[static PL_SHA256_BYTES], const struct pl_surveyed *s,
+/* Hold the lock. */
+static pl_err add_vaults_and_digest(uint8_t out[static PL_SHA256_BYTES], struct pl_wr *facts,
+                                    const struct pl_surveyed *s, const uint8_t handle[static 16])
+{
+    for (size_t i = 0; i < s->inventory->summary.members; i++)
+        PL_TRY(add_vault(facts, s->crypto, s->inventory->vault[i], handle));
+    PL_TRY(pl_wr_end(facts));
+    return pl_sha256_one(s->crypto, out, pl_wr_span(facts));
+}
+
+static pl_err digest_facts(uint8_t out[static PL_SHA256_BYTES], struct pl_surveyed *s,
                            const struct pl_health_entry *item)
 {
     struct pl_wr facts PL_CLEANUP(pl_wr_free) = pl_wr_heap(FACTS_BYTES);
-    struct pl_crypto *c PL_CLEANUP(pl_crypto_cleanup) = NULL;
-    PL_TRY(pl_crypto_new(&c));
     pl_wr_vec(&facts, PL_LIT(PL_VERSION));
     pl_wr_be64(&facts, (uint64_t)time(NULL) / DAY_S);
     pl_wr_bytes(&facts, PL_ARR(pl_anchor_roster(s->run->anchor)->sha256));
     pl_wr_bytes(&facts, PL_ARR(s->run->hsm->app->spki_sha256));
     pl_wr_vec(&facts, pl_span_str(item->source));
     PL_TRY(add_files(&facts, s->run, item->source));
-    for (size_t i = 0; i < s->inventory->summary.members; i++)
-        PL_TRY(add_vault(&facts, c, s->inventory->vault[i], item->copy->holder.handle));
-    PL_TRY(pl_wr_end(&facts));
-    return pl_sha256_one(c, out, pl_wr_span(&facts));
+    pthread_mutex_lock(&s->lock);
+    const pl_err e = add_vaults_and_digest(out, &facts, s, item->copy->holder.handle);
+    pthread_mutex_unlock(&s->lock);
+    return e;
 }
 
-struct pl_fingerprint pl_surveyed_fingerprint(const struct pl_surveyed *s,
+struct pl_fingerprint pl_surveyed_fingerprint(struct pl_surveyed *s,
                                               const struct pl_health_entry *item)
 {
     struct pl_fingerprint f = {0};

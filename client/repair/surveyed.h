@@ -15,8 +15,9 @@ struct pl_surveyed {
     const struct pl_run *run;
     const struct pl_health *inventory;
     struct pl_wr before;
-    pthread_mutex_t lock; /* guards `after` */
+    pthread_mutex_t lock; /* guards the next two */
     struct pl_wr after;
+    struct pl_crypto *crypto;
 };
 
 struct pl_fingerprint {
@@ -28,7 +29,7 @@ struct pl_fingerprint {
 void pl_surveyed_open(struct pl_surveyed *out, const struct pl_run *run,
                       const struct pl_health *inventory);
 /* Any thread may call these three. Take the fingerprint before the survey; `item` may be NULL. */
-struct pl_fingerprint pl_surveyed_fingerprint(const struct pl_surveyed *s,
+struct pl_fingerprint pl_surveyed_fingerprint(struct pl_surveyed *s,
                                               const struct pl_health_entry *item);
 bool pl_surveyed_has(const struct pl_surveyed *s, struct pl_fingerprint key);
 void pl_surveyed_add(struct pl_surveyed *s, struct pl_fingerprint key);
