@@ -1,6 +1,7 @@
 /* Listing paths. Vaults know no names, so each pl_kv keeps an index of all entries, and brings it
  * up to date from the vaults' lists of changed records. */
 #include "client/kv/wrapped.h"
+#include "private/secrets.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -327,4 +328,16 @@ pl_err pl_kv_list(struct pl_hsm_result **out, struct pl_kv *kv, const char *pref
 {
     pl_hsm_enter();
     return pl_kv_index_select(out, kv, PL_KV_SEGMENTS, prefix);
+}
+
+pl_err pl_kv_mount_exists(bool *out, struct pl_kv *kv, const char *path)
+{
+    struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_kv_entry *own PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    *out = false;
+    PL_TRY(pl_kv_mount_entry(&own, kv, path));
+    PL_TRY(pl_kv_entry_read(own));
+    PL_TRY(pl_kv_list(&names, kv, own->path));
+    *out = own->mount.state || own->metadata.n || names->items;
+    return PL_OK;
 }

@@ -85,6 +85,12 @@ def commands(team, agent):
         team.refuses(f'{command[0]} refuses a policy under which nobody can read', 'nobody could read', 'agent1', 'kv',
                      *command, '--policy', policy('transit'), input='{}')
     ok('any member lists paths', team.does('cy', 'kv', 'list', 'secret/cli') == 'db\n')
+    ok('an empty folder has no names', team.does('cy', 'kv', 'list', 'secret/none') == '')
+    for more in (), ('--json',):
+        team.refuses('a mistyped mount is refused', 'no mount secrte', 'cy', 'kv', 'list', 'secrte/cli', *more)
+    team.does('agent1', 'kv', 'put', 'emptied/db', input='{"a": 1}')
+    team.does('agent1', 'kv', 'delete', 'emptied/db', '--all')
+    ok('a mount outlasts its last secret', team.does('cy', 'kv', 'list', 'emptied') == '')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db')
     ok('delete hides one version', agent.value('cli/db')[0] == 404 and agent.value('cli/db', 1) == 'é\n')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db', '--all')
