@@ -1,9 +1,9 @@
 /* What needs attention, and what to run. Items with the same problem share one piece of advice. */
-#include "attest/tpm/personal.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/aftermath.h"
 #include "client/inventory/lost.h"
 #include "client/inventory/owners.h"
+#include "client/inventory/requests.h"
 #include "client/inventory/vendors.h"
 #include "client/vault_list/team.h"
 #include "platform/name.h"
@@ -512,31 +512,6 @@ static void advise_on_vaults(struct advisor *a)
                "pleiad constellation resume");
 }
 
-static void advise_on_authorities(struct advisor *a)
-{
-    const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
-    struct pl_authorities listed = {0};
-    if (roster && pl_tpm_rule_of_roster(roster->statement) == PL_TPMS_ANY)
-        pl_authorities_of_roster(&listed, roster->statement);
-    for (const struct pl_authority *one = listed.one; one < listed.one + listed.n; one++) {
-        const char *keeper = pl_health_former_keeper(a->report, one);
-        struct pl_problem p = {.status = PL_HEALTH_OK};
-        if (!keeper)
-            say(&p, "",
-                "whoever has the key of the TPM authority %s can forge a vault's evidence, "
-                "whatever the quorum is; unless the vaults are sealed, end that with `pleiad "
-                "constellation set --list-tpms`",
-                one->label);
-        else
-            say(&p, "",
-                "the TPM enrolment authority %s is older than the present administrators, so %s's "
-                "former folder may have its key, which can forge a vault's evidence; replace it as "
-                "pleiad-tpm(1) describes",
-                one->label, keeper);
-        add(a, NULL, p);
-    }
-}
-
 static void advise_on_records(struct advisor *a)
 {
     const struct pl_records_health *r = &a->report->records;
@@ -770,9 +745,10 @@ pl_err pl_health_advise(struct pl_health *h)
     PL_REQUIRE(a && advice, NO_MEMORY);
     a->report = h;
     pl_health_suspensions(h, add_problem, a);
+    pl_health_overtaken(h, add_warning, a);
     advise_on_vaults(a);
     advise_on_hosts(a);
-    advise_on_authorities(a);
+    pl_health_authorities(h, add_warning, a);
     advise_on_total_loss(a);
     advise_on_records(a);
     pl_health_aftermath(h, add_problem, a);
@@ -784,6 +760,7 @@ pl_err pl_health_advise(struct pl_health *h)
     advise_on_shares(a);
     advise_on_leftovers(a);
     advise_on_roster(a);
+    pl_health_foreign(h, add_warning, a);
     pl_health_limits(h, add_warning, a);
     pl_health_mounts(h, add_warning, a);
     pl_health_exposures(h, add_warning, a);

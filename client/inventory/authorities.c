@@ -1,4 +1,5 @@
 /* TPM enrolment authorities whose keys a former administrator may have kept. */
+#include "attest/tpm/personal.h"
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
 
@@ -24,7 +25,8 @@ static bool lists(const struct pl_roster *r, const struct pl_authority *authorit
 
 /* The chain has every change of administrators, so those of one roster were in office until the
  * next. A replaced key counts as a former administrator, because it may mean a lost computer. */
-const char *pl_health_former_keeper(const struct pl_health *h, const struct pl_authority *authority)
+/* The latest former administrator in whose time the team accepted this authority, or NULL. */
+static const char *former_keeper(const struct pl_health *h, const struct pl_authority *authority)
 {
     const struct pl_chain *chain = &h->hsm->anchor->list->chain;
     for (size_t next = chain->n - 1; next > 0; next--) {
@@ -37,4 +39,29 @@ const char *pl_health_former_keeper(const struct pl_health *h, const struct pl_a
                 return before->members.v[i].name;
     }
     return NULL;
+}
+
+void pl_health_authorities(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    struct pl_authorities listed = {0};
+    if (roster && pl_tpm_rule_of_roster(roster->statement) == PL_TPMS_ANY)
+        pl_authorities_of_roster(&listed, roster->statement);
+    for (const struct pl_authority *one = listed.one; one < listed.one + listed.n; one++) {
+        const char *keeper = former_keeper(h, one);
+        if (!keeper)
+            warn(arg, NULL,
+                 pl_health_text(h,
+                                "whoever has the key of the TPM authority %s can forge a vault's "
+                                "evidence, whatever the quorum is; unless the vaults are sealed, "
+                                "end that with `pleiad constellation set --list-tpms`",
+                                one->label));
+        else
+            warn(arg, NULL,
+                 pl_health_text(h,
+                                "the TPM enrolment authority %s is older than the present "
+                                "administrators, so %s's former folder may have its key, which can "
+                                "forge a vault's evidence; replace it as pleiad-tpm(1) describes",
+                                one->label, keeper));
+    }
 }

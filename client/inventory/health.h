@@ -219,6 +219,7 @@ struct pl_health {
     size_t vaults;
     int witness_margin; /* how many more vaults may fail as witnesses; INT_MAX: any number */
     struct pl_health_expiries expiries;
+    struct pl_health_entry *foreign; /* descriptors in keys/ of other owners, which are no items */
     struct pl_crypto *crypto;
     struct pl_health_block *blocks; /* all memory of the report */
     bool no_memory;
@@ -277,9 +278,6 @@ void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *
 /* ---- authorities.c --------------------------------------------------------------------------- */
 
 bool pl_is_still_admin(const struct pl_api_team_member *was, const struct pl_roster *now);
-/* The latest former administrator in whose time the team accepted this authority, or NULL. */
-const char *pl_health_former_keeper(const struct pl_health *h,
-                                    const struct pl_authority *authority);
 
 /* ---- vaults.c -------------------------------------------------------------------------------- */
 
@@ -442,6 +440,10 @@ bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v
 /* Calls `warn` for everything that the quorum does not protect. `name` may be NULL. */
 typedef void pl_health_warning(void *arg, const char *name, const char *text);
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* authorities.c: warns of TPM authorities whose key can forge a vault's evidence. */
+void pl_health_authorities(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* sources.c: warns of the descriptors of other teams and owners. */
+void pl_health_foreign(struct pl_health *h, pl_health_warning *warn, void *arg);
 /* limits.c: warns of each limit of which the team has used four fifths. */
 void pl_health_limits(struct pl_health *h, pl_health_warning *warn, void *arg);
 /* secrets.c: warns of old mounts. */

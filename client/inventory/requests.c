@@ -34,3 +34,17 @@ const struct pl_waiting_info *pl_inventory_request(const struct pl_health *h, si
             return &h->requests[slot];
     return NULL;
 }
+
+void pl_health_overtaken(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    for (size_t slot = 0; h->requests && slot < PL_WAITING_SLOTS; slot++) {
+        const struct pl_waiting_info *r = &h->requests[slot];
+        if (pl_request_is_overtaken(r, &h->hsm->anchor->list->chain))
+            warn(arg, NULL,
+                 pl_health_text(h,
+                                "request %s is void, because another change of the team has "
+                                "overtaken it; %s must make that change again, and can then remove "
+                                "this note with `pleiad approve --decline %s`",
+                                r->code, r->requester, r->code));
+    }
+}

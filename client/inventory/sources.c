@@ -5,6 +5,7 @@
 #include "client/inventory/builds.h"
 #include "client/inventory/deletions.h"
 #include "client/inventory/requests.h"
+#include "client/place.h"
 #include "client/records/pins.h"
 #include "client/records/bundle.h"
 #include "client/vault_list/team.h"
@@ -132,6 +133,40 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
 
 /* ---- The folder ------------------------------------------------------------------------------ */
 
+/* A lost key's vaults may all have left too, but its id still derives from the folder's instance.
+ */
+static bool is_foreign(const struct pl_health *h, const struct pl_descriptor *d)
+{
+    const struct pl_hsm *hsm = h->hsm;
+    if (!hsm->anchor || !hsm->anchor->has_instance)
+        return false;
+    for (size_t i = 0; i < d->m.vaults.n; i++) {
+        struct pl_replica at = {0};
+        (void)pl_hsm_locate(&at, h->hsm, d, i);
+        if (pl_place_find(hsm->place, hsm->places, at.place.vault_id))
+            return false;
+    }
+    return pl_err_code(pl_anchor_key(h->crypto, hsm->anchor, d->m.name, d->m.key_id)) ==
+           PL_E_ANCHOR_KEY;
+}
+
+static pl_err note_foreign(struct pl_health *h, const char *name)
+{
+    struct pl_health_entry *e;
+    PL_TRY(pl_entry_new(&e, h, name));
+    e->next = h->foreign;
+    h->foreign = e;
+    return PL_OK;
+}
+
+void pl_health_foreign(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    for (const struct pl_health_entry *e = h->foreign; e; e = e->next)
+        warn(arg, e->key.name,
+             "its descriptor in keys/ belongs to another team or owner, and is ignored; move the "
+             "file to their folder");
+}
+
 pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h, const char *name,
                           struct pl_sources *s)
 {
@@ -149,6 +184,8 @@ pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h, con
         e = read_named(&d, pl_wr_span(&text), name);
     if (e != PL_OK)
         return damaged(out, h, name, "descriptor", e);
+    if (is_foreign(h, &d))
+        return note_foreign(h, name);
     PL_TRY(pl_entry_of(out, h, &d));
     pl_health_read_wanted(&w, h, *out, &d, path);
     if (s) {

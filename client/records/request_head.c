@@ -235,6 +235,23 @@ void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *rost
                                 date);
 }
 
+static bool is_or_replaces(const struct pl_roster *r, const uint8_t sha256[static 32])
+{
+    for (size_t i = 0; i < r->m.previous.n; i++)
+        if (pl_span_eq(r->m.previous.v[i], pl_span(sha256, 32)))
+            return true;
+    return memcmp(r->sha256, sha256, sizeof(r->sha256)) == 0;
+}
+
+/* A request stays in the records if its roster was published from a file. */
+bool pl_request_is_overtaken(const struct pl_waiting_info *info, const struct pl_chain *chain)
+{
+    for (size_t i = 0; i < chain->n; i++)
+        if (is_or_replaces(chain->roster[i], info->id))
+            return false;
+    return info->serial && info->serial < pl_chain_head(chain)->m.serial;
+}
+
 void pl_waiting_put(struct pl_jw *j, const struct pl_waiting_info *info)
 {
     pl_jw_put_text(j, "code", info->code);

@@ -62,6 +62,8 @@ void pl_request_manifest_read(struct pl_waiting_info *info, struct pl_request_ma
                               struct pl_span signed_manifest);
 /* Sets info->error and info->in_force from the dates and the serial. */
 void pl_request_judge(struct pl_waiting_info *info, const struct pl_roster *roster);
+/* Whether the request is for a roster, and the chain has gone on with another one. */
+bool pl_request_is_overtaken(const struct pl_waiting_info *info, const struct pl_chain *chain);
 /* Sets info->error and info->cause, and returns that error with the cause as its detail. */
 pl_err pl_request_refuse(struct pl_waiting_info *info, pl_err e, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

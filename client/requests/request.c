@@ -1,6 +1,7 @@
 /* Making a waiting request, and what its items say. */
 #include "client/requests/request.h"
 #include "client/identity/signing_key.h"
+#include "client/team/team.h"
 #include "pleiad/changes.h"
 #include "pleiad/inbox.h"
 #include "private/cleanup.h"
@@ -142,6 +143,11 @@ pl_err pl_waiting_describe(struct pl_waiting_info *out, const struct pl_waiting 
                     : pl_waiting_is_portable(w) ? first->issued_s + RENEWABLE_S
                                                 : pl_waiting_valid_until(w);
     return PL_OK;
+}
+
+bool pl_waiting_is_overtaken(const struct pl_waiting *w, const struct pl_team *team)
+{
+    return pl_request_is_overtaken(&w->info, &team->anchor->list->chain);
 }
 
 pl_err pl_waiting_check(struct pl_waiting *w, const struct pl_team *team)

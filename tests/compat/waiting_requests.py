@@ -86,6 +86,7 @@ def test():
     ok("that key is then deleted", b"deleted" in f.run("key", "status", "--key", "unused").stdout)
     done = f.run("approve", "--dir", "cy")
     ok("the overtaken request is refused", b"overtaken" in done.stderr, done.stderr)
+    ok("and stays until its requester knows", b"overtaken" in f.run("approve").stderr)
     ok("nothing waits any more", f.json("approve") == [])
 
 

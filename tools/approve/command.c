@@ -5,6 +5,7 @@
 #include "tools/approval/names.h"
 #include "tools/approval_show.h"
 #include "tools/approve/approve.h"
+#include "tools/cli/rivals.h"
 #include "tools/constellation/tpm_check.h"
 #include "tools/custodian/custodian.h"
 #include "tools/restore/restore.h"
@@ -45,10 +46,17 @@ static void discard(const struct review *v)
                   pl_error_message(e, pl_hsm_detail()));
 }
 
+/* An overtaken request stays in the records, and so in the status, until its requester knows. */
+static bool awaits_requester(const struct review *v)
+{
+    return pl_waiting_is_overtaken(v->w, v->r->team) &&
+           strcmp(pl_waiting_about(v->w)->requester, tool_requests_member(v->r)) != 0;
+}
+
 static int refuse(const struct review *v, pl_err e)
 {
     const int code = tool_request_fail(v->r->t, v->subject, e);
-    if (tool_request_is_void(e))
+    if (tool_request_is_void(e) && !awaits_requester(v))
         discard(v);
     return code;
 }
@@ -285,6 +293,8 @@ static int sign_and_pass_on(const struct review *v)
         code = tool_check_new_tpms(v->r->t, roster);
     if (code < 0 && roster)
         code = approve_check_losses(v->r, v->w);
+    if (code < 0 && roster && !v->r->restore)
+        tool_warn_of_rivals(v->r->t, v->r->team, roster);
     if (code < 0)
         code = ask(v, "Approve this request?");
     if (code >= 0)
@@ -440,9 +450,13 @@ static int approve_each(struct tool_requests *r, const struct pl_waiting_list *a
     int worst = TOOL_DONE;
     for (size_t i = 0; i < all->n; i++) {
         const struct review v = review_of(r, all->at[i], NULL);
+        const struct pl_waiting_info *info = pl_waiting_about(v.w);
         (void)fflush(stdout);
         (void)fputs(i ? "\n" : "", stderr);
-        const int code = review(&v);
+        const bool is_known_void = awaits_requester(&v) && info->error != PL_OK;
+        if (is_known_void)
+            tool_note(r->t, "%s from %s is void: %s", v.subject, info->requester, info->cause);
+        const int code = is_known_void ? TOOL_DONE : review(&v);
         worst = code > worst ? code : worst;
     }
     if (!all->n)

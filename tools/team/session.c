@@ -8,6 +8,7 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/cli/asking.h"
 #include "tools/cli/input.h"
+#include "tools/cli/rivals.h"
 #include "tools/restore/restore.h"
 #include "tools/seats.h"
 #include "tools/team/leaving.h"
@@ -219,19 +220,46 @@ pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
     return pl_team_apply(team->team, request, NULL);
 }
 
+static bool has_contents(const char *path, struct pl_span text)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    return tool_read(&file, path, text.n + 1) == PL_OK && pl_span_eq(pl_wr_span(&file), text);
+}
+
+/* An earlier request for the same serial may still be on its way to the signers. */
+static pl_err write_under_free_name(char name[static 64], const struct tool *t, uint64_t serial,
+                                    struct pl_span text)
+{
+    char usual[64];
+    (void)snprintf(usual, sizeof(usual), "roster-%llu.json", (unsigned long long)serial);
+    memcpy(name, usual, sizeof(usual));
+    for (unsigned n = 2;; n++) {
+        const pl_err e = pl_file_write(name, text, 0644, PL_FILE_NEW);
+        if (e == PL_OK || (pl_err_code(e) == PL_E_FILE_EXISTS && has_contents(name, text)))
+            break;
+        PL_TRY(pl_err_code(e) == PL_E_FILE_EXISTS ? PL_OK : e);
+        (void)snprintf(name, 64, "roster-%llu-%u.json", (unsigned long long)serial, n);
+    }
+    if (strcmp(name, usual) != 0)
+        tool_note(t,
+                  "warning: %s has an earlier request, so this one is in %s; only one of them can "
+                  "come into force",
+                  usual, name);
+    return PL_OK;
+}
+
 /* Writes the file of --out, or else the one whose name it puts into `name`. */
 static int write_request(const char **out_path, char name[static 64], struct tool *t,
                          const struct tool_team *team, const struct pl_approval *request)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX + 1);
     const char *given = tool_nth_if_taken(t, "out", 0);
-    snprintf(name, 64, "roster-%llu.json",
-             (unsigned long long)pl_team_about(team->team)->serial + 1);
+    const uint64_t serial = pl_team_about(team->team)->serial + 1;
     *out_path = given ? given : name;
     pl_wr_str(&text, pl_approval_bytes(request).p);
     pl_wr_u8(&text, '\n');
-    const pl_err e =
-        pl_file_write(*out_path, pl_wr_span(&text), 0644, given ? PL_FILE_NEW : PL_FILE_REPLACE);
+    const pl_err e = given ? pl_file_write(given, pl_wr_span(&text), 0644, PL_FILE_NEW)
+                           : write_under_free_name(name, t, serial, pl_wr_span(&text));
     return e == PL_OK ? -1 : tool_fail(t, *out_path, e);
 }
 
@@ -279,6 +307,7 @@ static int ask_colleagues(struct tool *t, struct tool_team *team, const struct p
         tool_ask(&a, t);
     if (a.state == TOOL_UNASKED)
         return leave_request(t, team, request, NULL);
+    tool_warn_of_rivals(t, team->team, pl_waiting_roster(a.request));
     if (tool_is_typed(t) && team->waits) {
         const int code = tool_asking_wait(&a);
         team->completed = code < 0;
@@ -300,6 +329,7 @@ static bool gives_up_backup(const struct pl_approval *request)
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request)
 {
     static struct pl_report report;
+    struct tool_rivals rivals = {.n = 0};
     const int code = request ? tool_await_archive(t, team, request) : -1;
     if (code >= 0)
         return code;
@@ -307,10 +337,13 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
         tool_record_leaving(t, team, request);
         tool_team_share_policies(t, team, request);
     }
+    if (request && has_records(team, request))
+        tool_rivals_find(&rivals, team->h.dir, team->team, request);
     const pl_err e = pl_team_apply(team->team, request, &report);
     tool_report_failures(t, &report);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
+    tool_rivals_tell(t, &rivals);
     if (request && gives_up_backup(request))
         tool_team_fill_vaults(t, &team->h);
     if (pl_team_about(team->team)->upgraded &&

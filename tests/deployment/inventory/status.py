@@ -146,6 +146,17 @@ def damaged(team):
        'tracked-0' in status['unreadable'] and status['may_fail'] == 0
        and verdicts(status) == {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended', 'tracked-0': 'unknown'}, status)
     os.remove(file)
+    team.does('stranger', 'dev', 'up', '--vaults', '1')
+    team.does('stranger', 'key', 'create', '--type', 'ed25519', '--name', 'theirs')
+    team.does('stranger', 'dev', 'down')
+    file = write(HOME + '/keys/theirs.key', read('stranger/keys/theirs.key'))
+    status = team.status()
+    ok("another owner's descriptor is named, and is no lost key", 'theirs' not in verdicts(status) and
+       advice(status, 'theirs: its descriptor in keys/ belongs to another') and
+       (status['status'], status['may_fail']) == ('ok', 1), status)
+    done = team.at('ann', 'repair', '--all')
+    ok('no repair gives it to the team', 'theirs' not in str(team.status('cy')), said(done))
+    os.remove(file)
 
 
 def lost(team):

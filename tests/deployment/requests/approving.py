@@ -272,14 +272,44 @@ def update():
     works('all is well', team.at('ben', 'status'))
 
 
+def void_requests(team):
+    return [piece['text'].split()[1] for piece in team.status()['advice'] if 'is void' in piece['text']]
+
+
 def overtaken():
     team = Reference()
     create(team, 'release')
     first = ask(team, 'ann', 'team', 'add', 'dora=' + team.join('dora'))
-    second = ask(team, 'ben', 'team', 'add', 'eli=' + team.join('eli'))
-    works('one of two rivals is approved', approve(team, 'cy', second))
-    ok('the status no longer shows the other', waiting(team) == [])
-    refused('which is refused', approve(team, 'cy', first), 'overtaken', 'ROSTER_STALE')
+    file, = glob.glob('roster-*.json')
+    before = read(file)
+    told = said(team.at('ben', 'team', 'add', 'eli=' + team.join('eli')))
+    second = CODE.search(told)[1]
+    ok('the second requester is told of the first', f"ann's request {first} also changes the team" in told, told)
+    ok('whose file stays', read(file) == before and 'eli' in read(file.replace('.json', '-2.json')) and
+       f'{file} has an earlier request' in told, told)
+    refused('a signer is warned before the question', team.at('cy', 'approve', second), f'request {first} also changes')
+    told = works('one of two rivals is approved', approve(team, 'cy', second))
+    ok('and its signer learns that the other is void', f'request {first} is now void; tell ann' in told and
+       f'{second} is now void' not in told, told)
+    ok('which no longer waits', waiting(team) == [])
+    refused('and is refused', approve(team, 'cy', first), 'overtaken', 'ROSTER_STALE')
+    works("it does not fail a colleague's further approvals", team.at('cy', 'approve'))
+    ok('the status still tells its requester', void_requests(team) == [first], team.status())
+    refused('whose own command removes it', team.at('ann', 'approve'), 'overtaken')
+    ok('from the status', void_requests(team) == [])
+
+    applied = ask(team, 'ann', 'team', 'add', '--group', 'first', 'ben')
+    team.does('ben', 'approve', next(name for name in glob.glob('roster-*.json') if '"first"' in read(name)), '--yes')
+    removal = ask(team, 'cy', 'team', 'remove', 'agent2')
+    told = said(team.at('ann', 'team', 'add', '--group', 'second', 'ben', *team.quorum()))
+    ok('a change that has its quorum at once names what it voids', f'request {removal} is now void; tell cy' in told,
+       told)
+    ok('a request that was completed from its file is not called void',
+       void_requests(team) == [removal] and applied not in told, team.status())
+    team.does('cy', 'approve', '--decline', removal)
+    ok('the advised command removes the note', void_requests(team) == [])
+    team.does('ann', 'team', 'add', '--group', 'third', 'ben', *team.quorum())
+    ok('the next change removes the completed request', team.does('cy', 'approve', '--json').strip() == '[]')
 
     first = ask(team, 'ann', 'key', 'allow', '--key', 'release', '--to', 'cy', '--op', 'sign')
     second = ask(team, 'ben', 'key', 'allow', '--key', 'release', '--to', 'eli', '--op', 'sign')

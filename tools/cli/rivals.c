@@ -1,0 +1,72 @@
+#include "tools/cli/rivals.h"
+#include "platform/failure.h"
+#include "private/cleanup.h"
+#include "tools/home.h"
+
+#include <string.h>
+
+enum { DEADLINE_MS = 2000 };
+
+/* The id of a request that is also about keys does not show its roster. */
+static bool is_rival(struct pl_waiting *w, struct pl_hsm *hsm, const struct pl_team *team,
+                     const struct pl_approval *roster)
+{
+    const struct pl_waiting_info *info = pl_waiting_about(w);
+    if (info->error != PL_OK || info->serial != pl_team_about(team)->serial)
+        return false;
+    if (info->keys && (pl_waiting_load(w, hsm, team) != PL_OK || !pl_waiting_roster(w)))
+        return false;
+    const uint8_t *next =
+        info->keys ? pl_approval_about(pl_waiting_roster(w))->challenge : info->id;
+    return memcmp(next, pl_approval_about(roster)->challenge, sizeof(info->id)) != 0;
+}
+
+/* A folder forgets most rosters after two further ones, and would then call their requests void. */
+static void remove_completed(const struct pl_waiting_list *all, struct pl_hsm *hsm,
+                             const struct pl_team *team)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        const struct pl_waiting_info *info = pl_waiting_about(all->at[i]);
+        if (pl_err_code(info->error) == PL_E_ROSTER_STALE &&
+            info->serial < pl_team_about(team)->serial &&
+            !pl_waiting_is_overtaken(all->at[i], team))
+            (void)!pl_waiting_remove(all->at[i], hsm);
+    }
+}
+
+void tool_rivals_find(struct tool_rivals *out, const char *folder, const struct pl_team *team,
+                      const struct pl_approval *roster)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    struct pl_waiting_list all PL_CLEANUP(pl_waiting_list_free) = {0};
+    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = folder, .as_owner = true,
+                                                .connections = 1, .deadline_ms = DEADLINE_MS));
+    if (e == PL_OK)
+        e = pl_waiting_list(&all, hsm);
+    out->n = 0;
+    for (size_t i = 0; e == PL_OK && i < all.n; i++)
+        if (is_rival(all.at[i], hsm, team, roster))
+            out->at[out->n++] = *pl_waiting_about(all.at[i]);
+    if (e == PL_OK)
+        remove_completed(&all, hsm, team);
+    pl_failure_clear();
+}
+
+void tool_rivals_tell(const struct tool *t, const struct tool_rivals *rivals)
+{
+    for (const struct pl_waiting_info *r = rivals->at; r < rivals->at + rivals->n; r++)
+        tool_note(t, "warning: request %s is now void; tell %s to make that change again", r->code,
+                  r->requester);
+}
+
+void tool_warn_of_rivals(const struct tool *t, const struct pl_team *team,
+                         const struct pl_approval *roster)
+{
+    struct tool_rivals rivals;
+    tool_rivals_find(&rivals, tool_home_name(t), team, roster);
+    for (const struct pl_waiting_info *r = rivals.at; r < rivals.at + rivals.n; r++)
+        tool_note(t,
+                  "warning: %s's request %s also changes the team, and whichever of the two is "
+                  "completed first makes the other void",
+                  r->requester, r->code);
+}
