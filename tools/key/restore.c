@@ -2,7 +2,6 @@
  * which an agent deletes with it. */
 #include "private/cleanup.h"
 #include "private/deletions.h"
-#include "tools/cli/tracked.h"
 #include "tools/key/custody.h"
 
 #include <glob.h>
@@ -29,6 +28,17 @@ static void warn_of_archived(const struct tool *t, const char *path)
     globfree(&found);
 }
 
+/* A full inventory first updates the folder, which may still have the files of the deleted keys. */
+static pl_err take_inventory(struct pl_health **out, const struct tool *t)
+{
+    struct pl_hsm *hsm PL_CLEANUP(pl_hsm_cleanup) = NULL;
+    PL_TRY(pl_hsm_open(
+        &hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1)));
+    PL_TRY(pl_inventory_take(out, hsm, NULL));
+    PL_REQUIRE(!pl_inventory_summary(*out)->records_unread, RECORD_FEW);
+    return PL_OK;
+}
+
 /* The folder has the key's files if an earlier run has restored only the key itself. */
 static pl_err add_versions(struct pl_wr *names, struct pl_health **inventory, const struct tool *t,
                            const char *name)
@@ -38,7 +48,7 @@ static pl_err add_versions(struct pl_wr *names, struct pl_health **inventory, co
     if (!pl_team_is_folder(tool_home_name(t)) || tool_key_is_pattern(name) || tool_exists(name) ||
         tool_job_who(t, TOOL_OWNER) != TOOL_OWNER)
         return PL_OK;
-    PL_TRY(*inventory ? PL_OK : tool_tracked_inventory(inventory, t, 0));
+    PL_TRY(*inventory ? PL_OK : take_inventory(inventory, t));
     if (pl_hsm_folder_file(path, tool_home_name(t), name, "transit") == PL_OK && tool_exists(path))
         PL_TRY(tool_read(&transit, path, TOOL_FILE_MAX));
     return pl_inventory_deleted_versions(names, *inventory, name,

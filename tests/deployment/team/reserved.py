@@ -223,6 +223,7 @@ def transit_deletions(team):
        until(lambda: accepts(two, 'chacha', 'chacha', made['chacha']['results'][-1])), read(two.log))
     ok('the agents manage it again', one.put('keys/chacha/config', deletion_allowed=False)[0] == 200, read(one.log))
 
+    team.status()  # Ann's folder then has files that the deletion outdates.
     ok('a signing key is deleted with the keys of its versions', delete('ed25519')[0] == 204, read(one.log))
     archived, = glob.glob(team.folder('agent1') + '/keys/ed25519.key.deleted-*[0-9]')
     done = team.at('ann', 'key', 'restore', '--key', archived, '--out', 'unused')
