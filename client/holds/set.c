@@ -381,6 +381,7 @@ static pl_err search_once(struct pl_wr *out, struct pl_annex_search *s, unsigned
 {
     if (!s->hsm) {
         const struct pl_roster *of = pl_anchor_roster(s->anchor);
+        PL_ASSERT(s->from.vaults);
         PL_REQUIRE(of->m.serial == s->from.vaults->serial, ROSTER_STALE);
         return obtain_annex(out, s->from, of);
     }

@@ -24,7 +24,7 @@ static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *o
     return PL_FAIL(NAME_TAKEN);
 }
 
-static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order)
+static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order, bool is_named)
 {
     struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
     PL_REQUIRE(report, NO_MEMORY);
@@ -36,6 +36,9 @@ static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order)
     const pl_err e = pl_shares_explain(resume_or_split(app, order, report), app, report);
     app->locked_in = locked_in;
     pl_hsm_return_app(hsm, app, true);
+    /* Another caller may have created it while this one waited for its turn. */
+    if (pl_err_code(e) == PL_E_FILE_EXISTS && is_named && pl_file_there(order->descriptor))
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", order->descriptor);
     return e;
 }
 
@@ -90,11 +93,7 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
     order.owner_name = "me";
     order.vendors = (unsigned)s.vendors;
     order.anew = true;
-    const pl_err e = split(hsm, &order);
-    /* Another caller may have created it while this one waited for its turn. */
-    if (pl_err_code(e) == PL_E_FILE_EXISTS && !s.descriptor && pl_file_there(path))
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", path);
-    return e;
+    return split(hsm, &order, !s.descriptor);
 }
 
 static pl_err find_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name,

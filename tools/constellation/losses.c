@@ -312,6 +312,20 @@ static bool awaits_vault(const struct survey *s)
     return false;
 }
 
+static void report_loss(const struct survey *s, pl_err e)
+{
+    if (s->lost == s->deleted)
+        tool_fail_as(s->c->t, NULL, e,
+                     "nothing was changed, because %zu deleted %s would be lost; to keep such a "
+                     "key, " KEEP_DELETED "; otherwise wait until it is destroyed, or give --force",
+                     s->lost, s->lost == 1 ? "key" : "keys");
+    else
+        tool_fail_as(s->c->t, NULL, e,
+                     "nothing was changed, because %zu %s would be lost; first do what `pleiad "
+                     "status` advises or hand the copies over, or else give --force",
+                     s->lost, s->lost == 1 ? "key or secret" : "keys or secrets");
+}
+
 static int refuse(const struct survey *s, bool retiring)
 {
     const struct constellation *c = s->c;
@@ -337,16 +351,8 @@ static int refuse(const struct survey *s, bool retiring)
                      "%s, because a vault that stays does not serve, and %zu %s would be lost "
                      "without it; repeat the command once `pleiad status` shows that it serves",
                      outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets");
-    else if (s->lost && s->lost == s->deleted)
-        tool_fail_as(c->t, NULL, e,
-                     "%s, because %zu deleted %s would be lost; to keep such a key, " KEEP_DELETED
-                     "; otherwise wait until it is destroyed, or %s --force",
-                     outcome, s->lost, s->lost == 1 ? "key" : "keys", give);
     else if (s->lost)
-        tool_fail_as(c->t, NULL, e,
-                     "%s, because %zu %s would be lost; first do what `pleiad status` advises or "
-                     "hand the copies over, or else %s --force",
-                     outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets", give);
+        report_loss(s, e);
     else
         tool_fail_as(c->t, NULL, e,
                      "%s, because not every copy is accounted for; name each disk and descriptor "

@@ -234,8 +234,8 @@ def transit_deletions(team):
     ok('a colleague approves that', approve(team, 'ben', CODE.search(told)[1]).returncode == 0)
     ok('no key stays deleted', not team.advice('deleted, and to be destroyed'), team.status())
     team.by_quorum('key', 'unfreeze', '--key', 'ed25519', '--key', told.split('with --key ')[1].split()[0])
-    ok('and its older version verifies', until(lambda: accepts(two, 'ed25519', 'ed25519', made['ed25519']['results'][1])),
-       read(two.log))
+    ok('and its older version verifies',
+       until(lambda: accepts(two, 'ed25519', 'ed25519', made['ed25519']['results'][1])), read(two.log))
 
     one.put('keys/reused', deletion_allowed=True)
     one.put('keys/reused/config', deletion_allowed=True)
