@@ -380,8 +380,6 @@ enum { CELL_BYTES = 2 * PL_LIMIT_RECORD_BYTES + 1024 };
 void pl_note_approved_export(struct pl_vault *v, const struct change *ch);
 PL_CHECKED pl_err pl_registers_reserve(struct pl_vault *v, const struct change *ch);
 /* Before v->applied moves. */
-/* Whether it is about a guarded record, and so about nothing but a KV secret. */
-bool pl_change_is_guarded(const struct change *ch);
 void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index);
 void pl_registers_free(struct pl_vault *v);
 /* Appends the item of the next cell that is older than entry `applied`. False if there is none. */

@@ -33,6 +33,8 @@ struct cell {
     uint32_t refs; /* of a stored cell, under the mutex: the table's, and those of backups */
 };
 void pl_cell_put(struct cell *cell); /* NULL is allowed */
+/* Whether a change is about a guarded record, and so about nothing but a KV secret. */
+bool pl_change_is_guarded(const struct change *ch);
 
 struct cells {
     struct pl_map at; /* address -> struct cell *, with its value behind it */
