@@ -138,15 +138,14 @@ static pl_err get(struct command *c)
     return tool_out_bytes(pl_wr_span(&data), false);
 }
 
-static pl_err require_mount(const struct command *c)
+/* A mount that agents serve has no record until it is first used, so this is no error. */
+static void warn_of_missing_mount(const struct command *c)
 {
     bool exists;
-    PL_TRY(agent_sdk(pl_kv_mount_exists(&exists, c->x.store, c->x.path)));
-    if (exists)
-        return PL_OK;
-    return agent_explain(PL_FAIL(NAME_UNKNOWN),
-                         "there is no mount %.*s, or nothing is stored in it; check its spelling",
-                         (int)c->mount.path_n, c->mount.path);
+    if (pl_kv_mount_exists(&exists, c->x.store, c->x.path) == PL_OK && !exists)
+        tool_note(c->t,
+                  "warning: there is no mount %.*s, or nothing is stored in it; check its spelling",
+                  (int)c->mount.path_n, c->mount.path);
 }
 
 static pl_err list(struct command *c)
@@ -154,11 +153,13 @@ static pl_err list(struct command *c)
     struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     if (c->t->json) {
         PL_TRY(kv_list(&c->x));
-        PL_TRY(c->x.data.n ? PL_OK : require_mount(c));
+        if (!c->x.data.n)
+            warn_of_missing_mount(c);
         return tool_json(c->t, c->x.data.n ? pl_wr_span(&c->x.data) : PL_LIT("{\"keys\":[]}"));
     }
     PL_TRY(agent_sdk(pl_kv_list(&names, c->x.store, c->x.path)));
-    PL_TRY(pl_hsm_result_count(names) ? PL_OK : require_mount(c));
+    if (!pl_hsm_result_count(names))
+        warn_of_missing_mount(c);
     for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
         tool_put(stdout, pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL));
         putchar('\n');

@@ -226,26 +226,25 @@ static bool has_contents(const char *path, struct pl_span text)
     return tool_read(&file, path, text.n + 1) == PL_OK && pl_span_eq(pl_wr_span(&file), text);
 }
 
-/* An earlier request for the same serial may still be on its way to the signers. */
-static pl_err write_under_free_name(char name[static 64], const struct tool *t, uint64_t serial,
-                                    struct pl_span text)
+/* Scripts expect the newest request under the usual name. An earlier one for the same serial may
+ * still be on its way to the signers, so it gets another name. */
+static pl_err set_earlier_aside(const struct tool *t, const char *usual, uint64_t serial,
+                                struct pl_span text)
 {
-    char usual[64];
-    (void)snprintf(usual, sizeof(usual), "roster-%llu.json", (unsigned long long)serial);
-    memcpy(name, usual, sizeof(usual));
-    for (unsigned n = 2;; n++) {
-        const pl_err e = pl_file_write(name, text, 0644, PL_FILE_NEW);
-        if (e == PL_OK || (pl_err_code(e) == PL_E_FILE_EXISTS && has_contents(name, text)))
-            break;
-        PL_TRY(pl_err_code(e) == PL_E_FILE_EXISTS ? PL_OK : e);
-        (void)snprintf(name, 64, "roster-%llu-%u.json", (unsigned long long)serial, n);
+    char aside[64];
+    pl_err e = PL_FAIL(FILE_EXISTS);
+    if (has_contents(usual, text))
+        return PL_OK;
+    for (unsigned n = 1; pl_err_code(e) == PL_E_FILE_EXISTS; n++) {
+        (void)snprintf(aside, sizeof(aside), "roster-%llu.json.%u", (unsigned long long)serial, n);
+        e = pl_file_move(usual, aside);
     }
-    if (strcmp(name, usual) != 0)
+    if (e == PL_OK)
         tool_note(t,
-                  "warning: %s has an earlier request, so this one is in %s; only one of them can "
+                  "warning: %s had an earlier request, which is now in %s; only one of them can "
                   "come into force",
-                  usual, name);
-    return PL_OK;
+                  usual, aside);
+    return pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : e;
 }
 
 /* Writes the file of --out, or else the one whose name it puts into `name`. */
@@ -255,11 +254,14 @@ static int write_request(const char **out_path, char name[static 64], struct too
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX + 1);
     const char *given = tool_nth_if_taken(t, "out", 0);
     const uint64_t serial = pl_team_about(team->team)->serial + 1;
+    snprintf(name, 64, "roster-%llu.json", (unsigned long long)serial);
     *out_path = given ? given : name;
     pl_wr_str(&text, pl_approval_bytes(request).p);
     pl_wr_u8(&text, '\n');
-    const pl_err e = given ? pl_file_write(given, pl_wr_span(&text), 0644, PL_FILE_NEW)
-                           : write_under_free_name(name, t, serial, pl_wr_span(&text));
+    pl_err e = given ? PL_OK : set_earlier_aside(t, name, serial, pl_wr_span(&text));
+    if (e == PL_OK)
+        e = pl_file_write(*out_path, pl_wr_span(&text), 0644,
+                          given ? PL_FILE_NEW : PL_FILE_REPLACE);
     return e == PL_OK ? -1 : tool_fail(t, *out_path, e);
 }
 

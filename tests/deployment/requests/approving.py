@@ -285,8 +285,8 @@ def overtaken():
     told = said(team.at('ben', 'team', 'add', 'eli=' + team.join('eli')))
     second = CODE.search(told)[1]
     ok('the second requester is told of the first', f"ann's request {first} also changes the team" in told, told)
-    ok('whose file stays', read(file) == before and 'eli' in read(file.replace('.json', '-2.json')) and
-       f'{file} has an earlier request' in told, told)
+    ok('whose file is kept', read(file + '.1') == before and 'eli' in read(file) and
+       f'{file} had an earlier request' in told, told)
     refused('a signer is warned before the question', team.at('cy', 'approve', second), f'request {first} also changes')
     told = works('one of two rivals is approved', approve(team, 'cy', second))
     ok('and its signer learns that the other is void', f'request {first} is now void; tell ann' in told and

@@ -87,10 +87,11 @@ def commands(team, agent):
     ok('any member lists paths', team.does('cy', 'kv', 'list', 'secret/cli') == 'db\n')
     ok('an empty folder has no names', team.does('cy', 'kv', 'list', 'secret/none') == '')
     for more in (), ('--json',):
-        team.refuses('a mistyped mount is refused', 'no mount secrte', 'cy', 'kv', 'list', 'secrte/cli', *more)
+        done = team.at('cy', 'kv', 'list', 'secrte/cli', *more)
+        ok('a mistyped mount gets a warning', done.returncode == 0 and 'no mount secrte' in done.stderr, done.stderr)
     team.does('agent1', 'kv', 'put', 'emptied/db', input='{"a": 1}')
     team.does('agent1', 'kv', 'delete', 'emptied/db', '--all')
-    ok('a mount outlasts its last secret', team.does('cy', 'kv', 'list', 'emptied') == '')
+    ok('a mount outlasts its last secret', team.at('cy', 'kv', 'list', 'emptied').stderr == '')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db')
     ok('delete hides one version', agent.value('cli/db')[0] == 404 and agent.value('cli/db', 1) == 'é\n')
     team.does('agent1', 'kv', 'delete', 'secret/cli/db', '--all')
