@@ -95,7 +95,9 @@ static pl_err do_split(struct tool *t, struct tool_seats *j, enum pl_resumed *ho
     PL_TRY(split_order(t, j, &o, &grant, places));
     PL_TRY(tool_split_secret(t, &secret));
     o.secret = &secret;
-    const pl_err e = pl_split_in_turn(j->j.app, &o, how, &j->j.report);
+    struct pl_split_turn turn PL_CLEANUP(pl_split_turn_end) = {0};
+    PL_TRY(pl_split_turn_take(&turn, o.descriptor, o.deadline_ms));
+    const pl_err e = pl_split_in_turn(j->j.app, &o, &turn, how, &j->j.report);
     if (*how == PL_RESUMED_DONE)
         tool_note(t, "an interrupted split was completed");
     if (*how == PL_RESUMED_UNDONE)

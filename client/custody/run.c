@@ -3,6 +3,7 @@
 #include "client/inventory/health.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,7 +121,7 @@ static pl_err open_spool(struct batch *b)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, b->each->run->hsm->folder, "/names.XXXXXX"));
-    int fd = mkstemp(path);
+    int fd = mkostemp(path, O_CLOEXEC);
     if (fd >= 0)
         unlink(path);
     else /* the folder may be read-only */

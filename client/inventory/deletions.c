@@ -175,14 +175,21 @@ static bool has_better_namesake(const struct pl_health *h, const struct pl_delet
     return false;
 }
 
+/* An agent has written the list of versions, and could put any deleted key into it. */
+static bool is_version_of(const char *name, const char *key)
+{
+    const size_t n = strlen(key);
+    return strncmp(name, key, n) == 0 && strncmp(name + n, ".vault-v", strlen(".vault-v")) == 0;
+}
+
 pl_err pl_inventory_deleted_versions(struct pl_wr *out, struct pl_health *h, const char *name,
                                      struct pl_bytes transit)
 {
     const struct pl_deletion *key = find_memo(h, name);
     const struct pl_span file = key ? key->transit : pl_span_of(transit);
     for (const struct pl_deletion *d = h->deletions; file.n && d; d = d->next) {
-        if (!is_pending(h, d) || !pl_transit_names_key(file, d->of->key.name) ||
-            has_better_namesake(h, d))
+        if (!is_pending(h, d) || !is_version_of(d->of->key.name, key ? key->of->key.name : name) ||
+            !pl_transit_names_key(file, d->of->key.name) || has_better_namesake(h, d))
             continue;
         pl_wr_str(out, out->n ? "," : "");
         pl_wr_str(out, name_of(h, d));

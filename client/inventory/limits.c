@@ -10,6 +10,7 @@
 #include <string.h>
 
 enum { NEARLY_FULL_PERCENT = 80, CREATORS_RECORDS = PL_LIMIT_RECORDS / 4 * PL_CREATOR_QUARTERS };
+enum { BACKUP_FILES = 256 }; /* PL_MANIFEST_FILES, less those that every backup has */
 
 struct usage {
     size_t used, limit;
@@ -69,6 +70,15 @@ static void read_annex(struct pl_wr *out, struct pl_hsm *hsm, const struct pl_ro
         pl_failure_clear();
 }
 
+/* Each roster of the chain is taken to have as many parts as the newest. */
+static size_t count_annex_files(const struct pl_health *h, struct pl_span annex)
+{
+    size_t parts = annex.n > 0;
+    for (enum pl_annex_part part = PL_PART_POLICIES; part < PL_ANNEX_PARTS; part++)
+        parts += pl_json_member(annex, pl_supplement_member(part)).n > 0;
+    return parts * h->hsm->anchor->list->chain.n;
+}
+
 /* The limits on policies and logins are lower for a team that cannot have supplements. */
 static void check_annex(struct pl_health *h, const struct pl_roster *r, pl_health_warning *warn,
                         void *arg)
@@ -91,6 +101,12 @@ static void check_annex(struct pl_health *h, const struct pl_roster *r, pl_healt
     }
     check(h, NULL, policies, warn, arg);
     check(h, NULL, logins, warn, arg);
+    check(h, NULL,
+          (struct usage){count_annex_files(h, annex), BACKUP_FILES,
+                         "files of rosters for a backup, at most",
+                         "each change of administrators, custodians or authorities adds some, so "
+                         "make several such changes in one request"},
+          warn, arg);
     check(h, NULL,
           (struct usage){pl_json_member(annex, PL_ANNEX_BUILDS).n, PL_LIMIT_BUILD_LISTS_BYTES,
                          "bytes in its lists of builds",

@@ -14,10 +14,10 @@
 #include <stdlib.h>
 
 static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *order,
-                              struct pl_report *report)
+                              const struct pl_split_turn *turn, struct pl_report *report)
 {
     enum pl_resumed earlier;
-    PL_TRY(pl_split_in_turn(app, order, &earlier, report));
+    PL_TRY(pl_split_in_turn(app, order, turn, &earlier, report));
     if (earlier != PL_RESUMED_DONE)
         return PL_OK;
     pl_app_say(app, "", "its interrupted creation is now complete");
@@ -27,13 +27,15 @@ static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *o
 static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order, bool is_named)
 {
     struct pl_report *report PL_CLEANUP(pl_heap_cleanup) = calloc(1, sizeof(*report));
+    struct pl_split_turn turn PL_CLEANUP(pl_split_turn_end) = {0};
     PL_REQUIRE(report, NO_MEMORY);
+    PL_TRY(pl_split_turn_take(&turn, order->descriptor, hsm->deadline_ms));
     struct pl_app *app = pl_hsm_take_app(hsm, true);
     /* The team's record is written over the app's own connections, because nobody may wait for the
      * I/O thread while holding the pl_hsm's lock. */
     struct pl_hsm *locked_in = app->locked_in;
     app->locked_in = NULL;
-    const pl_err e = pl_shares_explain(resume_or_split(app, order, report), app, report);
+    const pl_err e = pl_shares_explain(resume_or_split(app, order, &turn, report), app, report);
     app->locked_in = locked_in;
     pl_hsm_return_app(hsm, app, true);
     /* Another caller may have created it while this one waited for its turn. */

@@ -120,8 +120,8 @@ pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
     return pl_hsm_join(out, folder, name);
 }
 
-static pl_err load(struct pl_vault_list **out, struct pl_crypto *c, const uint8_t *team,
-                   const char *path)
+pl_err pl_team_list_load(struct pl_vault_list **out, struct pl_crypto *c, const uint8_t *team,
+                         const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
     PL_TRY(pl_file_read(&text, path, PL_CHAIN_BYTES));
@@ -135,7 +135,7 @@ pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_crypto *c, 
     const uint8_t *team = pl_chain_head(&list->chain)->team;
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_team_chain_path(path, folder, team));
-    if (load(&stored, c, team, path) == PL_OK && stored->m.serial >= list->m.serial)
+    if (pl_team_list_load(&stored, c, team, path) == PL_OK && stored->m.serial >= list->m.serial)
         return PL_OK;
     return pl_file_write(path, pl_wr_span(&list->text), 0644, PL_FILE_REPLACE);
 }
@@ -160,7 +160,7 @@ pl_err pl_team_folder_list(struct pl_vault_list **out, struct pl_crypto *c, cons
     PL_TRY(pl_hsm_explain(pl_parse(&parsed, PL_API_team_anchor, &m, pl_wr_span(&text)), "%s%s",
                           folder, PL_TEAM_FILE));
     PL_TRY(pl_team_chain_path(path, folder, m.team));
-    return pl_hsm_explain(load(out, c, m.team, path), "%s", path);
+    return pl_hsm_explain(pl_team_list_load(out, c, m.team, path), "%s", path);
 }
 
 unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,

@@ -1,6 +1,7 @@
 #include "client/hsm/attempts.h"
 #include "client/vault_list/roster_round.h"
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
 
 #include <dirent.h>
@@ -201,13 +202,32 @@ static pl_err list_files(struct pl_wr *out, const struct pl_roster *r, struct pl
     return pl_wr_end(out);
 }
 
+static bool has_other_team(const char *folder, const char *own_path)
+{
+    DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(folder);
+    for (const struct dirent *file; dir && (file = readdir(dir));)
+        if (fnmatch("rosters.*.json", file->d_name, 0) == 0 &&
+            strcmp(file->d_name, strrchr(own_path, '/') + 1) != 0)
+            return true;
+    return false;
+}
+
+/* The folder's stored rosters may be older or newer than `chain`, and a restore would need their
+ * parts. Nothing is removed if they cannot be read, or if the folder also serves another team. */
 static pl_err remove_unnamed(const struct pl_chain *chain, struct pl_crypto *c, const char *folder)
 {
+    struct pl_vault_list *stored PL_CLEANUP(pl_vault_list_free) = NULL;
+    char name[PL_DOCUMENT_NAME_SIZE], path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_team_chain_path(path, folder, pl_chain_head(chain)->team));
+    if (has_other_team(folder, path))
+        return PL_OK;
+    PL_TRY(pl_team_list_load(&stored, c, pl_chain_head(chain)->team, path));
     struct pl_wr named PL_CLEANUP(pl_wr_free) =
-        pl_wr_heap(chain->n * PL_ANNEX_PARTS * PL_DOCUMENT_NAME_SIZE);
-    char name[PL_DOCUMENT_NAME_SIZE];
+        pl_wr_heap((chain->n + stored->chain.n) * PL_ANNEX_PARTS * PL_DOCUMENT_NAME_SIZE);
     for (size_t i = 0; i < chain->n; i++)
         PL_TRY(list_files(&named, chain->roster[i], c, folder));
+    for (size_t i = 0; i < stored->chain.n; i++)
+        PL_TRY(list_files(&named, stored->chain.roster[i], c, folder));
     pl_annex_file_name(name, pl_chain_head(chain)->sha256); /* which shows the length of a name */
     DIR *dir PL_CLEANUP(pl_dir_cleanup) = opendir(folder);
     for (const struct dirent *file; dir && (file = readdir(dir));)

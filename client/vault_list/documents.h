@@ -45,8 +45,8 @@ PL_CHECKED pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources 
 PL_CHECKED pl_err pl_annex_complete(struct pl_roster *r, struct pl_document_sources from,
                                     enum pl_annex_part last);
 /* Stores the parts that these rosters have in the folder, unless that is NULL. With each new
- * supplement, it removes the parts that none of them names. The files are only a cache, so a folder
- * that cannot be written is no error. */
+ * supplement, it removes the parts that neither they nor the stored rosters name. The files are
+ * only a cache, so a folder that cannot be written is no error. */
 void pl_annexes_keep(const struct pl_chain *chain, struct pl_crypto *c, const char *folder);
 /* Completes the approved policies of the anchor's rosters from `known`, which may be NULL, from the
  * app's folder, and from the vaults if they have confirmed the newest roster. It then fails like

@@ -22,6 +22,9 @@ PL_CHECKED pl_err pl_team_list_extend(struct pl_vault_list **out, const struct p
 /* "FOLDER/rosters.TEAM.json" */
 PL_CHECKED pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
                                      const uint8_t team[static 32]);
+/* Reads such a file. */
+PL_CHECKED pl_err pl_team_list_load(struct pl_vault_list **out, struct pl_crypto *c,
+                                    const uint8_t *team, const char *path);
 /* Stores the chain, unless the file has a later roster. */
 PL_CHECKED pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_crypto *c,
                                     const char *folder);

@@ -174,7 +174,11 @@ static pl_err read_policies(struct pl_roster *r, struct pl_span text)
 {
     const size_t list = (PL_ROSTER_POLICIES * sizeof(struct pl_api_team_policy) | 63) + 1;
     const size_t size = pl_api_scratch(PL_API_further_policies) + 64;
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
     struct pl_api_further_policies m;
+    /* A file is canonicalised before it is hashed, so no backup could give any other form back. */
+    const pl_err form = pl_jcs_check(&canonical, text);
+    PL_TRY(form == PL_OK || pl_err_code(form) == PL_E_NO_MEMORY ? form : PL_FAIL(ROSTER_ANNEX));
     free(r->further);
     struct pl_api_team_policy *all = r->further = malloc(list + size);
     PL_REQUIRE(all, NO_MEMORY);

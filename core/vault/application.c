@@ -1,6 +1,9 @@
 #include "vault/application.h"
+#include "api/feature.h"
 #include "policy/change.h"
+#include "vault/auditable.h"
 #include "vault/internal.h"
+#include "vault/team.h"
 
 #include <string.h>
 
@@ -94,6 +97,22 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
            "the vaults generate; let the application create this one";
 }
 
+/* A library that knows no supplements would not find its template, nor therefore the record of a
+ * key that exists. It would create a second key, which nobody repairs. `digest` is NULL if a
+ * voucher has given the name. */
+static bool is_hidden_from_caller(const struct pl_turn *t, const char *name, const uint8_t *digest)
+{
+    if (pl_features_have(pl_turn_features(t), PL_FEATURE_SUPPLEMENTS) || pl_team_manages(t) ||
+        t->roster->approved.n <= PL_ROSTER_LIST)
+        return false;
+    for (const struct pl_api_team_policy *p = t->roster->approved.v;
+         p < t->roster->approved.v + PL_ROSTER_LIST; p++)
+        if (strcmp(p->name, name) == 0 &&
+            (!digest || memcmp(p->sha256, digest, sizeof(p->sha256)) == 0))
+            return false;
+    return true;
+}
+
 pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
                                  uint8_t out_digest[static 32], struct pl_turn *t,
                                  const struct pl_env *env, const struct pl_api_create *m)
@@ -102,6 +121,7 @@ pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
     struct pl_policy_claim *claim = &t->claim;
     const char *name;
     PL_TRY(find_template(&name, out_digest, env->crypto, t->roster, p));
+    const uint8_t *listed = name ? out_digest : NULL;
     if (m->has_voucher && t->change.birth.type == PL_KEY_RAW_SHARE) {
         const struct pl_shown_vouchers shown = {m->voucher, m->vouchers};
         PL_TRY(pl_policy_voucher_check(claim, env, t->roster, p, &t->facts, shown));
@@ -109,6 +129,8 @@ pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
         name = fits ? claim->what.application : NULL;
     }
     *out_cause = why_refused(t, name != NULL);
+    if (!*out_cause && name && is_hidden_from_caller(t, name, listed))
+        *out_cause = "this library knows only the team's first 63 policies; update it";
     *out_name = *out_cause ? NULL : name;
     return PL_OK;
 }

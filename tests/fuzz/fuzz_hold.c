@@ -114,11 +114,14 @@ static void read_supplement(struct pl_span rest)
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = read_roster(&rest);
     struct pl_roster *again PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_wr sent PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
     if (!r)
         return;
     FUZZ_CHECK(pl_annex_digest(crypto, r->supplement[PL_PART_POLICIES].sha256, rest) == PL_OK);
     (void)!pl_annex_offer(r, crypto, rest);
     FUZZ_CHECK(r->approved.n >= r->m.policies.n && r->approved.n <= PL_ROSTER_POLICIES);
+    if (r->approved.n > r->m.policies.n) /* or else no file could give it back */
+        FUZZ_CHECK(pl_jcs_check(&canonical, rest) == PL_OK);
     for (size_t i = r->m.policies.n; i < r->approved.n; i++)
         FUZZ_CHECK(strcmp(r->approved.v[i].name, PL_ANNEX_POLICY) != 0);
     FUZZ_CHECK(pl_annex_follows(NULL, r, NULL) != PL_OK || !pl_roster_lacks_policies(r));

@@ -17,11 +17,12 @@ class Courier:
         must('openssl', 'req', '-x509', '-key', self.key, '-subj', '/CN=' + admin, '-days', '1',
              '-out', self.certificate)
 
-    def call(self, vault, route, body=None, method=None, version=None):
+    def call(self, vault, route, body=None, method=None, version=None, features=None):
         command = ['curl', '-sS', '-m', '60', '--noproxy', '*', '--insecure', '--http2', '-w', '\n%{http_code}',
                    '--key', self.key, '--cert', self.certificate, f'https://{self.endpoints[vault]}/v1/{route}']
         command += ['-X', method] if method else []
         command += ['-H', f'If-Match: {version}'] if version else []
+        command += ['-H', f'Pleiad-Features: {features}'] if features else []
         done = subprocess.run(command + ['--json', '@-'] * (body is not None), capture_output=True, text=True,
                               input=json.dumps(body, sort_keys=True, separators=(',', ':')))
         text, _, status = done.stdout.rpartition('\n')

@@ -8,6 +8,8 @@
 #include "private/changes.h"
 #include "tools/status/status.h"
 
+#include <pthread.h>
+
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
 
 /* What can fail. Each is a label of the metrics. */
@@ -73,6 +75,11 @@ struct maintainer {
     struct pl_key_changes keys; /* of the vaults in `now` */
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
     struct chore repair, backup, verify, inventory, requests;
+    struct watch { /* the thread that repairs during a backup */
+        bool is_running;
+        pthread_t thread;
+        int ended; /* an eventfd, which is written once the backup has ended */
+    } watch;
     struct archive archive;
     struct room {
         bool is_known;

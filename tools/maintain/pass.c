@@ -8,7 +8,6 @@
 #include "tools/maintain/maintain.h"
 
 #include <poll.h>
-#include <pthread.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
@@ -201,18 +200,13 @@ static bool attend_repair(struct maintainer *m)
 
 /* ---- Repairs beside a backup ----------------------------------------------------------------- */
 
-struct watch {
-    struct maintainer *m;
-    struct pollfd ended; /* readable once the backup has ended */
-};
-
 /* Of the maintainer's state, this thread changes only what belongs to the repair. The next pass
  * therefore still finds every change, and takes its backup and inventory. */
 static void *watch_vaults(void *arg)
 {
-    struct watch *w = arg;
-    struct maintainer *m = w->m;
-    for (struct pl_changes now, before = m->now; poll(&w->ended, 1, (int)m->interval_ms) <= 0;) {
+    struct maintainer *m = arg;
+    struct pollfd ended = {.fd = m->watch.ended, .events = POLLIN};
+    for (struct pl_changes now, before = m->now; poll(&ended, 1, (int)m->interval_ms) <= 0;) {
         if (pl_hsm_changes(&now, m->use.hsm) != PL_OK || !now.maintains || now.awaiting_restore)
             continue;
         if (has_other_vaults(&now, &before))
@@ -227,16 +221,26 @@ static void *watch_vaults(void *arg)
  * long. If no thread can be started, the repair waits for the next pass. */
 static bool back_up_and_repair(struct maintainer *m)
 {
-    const int ended PL_CLEANUP(pl_fd_cleanup) = eventfd(0, EFD_CLOEXEC);
-    struct watch w = {m, {.fd = ended, .events = POLLIN}};
-    pthread_t thread;
-    if (tool_flag(m->t, "once") || ended < 0 ||
-        pthread_create(&thread, NULL, watch_vaults, &w) != 0)
-        return maintain_back_up(m);
-    const bool has_succeeded = maintain_back_up(m);
-    PL_ASSERT(eventfd_write(ended, 1) == 0);
-    PL_ASSERT(pthread_join(thread, NULL) == 0);
-    return has_succeeded;
+    struct watch *w = &m->watch;
+    w->ended = tool_flag(m->t, "once") ? -1 : eventfd(0, EFD_CLOEXEC);
+    w->is_running = w->ended >= 0 && pthread_create(&w->thread, NULL, watch_vaults, m) == 0;
+    if (!w->is_running)
+        pl_fd_cleanup(&w->ended);
+    return maintain_back_up(m);
+}
+
+/* The rest of a repair is waited for only here, so that it does not lengthen the backup's pause. */
+static bool attend_backup(struct maintainer *m)
+{
+    struct watch *w = &m->watch;
+    const bool backed_up = attend(m, &m->backup, 0, back_up_and_repair);
+    if (w->is_running) {
+        PL_ASSERT(eventfd_write(w->ended, 1) == 0);
+        PL_ASSERT(pthread_join(w->thread, NULL) == 0);
+        pl_fd_cleanup(&w->ended);
+        w->is_running = false;
+    }
+    return backed_up;
 }
 
 /* ---- One pass -------------------------------------------------------------------------------- */
@@ -250,7 +254,7 @@ static bool look_after(struct maintainer *m)
     m->backup.wanted |= maintain_backup_is_due(m);
     (void)attend(m, &m->verify, HOUR_S, maintain_verify);
     const bool was_limited = m->backup.pace.is_limiting;
-    const bool backed_up = attend(m, &m->backup, 0, back_up_and_repair);
+    const bool backed_up = attend_backup(m);
     m->backup.pace.is_urgent &= m->backup.wanted;
     if (m->backup.pace.is_limiting && !was_limited)
         maintain_say(m, "backup", NULL, "keys change so often that backups are now %d s apart",

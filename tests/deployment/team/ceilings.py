@@ -149,7 +149,7 @@ def full():
         refused(f'a repeated {name} is found among thousands',
                 add_logins(team, write('twice.json', read(logins(2000)).replace(old, new))),
                 'twice' if name == 'name' else 'the same role_id')
-    ok('a folder keeps only the parts that its rosters name', len(glob.glob(HOME + '/annex.*.json')) == 3,
+    ok('a folder keeps only the parts of its last two rosters', 3 <= len(glob.glob(HOME + '/annex.*.json')) <= 5,
        glob.glob(HOME + '/annex.*.json'))
 
     team.restart(*team.hosts)
@@ -227,10 +227,39 @@ def older_vault():
        'r1999' in team.does('cy', 'team', 'show', '--logins'))
 
 
+def older_library():
+    team = Team()
+    team.does('ann', 'team', 'add', '--group', 'agents', 'uma=' + team.join('uma'), *team.quorum())
+    team.does('agent1', 'key', 'create', '--type=p256', '--name=model', '--policy', policy('transit'))
+    document = json.loads(team.does('ann', 'policy', 'show', '--key=model', '--json'))[0]['policy']
+    courier = Courier(team, 'uma', team.endpoints)
+
+    def creates(features=None):
+        try:
+            return courier.call(team.id_of(team.hosts[0]), 'keys', {'policy': document, 'type': 'p256'},
+                                features=features)['state']
+        except Failed as failure:
+            return failure.text
+
+    add_policies(team, 66)
+    ok("it creates a key under one of the roster's own policies", creates() == 'prepared', creates())
+    team.does('ann', 'team', 'remove', '--policy', 'transit', *team.quorum())
+    team.does('ann', 'team', 'add', '--policy', policy('transit'), 'transit', *team.quorum())
+    ok('but none under a policy in the supplement', 'only the team' in creates(), creates())
+    ok('unlike a library that knows supplements', creates('supplements') == 'prepared', creates('supplements'))
+
+    before = glob.glob(HOME + '/annex.*.json')
+    write(HOME + '/rosters.0123456789abcdef.json', '')
+    for total in 67, 68:
+        add_policies(team, total)
+    ok('a folder that also serves another team keeps all annexes', all(map(os.path.exists, before)))
+
+
 def without_holds():
     team = OlderTeam()
     works('a team without holds approves 1,800 roles', add_logins(team, logins(1800)))
     ok('and is warned of the limit', 'logins documents, and the limit is 512000' in warnings(team), warnings(team))
 
 
-play({part.__name__: part for part in (full, restore, older_vault, without_holds)}[sys.argv[1]], end)
+play({part.__name__: part for part in (full, restore, older_vault, older_library, without_holds)}[sys.argv[1]],
+     end)

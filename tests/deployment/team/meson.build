@@ -66,7 +66,7 @@ test('team_examples', simulated, args: files('examples.py'), env: reference_env,
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 many_policies = executable('many_policies', 'many_policies.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: core_libs)
-foreach name : ['full', 'restore', 'older_vault', 'without_holds']
+foreach name : ['full', 'restore', 'older_vault', 'older_library', 'without_holds']
   test('ceilings_' + name, simulated, args: [files('ceilings.py'), name],
     env: reference_env + {'OLDER_VAULTD': vaultd_older.full_path(), 'MANY_POLICIES': many_policies.full_path()},
     depends: reference_programs + [vaultd_older, many_policies],
