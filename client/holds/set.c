@@ -191,12 +191,8 @@ static pl_err open_with(struct pl_hold_set *out, struct pl_document_sources from
     if (!pl_json_member(annex, "holds").n)
         return PL_OK;
     PL_TRY(pl_roster_load(&r, from.app->crypto, of->text, NULL));
-<<<<<<< HEAD
-    PL_TRY(pl_annex_offer(r, from.app->crypto, pl_wr_span(&annex)));
-    PL_TRY(pl_annex_inherit(r, from.app->crypto, of, PL_PART_POLICIES));
-=======
     PL_TRY(pl_annex_offer(r, from.app->crypto, annex));
->>>>>>> results
+    PL_TRY(pl_annex_inherit(r, from.app->crypto, of, PL_PART_POLICIES));
     PL_REQUIRE(pl_roster_takes_holds(r), ROSTER_ANNEX);
     out->roster = r;
     r = NULL;
