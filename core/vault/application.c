@@ -98,17 +98,16 @@ static const char *why_refused(const struct pl_turn *t, bool approved)
 }
 
 /* A library that knows no supplements would not find its template, nor therefore the record of a
- * key that exists. It would create a second key, which nobody repairs. `digest` is NULL if a
- * voucher has given the name. */
-static bool is_hidden_from_caller(const struct pl_turn *t, const char *name, const uint8_t *digest)
+ * key that exists. It would create a second key, which nobody repairs. */
+static bool is_hidden_from_caller(const struct pl_turn *t, const char *name,
+                                  const uint8_t digest[static 32])
 {
     if (pl_features_have(pl_turn_features(t), PL_FEATURE_SUPPLEMENTS) || pl_team_manages(t) ||
         t->roster->approved.n <= PL_ROSTER_LIST)
         return false;
     for (const struct pl_api_team_policy *p = t->roster->approved.v;
          p < t->roster->approved.v + PL_ROSTER_LIST; p++)
-        if (strcmp(p->name, name) == 0 &&
-            (!digest || memcmp(p->sha256, digest, sizeof(p->sha256)) == 0))
+        if (strcmp(p->name, name) == 0 && memcmp(p->sha256, digest, sizeof(p->sha256)) == 0)
             return false;
     return true;
 }
@@ -121,15 +120,16 @@ pl_err pl_application_of_new_key(const char **out_name, const char **out_cause,
     struct pl_policy_claim *claim = &t->claim;
     const char *name;
     PL_TRY(find_template(&name, out_digest, env->crypto, t->roster, p));
-    const uint8_t *listed = name ? out_digest : NULL;
-    if (m->has_voucher && t->change.birth.type == PL_KEY_RAW_SHARE) {
+    /* A caller with a voucher has found its secret, and gives it new shares. */
+    const bool reshares = m->has_voucher && t->change.birth.type == PL_KEY_RAW_SHARE;
+    if (reshares) {
         const struct pl_shown_vouchers shown = {m->voucher, m->vouchers};
         PL_TRY(pl_policy_voucher_check(claim, env, t->roster, p, &t->facts, shown));
         const bool fits = claim->is_template || m->generation == claim->what.generation + 1;
         name = fits ? claim->what.application : NULL;
     }
     *out_cause = why_refused(t, name != NULL);
-    if (!*out_cause && name && is_hidden_from_caller(t, name, listed))
+    if (!*out_cause && name && !reshares && is_hidden_from_caller(t, name, out_digest))
         *out_cause = "this library knows only the team's first 63 policies; update it";
     *out_name = *out_cause ? NULL : name;
     return PL_OK;
