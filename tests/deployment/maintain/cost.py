@@ -37,7 +37,7 @@ def inventories(team):
 
 
 def forge_last_note():
-    """Alters the log's signature in a receipt whose predecessor has the same checkpoint."""
+    """Alters the log's signature in a receipt whose predecessor has the same checkpoint, and returns its line."""
     for file in glob.glob('archive/*/*.jsonl'):
         lines = Path(file).read_text().splitlines()
         notes = [json.loads(line).get('receipt', '').partition('\n\n')[2] for line in lines]
@@ -47,8 +47,8 @@ def forge_last_note():
         forged = signature[:20] + ('B' if signature[20] == 'A' else 'A') + signature[21:]
         lines[-1] = lines[-1].replace(signature, forged)
         write(file, '\n'.join(lines) + '\n')
-        return True
-    return False
+        return len(lines)
+    return 0
 
 
 def receipts(team):
@@ -56,9 +56,11 @@ def receipts(team):
         return team.at('ann', 'audit', 'read', '--all', '--archive=archive')
 
     ok('the archive verifies', read().returncode == 0)
-    ok('a receipt can be forged after one with the same checkpoint', forge_last_note())
+    line = forge_last_note()
+    ok('a receipt can be forged after one with the same checkpoint', line > 0)
     done = read()
-    ok('the reader refuses it', done.returncode != 0 and 'NOTE_SIGNATURE' in said(done), said(done))
+    ok('the reader refuses exactly that line',
+       done.returncode != 0 and f'does not verify from line {line} on' in said(done), said(done))
 
 
 def repair_during_upload(team):
