@@ -1,5 +1,4 @@
 #include "vault/application.h"
-#include "api/feature.h"
 #include "policy/change.h"
 #include "vault/auditable.h"
 #include "vault/internal.h"
