@@ -5,7 +5,7 @@ import sys
 
 from harness.held_team import Team
 from harness.listed_app import ListedApp
-from harness.reference import Host, Reference, end, ok, play, policy, refused, said, works
+from harness.reference import Host, Reference, end, ok, play, refused, said, works
 
 
 def warnings(team):
