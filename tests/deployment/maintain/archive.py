@@ -179,13 +179,15 @@ def replacing(team):
     service.kill()
     deletion = 'key', 'delete', '--key=meanwhile'
     team.does('cy', *deletion, *team.approval('cy', *deletion))
-    done = replace(first, new)
-    ok('without the maintainer, a running vault stays',
-       done.returncode == 3 and 'has not archived' in done.stderr and first in serving(), said(done))
+    refused('so does its only copy after a deletion', replace(first, new), 'could no longer be restored', 'meanwhile')
     ok('--force says what it gives up', 'may lack' in works('it leaves with --force', replace(first, new, '--force')))
     team.does('ann', 'repair', '--all')
+    new = new_host()
+    done = replace(second, new)
+    ok('without the maintainer, a running vault stays',
+       done.returncode == 3 and 'has not archived' in done.stderr and second in serving(), said(done))
     next(host for host in team.hosts if host.endpoint == endpoint).switch_off()
-    ok('nobody waits for a dead vault', 'to archive' not in works('a dead one leaves', replace(second, new_host())))
+    ok('nobody waits for a dead vault', 'to archive' not in works('a dead one leaves', replace(second, new)))
     team.does('ann', 'repair', '--all')
     team.does('ann', 'team', 'remove', 'maintainer', *team.quorum())
     ok("the maintainer's second key leaves with it", 'maintainer-audit' not in team.does('ann', 'team', 'show'))
