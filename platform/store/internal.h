@@ -71,6 +71,13 @@ struct cursor_keys {
     uint8_t section[PL_AES_KEY_BYTES];
 };
 
+/* The frame at which a call of pl_store_read() has ended. */
+struct bookmark {
+    struct pl_epoch epoch; /* before that frame; its number is 0 if the bookmark is free */
+    uint64_t at;           /* for pl_cursor_seek() */
+};
+enum { BOOKMARKS = 4 }; /* An auditor needs two, since the vault also reads ahead for policies. */
+
 struct secrets {
     struct pl_epoch writer;
     struct cursor_keys reader; /* replay.c */
@@ -78,7 +85,7 @@ struct secrets {
     struct pl_blanks blanks;
     /* Under `reading`: */
     struct cursor_keys looking;
-    struct pl_epoch history; /* at the frame where the last pl_store_read ended */
+    struct bookmark bookmark[BOOKMARKS]; /* the most recently used one is first */
     uint8_t packing[PL_AES_KEY_BYTES];
 };
 
@@ -281,10 +288,8 @@ struct pl_store {
     /* Under `reading`, which whoever reads or replaces the log's files holds. It is taken before
      * the mutex. */
     pthread_mutex_t reading;
-    uint64_t read_epoch; /* where secrets->history stands: the epoch, 0 for none, */
-    uint64_t read_at;    /* and the frame in it */
-    uint64_t pack_from;  /* no segment before this epoch is to be packed */
-    uint64_t growing;    /* the last epoch of a pack that may be extended; 0: none */
+    uint64_t pack_from; /* no segment before this epoch is to be packed */
+    uint64_t growing;   /* the last epoch of a pack that may be extended; 0: none */
 
     /* Under the mutex. */
     pthread_mutex_t mutex;

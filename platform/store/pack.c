@@ -180,7 +180,7 @@ static void replace_files(struct packing *p)
     p->result.has_copies = !remove_file(s, &p->segment.file);
     if (p->extends)
         p->result.has_copies |= !remove_file(s, &p->previous.file) || p->previous.has_copies;
-    s->read_epoch = 0;
+    pl_wipe(s->secrets->bookmark, sizeof(s->secrets->bookmark));
     PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0);
     s->spans.v[p->at] = p->result;
     if (p->extends)

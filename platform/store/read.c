@@ -1,6 +1,8 @@
 /* What was written, read back: for whoever may know the history of a key. */
 #include "platform/store/internal.h"
 
+#include <string.h>
+
 enum { LINK_BYTES = 256 << 20 }; /* of older files that one call verifies before it gives up */
 
 struct source pl_store_source(struct pl_store *s, struct pl_crypto *c, struct pl_store_place *place)
@@ -81,27 +83,38 @@ static void give_entries(struct looking *l, struct pl_frame_reader *frame)
     }
 }
 
+/* Takes out the bookmark that is nearest before entry `from` of this epoch, and starts the cursor
+ * there. If there is none, the oldest is dropped. The first bookmark is then free. */
+static pl_err resume(struct looking *l, uint64_t number)
+{
+    struct bookmark *all = l->s->secrets->bookmark, *nearest = NULL;
+    for (struct bookmark *b = all; b < all + BOOKMARKS; b++)
+        if (b->epoch.number == number && b->epoch.index <= l->from &&
+            (!nearest || b->at > nearest->at))
+            nearest = b;
+    if (nearest) {
+        l->s->secrets->looking.epoch = nearest->epoch;
+        PL_TRY(pl_cursor_seek(&l->k, nearest->at));
+    }
+    memmove(all + 1, all, (nearest ? (size_t)(nearest - all) : BOOKMARKS - 1) * sizeof(*all));
+    pl_wipe(all, sizeof(*all));
+    return PL_OK;
+}
+
 /* Up to the last entry that was durable when this began, whatever the host put there. Whoever reads
  * a page after the other goes on at the frame where the last one ended. */
 static pl_err read_epoch(struct looking *l, uint64_t number)
 {
-    struct pl_store *s = l->s;
-    struct pl_epoch *epoch = &s->secrets->looking.epoch, *last = &s->secrets->history;
-    const bool again = s->read_epoch == number && l->from >= last->index;
-    s->read_epoch = 0;
+    struct secrets *secrets = l->s->secrets;
     PL_TRY(pl_cursor_enter(&l->k, &l->span, number));
-    if (again) {
-        *epoch = *last;
-        PL_TRY(pl_cursor_seek(&l->k, s->read_at));
-    }
+    PL_TRY(resume(l, number));
     while (l->more && !pl_cursor_done(&l->k, &l->span)) {
         struct pl_frame_reader frame;
-        *last = *epoch;
-        s->read_at = l->k.at;
+        secrets->bookmark->epoch = secrets->looking.epoch;
+        secrets->bookmark->at = l->k.at;
         PL_TRY(pl_cursor_next(&l->k, &frame));
         give_entries(l, &frame);
     }
-    s->read_epoch = number;
     return PL_OK;
 }
 
@@ -125,6 +138,8 @@ static pl_err read_on(struct looking *l, struct pl_crypto *c)
     if (e == PL_OK)
         e = read_file(l);
     pl_cursor_close(&l->k);
+    if (e != PL_OK) /* the file may be replaced by a sound one */
+        pl_wipe(l->s->secrets->bookmark, sizeof(l->s->secrets->bookmark));
     return e;
 }
 

@@ -89,6 +89,48 @@ TEST(a_pack_has_the_same_history)
     md_free(d);
 }
 
+static bool take_one(void *ctx, const struct pl_epoch *epoch, const struct pl_entry *entry)
+{
+    uint64_t *wanted = ctx;
+    (void)epoch;
+    return entry->index == *wanted;
+}
+
+static pl_err read_one(struct pl_crypto *c, uint64_t *from)
+{
+    uint64_t wanted = *from;
+    const pl_err e = pl_store_read(toy.store, c, from, take_one, &wanted);
+    CHECK(e != PL_OK || *from == wanted + 1);
+    return e;
+}
+
+/* A frame that both have passed is damaged, so a reader that began again would fail. */
+TEST(readers_that_take_turns_each_continue_where_they_were)
+{
+    struct md_disk *d = md_new(1);
+    struct pl_crypto *c = NULL;
+    size_t bytes = 0;
+    NEED(CHECK_OK(pl_crypto_new(&c)));
+    toy_init(&toy, md_io(d), "/vault");
+    toy.segment_bytes = (size_t)32 * PL_LOG_BLOCK_BYTES;
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    use(&toy, 24, 100);
+    uint64_t behind = 4, ahead = 12, fresh = 3;
+    CHECK_OK(read_one(c, &ahead));
+    CHECK_OK(read_one(c, &behind));
+    uint8_t *file = md_file(d, "log.0000000000000001", &bytes);
+    NEED(CHECK(file && bytes > (size_t)3 * PL_LOG_BLOCK_BYTES));
+    file[2 * PL_LOG_BLOCK_BYTES - 1] ^= 1;
+    for (int turn = 0; turn < 8; turn++) {
+        CHECK_OK(read_one(c, &ahead));
+        CHECK_OK(read_one(c, &behind));
+    }
+    CHECK(read_one(c, &fresh) != PL_OK);
+    toy_down(&toy);
+    pl_crypto_free(c);
+    md_free(d);
+}
+
 TEST(the_state_and_the_tree_are_rebuilt_from_packs)
 {
     uint8_t root[PL_SHA256_BYTES];
