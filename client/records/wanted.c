@@ -201,11 +201,12 @@ static bool keeps_all_but_hints(struct pl_span was, struct pl_span is)
     struct pl_span key, value;
     struct pl_json j;
     pl_json_init(&j, was);
-    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_raw(&j, &value);) {
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
         (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         const bool is_hint =
             pl_span_is(key, "formers") || pl_span_is(key, "incoming") || pl_span_is(key, "leaving");
-        if (!is_hint && !pl_span_eq(value, pl_json_member(is, name)))
+        /* Reading the value overwrites `key`. */
+        if (pl_json_raw(&j, &value) && !is_hint && !pl_span_eq(value, pl_json_member(is, name)))
             return false;
     }
     return pl_json_end(&j) == PL_OK;
