@@ -13,7 +13,7 @@ from report import Row
 from tally import Counted, Tally
 
 ITEMS, QUICK_ITEMS = int(os.environ.get('BENCH_ITEMS', 2500)), 40
-ITEMS_PER_KEY, IDLE_S, SETTLE_S, SAMPLES, VERSIONS = 5, 6, 0.3, 20, 10
+ITEMS_PER_KEY, IDLE_S, SETTLE_S, SAMPLES, CREATIONS, VERSIONS = 5, 6, 0.3, 20, 160, 10
 
 
 def explain(name: str, counted: Counted, each: float = 1) -> Counted:
@@ -98,10 +98,18 @@ class Store:
             agent.request(0, 'GET', 'secret/data/long')
             read = sample('a KV read', lambda _: agent.request(0, 'GET', 'secret/data/long'))
             self.put('a repeated KV read, with ten versions of 2 KB', 'KB', read.received / SAMPLES / 1000)
-            made = sample('a new key with replicas',
-                          lambda n: agent.request(0, 'POST', f'transit/keys/new-{n}', {'type': 'ecdsa-p256'}))
-            self.put('a new key with replicas', 'requests', made.requests / SAMPLES)
-            self.put('a new key with replicas', 'syncs', made.syncs / SAMPLES)
+
+    def count_creations(self, keys: int) -> None:
+        """The vaults' status and import offers are shared by the creations of one second."""
+        with kv.agent(self.w, self.home, prefix=self.tally.prefix) as agent:
+            def create(i: int, n: int) -> None:
+                agent.request(i, 'POST', f'transit/keys/new-{n}', {'type': 'ecdsa-p256'})
+            agent.rate(create, range(keys, keys + kv.CONNECTIONS))
+            self.tally.take()
+            agent.rate(create, range(keys))
+            made = explain('a new key with replicas', self.tally.take(), keys)
+        self.put('a new key with replicas, 16 at once', 'requests', made.requests / keys)
+        self.put('a new key with replicas, 16 at once', 'syncs', made.syncs / keys)
 
 
 def measure(b: Any) -> Row:
@@ -116,6 +124,7 @@ def measure(b: Any) -> Row:
             store.count_reads()
             store.count_repairs(keys)
             store.count_requests()
+            store.count_creations(SAMPLES if b.quick else CREATIONS)
     return row
 
 

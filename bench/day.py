@@ -35,10 +35,21 @@ def prepare(server: kv.Server, keys: int) -> Load:
                 {'transit.token': server.token, 'transit.ciphertext': ''.join(text + '\n' for text in ciphertexts)})
 
 
+def use_each_key(server: kv.Server, keys: int) -> None:
+    """The maintainer's first pass writes each key's record, which an agent then fetches once."""
+    signing = keys // 4
+    server.rate(lambda i, n: server.request(i, 'POST', f'transit/encrypt/day-cipher-{n}', {'plaintext': 'aGk='}),
+                range(keys - signing))
+    server.rate(lambda i, n: server.request(i, 'POST', f'transit/sign/day-signer-{n}', {'input': 'aGk='}),
+                range(signing))
+
+
 def start_maintainer(s: Servers) -> int:
-    """Returns its process id, once it has done the work that it repeats only daily."""
+    """Returns its process id, once it has done its daily work and has archived the filling of the store."""
     s.pleiad('dev', 'up', '--team')
-    wait_until(Path(s.home, 'maintainer/metrics.prom').exists, "the maintainer's first pass", FIRST_PASS_S)
+    metrics = Path(s.home, 'maintainer/metrics.prom')
+    wait_until(lambda: metrics.exists() and 'pleiad_maintain_archive_behind 0' in metrics.read_text(),
+               "the maintainer's first pass", FIRST_PASS_S)
     return int(next(Path(s.home, 'run').glob('maintainer*.pid')).read_text().split()[0])
 
 
@@ -48,12 +59,13 @@ def measure(bench: Any) -> Row:
     keys = QUICK_KEYS if bench.quick else KEYS
     with Servers(bench, pinned=False) as s:
         agent = s.agent()
-        loads = {'pleiad': prepare(agent, keys)}
+        servers = {'pleiad': agent, **({s.peer.name: s.peer.client()} if s.peer else {})}
+        loads = {name: prepare(server, keys) for name, server in servers.items()}
         deployment.require_custody(s.w, s.folder, 'day-*', deployment.THRESHOLD)
-        if s.peer:
-            loads[s.peer.name] = prepare(s.peer.client(), keys)
         s.maintainer = start_maintainer(s)
         agent.pids.append(s.maintainer)
+        for server in servers.values():
+            use_each_key(server, keys)
         settle(agent.pids)
         s.share_one_core([pid for load in loads.values() for pid in load.pids])
         s.ms = s.ms if bench.quick else ROUND_MS
