@@ -20,15 +20,14 @@ pl_err pl_change_update(struct pl_wr *out, const char *owner, struct pl_span pol
     return pl_api_write_policy_update(out, &m);
 }
 
-pl_err pl_json_with(struct pl_wr *out, struct pl_span object, const char *name,
-                    struct pl_span value)
+pl_err pl_json_replace(struct pl_wr *out, struct pl_span object, const char *name,
+                       struct pl_span value)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct pl_jw copy = pl_jw(&w);
+    struct pl_jw copy = pl_jw(out);
     struct pl_json j;
     struct pl_span key, kept;
     char text[PL_JSON_KEY_BYTES + 1];
-    pl_json_init(&j, object.n ? object : PL_LIT("{}"));
+    pl_json_init_wide(&j, object.n ? object : PL_LIT("{}"));
     pl_jw_open(&copy, '{');
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         (void)snprintf(text, sizeof(text), "%.*s", (int)key.n, (const char *)key.p);
@@ -43,7 +42,14 @@ pl_err pl_json_with(struct pl_wr *out, struct pl_span object, const char *name,
         pl_jw_raw(&copy, value);
     }
     pl_jw_close(&copy, '}');
-    PL_TRY(pl_wr_end(&w));
+    return pl_wr_end(out);
+}
+
+pl_err pl_json_with(struct pl_wr *out, struct pl_span object, const char *name,
+                    struct pl_span value)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    PL_TRY(pl_json_replace(&w, object, name, value));
     return pl_jcs(out, pl_wr_span(&w));
 }
 

@@ -30,8 +30,11 @@ PL_CHECKED pl_err pl_change_next(struct pl_policy **out, struct pl_crypto *c, st
 /* Appends the document of update_policy. */
 PL_CHECKED pl_err pl_change_update(struct pl_wr *out, const char *owner, struct pl_span policy);
 
-/* Appends the canonical form of an object of a policy with one member set to `value`, or without it
- * if `value` is empty. An empty `object` stands for {}. */
+/* Appends an object with one member set to `value` and moved to the end, or without that member if
+ * `value` is empty. An empty `object` stands for {}. */
+PL_CHECKED pl_err pl_json_replace(struct pl_wr *out, struct pl_span object, const char *name,
+                                  struct pl_span value);
+/* The same for an object of a policy, whose canonical form it appends. */
 PL_CHECKED pl_err pl_json_with(struct pl_wr *out, struct pl_span object, const char *name,
                                struct pl_span value);
 /* The name of the owner that has this key; NULL if there is none. */

@@ -441,6 +441,19 @@ static void list_policies(struct pl_wr *out, const struct pl_roster *r)
     pl_jw_close(&j, '}');
 }
 
+/* Compares the documents that `write` makes of the two rosters, except at the paths in `told`. */
+static void tell_paths(const struct page *p,
+                       void (*write)(struct pl_wr *out, const struct pl_roster *r),
+                       const char *const *told)
+{
+    struct pl_wr was PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
+    struct pl_wr is PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
+    write(&was, p->was);
+    write(&is, p->is);
+    p->w->bad |= was.bad || is.bad;
+    pl_display_paths(p->w, pl_wr_span(&was), pl_wr_span(&is), told);
+}
+
 static bool has_further_policies(const struct page *p)
 {
     return p->was->approved.n > PL_ROSTER_LIST || p->is->approved.n > PL_ROSTER_LIST;
@@ -450,12 +463,7 @@ static bool has_further_policies(const struct page *p)
 static void tell_order_of_policies(const struct page *p)
 {
     static const char *const told[] = {"/policies[]", NULL};
-    struct pl_wr was PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
-    struct pl_wr is PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ANNEX_BYTES);
-    list_policies(&was, p->was);
-    list_policies(&is, p->is);
-    p->w->bad |= was.bad || is.bad;
-    pl_display_paths(p->w, pl_wr_span(&was), pl_wr_span(&is), told);
+    tell_paths(p, list_policies, told);
 }
 
 static pl_err tell_policies(const struct page *p)
@@ -567,16 +575,6 @@ static void put_logins(struct pl_wr *out, const struct pl_roster *r)
     pl_jw_close(&j, '}');
 }
 
-static void tell_paths_of_logins(const struct page *p)
-{
-    struct pl_wr was PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
-    struct pl_wr is PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SUPPLEMENTED_BYTES);
-    put_logins(&was, p->was);
-    put_logins(&is, p->is);
-    p->w->bad |= was.bad || is.bad;
-    pl_display_paths(p->w, pl_wr_span(&was), pl_wr_span(&is), NULL);
-}
-
 static void tell_annex(const struct page *p)
 {
     /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths_of_logins() and
@@ -596,7 +594,7 @@ static void tell_annex(const struct page *p)
               "name "
               "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
     const size_t headed = p->w->n;
-    tell_paths_of_logins(p);
+    tell_paths(p, put_logins, NULL);
     pl_display_paths(p->w, p->was->annex, p->is->annex, told + !tells_holds);
     if (p->w->n == headed)
         p->w->n = before;
@@ -651,8 +649,6 @@ static void tell_descent(const struct page *p)
 
 /* A path belongs here only if each change of it alters the sentences. */
 static const char *const explained[] = {
-    /* Only with tell_order_of_policies(). */
-    "/policies",
     /* pl_roster_request_read() allows only one value of these, and the title has the date. */
     "/basis", "/serial", "/team", "/typ", "-/nonce", "/date",
     /* tell_descent() */
@@ -675,8 +671,9 @@ static void tell_rest(const struct page *p)
     const size_t before = p->w->n;
     pl_display_line(p->w, "Also change the roster at these paths:");
     const size_t headed = p->w->n;
-    pl_display_paths(p->w, p->was->statement, p->is->statement,
-                     explained + !has_further_policies(p));
+    const char *told[1 + sizeof(explained) / sizeof(*explained)] = {"/policies"};
+    memcpy((void *)&told[has_further_policies(p)], (const void *)explained, sizeof(explained));
+    pl_display_paths(p->w, p->was->statement, p->is->statement, told);
     if (has_further_policies(p))
         tell_order_of_policies(p);
     if (p->w->n == headed)

@@ -179,7 +179,8 @@ static bool has_better_namesake(const struct pl_health *h, const struct pl_delet
 static bool is_version_of(const char *name, const char *key)
 {
     const size_t n = strlen(key);
-    return strncmp(name, key, n) == 0 && strncmp(name + n, ".vault-v", strlen(".vault-v")) == 0;
+    return strncmp(name, key, n) == 0 &&
+           strncmp(name + n, TRANSIT_OLDER_INFIX, strlen(TRANSIT_OLDER_INFIX)) == 0;
 }
 
 pl_err pl_inventory_deleted_versions(struct pl_wr *out, struct pl_health *h, const char *name,

@@ -1,4 +1,5 @@
 /* Objects with thousands of members, such as the roles of a mount. */
+#include "client/change.h"
 #include "client/logins/logins.h"
 
 #include <stdio.h>
@@ -73,23 +74,7 @@ pl_err pl_login_with_member(struct pl_wr *out, struct pl_span object, const char
                             struct pl_span value)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(out->max);
-    char other[PL_JSON_KEY_BYTES + 1];
-    struct pl_jw w = pl_jw(&text);
-    struct pl_span key, kept;
-    struct pl_json j;
-    pl_jw_open(&w, '{');
-    pl_json_init_wide(&j, object.n ? object : PL_LIT("{}"));
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        snprintf(other, sizeof(other), "%.*s", (int)key.n, (const char *)key.p);
-        if (!pl_json_raw(&j, &kept) || strcmp(other, name) == 0)
-            continue;
-        pl_jw_put_raw(&w, other, kept);
-    }
-    if (value.n)
-        pl_jw_put_raw(&w, name, value);
-    pl_jw_close(&w, '}');
-    PL_TRY(pl_json_end(&j));
-    PL_TRY(pl_wr_end(&text));
+    PL_TRY(pl_json_replace(&text, object, name, value));
     if (text.n > 2)
         pl_wr_bytes(out, pl_wr_span(&text));
     return pl_wr_end(out);

@@ -3,6 +3,7 @@
 #define PL_DAEMONS_AGENT_TRANSIT_H
 
 #include "daemons/agent/internal.h"
+#include "private/deletions.h"
 
 enum {
     TRANSIT_BODY_MAX = 1 << 20,
@@ -20,8 +21,6 @@ enum {
 #define TRANSIT_INVALID(...) agent_explain(PL_FAIL(CALL_ARGUMENT), __VA_ARGS__)
 /* Starts, with its NUL, the context of a blob that is not only a request's associated data. */
 #define TRANSIT_CONTEXT_MARKER "\0transit context"
-/* Follows a restored key's name in those of the keys that hold its older versions. */
-#define TRANSIT_OLDER_INFIX ".vault-v"
 
 enum transit_op {
     TRANSIT_UNKNOWN,

@@ -6,6 +6,9 @@
 #include "pleiad/admin.h"
 #include "pleiad/inventory.h"
 
+/* Follows a restored key's name in those of the keys that hold its older versions. */
+#define TRANSIT_OLDER_INFIX ".vault-v"
+
 /* Deletes every copy that is not deleted yet, and then writes the memo. It fails if it misses a
  * copy, and may be repeated. The key keeps its name until pl_hsm_key_forget(). */
 pl_err pl_hsm_key_delete_all(struct pl_hsm_key *key);

@@ -19,8 +19,8 @@ static void warn_of_archived(const struct tool *t, const char *path)
     glob_t found;
     if (!end)
         return;
-    (void)snprintf(pattern, sizeof(pattern), "%.*s.vault-v*" ARCHIVED "*[0-9]", (int)(end - path),
-                   path);
+    (void)snprintf(pattern, sizeof(pattern), "%.*s" TRANSIT_OLDER_INFIX "*" ARCHIVED "*[0-9]",
+                   (int)(end - path), path);
     if (glob(pattern, 0, NULL, &found) != 0)
         return;
     tool_note(t, "warning: the key's versions from Vault are keys of their own; also restore %s",

@@ -76,9 +76,8 @@ struct maintainer {
     struct pl_good_backup good; /* the newest; date_s is 0 if there is none */
     struct chore repair, backup, verify, inventory, requests;
     struct watch { /* the thread that repairs during a backup */
-        bool is_running;
         pthread_t thread;
-        int ended; /* an eventfd, which is written once the backup has ended */
+        int ended; /* an eventfd, which is written once the backup has ended; -1: no thread */
     } watch;
     struct archive archive;
     struct room {

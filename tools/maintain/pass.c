@@ -223,9 +223,10 @@ static bool back_up_and_repair(struct maintainer *m)
 {
     struct watch *w = &m->watch;
     w->ended = tool_flag(m->t, "once") ? -1 : eventfd(0, EFD_CLOEXEC);
-    w->is_running = w->ended >= 0 && pthread_create(&w->thread, NULL, watch_vaults, m) == 0;
-    if (!w->is_running)
+    if (w->ended >= 0 && pthread_create(&w->thread, NULL, watch_vaults, m) != 0) {
         pl_fd_cleanup(&w->ended);
+        w->ended = -1;
+    }
     return maintain_back_up(m);
 }
 
@@ -233,12 +234,12 @@ static bool back_up_and_repair(struct maintainer *m)
 static bool attend_backup(struct maintainer *m)
 {
     struct watch *w = &m->watch;
+    w->ended = -1;
     const bool backed_up = attend(m, &m->backup, 0, back_up_and_repair);
-    if (w->is_running) {
+    if (w->ended >= 0) {
         PL_ASSERT(eventfd_write(w->ended, 1) == 0);
         PL_ASSERT(pthread_join(w->thread, NULL) == 0);
         pl_fd_cleanup(&w->ended);
-        w->is_running = false;
     }
     return backed_up;
 }
