@@ -4,7 +4,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { STEP_BYTES = 256 << 10, WINDOW_BYTES = PL_FRAME_BYTES_MAX + STEP_BYTES };
+enum {
+    FIRST_STEP_BYTES = 2 * PL_LOG_BLOCK_BYTES,
+    STEP_BYTES = 256 << 10,
+    WINDOW_BYTES = PL_FRAME_BYTES_MAX + STEP_BYTES,
+};
 
 static pl_err read_table(struct cursor *k)
 {
@@ -58,10 +62,13 @@ void pl_cursor_close(struct cursor *k)
     k->window = NULL;
 }
 
-/* Appends the next piece of the epoch to the window: of a section, one chunk, decrypted. */
+/* Appends the next piece of the epoch to the window: of a section, one chunk, decrypted. The pieces
+ * of a segment start small, since a reader of one page needs only a few frames. */
 static pl_err load(struct cursor *k)
 {
-    const uint64_t step = k->section ? PL_PACK_CHUNK_BYTES : STEP_BYTES;
+    k->step = k->step ? 2 * k->step : FIRST_STEP_BYTES;
+    k->step = k->step < STEP_BYTES ? k->step : STEP_BYTES;
+    const uint64_t step = k->section ? PL_PACK_CHUNK_BYTES : k->step;
     const size_t n = (size_t)(k->length - k->loaded < step ? k->length - k->loaded : step);
     uint8_t *to = k->window + k->filled;
     k->touched = k->filled + n > k->touched ? k->filled + n : k->touched;

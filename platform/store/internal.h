@@ -184,6 +184,7 @@ struct cursor {
     uint64_t at;                      /* of the next frame, for pl_cursor_seek */
     uint8_t *window;
     size_t taken, filled, touched; /* of the window */
+    size_t step;                   /* the bytes of the last read of a segment */
 };
 
 /* Opens the file, under another name unless that is NULL, and a pack's table. Close the cursor also
