@@ -318,13 +318,14 @@ pl_err pl_unpem(uint8_t *out, size_t cap, size_t *out_n, struct pl_span *in, con
 
 void pl_wr_b64(struct pl_wr *w, struct pl_span in)
 {
-    for (size_t i = 0; i < in.n; i += 3) {
+    uint8_t *out = in.n ? pl_wr_take(w, (in.n + 2) / 3 * 4) : NULL;
+    for (size_t i = 0; out && i < in.n; i += 3) {
         size_t k = in.n - i < 3 ? in.n - i : 3;
         uint32_t v = (uint32_t)in.p[i] << 16;
         v |= k > 1 ? (uint32_t)in.p[i + 1] << 8 : 0;
         v |= k > 2 ? in.p[i + 2] : 0u;
         for (size_t d = 0; d < 4; d++)
-            pl_wr_u8(w, d <= k ? (uint8_t)b64_digit(v >> (18 - 6 * d) & 63, plain_ends) : '=');
+            *out++ = d <= k ? (uint8_t)b64_digit(v >> (18 - 6 * d) & 63, plain_ends) : '=';
     }
 }
 
