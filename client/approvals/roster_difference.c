@@ -577,7 +577,7 @@ static void put_logins(struct pl_wr *out, const struct pl_roster *r)
 
 static void tell_annex(const struct page *p)
 {
-    /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths_of_logins() and
+    /* pl_display_holds(), tell_rules(), pl_display_applications(), tell_paths() and
      * tell_policies() show these. A first manifest should be empty, so anything in it is shown as
      * it is. */
     static const char *const told[] = {

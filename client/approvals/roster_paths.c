@@ -6,7 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATH_BYTES = 1 << 20 };
+enum {
+    PATH_BYTES = 1 << 20,
+    LINE_BYTES = 2048, /* a longer value that is added or removed is shown member by member */
+};
 
 void pl_display_text(struct pl_wr *w, struct pl_span text)
 {
@@ -204,7 +207,8 @@ static void compare(struct walk *k, struct pl_span was, struct pl_span is)
     if (pl_span_eq(was, is) || covered == EXPLAINED ||
         (covered == PARTLY_EXPLAINED && !was.n && pl_span_is(is, "[]")))
         return;
-    const bool descends = (was.n && is.n) || covered == PARTLY_EXPLAINED || k->path.n == 0;
+    const bool descends = (was.n && is.n) || was.n + is.n > LINE_BYTES ||
+                          covered == PARTLY_EXPLAINED || k->path.n == 0;
     if (descends && compare_children(k, was, is))
         return;
     print(k, '-', was);

@@ -105,6 +105,10 @@ def fill(team):
     """Leaves the application's policy for signing keys as the last of 512."""
     team.does('ann', 'team', 'remove', '--policy', 'signing', *team.quorum())
     add_policies(team, 63)
+    works('a request adds 200 roles', add_logins(team, logins(200), '--out', 'first'))
+    shown = team.does('ben', 'approval', 'show', 'first')
+    ok('its signers see each role on a line of its own',
+       all(f' + /logins/main/mounts/approle/roles/r{n} ' in shown for n in range(200)), shown[:2000])
     works('200 roles are approved', add_logins(team, logins(200)))
     ok('a team below the old limits has no supplement', set(annex_of(team)) == {'holds', 'logins', 'typ'},
        list(annex_of(team)))
