@@ -91,9 +91,11 @@ static void catch_up(const struct agent_client *c, struct agent_key *key, pl_err
                                                                  .purpose = AGENT_CATCHING_UP};
     uint32_t oldest = 0;
     const unsigned begun = key->catch_ups;
-    agent_name_lock(&turn);
     agent_log_failure(c, "sync", key->name, synced);
-    if (synced == PL_OK && key->catch_ups == begun) {
+    if (synced == PL_OK)
+        key->displaced = agent_key_is_displaced(c->agent, key);
+    agent_name_lock(&turn);
+    if (synced == PL_OK && !key->displaced && key->catch_ups == begun) {
         key->catch_ups++;
         agent_log_failure(c, "catch-up", key->name,
                           agent_sdk(pl_hsm_key_catch_up(key->handle, &oldest)));
@@ -105,7 +107,7 @@ static void catch_up(const struct agent_client *c, struct agent_key *key, pl_err
 
 /* One request reads the record. The others wait for it only if the key has been idle, so that a
  * silent vault does not hold up a busy key. */
-void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key)
+static void sync_when_due(const struct agent_client *c, struct agent_key *key)
 {
     if (!is_older(key, SYNC_MS))
         return;
@@ -121,6 +123,18 @@ void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key
     key->syncing = false;
 }
 
+pl_err agent_key_get_synced(struct agent_key **out, const struct agent_client *c, const char *name)
+{
+    PL_TRY(agent_key_get(out, c, name));
+    sync_when_due(c, *out);
+    if (!(*out)->displaced)
+        return PL_OK;
+    agent_key_put(out);
+    PL_TRY(agent_key_get(out, c, name));
+    sync_when_due(c, *out);
+    return PL_OK;
+}
+
 /* A use may wait for approvals, so no other request waits for this one. */
 void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
                            void (*use)(void *arg), void *arg)
@@ -130,7 +144,7 @@ void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
                                            ? check_record(key->name, use, arg)
                                            : PL_RECORD_UNCHECKED;
     if (check == PL_RECORD_UNCHECKED) {
-        agent_key_sync_when_due(c, key);
+        sync_when_due(c, key);
         return;
     }
     catch_up(c, key, check == PL_RECORD_CHANGED ? agent_key_sync(key->name) : PL_OK);

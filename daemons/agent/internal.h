@@ -269,6 +269,7 @@ struct agent_key {
     _Atomic uint32_t oldest;            /* see pl_hsm_key_catch_up() */
     _Atomic int64_t rotation_due_s;     /* when Transit next checks the age of its newest version */
     _Atomic uint32_t rotation_period_s; /* for which that was computed */
+    _Atomic bool displaced;             /* its name now belongs to another key, or to none */
 };
 
 /* Excludes the other locks with the same name and purpose. Unlocking one that is not held is
@@ -300,6 +301,8 @@ PL_CHECKED pl_err agent_key_get_unchecked(struct agent_key **out, const struct a
 void agent_key_put(struct agent_key **key); /* for PL_CLEANUP */
 /* Has the next use of this name look at its descriptor again. */
 void agent_key_expire(const char *name);
+/* Whether the folder has another key under this one's name, or none. False if that is unknown. */
+bool agent_key_is_displaced(const struct agent *agent, const struct agent_key *key);
 bool agent_same_file(const struct stat *a, const struct stat *b);
 /* Opens the keys that a search of the catalog found; one that does not open is logged and left out.
  * If the vaults denied it, they are asked again only after a reload or a change of its stamp.
@@ -455,11 +458,12 @@ PL_CHECKED pl_err agent_file_write(const struct agent *agent, const char *name, 
                                    struct pl_span contents);
 /* Brings a key's files up to date with a team's record, which another agent may have changed. */
 PL_CHECKED pl_err agent_key_sync(const char *name);
-/* The same for a key in use, every few seconds, which also catches up its copies. A failure is only
- * logged. */
-void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key);
-/* The same, but if the key has been idle, `use` may run during the check of its record. The caller
- * must withhold what that has produced unless the key's settings turn out to be unchanged. */
+/* Like agent_key_get(), but every few seconds it also reads the key's record, and catches up its
+ * copies. A failure of that is only logged. */
+PL_CHECKED pl_err agent_key_get_synced(struct agent_key **out, const struct agent_client *c,
+                                       const char *name);
+/* Does that for an open key. If it has been idle, `use` may run during the check of its record. The
+ * caller must withhold what that has produced if the key is displaced, or has other settings. */
 void agent_key_sync_beside(const struct agent_client *c, struct agent_key *key,
                            void (*use)(void *arg), void *arg);
 /* Fetches a team's key that the folder lacks. It is no error if there is none. */

@@ -289,6 +289,17 @@ pl_err agent_key_get_unchecked(struct agent_key **out, const struct agent *agent
     return PL_OK;
 }
 
+bool agent_key_is_displaced(const struct agent *agent, const struct agent_key *key)
+{
+    struct agent_key *now PL_CLEANUP(agent_key_put) = NULL;
+    agent_key_expire(key->name);
+    const pl_err e = open_key(&now, agent, key->name, false);
+    if (e != PL_OK || !now || now == key)
+        return e == PL_OK ? !now : pl_err_code(e) == PL_E_NAME_UNKNOWN;
+    json_auto_t *was = agent_key_identity(key), *is = agent_key_identity(now);
+    return was && is && !json_equal(was, is);
+}
+
 pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key, uint32_t version,
                         enum pl_hsm_format format)
 {

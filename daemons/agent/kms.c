@@ -115,8 +115,7 @@ static pl_err use_key(struct call *call, struct pl_span name, enum pl_hsm_op op,
                                     .data = agent_bytes(data),
                                     .options = &PL_HSM_OPTIONS(.context = agent_bytes(CONTEXT))};
     PL_TRY(agent_name_read(call->name, name));
-    PL_TRY(agent_key_get(&key, call->client, call->name));
-    agent_key_sync_when_due(call->client, key);
+    PL_TRY(agent_key_get_synced(&key, call->client, call->name));
     PL_TRY(agent_call(&call->result, call->client, key, &use, 1));
     json_auto_t *identity = agent_key_identity(key);
     snprintf(call->key_id, sizeof(call->key_id), "%s/%s/v%u", call->name,

@@ -342,9 +342,7 @@ static pl_err perform(struct exchange *x, const struct operation *operation)
     if (x->request.name.n || operation->on_key)
         PL_TRY(agent_name_read(x->name, x->request.name));
     if (operation->on_key)
-        PL_TRY(agent_key_get(&x->key, x->client, x->name));
-    if (operation->on_key)
-        agent_key_sync_when_due(x->client, x->key);
+        PL_TRY(agent_key_get_synced(&x->key, x->client, x->name));
     x->op = operation->op;
     PL_TRY(operation->run(x));
     return pl_wr_end(&x->data);

@@ -66,23 +66,30 @@ static pl_err discard_result(struct transit_exchange *x)
     return transit_body_read(&x->request, x->http->body);
 }
 
-static pl_err use_current(struct transit_exchange *x, struct agent_key *key)
+static pl_err use_current(struct early_use *u)
 {
-    struct early_use u PL_CLEANUP(early_use_free) = {.x = x, .key = key};
-    agent_key_sync_beside(x->client, key, use_early, &u);
-    PL_TRY(transit_settings_open(x, key));
-    if (u.has_run && is_valid(&u))
-        return agent_explain(u.outcome, "%s", u.detail);
-    PL_TRY(u.has_run ? discard_result(x) : PL_OK);
-    return transit_use_key(x, key);
+    PL_TRY(transit_settings_open(u->x, u->key));
+    if (u->has_run && is_valid(u))
+        return agent_explain(u->outcome, "%s", u->detail);
+    PL_TRY(u->has_run ? discard_result(u->x) : PL_OK);
+    return transit_use_key(u->x, u->key);
 }
 
 pl_err transit_use(struct transit_exchange *x)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
-    const pl_err e = transit_key_find(&key, x);
+    pl_err e = transit_key_find(&key, x);
+    if (e == PL_OK) {
+        struct early_use u PL_CLEANUP(early_use_free) = {.x = x, .key = key};
+        agent_key_sync_beside(x->client, key, use_early, &u);
+        if (!key->displaced)
+            return use_current(&u);
+        PL_TRY(u.has_run ? discard_result(x) : PL_OK);
+        agent_key_put(&key);
+        e = transit_key_open(&key, x);
+    }
     if (e == PL_OK)
-        return use_current(x, key);
+        return transit_use_key(x, key);
     /* As in Vault, encrypting creates a missing key for a caller who may create it. */
     if (agent_status(e) != PL_AGENT_NO_KEY || x->request.op != TRANSIT_ENCRYPT)
         return e;

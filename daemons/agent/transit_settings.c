@@ -113,12 +113,16 @@ static pl_err check_complete(const struct transit_exchange *x, const struct agen
     return PL_OK;
 }
 
+static pl_err check_type(const struct agent_key *key)
+{
+    return key->type->transit ? PL_OK
+                              : TRANSIT_INVALID("Transit has no keys of type %s", key->type->word);
+}
+
 pl_err transit_key_find(struct agent_key **out, const struct transit_exchange *x)
 {
     PL_TRY(agent_key_get(out, x->client, x->request.name));
-    if (!(*out)->type->transit)
-        return TRANSIT_INVALID("Transit has no keys of type %s", (*out)->type->word);
-    return PL_OK;
+    return check_type(*out);
 }
 
 pl_err transit_settings_open(struct transit_exchange *x, const struct agent_key *key)
@@ -134,8 +138,8 @@ pl_err transit_settings_open(struct transit_exchange *x, const struct agent_key 
 
 pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
 {
-    PL_TRY(transit_key_find(out, x));
-    agent_key_sync_when_due(x->client, *out);
+    PL_TRY(agent_key_get_synced(out, x->client, x->request.name));
+    PL_TRY(check_type(*out));
     return transit_settings_open(x, *out);
 }
 

@@ -166,6 +166,13 @@ def idle_keys(team):
     ok('another agent changes two keys',
        status == other.put('keys/limited/config', min_encryption_version=2)[0] == 200)
     os.remove(team.folder('agent1') + '/keys/derived.transit')
+    for name in 'recreated', 'redescribed', 'vacant', 'gone':
+        create(idle, name)
+        other.put(f'keys/{name}/config', deletion_allowed=True)
+        ok(f'another agent deletes the key {name}', other.http('DELETE', f'/v1/transit/keys/{name}')[0] == 204)
+    create(other, 'recreated')
+    create(other, 'redescribed', type='ed25519')
+    ciphertext = other.put('encrypt/recreated', plaintext=TEXT)[1]['ciphertext']
     time.sleep(IDLE_S)
 
     points.reset()
@@ -180,6 +187,15 @@ def idle_keys(team):
     status, response = idle.put('encrypt/derived', plaintext=TEXT)
     ok('settings that the folder has lost come back before the use', status == 400 and 'context' in str(response),
        response)
+    status, response = idle.put('decrypt/recreated', ciphertext=ciphertext)
+    ok("the first use of a name that has passed to another key has that key",
+       status == 200 and response['plaintext'] == TEXT, response)
+    status, response = idle.http('GET', '/v1/transit/keys/redescribed')
+    ok('and so has its first description', status == 200 and 'ed25519' in str(response), response)
+    status, response = idle.put('encrypt/vacant', plaintext=TEXT)
+    ok("the first encryption under a deleted key's name creates a key", status == 200, response)
+    status, response = idle.put('decrypt/gone', ciphertext=ciphertext)
+    ok('and the first decryption finds none', status == 400 and 'not found' in str(response), response)
 
     time.sleep(IDLE_S)
     team.does('ann', 'key', 'freeze', '--key', 'same')
@@ -266,10 +282,11 @@ def repairs(team):
     _, points = repair()
     points.check('a lost replica takes two writes of the record',
                  lambda count: count('send:*:POST:/v1/team/records/accept') == 2 * len(vaults()))
+    points.check('and syncs the folder only for the descriptor', lambda count: count('sync:*/keys/') == 1)
     ok('after which a colleague has its descriptor', is_shared('whole'))
     if can_kill('a repair that is killed before its second write', ok):
         replace(third)
-        team.at('ann', 'repair', '--key', 'whole', env=kill('sync:*/keys/', 3))
+        team.at('ann', 'repair', '--key', 'whole', env=kill('sync:*/keys/', 1))
         ok('a repair is killed before its second write', not is_shared('whole'))
         team.does('ann', 'repair', '--key', 'whole')
         ok('its repetition makes that write', is_shared('whole'))
