@@ -86,9 +86,9 @@ static void check_annex(struct pl_health *h, const struct pl_roster *r, pl_healt
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     read_annex(&text, h->hsm, r);
     const struct pl_span annex = pl_wr_span(&text);
-    struct usage policies = {r->approved.n - pl_roster_has_annex(r), PL_LIMIT_APPROVED_POLICIES,
-                             "approved policies",
-                             "remove unused ones with `pleiad team remove --policy`"};
+    struct usage policies = {
+        r->approved.n - pl_roster_has_annex(r), PL_LIMIT_APPROVED_POLICIES, "approved policies",
+        "remove unused ones with `pleiad team remove --policy`, or deploy a further constellation"};
     struct usage logins = {pl_annex_logins_bytes(annex), PL_LIMIT_LOGINS_BYTES,
                            "bytes of logins documents",
                            "remove unused roles, or use patterns and jwks_url"};
