@@ -6,8 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+static _Atomic unsigned creations; /* of this process, that have asked for offers */
+
 void pl_first_replicas_free(struct pl_first_replicas *f)
 {
+    creations -= f->is_counted;
     pl_round_free(&f->offers);
     pl_round_free(&f->parcels);
     pl_round_free(&f->copies);
@@ -66,6 +69,8 @@ static void probe(void *arg) { (void)!pl_run_probe(&((struct pl_first_replicas *
 pl_err pl_first_replicas_ask(struct pl_first_replicas *f, struct pl_hsm *hsm,
                              const struct pl_place *source, struct pl_meanwhile meanwhile)
 {
+    creations += !f->is_counted;
+    f->is_counted = true;
     pl_run_begin(&f->run, hsm);
     f->run.while_probing = meanwhile;
     f->run.reuses_status = true;
@@ -227,13 +232,20 @@ static bool is_quorum(const struct pl_first_replicas *f)
     return !self || (self->admin_bit && pl_anchor_roster(f->run.anchor)->m.quorum == 1);
 }
 
+/* A source decides only one activation on each connection without a further round of witnesses, and
+ * refuses to confirm the parcels of the others until that round has ended. */
+static bool delivers_early(const struct pl_first_replicas *f)
+{
+    return creations == 1 && !is_quorum(f);
+}
+
 pl_err pl_first_replicas_deliver(struct pl_first_replicas *f)
 {
     uint64_t unsealed = 0;
     f->self = calloc(f->run.places + 1, sizeof(*f->self));
     PL_REQUIRE(f->self, NO_MEMORY);
     PL_TRY(pl_activate_source(f->key, patience_ms(f),
-                              (struct pl_meanwhile){is_quorum(f) ? NULL : deliver, f}));
+                              (struct pl_meanwhile){delivers_early(f) ? deliver : NULL, f}));
     for (size_t i = 0; i < f->run.places; i++)
         if (!f->parcels.answer[i] || pl_err_code(f->parcels.answer[i]->error) == PL_E_STATE)
             unsealed |= f->targets & UINT64_C(1) << i;

@@ -22,6 +22,7 @@ struct pl_first_replicas {
     uint64_t targets;
     bool has_alternative; /* another vault could generate a key in the source's place */
     bool source_failed;   /* so the creation was withdrawn */
+    bool is_counted;      /* among the creations that are under way */
     uint8_t policy[32];   /* pl_policy_common() */
 };
 void pl_first_replicas_free(struct pl_first_replicas *f);

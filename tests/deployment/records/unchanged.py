@@ -217,6 +217,11 @@ def commands(team):
     points.reset()
     create(agent, 'replicated', type='ecdsa-p256')
     points.check('a creation syncs at most eight times', lambda count: 0 < count('sync:*') <= 8)
+    names = [f'together-{number}' for number in range(6)]
+    with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+        list(pool.map(lambda name: create(agent, name, type='ecdsa-p256'), names))
+    ok('simultaneous creations, whose parcels follow their activations, each get three replicas',
+       all(len(copies(f'{team.folder("agent1")}/keys/{name}.key')) == 3 for name in names))
     # The check of the roster waits for half of the vaults, and closes its other connections.
     run_counted(team, 'agent1', 'sign', '--key', 'threshold', input='text').check(
         'a command keeps the connections on which vaults have confirmed the roster',
