@@ -6,10 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    PATH_BYTES = 1 << 20,
-    LINE_BYTES = 2048, /* a longer value that is added or removed is shown member by member */
-};
+enum { PATH_BYTES = 1 << 20, LINE_BYTES = 2048 };
 
 void pl_display_text(struct pl_wr *w, struct pl_span text)
 {
@@ -201,15 +198,32 @@ static bool compare_children(struct walk *k, struct pl_span before, struct pl_sp
     return true;
 }
 
+/* Shows a long object that is added or removed member by member. It stays whole if its paths would
+ * take more room than it does, or if it is an array's element, whose end would not show. */
+static bool print_members(struct walk *k, struct pl_span was, struct pl_span is)
+{
+    const struct pl_span value = was.n ? was : is;
+    struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * value.n), *page = k->w;
+    if (value.n <= LINE_BYTES || first_byte(value) != '{' || k->path.p[k->path.n - 1] == ']')
+        return false;
+    k->w = &lines;
+    const bool fits = compare_children(k, was, is) && !lines.bad;
+    k->w = page;
+    if (fits) {
+        pl_wr_str(page, page->n ? "\n" : "");
+        pl_wr_bytes(page, pl_wr_span(&lines));
+    }
+    return fits;
+}
+
 static void compare(struct walk *k, struct pl_span was, struct pl_span is)
 {
     const enum coverage covered = coverage(k, was, is);
     if (pl_span_eq(was, is) || covered == EXPLAINED ||
         (covered == PARTLY_EXPLAINED && !was.n && pl_span_is(is, "[]")))
         return;
-    const bool descends = (was.n && is.n) || was.n + is.n > LINE_BYTES ||
-                          covered == PARTLY_EXPLAINED || k->path.n == 0;
-    if (descends && compare_children(k, was, is))
+    const bool descends = (was.n && is.n) || covered == PARTLY_EXPLAINED || k->path.n == 0;
+    if (descends ? compare_children(k, was, is) : print_members(k, was, is))
         return;
     print(k, '-', was);
     print(k, '+', is);

@@ -109,6 +109,12 @@ def fill(team):
     shown = team.does('ben', 'approval', 'show', 'first')
     ok('its signers see each role on a line of its own',
        all(f' + /logins/main/mounts/approle/roles/r{n} ' in shown for n in range(200)), shown[:2000])
+    document = json.loads(read(logins(200)))
+    document['policies'] = {'p' * 63: [{'paths': [f'{n}' for n in range(5000)], 'operations': ['read']}],
+                            **document['policies']}
+    works('a request adds a long list', add_logins(team, write('list.json', json.dumps(document)), '--out', 'list'))
+    ok('whose elements do not each repeat its path',
+       team.does('ben', 'approval', 'show', 'list').count('/logins/main/policies/' + 'p' * 63) == 1)
     works('200 roles are approved', add_logins(team, logins(200)))
     ok('a team below the old limits has no supplement', set(annex_of(team)) == {'holds', 'logins', 'typ'},
        list(annex_of(team)))
