@@ -2,6 +2,7 @@
 #include "daemons/agent/internal.h"
 #include "private/cleanup.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <search.h>
 #include <semaphore.h>
@@ -10,6 +11,7 @@
 #include <string.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum {
     RECHECK_MS = 1000,      /* between two looks at a descriptor's file */
@@ -292,10 +294,13 @@ pl_err agent_key_get_unchecked(struct agent_key **out, const struct agent *agent
 bool agent_key_is_displaced(const struct agent *agent, const struct agent_key *key)
 {
     struct agent_key *now PL_CLEANUP(agent_key_put) = NULL;
+    char path[PATH_MAX];
     agent_key_expire(key->name);
-    const pl_err e = open_key(&now, agent, key->name, false);
-    if (e != PL_OK || !now || now == key)
-        return e == PL_OK ? !now : pl_err_code(e) == PL_E_NAME_UNKNOWN;
+    if (open_key(&now, agent, key->name, false) != PL_OK)
+        return agent_file_path(path, agent, key->name, "key") == PL_OK && access(path, F_OK) != 0 &&
+               errno == ENOENT;
+    if (!now || now == key)
+        return !now;
     json_auto_t *was = agent_key_identity(key), *is = agent_key_identity(now);
     return was && is && !json_equal(was, is);
 }
