@@ -4,6 +4,7 @@
  */
 #include "base/message.h"
 #include "client/custody/first_replicas.h"
+#include "client/custody/new_key.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
 #include "client/shares/tracking.h"
@@ -381,6 +382,7 @@ static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(write_descriptor(&text, hsm, spec, placement, statements.v, statements.n));
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
+    pl_new_key_note(key, statements.v[0]);
     PL_TRY(open_record(&record, hsm, spec));
     struct reservation r = {.record = record, .key = key, .spec = spec};
     first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;

@@ -14,18 +14,31 @@ enum { NOT_FOUND = 404, KEY_BYTES = 32 };
 static _Thread_local struct {
     struct pl_hsm_change_report report;
     struct agent_key *key; /* keeps the session open for the report */
+    int64_t created_s;     /* of the key that the request has generated; 0: none */
 } change;
 
 void transit_after_response(void)
 {
     pl_hsm_change_finish(&change.report);
     agent_key_put(&change.key);
+    change.created_s = 0;
+}
+
+/* What describe() needs to know of a key that has just been generated. */
+static pl_err describe_new_key(json_t **out)
+{
+    char created[PL_TIME_LEN + 1];
+    pl_time_format(created, change.created_s);
+    *out = json_pack("{s[{si ss}]}", "versions", "version", 1, "created", created);
+    PL_REQUIRE(*out, NO_MEMORY);
+    return PL_OK;
 }
 
 static pl_err describe_at_vaults(json_t **out, struct agent_key *key)
 {
     if (!change.report.description)
-        return agent_key_describe(out, key);
+        return change.created_s && key->newest == 1 ? describe_new_key(out)
+                                                    : agent_key_describe(out, key);
     const pl_err e = agent_key_learn(out, key, change.report.description);
     pl_result_cleanup(&change.report.description);
     change.report.description = NULL;
@@ -289,7 +302,8 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
     transit_exclusively(x);
     PL_TRY(prepare_settings(x, type));
     const struct agent_key_order order = {
-        x->request.name, type, .custody = exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY};
+        x->request.name, type, .custody = exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY,
+        .out_created_s = &change.created_s};
     const pl_err e = agent_key_generate(out, x->client, &order);
     transit_end_exclusion(x);
     if (e == PL_OK)
