@@ -1,14 +1,20 @@
-/* The library's side of private/new_key.h. */
+/* The library's side of private/new_key.h. These do nothing unless the thread has a note. */
 #ifndef PL_CLIENT_CUSTODY_NEW_KEY_H
 #define PL_CLIENT_CUSTODY_NEW_KEY_H
 
 #include "base/span.h"
 #include "private/new_key.h"
 
-/* Fills in the thread's note, if it has one. `statement` is the envelope that a vault has signed
- * when it made the key, and has been verified. */
-void pl_new_key_note(const struct pl_hsm_key *key, struct pl_span statement);
-/* Whether the note is about this key, and its caller needs no description of it. */
-bool pl_new_key_is_trusted(const struct pl_hsm_key *key);
+/* A vault has prepared the key under this policy, and has signed this statement. */
+void pl_new_key_prepared(const struct pl_hsm_key *key, struct pl_span policy,
+                         struct pl_span statement);
+/* The record has the key's final descriptor, and nobody else has written it. */
+void pl_new_key_recorded(const struct pl_hsm_key *key);
+/* Whether the key that is being created is expected to need no check of its provenance. */
+bool pl_new_key_has_accepted_terms(void);
+/* Whether `key` is that key, and needs no such check against the policy with this digest. */
+bool pl_new_key_is_accepted(const struct pl_hsm_key *key, const uint8_t policy[static 32]);
+/* A vault has shown that `key` was created under that policy. */
+void pl_new_key_accept(const struct pl_hsm_key *key, const uint8_t policy[static 32]);
 
 #endif

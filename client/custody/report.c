@@ -46,7 +46,7 @@ void pl_change_report_describe(struct pl_hsm_key *key, const struct pl_replica *
         .deadline_ms = pl_round_ms(key->hsm, 0)};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
-    if (!current || pl_new_key_is_trusted(key) ||
+    if (!current || pl_new_key_has_accepted_terms() ||
         !pl_roster_has_annex(pl_anchor_roster(key->anchor)) ||
         pl_round_run(&r, key->hsm) != PL_OK || r.answer[0]->error != PL_OK)
         return;

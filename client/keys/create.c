@@ -7,6 +7,7 @@
 #include "client/custody/new_key.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
+#include "client/records/pins.h"
 #include "client/shares/tracking.h"
 
 #include <stdio.h>
@@ -228,7 +229,8 @@ struct reservation {
     const struct pl_hsm_key *key;
     const struct pl_hsm_key_spec *spec;
     pl_err error;
-    bool has_lapsed; /* the vaults have dropped the key, so its name is free again */
+    bool was_resumed; /* so another desk may have written the record meanwhile */
+    bool has_lapsed;  /* the vaults have dropped the key, so its name is free again */
 };
 
 static void reserve_meanwhile(void *arg)
@@ -280,10 +282,8 @@ static pl_err establish(struct reservation *r, struct pl_hsm_key *key,
 static bool has_key(const char *path, const struct pl_hsm_key *key)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     return pl_file_read(&text, path, PL_DESCRIPTOR_MAX) == PL_OK &&
-           pl_descriptor_read(&d, NULL, pl_wr_span(&text)) == PL_OK &&
-           memcmp(d.m.vaults.v->handle, key->handle, sizeof(key->handle)) == 0;
+           pl_is_same_key(pl_wr_span(&key->descriptor), pl_wr_span(&text));
 }
 
 /* Goes on with the same key, from wherever the record and the files say that it has got. */
@@ -291,6 +291,7 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
                               const struct pl_placement *placement)
 {
     const struct files *f = &r->files;
+    r->was_resumed = true;
     if (r->record)
         pl_sync_restart(r->record);
     PL_TRY(pl_sync_take(r->record, 0));
@@ -382,16 +383,20 @@ static pl_err finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(write_descriptor(&text, hsm, spec, placement, statements.v, statements.n));
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
-    pl_new_key_note(key, statements.v[0]);
+    pl_new_key_prepared(key, pl_wr_span(&placement->policy), statements.v[0]);
     PL_TRY(open_record(&record, hsm, spec));
     struct reservation r = {.record = record, .key = key, .spec = spec};
     first = record && pl_first_replicas_apply(hsm, spec->replicas) ? first : NULL;
     PL_TRY(record_and_establish(&r, key, placement, first));
-    if (spec->replicas > 1)
-        return pl_hsm_key_open(out, hsm, r.files.final);
-    pl_hsm_key_watch(key, r.files.final);
-    *out = key;
-    key = NULL;
+    if (spec->replicas > 1) {
+        PL_TRY(pl_hsm_key_open(out, hsm, r.files.final));
+    } else {
+        pl_hsm_key_watch(key, r.files.final);
+        *out = key;
+        key = NULL;
+    }
+    if (!r.was_resumed)
+        pl_new_key_recorded(*out);
     return PL_OK;
 }
 

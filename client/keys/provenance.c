@@ -16,6 +16,7 @@ struct inquiry {
     const struct pl_chain *rosters;
     struct pl_crypto *crypto;
     uint8_t policy[32];
+    struct pl_hsm_key *key;
     bool accepted, refused;
     pl_err failure; /* of a vault; NULL: none */
 };
@@ -36,6 +37,19 @@ static pl_err read_statement(struct pl_api_key_statement *out, struct pl_parsed 
     return pl_parse(memory, PL_API_key_statement, out, text);
 }
 
+/* A genuine copy must not lend its provenance to a descriptor with an invented public key. */
+static pl_err check_first_public_key(const struct inquiry *q, const struct pl_hsm_result *answer)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key m;
+    PL_TRY(pl_parse(&memory, PL_API_key, &m, pl_span(answer->bytes, answer->n)));
+    for (size_t i = 0; i < m.versions.n; i++)
+        PL_REQUIRE(m.versions.v[i].version != 1 || !m.versions.v[i].has_public_key ||
+                       !pl_hsm_contradicts(q->key, 1, m.versions.v[i].public_key),
+                   ANCHOR_STATEMENT);
+    return PL_OK;
+}
+
 /* The attested connection authenticates the answer. */
 static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
 {
@@ -45,6 +59,7 @@ static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
     PL_TRY(read_statement(&m, &memory, q,
                           pl_json_member(pl_span(answer->bytes, answer->n), "statement")));
     PL_REQUIRE(m.has_provenance, VAULT_ANSWER);
+    PL_TRY(check_first_public_key(q, answer));
     q->accepted |= m.provenance != PL_API_PROVENANCE_MEMBER ||
                    (m.has_approved_policy && is_approved_as(q, m.approved_policy));
     q->refused = !q->accepted;
@@ -149,12 +164,15 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
     struct inquiry q PL_CLEANUP(inquiry_free) = {0};
     PL_TRY(begin(&q, key->hsm->anchor, policy));
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
-    if (!q.rosters || !is_approved_as(&q, NULL) || pl_new_key_is_trusted(key))
+    if (!q.rosters || !is_approved_as(&q, NULL) || pl_new_key_is_accepted(key, q.policy))
         return PL_OK;
     const struct pl_hsm_result *reported = pl_change_report_of(key);
-    if (reported && take_answer(&q, reported) == PL_OK && q.accepted)
-        return PL_OK;
-    const pl_err e = inquire(&q, pl_hsm_key_follow(key, false));
+    q.key = key;
+    const pl_err e = reported && take_answer(&q, reported) == PL_OK && q.accepted
+                         ? PL_OK
+                         : inquire(&q, pl_hsm_key_follow(key, false));
+    if (q.accepted)
+        pl_new_key_accept(key, q.policy);
     if (e == PL_OK || q.refused)
         return e;
     if (!pl_hsm_key_may_refetch(key))

@@ -215,7 +215,7 @@ struct agent_session {
     struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
     struct pl_wr grant;
     struct agent_policies fetched;
-    _Atomic bool trusts_new_keys; /* see struct pl_new_key */
+    _Atomic uint64_t accepted_terms; /* see struct pl_new_key */
     _Atomic unsigned references;
 };
 
@@ -338,7 +338,7 @@ struct agent_key_order {
     enum agent_custody custody;
     uint32_t prior_versions;
     bool unwrap_pkcs1;      /* as in struct pl_hsm_key_spec */
-    int64_t *out_created_s; /* is set only if the call has generated the key; may be NULL */
+    int64_t *out_created_s; /* receives pl_hsm_new_key_time(); may be NULL */
 };
 PL_CHECKED pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
                                      const struct agent_key_order *order);

@@ -540,12 +540,6 @@ void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key
         snprintf(out, AGENT_CAVEAT_SIZE, "%s", (const char *)pl_hsm_result_bytes(line, NULL));
 }
 
-static void end_note(struct pl_new_key *note)
-{
-    (void)note;
-    pl_hsm_note_new_key(NULL);
-}
-
 pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
                           const struct agent_key_order *order)
 {
@@ -555,11 +549,11 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     struct agent_name_lock creating = {.name = name, .purpose = AGENT_CREATING};
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key_spec spec = session->new_key;
-    struct pl_new_key made PL_CLEANUP(end_note) = {.is_trusted = session->trusts_new_keys};
+    struct pl_new_key made PL_CLEANUP(pl_hsm_end_new_key) = {.accepted = session->accepted_terms};
     struct pl_hsm_key *handle = NULL;
     *out = NULL;
     PL_TRY(agent_key_check_manager(c, name));
-    pl_hsm_note_new_key(&made);
+    pl_hsm_begin_new_key(&made, agent_hsm_for(session, name));
     spec.name = name;
     spec.type = type->word;
     spec.exportable = custody == AGENT_EXPORTABLE;
@@ -582,10 +576,8 @@ pl_err agent_key_generate(struct agent_key **out, const struct agent_client *c,
     recall(out, name, &(struct stat){0});
     PL_TRY(agent_key_get(out, c, name));
     (*out)->synced_ms = pl_clock_mono_ms();
-    if (!pl_hsm_is_new_key((*out)->handle))
-        return PL_OK;
-    session->trusts_new_keys = true;
+    session->accepted_terms = made.accepted;
     if (order->out_created_s)
-        *order->out_created_s = made.created_s;
+        *order->out_created_s = pl_hsm_new_key_time((*out)->handle);
     return PL_OK;
 }

@@ -313,8 +313,10 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
     if (e != PL_OK && x->request.op == TRANSIT_CREATE)
         x->warning[0] = "the key already existed, and keeps its type and settings";
     agent_detail_clear();
-    agent_key_put(out);
-    return transit_key_open(out, x);
+    struct agent_key *made PL_CLEANUP(agent_key_put) = *out;
+    PL_TRY(transit_key_open(out, x));
+    change.created_s = *out == made ? change.created_s : 0;
+    return PL_OK;
 }
 
 /* A change has succeeded even if the key cannot be described afterwards. */

@@ -1,22 +1,26 @@
-/* For a server that creates many keys under one policy, and keeps them open. */
+/* For a server that creates many keys with replicas under one policy, and keeps them open. The
+ * vaults give the same provenance to all that one caller creates on the same terms: the roster, the
+ * policy, and whether the key is exportable. So only the first needs a vault's description. */
 #ifndef PL_PRIVATE_NEW_KEY_H
 #define PL_PRIVATE_NEW_KEY_H
 
 #include "pleiad/key.h"
 
 struct pl_new_key {
-    /* The caller sets this once a key that it has created has passed pl_hsm_key_check_provenance().
-     * Nobody else can have planted the next one, so no vault is asked to describe it. */
-    bool is_trusted;
-    /* These are filled in if the thread creates a key, and not if it finds one under that name. */
-    bool exists;
-    uint8_t handle[16];
-    int64_t created_s; /* as its vault has stated; 0: unknown */
+    /* The terms on which pl_hsm_key_check_provenance() has last accepted a key that this caller had
+     * created; 0: none. Carry it from one note to the next. */
+    uint64_t accepted;
+    /* The rest is private, and zero at first. */
+    uint64_t serial, terms;
+    uint8_t policy[32], descriptor[32];
+    int64_t created_s;
 };
 
-/* Until this is called with NULL, *note applies to the creations of this thread. */
-void pl_hsm_note_new_key(struct pl_new_key *note);
-/* Whether the thread's note is about this key. */
-bool pl_hsm_is_new_key(const struct pl_hsm_key *key);
+/* Until pl_hsm_end_new_key(), *note applies to the thread's creation of one key through `hsm`. */
+void pl_hsm_begin_new_key(struct pl_new_key *note, const struct pl_hsm *hsm);
+void pl_hsm_end_new_key(struct pl_new_key *note); /* for PL_CLEANUP */
+/* When its vault has made the key, if this creation has generated and recorded it without
+ * interference. Otherwise 0. */
+int64_t pl_hsm_new_key_time(const struct pl_hsm_key *key);
 
 #endif

@@ -3,7 +3,9 @@
 import json
 import re
 
+from forging import canonical, forged, stated
 from naming import advice, new_folder, overwrite
+from harness.constellation import vaults
 from harness.reference import Agent, Reference, b64, end, ok, play, policy, read, said, write
 
 SIGN = 3  # in the protocol of the PKCS#11 module's socket
@@ -101,6 +103,34 @@ def forged_former_share(team):
        said(done), states)
 
 
+def borrowed_provenance(team, agent):
+    """Cy records an agent's key that has no record yet, and puts another public key before its copies."""
+    for name in 'lent', 'chosen':
+        team.does('agent2', 'key', 'create', '--type', 'p256', '--policy', policy('transit'), '--name', name,
+                  '--descriptor', name + '.key')
+    key, chosen = (json.loads(read(name + '.key')) for name in ('lent', 'chosen'))
+    spare, = set(vaults()) - {entry['vault_id'] for entry in key['vaults']}
+    invented = forged(key['vaults'][0], vault_id=spare, public_key=stated(chosen['vaults'][0])['public_key'])
+    write('lent.key', canonical({**key, 'vaults': [invented, *key['vaults']]}))
+    for name in 'lent', 'chosen':
+        write(f'{team.folder("cy")}/keys/{name}.key', read(name + '.key'))
+    team.does('cy', 'key', 'list')
+    answers = [agent.http('GET', '/v1/transit/keys/' + name) for name in ('chosen', 'lent')]
+    ok('an agent serves a genuine descriptor, but none with an invented public key',
+       answers[0][0] == 200 and answers[1][0] != 200 and 'ANCHOR_STATEMENT' in str(answers[1]) + read(agent.log), answers)
+
+
+def stale_trust(team):
+    agent = team.agent('agent1')
+    created = [agent.put('keys/' + name, type='ecdsa-p256')[0] for name in ('before-1', 'before-2')]
+    document = json.loads(read(policy('transit')))
+    document['operations'].append({'id': 'extra', 'to': ['owner/*'], 'allow': ['verify']})
+    team.does('ann', 'team', 'add', '--policy', write('next.json', json.dumps(document)), 'transit', *team.quorum())
+    status, response = agent.put('keys/after', type='ecdsa-p256')
+    ok('an agent serves no new key under a policy that the team has replaced',
+       created == [200, 200] and status == 403, [created, status, response])
+
+
 def planted(team, agent):
     create = 'key', 'create', '--type', 'ed25519', '--policy'
     shared = team.policy_for_creators('cy', 'victim')
@@ -142,7 +172,9 @@ def test():
     agent = team.agent()
     forged_former(team, agent)
     forged_former_share(team)
+    borrowed_provenance(team, agent)
     planted(team, agent)
+    stale_trust(team)
 
 
 play(test, end)
