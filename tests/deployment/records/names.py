@@ -117,7 +117,8 @@ def borrowed_provenance(team, agent):
     team.does('cy', 'key', 'list')
     answers = [agent.http('GET', '/v1/transit/keys/' + name) for name in ('chosen', 'lent')]
     ok('an agent serves a genuine descriptor, but none with an invented public key',
-       answers[0][0] == 200 and answers[1][0] != 200 and 'ANCHOR_STATEMENT' in str(answers[1]) + read(agent.log), answers)
+       answers[0][0] == 200 and answers[1][0] != 200 and 'ANCHOR_STATEMENT' in str(answers[1]) + read(agent.log),
+       answers)
 
 
 def stale_trust(team):
