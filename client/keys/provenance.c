@@ -17,7 +17,7 @@ struct inquiry {
     struct pl_crypto *crypto;
     uint8_t policy[32];
     struct pl_hsm_key *key;
-    bool accepted, refused;
+    bool accepted, refused, contradicted;
     pl_err failure; /* of a vault; NULL: none */
 };
 
@@ -37,16 +37,20 @@ static pl_err read_statement(struct pl_api_key_statement *out, struct pl_parsed 
     return pl_parse(memory, PL_API_key_statement, out, text);
 }
 
-/* A genuine copy must not lend its provenance to a descriptor with an invented public key. */
-static pl_err check_first_public_key(const struct inquiry *q, const struct pl_hsm_result *answer)
+/* A genuine copy must not lend its provenance to a descriptor with another name, type or first
+ * public key. */
+static pl_err compare_with_descriptor(struct inquiry *q, const struct pl_hsm_result *answer)
 {
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
     PL_TRY(pl_parse(&memory, PL_API_key, &m, pl_span(answer->bytes, answer->n)));
-    for (size_t i = 0; i < m.versions.n; i++)
-        PL_REQUIRE(m.versions.v[i].version != 1 || !m.versions.v[i].has_public_key ||
-                       !pl_hsm_contradicts(q->key, 1, m.versions.v[i].public_key),
-                   ANCHOR_STATEMENT);
+    bool agrees = pl_key_type_of(pl_span_str(m.type)) == q->key->type &&
+                  memcmp(m.commitment, q->key->commitment, sizeof(m.commitment)) == 0;
+    for (size_t i = 0; agrees && i < m.versions.n; i++)
+        agrees = m.versions.v[i].version != 1 || !m.versions.v[i].has_public_key ||
+                 !pl_hsm_contradicts(q->key, 1, m.versions.v[i].public_key);
+    q->contradicted |= !agrees;
+    PL_REQUIRE(agrees, ANCHOR_STATEMENT);
     return PL_OK;
 }
 
@@ -59,7 +63,7 @@ static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
     PL_TRY(read_statement(&m, &memory, q,
                           pl_json_member(pl_span(answer->bytes, answer->n), "statement")));
     PL_REQUIRE(m.has_provenance, VAULT_ANSWER);
-    PL_TRY(check_first_public_key(q, answer));
+    PL_TRY(compare_with_descriptor(q, answer));
     q->accepted |= m.provenance != PL_API_PROVENANCE_MEMBER ||
                    (m.has_approved_policy && is_approved_as(q, m.approved_policy));
     q->refused = !q->accepted;
@@ -129,8 +133,13 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                                                        .self = self};
     PL_REQUIRE(self, NO_MEMORY);
     PL_TRY(is_accepted_by_one(q, key) ? PL_OK : pl_round_run(&round, key->hsm));
-    if (q->accepted || (!q->refused && predates_upgrade(q, key, self)))
+    if (q->accepted || (!q->refused && !q->contradicted && predates_upgrade(q, key, self)))
         return PL_OK;
+    if (!q->refused && q->contradicted)
+        return pl_hsm_explain(PL_FAIL(ANCHOR_STATEMENT),
+                              "the vaults describe %s differently from its descriptor, which a "
+                              "member may have forged; tell the administrators",
+                              key->name);
     if (!q->refused && q->failure)
         return pl_hsm_explain(q->failure, "no vault describes %s, so its provenance is unknown",
                               key->name);

@@ -111,6 +111,12 @@ def borrowed_provenance(team, agent):
     key, chosen = (json.loads(read(name + '.key')) for name in ('lent', 'chosen'))
     spare, = set(vaults()) - {entry['vault_id'] for entry in key['vaults']}
     invented = forged(key['vaults'][0], vault_id=spare, public_key=stated(chosen['vaults'][0])['public_key'])
+    other = forged(key['vaults'][0], vault_id=spare, handle=chosen['vaults'][0]['handle'])
+    mixed = [*key['vaults'], {**other, 'handle': stated(other)['handle']}]
+    write('mixed.key', canonical({**key, 'vaults': mixed}))
+    done = team.at('agent2', 'key', 'public', '--key', './mixed.key')
+    ok('a descriptor whose entries have different handles is refused',
+       done.returncode == 1 and 'entries are of different keys' in said(done), said(done))
     write('lent.key', canonical({**key, 'vaults': [invented, *key['vaults']]}))
     for name in 'lent', 'chosen':
         write(f'{team.folder("cy")}/keys/{name}.key', read(name + '.key'))
