@@ -1,5 +1,6 @@
 """The rows that load one agent of the reference deployment. Its processor time counts with that of the vaults."""
 import os
+import time
 from typing import Any
 
 import deployment
@@ -10,6 +11,7 @@ from servers import Load, Servers, http_load
 from typed import CONNECTIONS, OPERATIONS
 
 FEW_IN_FLIGHT, IN_FLIGHT = 16, 256
+IDLE_KEYS, IDLE_S = 400, 6
 
 
 def transit(bench: Any) -> Row:
@@ -34,6 +36,29 @@ def busy(bench: Any) -> Row:
         s.profile(row, 'wrap', ours)
         row.put('memory of the agent', 'pleiad', 'MiB', [kv.largest_mib(agent.pids[:1])])
         row.put('memory of a vault', 'pleiad', 'MiB', [kv.largest_mib(s.vaults)])
+    return row
+
+
+def idle(bench: Any) -> Row:
+    row = Row('agent-idle', f'Threshold keys that have been idle, {FEW_IN_FLIGHT} at once, on the reference deployment',
+              ['pleiad-agent'], "Vault's rate")
+    keys = range(FEW_IN_FLIGHT if bench.quick else IDLE_KEYS)
+
+    def use_each(server: kv.Server) -> float:
+        return server.rate(lambda i, n: server.request(i, 'POST', f'transit/encrypt/idle-{n}', {'plaintext': 'aGk='}),
+                           keys)
+    with Servers(bench) as s:
+        servers = {'pleiad': s.agent(), **({s.peer.name: s.peer.client()} if s.peer else {})}
+        rates: dict[str, list[float]] = {name: [] for name in servers}
+        for server in servers.values():
+            use_each(server)  # The first encryption creates the key.
+        deployment.require_custody(s.w, s.folder, 'idle-*', THRESHOLD)
+        for _ in range(s.rounds):
+            time.sleep(IDLE_S)
+            for name, server in servers.items():
+                rates[name].append(use_each(server))
+        for name, samples in rates.items():
+            row.put('wrap', name, '1/cpu-s', samples)
     return row
 
 
@@ -76,5 +101,5 @@ def pkcs11(bench: Any) -> Row:
     return row
 
 
-ROWS = {'agent-busy': busy, 'agent-creation': creation, 'agent-transit': transit, 'agent-pkcs11': pkcs11,
-        'kv-requests': secrets}
+ROWS = {'agent-busy': busy, 'agent-idle': idle, 'agent-creation': creation, 'agent-transit': transit,
+        'agent-pkcs11': pkcs11, 'kv-requests': secrets}
