@@ -46,6 +46,9 @@ PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
 /* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may
  * leave the record deferred. `f` may be NULL. */
 PL_CHECKED pl_err pl_first_replicas_adopt(struct pl_custody *c, struct pl_first_replicas *f);
+/* replicate.c: pl_custody_complete() for a creation whose earlier attempt has renamed the pending
+ * descriptor. Like that attempt, it succeeds if only a silent target's replica is missing. */
+PL_CHECKED pl_err pl_custody_complete_again(struct pl_hsm *hsm, const char *path, size_t copies);
 /* A struct pl_meanwhile for the last write of the record. */
 void pl_first_replicas_describe(void *f);
 

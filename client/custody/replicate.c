@@ -299,7 +299,8 @@ static bool only_awaits_target(const struct pl_plan *p)
     return awaits_target(p) && have >= 2 && have + 1 == p->copies;
 }
 
-static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_replicas *first)
+static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_replicas *first,
+                       bool is_creation)
 {
     if (!c->creating && !c->order.pending)
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", c->path);
@@ -311,7 +312,7 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
     if (!c->surveyed)
         return pl_custody_record(c);
     PL_TRY(pl_custody_settle(c));
-    const pl_err e = c->order.pending && only_awaits_target(&c->plan) ? PL_OK : outcome(c);
+    const pl_err e = is_creation && only_awaits_target(&c->plan) ? PL_OK : outcome(c);
     if (pl_err_code(e) != PL_E_REPLICA_DECLARATION &&
         !(pl_err_code(e) == PL_E_REPLICA_LIMIT && awaits_target(&c->plan)))
         return e;
@@ -319,9 +320,15 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
                                                 "and only an owner can replace it");
 }
 
-static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
-                                struct pl_first_replicas *first, enum pl_custody_mode mode)
+/* When the replicas are added: before the descriptor has its final name, in a further attempt of
+ * the same creation, or by a later call. */
+enum stage { PENDING, REPEATED, LATER };
+
+static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t copies,
+                                enum stage stage, struct pl_first_replicas *first,
+                                enum pl_custody_mode mode)
 {
+    const bool pending = stage == PENDING;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const struct pl_custody_order order = {.key = path,
@@ -332,7 +339,7 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
                                            .as = PL_AS_OWNER};
     pl_run_begin(&run, hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
-    const pl_err e = complete(&c, copies, first);
+    const pl_err e = complete(&c, copies, first, stage != LATER);
     const struct pl_meanwhile describe = {first ? pl_first_replicas_describe : NULL, first};
     pl_sync_defer(c.record, false);
     if (e != PL_OK && first && first->has_alternative && !pl_copy_is_known(c.plan.copy))
@@ -347,8 +354,13 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
 pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
                            struct pl_first_replicas *first)
 {
-    return open_and_complete(hsm, path, copies, pending, first,
+    return open_and_complete(hsm, path, copies, pending ? PENDING : LATER, first,
                              pending ? PL_CUSTODY_LOCKED : PL_CUSTODY_PATIENT);
+}
+
+pl_err pl_custody_complete_again(struct pl_hsm *hsm, const char *path, size_t copies)
+{
+    return open_and_complete(hsm, path, copies, REPEATED, NULL, PL_CUSTODY_PATIENT);
 }
 
 /* A record that cannot be read is for the commands that change the key to report. */
@@ -376,7 +388,7 @@ pl_err pl_custody_before_use(struct pl_hsm_key *key)
     if (!key->incomplete || pl_now_ms() < key->complete_after_ms)
         return PL_OK;
     const bool waits = pl_hsm_key_follow(key, true)->replicas < 2;
-    const pl_err e = open_and_complete(key->hsm, key->path, 0, false, NULL,
+    const pl_err e = open_and_complete(key->hsm, key->path, 0, LATER, NULL,
                                        waits ? PL_CUSTODY_PATIENT : PL_CUSTODY_LOCKED);
     if (waits && pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
         return e;

@@ -296,7 +296,7 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
         pl_sync_restart(r->record);
     PL_TRY(pl_sync_take(r->record, 0));
     if (has_key(f->final, key) && r->spec->replicas > 1) {
-        const pl_err e = pl_custody_complete(key->hsm, f->final, r->spec->replicas, false, NULL);
+        const pl_err e = pl_custody_complete_again(key->hsm, f->final, r->spec->replicas);
         PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
     } else if (has_key(f->pending, key)) {
         PL_TRY(pl_hsm_resume_creation(key->hsm, f->final, key->name));
