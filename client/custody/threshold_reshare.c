@@ -436,9 +436,12 @@ static pl_err explain_no_quorum(const struct reshare *r, unsigned regular)
             "members' vaults, and have an administrator run `pleiad key freeze`. If a new member "
             "is lost, unfreeze the key or have the owners run `pleiad key reshare --force`");
     pl_err e = PL_FAIL(RESHARE_QUORUM);
-    for (unsigned i = 0; i < r->view.m.n; i++)
-        if (r->view.copy[i] && !pl_copy_is_known(r->view.copy[i]))
+    /* The view has only the members that have answered. */
+    for (unsigned i = 1; i <= pl_membership_present(&r->view.m); i++) {
+        const struct pl_copy *copy = copy_at(r->c, pl_membership_id(&r->view.m, i));
+        if (copy && !copy->gone && !pl_copy_is_known(copy))
             e = PL_FAIL_FOR_NOW(RESHARE_QUORUM);
+    }
     return pl_hsm_explain(e,
                           "%u members can take part, and %u are needed to rule out that the "
                           "others go on using the key; start those, and only if they are lost for "

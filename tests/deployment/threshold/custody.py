@@ -120,6 +120,7 @@ def absence():
     without = ['--replace', away[0], '--replace', away[1]]
     done = key.reshare(*without)
     ok('two of four do not reshare', refused(done, 'RESHARE_QUORUM') and key.works(), said(done))
+    ok('which may pass, since their vaults may return', done.returncode == 3, done.returncode)
     done = key.reshare(*without, '--force')
     ok('unless the owner forces it, and hears who can still sign',
        done.returncode == 0 and all(v[:8] in done.stderr for v in away) and key.works(), said(done))
