@@ -281,12 +281,13 @@ pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
     return pl_wanted_write(&w);
 }
 
-/* Whether a replica was sent to a vault that has stopped. The source counts it, so no other vault
- * can take its place. */
+/* Whether a replica was sent to a vault that has stopped, or that answers but no longer serves. The
+ * source counts it, so no other vault can take its place. */
 static bool awaits_target(const struct pl_plan *p)
 {
     PL_EACH_COPY(copy, p)
-        if (copy->role != PL_ROLE_HOLDER && copy->counted && !pl_copy_is_known(copy))
+        if (copy->role != PL_ROLE_HOLDER && copy->counted &&
+            (!pl_copy_is_known(copy) || (copy->state == PL_COPY_ABSENT && !copy->eligible)))
             return true;
     return false;
 }
