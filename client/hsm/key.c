@@ -105,8 +105,8 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_statement m;
     struct pl_span text;
-    /* A check of one copy vouches for the others, so they must be copies of the same key. */
-    if (memcmp(v->handle, key->handle, sizeof(key->handle)) != 0)
+    /* No owner certifies the entries of a team's key, and a check of one vouches for the others. */
+    if (key->hsm->anchor->team && memcmp(v->handle, key->handle, sizeof(key->handle)) != 0)
         return pl_hsm_explain(PL_FAIL(ANCHOR_STATEMENT), "its entries are of different keys");
     const bool successor = pl_hsm_locate(replica, key->hsm, d, at);
     PL_TRY(pl_signed_read(c, &text, &replica->signer, "pleiad-key-1", v->statement));

@@ -414,12 +414,16 @@ static void limit(struct pl_wr *w, const char *what, long long n, const struct u
 
 static void limits(struct pl_wr *w)
 {
-    pl_wr_str(w, "# Limits\n\n"
-                 "These are the limits that people meet. [`limit.def`](../core/api/limit.def) also "
-                 "has those of the protocol, with what\nhappens beyond each, and "
-                 "[openapi.json](openapi.json) has the size of every message field.\n"
-                 "`pleiad status` warns when a team has used four fifths of its room for members, "
-                 "groups, passkeys, policies, builds,\nlogins, waiting requests, keys or secrets.\n");
+    pl_wr_str(w,
+              "# Limits\n\n"
+              "These are the limits that people meet. [`limit.def`](../core/api/limit.def) also "
+              "has those of the protocol, with what\nhappens beyond each, and "
+              "[openapi.json](openapi.json) has the size of every message field.\n"
+              "`pleiad status` warns when a team has used four fifths of its room for members, "
+              "groups, passkeys, policies, builds,\nlogins, waiting requests, keys or secrets. "
+              "The deployment guide explains how to\n"
+              "[size the hosts](guides/deployment.md#size-the-hosts), and how to\n"
+              "[go beyond one constellation](guides/deployment.md#go-beyond-one-constellation).\n");
 #define GROUP(heading)                                                                             \
     pl_wr_str(w, "\n## " heading "\n\n| What | At most | Remark |\n|---|--:|---|\n");
 #define COUNT(what, value, remark)   limit(w, what, value, counts, remark);
