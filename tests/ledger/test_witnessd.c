@@ -427,6 +427,8 @@ TEST(a_clock_that_was_ahead_is_not_believed_for_ever)
     NEED(stamp_later(later_s));
     NEED(start(NULL));
     CHECK(process_said(&witness, "clock-behind"));
+    /* An unchanged head would get its last cosignature, which may be of an earlier second. */
+    CHECK(status_of(&one, 0, one.size, one.size + 1) == 200);
     const uint64_t said_s = post(c, &one, 0, one.size, one.size).time_s;
     CHECK(said_s >= (uint64_t)now_s && said_s < later_s);
     CHECK(post(c, &one, 0, one.size, one.size).time_s == said_s); /* costs it nothing */
