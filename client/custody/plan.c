@@ -292,9 +292,7 @@ static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy 
     const bool retires = needs_min_version(p, c);
     if (c->version >= newest && !retires)
         return nothing;
-    /* A frozen member takes only a version that the others have, so that it can deal. */
-    const bool able = c->state == PL_COPY_ACTIVE ||
-                      (pl_plan_can_reshare(p, c) && c->version < pl_plan_usable_version(p));
+    const bool able = c->state == PL_COPY_ACTIVE || catches_up_frozen(p, c, newest);
     if (!able || c->differs || (c->version < newest && !may_rotate(p, c)))
         return pl_copy_stays(c) ? behind(p, c, newest) : nothing;
     if (c->version < newest && !has_failed(c, PL_DO_ROTATE))

@@ -107,4 +107,19 @@ struct pl_action pl_plan_rebuild_share(const struct pl_plan *p);
 /* The action for a copy that lacks the recorded `min_version`. */
 struct pl_action pl_plan_retire_versions(const struct pl_plan *p, struct pl_copy *c);
 
+/* A team's frozen copy takes a version that other holders show, so that it can stand in for them.
+ */
+static inline bool catches_up_frozen(const struct pl_plan *p, const struct pl_copy *c,
+                                     uint32_t newest)
+{
+    if (c->state != PL_COPY_FROZEN || !p->of_team)
+        return false;
+    if (pl_plan_has_members(p))
+        return c->version < pl_plan_usable_version(p);
+    PL_EACH_COPY(h, p)
+        if (pl_copy_stays(h) && h->version > c->version)
+            return c->derives && c->version < newest;
+    return false;
+}
+
 #endif

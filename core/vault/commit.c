@@ -155,7 +155,7 @@ static pl_err check_accepts(const struct pl_turn *t)
     return allowed || (accepts == PL_TRUE && alone) ? PL_OK : PL_FAIL(DENIED);
 }
 
-/* A frozen member adds only a version that another member already has. */
+/* A frozen copy adds only a version that another holder already has. */
 static pl_err check_state(const struct pl_turn *t)
 {
     enum pl_state next;

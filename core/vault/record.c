@@ -170,8 +170,8 @@ static bool restores_frozen(const struct record *r, enum pl_op op)
     if (r->birth.type == PL_KEY_RAW_SHARE && op == PL_OP_CEREMONY)
         return true;
     return pl_record_is_authoritys(r) &&
-           (op == PL_OP_REPLICATE ||
-            (r->birth.typed.threshold && (op == PL_OP_CEREMONY || op == PL_OP_ROTATE)));
+           (op == PL_OP_REPLICATE || op == PL_OP_ROTATE ||
+            (r->birth.typed.threshold && op == PL_OP_CEREMONY));
 }
 
 /* Whatever a frozen key allows, an active one does, too. Its policy can be replaced where something

@@ -67,6 +67,11 @@ def states(team, key):
     return sorted(str(copy.get('state')) for copy in copies(key))
 
 
+def handle_of(key):
+    file = json.loads(read(f'{HOME}/keys/{key}.key'))
+    return file.get('descriptor', file)['vaults'][0]['handle']
+
+
 def has_states(team, what, key, **counts):
     found = states(team, key)
     ok(what, found == sorted(state for state, n in counts.items() for _ in range(n)), found)
@@ -134,6 +139,30 @@ def missed(team):
     ok('the member that missed the freeze does not sign with the new one', not signs(team, shared))
     repairs(team, 'ben', "an administrator's repair finishes the freezes")
     has_states(team, 'all members are then frozen', shared, frozen=4)
+
+
+def frozen_replica(team):
+    key = create(team, 'p256')
+    away, *others = holders(key)
+    stop(away)
+    team.does('ann', 'key', 'rotate', '--key', key)
+    start_vaults(team)
+    team.does('ann', 'key', 'freeze', '--key', key)
+    repairs(team, 'maintainer', 'a frozen replica catches up with a rotation', key)
+    has_states(team, 'it stays frozen', key, frozen=3)
+    ann = Courier(team, 'ann', {name: vault['endpoint'] for name, vault in vaults().items()})
+    path = 'keys/' + handle_of(key)
+    proof = {'shown': ann.call(others[0], path)['statement'], 'shown_by': ann.call(others[0], 'identity')['key_list']}
+    for what, request in (('a new version', {}), ('a numbered one', {'version': 3}),
+                          ('one that no holder shows', {'version': 3, **proof}),
+                          ('another minimum version', {'min_version': 2, **proof})):
+        try:
+            answer = ann.call(away, path + '/rotate', request)
+        except Failed as failure:
+            answer = failure.text
+        ok(f'it refuses {what}', 'it is frozen' in answer or 'rotate-version' in answer, answer)
+    versions = [ann.call(vault, path)['statement']['statement']['version'] for vault in holders(key)]
+    ok('every replica has two versions', versions == [2, 2, 2], versions)
 
 
 def missed_policy(team):
@@ -301,10 +330,6 @@ def outsider(key):
 
 def declarations(team):
     """One administrator has a source forget a vault of the roster only with that vault's word."""
-    def handle_of(key):
-        file = json.loads(read(f'{HOME}/keys/{key}.key'))
-        return file.get('descriptor', file)['vaults'][0]['handle']
-
     def word_of(vault, about):
         challenge = ann.call(source, f'keys/{handle_of(key)}?frozen')['challenge']
         return {'shown': ann.call(vault, f'keys/{handle_of(about)}?frozen={challenge}')['statement'],
