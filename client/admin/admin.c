@@ -372,8 +372,7 @@ static pl_err send_change(void *arg)
     return pl_admin_leave(c->admin, e);
 }
 
-/* The handle keeps its descriptor unless the file's is genuine, and has the same name. */
-static pl_err take_descriptor(struct pl_admin *a)
+pl_err pl_admin_take_descriptor(struct pl_admin *a)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_descriptor_info *info PL_CLEANUP(pl_heap_cleanup) = malloc(sizeof(*info));
@@ -397,7 +396,7 @@ static pl_err reload_descriptor(void *arg)
 {
     struct change *c = arg;
     PL_TRY(pl_admin_begin(c->admin));
-    PL_TRY(pl_admin_leave(c->admin, take_descriptor(c->admin)));
+    PL_TRY(pl_admin_leave(c->admin, pl_admin_take_descriptor(c->admin)));
     c->approved.descriptor = c->admin->key.descriptor;
     c->approved.descriptor_bytes = c->admin->key.descriptor_bytes;
     return PL_OK;

@@ -71,6 +71,8 @@ PL_CHECKED pl_err pl_admin_begin(struct pl_admin *a);
 pl_err pl_admin_leave(struct pl_admin *a, pl_err e);
 /* The key with the approvals of `o`, which may be NULL. Selects the key that connects. */
 struct pl_recover_order pl_admin_order(struct pl_admin *a, const struct pl_admin_options *o);
+/* Takes the descriptor that is now at a->path, if it is genuine and has the same name. */
+PL_CHECKED pl_err pl_admin_take_descriptor(struct pl_admin *a);
 /* Reads the policies into a->update. */
 PL_CHECKED pl_err pl_admin_read(struct pl_admin *a);
 /* Sends a request to each vault; the results are in a->answer and a->step. The failure of a vault
@@ -91,6 +93,13 @@ PL_CHECKED pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op);
 /* The `seen` of a policy. */
 PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
                                   const struct pl_policy *p);
+
+/* ---- follow.c -------------------------------------------------------------------------------- */
+
+/* Call it with the key's lease. If the key has other holders than when the change was planned, it
+ * plans the same change for them. DESCRIPTOR_BUSY if their policy is not the one that was reviewed,
+ * or if the change has approvals, which name the former holders. */
+PL_CHECKED pl_err pl_admin_follow_key(struct pl_admin *a, const struct pl_admin_options *o);
 
 /* ---- owned.c --------------------------------------------------------------------------------- */
 

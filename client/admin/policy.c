@@ -158,41 +158,17 @@ static pl_err record(struct pl_admin *a, struct pl_sync *team, enum stage stage)
     return PL_OK;
 }
 
-/* The plan is for the vaults of the descriptor that was read. */
-static pl_err check_unmoved(const struct pl_admin *a)
-{
-    struct pl_stored now PL_CLEANUP(pl_stored_close) = {0};
-    PL_TRY(pl_hsm_explain(pl_stored_read(&now, a->path, NULL, (struct pl_span){0}), "%s", a->path));
-    bool same = now.d.m.vaults.n == a->info.vaults;
-    for (size_t i = 0; same && i < a->info.vaults; i++) {
-        struct pl_place place;
-        pl_anchor_locate(&place, a->key.anchor, &now.d, i);
-        const uint8_t *known = a->info.vault[i].place.vault_id;
-        same = memcmp(now.d.m.vaults.v[i].handle, a->info.vault[i].handle, 16) == 0 &&
-               (memcmp(now.d.m.vaults.v[i].vault_id, known, PL_ID_BYTES) == 0 ||
-                memcmp(place.vault_id, known, PL_ID_BYTES) == 0);
-    }
-    return same ? PL_OK
-                : pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
-                                 "the key has moved; run the command again");
-}
-
-/* The maintainer may be writing the record, as it does soon after a key's creation. */
-static pl_err take_after_others(const struct pl_admin *a, struct pl_sync *record, bool patient)
-{
-    enum { PATIENCE_MS = 5000, HURRIED_MS = 2 * PL_SYNC_URGENT_MS };
-    PL_TRY(pl_sync_take(record, patient ? PATIENCE_MS : HURRIED_MS));
-    return record ? check_unmoved(a) : PL_OK;
-}
-
 static bool may_restrict(const struct pl_admin *a)
 {
     return !a->widens && (a->update.op == PL_OP_UPDATE_POLICY || a->update.op == PL_OP_RETIRE);
 }
 
-/* Leaves out->record NULL for a key that has no record, or one that the caller cannot write. */
-static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patient)
+/* Leaves out->record NULL for a key that has no record, or one that the caller cannot write. It
+ * waits for the maintainer, which writes the record soon after a key's creation. */
+static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a,
+                         const struct pl_admin_options *o, bool patient)
 {
+    enum { PATIENCE_MS = 5000, HURRIED_MS = 2 * PL_SYNC_URGENT_MS };
     pl_err e = pl_app_sync_open(out, a->app, a->key.anchor, a->path);
     pl_sync_hurry(out->record, patient ? 0 : PL_SYNC_URGENT_MS);
     if (may_restrict(a))
@@ -201,11 +177,12 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
         e = pl_sync_pull_patiently(out->record);
     if (!pl_sync_is_writable(out->record))
         pl_sync_close(&out->record);
-    if (e == PL_OK && out->record)
-        e = check_unmoved(a);
     if (e == PL_OK)
-        e = patient || may_restrict(a) ? take_after_others(a, out->record, patient)
-                                       : pl_sync_keep(out->record);
+        e = patient || may_restrict(a)
+                ? pl_sync_take(out->record, patient ? PATIENCE_MS : HURRIED_MS)
+                : pl_sync_keep(out->record);
+    if (e == PL_OK && out->record)
+        e = pl_admin_follow_key(a, o);
     if (e != PL_OK && patient)
         pl_app_say(a->app, pl_hsm_detail(), "");
     return e;
@@ -267,10 +244,13 @@ static pl_err apply_leased(struct pl_admin *a, const struct pl_admin_options *o)
 {
     struct pl_app_sync team PL_CLEANUP(pl_app_sync_close) = {0};
     const bool required = a->update.op == PL_OP_UPDATE_POLICY;
-    const pl_err leased = take_lease(&team, a, required);
-    if (leased == PL_OK)
-        return apply_recorded(a, team.record, o);
-    return required ? leased : pl_admin_conclude(a, a->apply(a, o));
+    const pl_err leased = take_lease(&team, a, o, required);
+    PL_TRY(required ? leased : PL_OK);
+    /* A repetition finds the new members in the record, once their reshare has ended. */
+    const pl_err e = pl_admin_check_members(a);
+    PL_TRY(team.record && pl_err_code(e) == PL_E_NOT_A_MEMBER ? pl_for_now(e) : e);
+    return leased == PL_OK ? apply_recorded(a, team.record, o)
+                           : pl_admin_conclude(a, a->apply(a, o));
 }
 
 /* ---- Applying a new policy ------------------------------------------------------------------- */
@@ -459,8 +439,7 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     const bool retires = admin->update.op == PL_OP_RETIRE;
     bool noted = retires && pl_admin_note_template(admin) == PL_OK;
     PL_TRY(pl_admin_enter(admin));
-    pl_err e = pl_admin_check_members(admin);
-    e = e == PL_OK ? apply_leased(admin, &o) : e;
+    pl_err e = apply_leased(admin, &o);
     admin->apply = NULL;
     PL_TRY(reach_other_copies(admin, e));
     if (admin->remains) {

@@ -51,6 +51,7 @@ pl_err tool_access_failed(struct tool_each *e, struct tool_each_key *key, pl_err
             tool_note(e->t, "%s", pl_hsm_detail());
         return why;
     }
+    e->unreachable |= pl_err_may_pass(why);
     const bool skipped = !key->named && (code == PL_E_POLICY_NAME || code == PL_E_KEY_TYPE);
     return tool_each_set(e, key, skipped ? TOOL_KEY_SKIPPED : TOOL_KEY_FAILED, pl_hsm_detail());
 }

@@ -5,8 +5,10 @@ import json
 import os
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import simulator_control as control
+from harness.constellation import holders, vaults
 from harness.reference import Host, Reference, end, ok, play, read, said
 
 DEADLINE_S, REST_S, LEASE_S = 15, 12, 60
@@ -121,6 +123,36 @@ def silent_during_rotation(team):
     team.does('ann', 'repair', '--all')
 
 
+def moved_during_restriction(team):
+    """Ben's command pauses after its plan. Meanwhile the key moves, and perhaps gets another policy."""
+    def may_sign(who):
+        return team.at(who, 'sign', '--key', key, input='text').returncode == 0
+
+    for is_overtaken in False, True:
+        key = team.new_name('moving')
+        team.does('ann', 'key', 'create', '--name', key, '--type', 'p256')
+        for agent in 'agent1', 'agent2':
+            allow = 'key', 'allow', '--key', key, '--op', 'sign', '--to', agent
+            team.does('ann', *allow, *team.approval('ann', *allow))
+        disallow = 'key', 'disallow', '--key', key, '--op', 'sign', '--to'
+        spare, = set(vaults()) - set(holders(key))
+        move = 'key', 'hand-over', '--key', key, '--from', holders(key)[0], '--to', spare
+        control.arm('pause on=ben for=2000 when=ben nth=6 at=send:*:GET:/v1/keys/*/policy')
+        with ThreadPoolExecutor(1) as pool:
+            paused = pool.submit(team.at, 'ben', *disallow, 'agent1', env=control.on_node('ben'))
+            time.sleep(0.5)
+            team.does('ann', *move)
+            if is_overtaken:
+                team.does('ann', *disallow, 'agent2')
+        done = paused.result()
+        if is_overtaken:
+            ok('a restriction does not follow a key whose policy has changed too',
+               done.returncode == 3 and 'has moved' in said(done) and not may_sign('agent2'), said(done))
+        else:
+            ok('a restriction follows a key that has moved',
+               done.returncode == 0 and not may_sign('agent1') and may_sign('agent2'), said(done))
+
+
 def silent_during_repair(team):
     """Another host has been replaced, so both secrets lack a share."""
     for name in 'cold', 'warm':
@@ -146,7 +178,7 @@ def test():
     team = Team()
     team.does('ann', 'key', 'create', '--name', 'signer', '--type', 'ed25519')
     for case in (final_errors, vault_stays_away, stuck_split, unrecorded_activation, abandoned_source,
-                 silent_during_rotation, interrupted_unfreeze, silent_during_repair):
+                 silent_during_rotation, interrupted_unfreeze, moved_during_restriction, silent_during_repair):
         case(team)
 
 
