@@ -31,19 +31,28 @@ static bool shows_restrictions(const struct pl_plan *p)
     return shown >= 2 && count_holders(p) - shown <= 1;
 }
 
+/* A maintainer can add the versions that other members have, but cannot retire any. */
+static bool can_update_versions(const struct pl_plan *p, const struct pl_copy *c)
+{
+    bool retired = c->versions_due && p->min_version > 1;
+    PL_EACH_COPY(h, p)
+        retired |= is_holder(h) && pl_copy_exists(h) && h->min_version > 1;
+    if (!c->versions_due)
+        return !retired;
+    return (p->goals & PL_GOAL_VERSIONS) && !(retired && p->maintains);
+}
+
 /* A prepared member starts as the key was created. Only a recorded change is made up afterwards,
  * and a change of policy may need approvals that no repair has. */
 bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
 {
     const bool stopped = pl_plan_is_stopped(p);
-    const bool updates = !p->maintains && (p->goals & PL_GOAL_VERSIONS);
-    if (c->policy_due || (c->versions_due && !updates) || (stopped && p->maintains))
+    if (c->policy_due || !can_update_versions(p, c) || (stopped && p->maintains))
         return false;
     PL_EACH_COPY(h, p) {
         if (!is_holder(h) || !pl_copy_exists(h))
             continue;
-        if ((h->state != PL_COPY_ACTIVE && !stopped) || h->amended ||
-            (h->min_version > 1 && !c->versions_due))
+        if ((h->state != PL_COPY_ACTIVE && !stopped) || h->amended)
             return false;
     }
     return shows_restrictions(p);

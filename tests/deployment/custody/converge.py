@@ -307,8 +307,9 @@ def passing_over(team):
     status, output = meanwhile(team, 'agent1', '/activate', (
         'key', 'create', '--type', 'aes256_gcm', '--name', 'data', *WITH_TRANSIT_POLICY), lambda: stop(victim))
     ok('a creation passes over a vault that stops before its activation', status == 0, output)
+    team.does('agent1', 'key', 'rotate', '--key', 'data')
     start_vaults(team)
-    repairs(team, 'maintainer', 'the maintainer activates that member')
+    repairs(team, 'maintainer', 'the maintainer activates that member, which has also missed a rotation')
     has_states(team, 'the key has four members', 'data', active=4)
 
     def stop_target():

@@ -536,8 +536,10 @@ TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_miss
 {
     enum {
         NONE,
-        FREEZE,
         ROTATION,
+        RETIREMENT,
+        SHOWN_RETIREMENT,
+        FREEZE,
         POLICY,
         UNRECORDED_FREEZE,
         UNRECORDED_RETIREMENT,
@@ -553,14 +555,15 @@ TEST(a_prepared_member_is_activated_only_by_a_run_that_makes_up_what_it_has_miss
                                    .prepared = true,
                                    .state_due = missed == FREEZE,
                                    .policy_due = missed == POLICY,
-                                   .versions_due = missed == ROTATION};
+                                   .versions_due = missed >= ROTATION && missed < FREEZE};
+        p.min_version = missed == RETIREMENT ? 2 : 0;
         p.state = missed == FREEZE ? PL_HSM_FREEZE : 0;
         copy[1].state = missed == UNRECORDED_FREEZE ? PL_COPY_FROZEN : copy[1].state;
-        copy[1].min_version += missed == UNRECORDED_RETIREMENT;
+        copy[1].min_version += missed == UNRECORDED_RETIREMENT || missed == SHOWN_RETIREMENT;
         copy[1].amended = missed == UNRECORDED_POLICY;
-        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed <= ROTATION));
+        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed <= FREEZE));
         p.maintains = true;
-        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed == NONE));
+        CHECK(pl_plan_may_activate(&p, &copy[3]) == (missed <= ROTATION));
     }
 }
 
