@@ -241,13 +241,20 @@ static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e
     return *p->text != '\0';
 }
 
+/* A repair activates a member that is still prepared, and replaces one that has lapsed. */
+static bool is_missing_member(const struct pl_health_entry *e, const struct pl_copy_health *c)
+{
+    return e->key.threshold && e->key.maker && !e->key.outside && c->holder.absent;
+}
+
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
     if (say_if_partial(p, e))
         return;
     if (c)
-        say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
+        say(p, is_missing_member(e, c) ? REPAIR : "", "in the vault at %s, %s",
+            c->vault->place.endpoint,
             *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
     else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
         say(p, "", "unavailable until more vaults serve");
