@@ -112,6 +112,17 @@ static pl_err take(const struct asking *a, struct pl_reply *reply, int status)
     return a->answer ? pl_answer_keep(&a->answer[reply->i], status, reply->in.body) : PL_OK;
 }
 
+/* A member that a creation has passed over takes a staged profile after its repair. Its refusal of
+ * a restriction stays final, so that the command fails and names it. */
+static void note_prepared(const struct pl_reply *reply)
+{
+    if (!reply->ask->id || !pl_descriptor_is_joint(&reply->key->d))
+        return;
+    reply->row->why = PL_FAIL_FOR_NOW(STATE);
+    (void)snprintf(reply->row->detail, sizeof(reply->row->detail),
+                   "the key's creation has not finished in this vault; run `pleiad repair --all`");
+}
+
 static bool answered(struct pl_round *r, size_t i)
 {
     const struct asking *a = r->user;
@@ -126,6 +137,8 @@ static bool answered(struct pl_round *r, size_t i)
     const size_t mark = pl_arena_mark(scratch);
     if (answer->error == PL_OK)
         pl_round_reject(r, i, take(a, &reply, answer->status));
+    else if (answer->diagnosis.cause == PL_API_CAUSE_PREPARED)
+        note_prepared(&reply);
     pl_arena_release(scratch, mark);
     return false;
 }
