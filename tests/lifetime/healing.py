@@ -67,6 +67,14 @@ def restrict_again(life, piece):
                 thing.repetition(life.admin())
 
 
+def promote_again(life, piece):
+    """The status asks for the same command, whereas a resumed step promotes another build."""
+    for thing in life.model.things:
+        if thing.promotion and thing.is_named_in(piece['text']):
+            with contextlib.suppress(Failed):  # The resumed step fails if the vaults still disagree.
+                thing.promotion(life.admin())
+
+
 def follow(life, pieces):
     """Returns what each command has said. The text of a piece only tells which hosts and things it is about."""
     outputs = {}
@@ -77,6 +85,7 @@ def follow(life, pieces):
         elif kind == 'track':  # Only whoever finishes a disk's creation has its header.
             resume(life, lambda step, thing: thing and thing not in life.model.things)
         elif kind == 'repeat':
+            promote_again(life, piece)
             resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
             restrict_again(life, piece)
         if life.team.exchange and any(is_dead(piece, host) for host in life.team.exchange[0]):  # It was to leave.

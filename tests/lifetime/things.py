@@ -329,8 +329,11 @@ class Attested(Key):
     def promote(self, admin, build):
         team, key, review = self.team, ('--key', self.key), self.team.new_name('review')
         team.does(admin, 'profile', 'review', *key, '--out', review, build)
-        team.by_quorum(admin, 'profile', 'promote', *key, '--reviewed', review, build,
-                       request=('approval', 'request', '--op', 'promote', '--profile', build, *key))
+        self.promotion = lambda who: team.by_quorum(
+            who, 'profile', 'promote', *key, '--reviewed', review, build,
+            request=('approval', 'request', '--op', 'promote', '--profile', build, *key))
+        self.promotion(admin)
+        self.promotion = None
 
     def retire(self, admin, build):
         self.team.does(admin, 'profile', 'retire', '--key', self.key, 'billing-v1' if build == APP else build)

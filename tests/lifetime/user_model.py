@@ -34,6 +34,7 @@ class Promises:
     old_files: list = field(default_factory=list)  # copies of its earlier descriptors
     kept: tuple = ()  # a target, a parcel that an administrator keeps for it, and the guests of that time
     repetition: Callable | None = None  # makes its last restriction again, if that needs the quorum
+    promotion: Callable | None = None  # repeats the command of a promotion that has not finished
     missing: int = 0  # vaults that have left since its last repair
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
