@@ -44,7 +44,7 @@ static bool is_final(const struct pl_attempts *a, pl_err e)
 static bool may_pass(const struct pl_attempts *a, const struct pl_hsm *hsm, pl_err e)
 {
     if (pl_err_outlook(e) == PL_OUTLOOK_DOUBTFUL)
-        return a->followed;
+        return a->followed_ms != 0;
     return hsm->app->setback_ms >= a->began_ms ||
            !(pl_err_is_about(e, PL_TOPIC_SUMMARY) || pl_err_is_about(e, PL_TOPIC_NETWORK));
 }
@@ -110,16 +110,15 @@ bool pl_try_again(struct pl_attempts *a, struct pl_hsm *hsm, pl_err *e)
     a->pauses.until_ms = limit_of(a, hsm);
     refresh(a, hsm, *e);
     /* An attempt under an outdated roster is repeated at once, even after the deadline. */
-    const bool was_outdated = hsm->changed_ms >= a->began_ms;
-    a->followed |= was_outdated;
+    const bool was_outdated = hsm->changed_ms >= a->began_ms && hsm->changed_ms != a->followed_ms;
+    a->followed_ms = was_outdated ? hsm->changed_ms : a->followed_ms;
     a->failed++;
     if (was_outdated || (may_pass(a, hsm, *e) && pause_for(a, *e))) {
-        const int64_t now_ms = pl_now_ms();
-        a->began_ms = now_ms + (hsm->changed_ms == now_ms);
+        a->began_ms = pl_now_ms();
         pl_hsm_enter();
         return true;
     }
-    if (pl_err_outlook(*e) == PL_OUTLOOK_DOUBTFUL && a->followed)
+    if (pl_err_outlook(*e) == PL_OUTLOOK_DOUBTFUL && a->followed_ms)
         failure.error = pl_for_now(*e);
     *e = pl_failure_restore(&failure);
     return false;

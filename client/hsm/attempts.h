@@ -18,9 +18,9 @@ struct pl_attempts {
     struct pl_attempts *outer; /* the thread's enclosing loop, whose deadline applies too */
     int64_t start_ms;          /* of the first attempt */
     int64_t began_ms;          /* of the present one */
+    int64_t followed_ms;       /* the last change of the roster since the first; 0: none */
     unsigned deadline_ms;      /* 0: that of the pl_hsm */
     unsigned failed;           /* attempts */
-    bool followed;             /* the roster has changed since the first */
     bool never_waits;          /* only a newer roster leads to another attempt */
     bool is_last;              /* see pl_attempts_commit() */
     struct pl_retry pauses;
