@@ -78,9 +78,7 @@ pl_err pl_proposals_read(struct pl_proposals *out, struct pl_register *reg, stru
     out->n = 0;
     pl_cell_free(cell);
     *cell = (struct pl_cell){.name = PL_PROPOSALS_RECORD};
-    PL_TRY(pl_register_read_until(reg, cell, 0));
-    if (!cell->newest)
-        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "too few vaults answer for the staged builds");
+    PL_TRY(pl_register_read_newest(reg, cell, "the staged builds"));
     PL_TRY(pl_clock_wall(&now_s));
     pl_proposals_parse(out, reg->crypto, pl_anchor_roster(reg->anchor),
                        pl_request_contents(&cell->value), now_s);

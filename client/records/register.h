@@ -353,6 +353,9 @@ PL_CHECKED pl_err pl_register_read_until(struct pl_register *reg, struct pl_cell
                                          unsigned deadline_ms);
 PL_CHECKED pl_err pl_register_swap_until(struct pl_register *reg, struct pl_cell *cell,
                                          const struct pl_value *next, unsigned deadline_ms);
+/* Reads until enough vaults answer to show the newest value. RECORD_FEW, which names `subject`. */
+PL_CHECKED pl_err pl_register_read_newest(struct pl_register *reg, struct pl_cell *cell,
+                                          const char *subject);
 void pl_register_close(struct pl_register *reg);
 
 /* ---- register_value.c: for the files above --------------------------------------------------- */

@@ -211,15 +211,29 @@ bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err wh
     return pl_register_try_again(reg, cell, &attempts, &why);
 }
 
-pl_err pl_register_read_until(struct pl_register *reg, struct pl_cell *cell, unsigned deadline_ms)
+/* With a `subject`, an answer that may be outdated counts as a failure. */
+static pl_err read_until(struct pl_register *reg, struct pl_cell *cell, unsigned deadline_ms,
+                         const char *subject)
 {
     struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
     pl_err e;
     pl_attempts_begin(&attempts, deadline_ms);
-    do
+    do {
         e = pl_register_read(reg, cell);
-    while (reg->recover && reg->recover(reg, cell, &attempts, &e));
+        if (e == PL_OK && subject && !cell->newest)
+            e = pl_hsm_explain(PL_FAIL(RECORD_FEW), "too few vaults answer for %s", subject);
+    } while (reg->recover && reg->recover(reg, cell, &attempts, &e));
     return e;
+}
+
+pl_err pl_register_read_until(struct pl_register *reg, struct pl_cell *cell, unsigned deadline_ms)
+{
+    return read_until(reg, cell, deadline_ms, NULL);
+}
+
+pl_err pl_register_read_newest(struct pl_register *reg, struct pl_cell *cell, const char *subject)
+{
+    return read_until(reg, cell, 0, subject);
 }
 
 /* A swap succeeds also if it finds `next`, so it takes effect once however often it is made. */

@@ -3,7 +3,6 @@
  * A writer first claims a slot with an incomplete head, so no two write the same parts. A remover
  * first makes the head incomplete again. Whatever an interruption leaves is therefore invisible,
  * and its slot is free after ABANDONED_S. */
-#include "client/hsm/attempts.h"
 #include "client/requests/request.h"
 #include "client/records/parallel.h"
 #include "client/team/team.h"
@@ -25,27 +24,12 @@ static void records_close(struct records *r)
 }
 
 /* An older value could show a request that is gone, or hide a part that is there. */
-static pl_err read_newest(const struct pl_register *reg, struct pl_cell *cell)
-{
-    PL_TRY(pl_register_read(reg, cell));
-    if (!cell->newest)
-        return pl_hsm_explain(PL_FAIL(RECORD_FEW),
-                              "too few vaults answer for the team's waiting requests");
-    return PL_OK;
-}
-
 static pl_err read_record(struct pl_register *reg, struct pl_cell *cell, size_t slot, size_t part)
 {
-    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
-    pl_err e;
     pl_cell_free(cell);
     memset(cell, 0, sizeof(*cell));
     pl_request_record_name(cell->name, slot, part);
-    pl_attempts_begin(&attempts, 0);
-    do
-        e = read_newest(reg, cell);
-    while (pl_register_try_again(reg, cell, &attempts, &e));
-    return e;
+    return pl_register_read_newest(reg, cell, "the team's waiting requests");
 }
 
 static size_t count_parts(size_t bytes)
