@@ -351,10 +351,23 @@ static pl_err rebuild(struct pl_custody *c, struct pl_action a)
     return pl_custody_survey(c);
 }
 
-/* A member that stays prepared lapses, and a reshare then gives that vault a share. */
+/* The vault refuses this if somebody has activated the member in the meantime. */
+static pl_err drop_prepared(struct pl_custody *c, struct pl_action a)
+{
+    struct reply r PL_CLEANUP(reply_free) = {.round = {.method = "DELETE", .path = ""},
+                                             .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    struct pl_api_receipt m;
+    PL_REQUIRE(pl_plan_may_drop(&c->plan, a.at), DENIED);
+    pl_wr_str(&r.body, "{\"prepared\":true}");
+    return exchange(&m, PL_API_receipt, &r, c, a.at, NULL);
+}
+
+/* A member that cannot be activated is dropped or lapses, and a reshare then gives that vault a
+ * share. */
 static pl_err activate(struct pl_custody *c, struct pl_action a)
 {
-    pl_err e = pl_plan_may_activate(&c->plan, a.at) ? change_state(c, a) : PL_FAIL(DENIED);
+    const bool activates = pl_plan_may_activate(&c->plan, a.at);
+    pl_err e = activates ? change_state(c, a) : drop_prepared(c, a);
     if (pl_err_code(e) == PL_E_DENIED)
         e = pl_hsm_explain(PL_FAIL(STATE),
                            "the share in vault %s was never activated; it lapses within an hour, "
@@ -364,7 +377,8 @@ static pl_err activate(struct pl_custody *c, struct pl_action a)
         fail(c, a.kind, a.at, e);
         return PL_OK;
     }
-    tell(c, a);
+    if (activates)
+        tell(c, a);
     a.at->failed = 1U << a.kind; /* what failed while it was hidden may succeed now */
     return pl_custody_survey(c);
 }

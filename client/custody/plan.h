@@ -244,6 +244,8 @@ bool pl_plan_lacks_member(const struct pl_plan *p);
 /* Whether this run can give a prepared member every change that it may have missed. It cannot if
  * more than one holder fails to show its state. A resumed creation asks this too. */
 bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c);
+/* Whether a reshare can replace a prepared member, even if one of the others is faulty. */
+bool pl_plan_may_drop(const struct pl_plan *p, const struct pl_copy *c);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */

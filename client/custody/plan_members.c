@@ -58,6 +58,14 @@ bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
     return shows_restrictions(p);
 }
 
+bool pl_plan_may_drop(const struct pl_plan *p, const struct pl_copy *c)
+{
+    unsigned dealers = 0;
+    PL_EACH_COPY(h, p)
+        dealers += pl_copy_stays(h) && !h->unusable && pl_plan_can_reshare(p, h);
+    return c->prepared && p->of_team && dealers > p->needed;
+}
+
 /* The ceremony finds out whether enough members and vaults can take part, and says why not. */
 struct pl_action pl_plan_replace_members(const struct pl_plan *p)
 {

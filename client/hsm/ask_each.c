@@ -112,11 +112,11 @@ static pl_err take(const struct asking *a, struct pl_reply *reply, int status)
     return a->answer ? pl_answer_keep(&a->answer[reply->i], status, reply->in.body) : PL_OK;
 }
 
-/* A member that a creation has passed over takes a staged profile after its repair. Its refusal of
- * a restriction stays final, so that the command fails and names it. */
+/* A member that a creation has passed over is like one that is away: a hold stops it from the
+ * moment of its activation, and it takes changes after its repair. */
 static void note_prepared(const struct pl_reply *reply)
 {
-    if (!reply->ask->id || !pl_descriptor_is_joint(&reply->key->d))
+    if (!pl_descriptor_is_joint(&reply->key->d))
         return;
     reply->row->why = PL_FAIL_FOR_NOW(STATE);
     (void)snprintf(reply->row->detail, sizeof(reply->row->detail),

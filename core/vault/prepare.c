@@ -461,10 +461,12 @@ static pl_err check_words(const struct pl_turn *t)
 }
 
 /* The members of a threshold key are activated one by one. Those who repair a team's keys may
- * finish that, because the creator may never return. */
+ * finish that, because the creator may never return. They may also drop a prepared member that has
+ * missed a change, which would otherwise lapse within the hour. */
 static bool completes_creation(const struct pl_turn *t)
 {
-    if (t->asked != PL_OP_ACTIVATE || !t->roster || !t->peer.has_key)
+    const bool drops = t->asked == PL_OP_DELETE && t->only_prepared;
+    if ((t->asked != PL_OP_ACTIVATE && !drops) || !t->roster || !t->peer.has_key)
         return false;
     const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
     return member && (member->admin_bit || member->maintains) && t->record &&

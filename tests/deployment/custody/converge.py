@@ -285,6 +285,30 @@ def creations(team):
        found.count('frozen') >= 2 and 'active' not in found, found, *map(said, (frozen, repaired)))
 
 
+def dropping(team):
+    """Those who repair may drop a prepared member, but no active one."""
+    def drops(who, vault, **request):
+        try:
+            return bool(Courier(team, who, endpoints).call(vault, path, request, method='DELETE'))
+        except Failed as failure:
+            if 'denied' not in failure.text:
+                raise
+            return False
+
+    unnamed = cut_creation(team, 'cut', 3)
+    endpoints = {name: vault['endpoint'] for name, vault in vaults().items()}
+    path = 'keys/' + json.loads(read(unnamed[1]))['vaults'][0]['handle']
+    active = [vault for vault, state in unnamed_states(team, unnamed).items() if state == 'active']
+    prepared, = set(endpoints) - set(active)
+    for who in 'ann', 'maintainer':
+        ok(f'{who} drops no active member', not drops(who, active[0], prepared=True))
+    ok('an agent drops no prepared member', not drops('agent1', prepared, prepared=True))
+    ok('nor does an ordinary deletion', not drops('ann', prepared))
+    ok('the maintainer does', drops('maintainer', prepared, prepared=True))
+    repairs(team, 'maintainer', 'and finishes the creation')
+    ok('the key signs', signs(team, 'cut', 'cy'))
+
+
 def silent_members(team):
     unnamed = cut_creation(team, 'stopped', 2)
     team.at('ann', 'key', 'freeze', *unnamed)

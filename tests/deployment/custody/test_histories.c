@@ -487,6 +487,26 @@ TEST(a_member_that_was_never_activated_is_activated_or_gets_a_new_share)
     CHECK(pl_plan_next(&p).kind == PL_DO_RESHARE);
 }
 
+TEST(a_prepared_member_is_dropped_only_if_more_than_k_others_can_deal)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_ACTIVE);
+    copy[3] = (struct pl_copy){.role = PL_ROLE_HOLDER, .state = PL_COPY_HIDDEN, .prepared = true};
+    CHECK(pl_plan_may_drop(&p, &copy[3]) && !pl_plan_may_drop(&p, &copy[2]));
+    copy[2].state = PL_COPY_UNKNOWN;
+    CHECK(!pl_plan_may_drop(&p, &copy[3]));
+}
+
+TEST(a_former_copy_that_counts_against_the_limit_is_stopped_before_a_transfer)
+{
+    struct pl_copy copy[5];
+    struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
+    copy[2].role = PL_ROLE_FORMER;
+    copy[2].counted = true;
+    copy[2].failed = 1U << PL_DO_DELETE;
+    CHECK(next_is(&p, PL_DO_FREEZE, &copy[2]) && next_is(&p, PL_DO_CHOOSE, &copy[4]));
+}
+
 TEST(an_unrecorded_copy_that_a_holder_counts_catches_up_and_is_adopted)
 {
     struct pl_copy copy[5];
