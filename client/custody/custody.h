@@ -398,13 +398,6 @@ PL_CHECKED pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_
 /* replicate.c. Records that a key which is being created at `path` is to have replicas. */
 PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
                                       const char *path, size_t copies);
-/* Adds the replicas that a new key lacks: `copies`, or with 0 as many as are recorded. With
- * `pending` it then renames DESCRIPTOR.pending, also when some could not be made, unless the source
- * has stopped and `first` has an alternative. NAME_TAKEN if the key has been complete before.
- * `first` may be NULL. */
-struct pl_first_replicas;
-PL_CHECKED pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
-                                      bool pending, struct pl_first_replicas *first);
 /* The work of pl_hsm_key_replicate(). Returns the descriptor's path. */
 PL_CHECKED pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
                                        const char *name_or_path,

@@ -46,11 +46,19 @@ PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
 /* For pl_custody_complete(). It surveys the key, unless every replica has been confirmed. It may
  * leave the record deferred. `f` may be NULL. */
 PL_CHECKED pl_err pl_first_replicas_adopt(struct pl_custody *c, struct pl_first_replicas *f);
-/* replicate.c: pl_custody_complete() for a creation whose earlier attempt has renamed the pending
- * descriptor. Like that attempt, it succeeds if only a silent target's replica is missing. */
-PL_CHECKED pl_err pl_custody_complete_again(struct pl_hsm *hsm, const char *path, size_t copies);
 /* A struct pl_meanwhile for the last write of the record. */
 void pl_first_replicas_describe(void *f);
+
+/* When a new key's replicas are added: before its descriptor has the final name, in a further
+ * attempt of the same creation, or by a later call. */
+enum pl_creation_stage { PL_CREATION_PENDING, PL_CREATION_REPEATED, PL_CREATION_LATER };
+/* replicate.c. Adds the replicas that a new key lacks: `copies`, or with 0 as many as are recorded.
+ * Except in a later call, it succeeds if the key has two copies and lacks only a silent target's.
+ * It renames a pending descriptor even if replicas are missing, unless the source has stopped and
+ * `first` has an alternative. NAME_TAKEN if the key was complete before. `first` may be NULL. */
+PL_CHECKED pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
+                                      enum pl_creation_stage stage,
+                                      struct pl_first_replicas *first);
 
 /* Writes the target's request from the answer of a source, whose import offer may be empty. */
 PL_CHECKED pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed,

@@ -43,10 +43,10 @@ static pl_err note_terms(const struct pl_hsm_key *key, struct pl_span policy)
 void pl_new_key_prepared(const struct pl_hsm_key *key, struct pl_span policy,
                          struct pl_span statement)
 {
-    const struct pl_span time =
-        pl_json_member(pl_json_member(statement, "statement"), "created_earliest");
     if (!current)
         return;
+    const struct pl_span time =
+        pl_json_member(pl_json_member(statement, "statement"), "created_earliest");
     *current = (struct pl_new_key){.accepted = current->accepted, .serial = current->serial};
     if (!key->threshold && time.n == PL_TIME_LEN + 2 &&
         pl_time_parse(&current->created_s, pl_span_sub(time, 1, PL_TIME_LEN)) == PL_OK)

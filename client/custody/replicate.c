@@ -321,15 +321,11 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
                                                 "and only an owner can replace it");
 }
 
-/* When the replicas are added: before the descriptor has its final name, in a further attempt of
- * the same creation, or by a later call. */
-enum stage { PENDING, REPEATED, LATER };
-
 static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t copies,
-                                enum stage stage, struct pl_first_replicas *first,
+                                enum pl_creation_stage stage, struct pl_first_replicas *first,
                                 enum pl_custody_mode mode)
 {
-    const bool pending = stage == PENDING;
+    const bool pending = stage == PL_CREATION_PENDING;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const struct pl_custody_order order = {.key = path,
@@ -340,7 +336,7 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
                                            .as = PL_AS_OWNER};
     pl_run_begin(&run, hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
-    const pl_err e = complete(&c, copies, first, stage != LATER);
+    const pl_err e = complete(&c, copies, first, stage != PL_CREATION_LATER);
     const struct pl_meanwhile describe = {first ? pl_first_replicas_describe : NULL, first};
     pl_sync_defer(c.record, false);
     if (e != PL_OK && first && first->has_alternative && !pl_copy_is_known(c.plan.copy))
@@ -352,16 +348,11 @@ static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t cop
     return e;
 }
 
-pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, bool pending,
-                           struct pl_first_replicas *first)
+pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
+                           enum pl_creation_stage stage, struct pl_first_replicas *first)
 {
-    return open_and_complete(hsm, path, copies, pending ? PENDING : LATER, first,
-                             pending ? PL_CUSTODY_LOCKED : PL_CUSTODY_PATIENT);
-}
-
-pl_err pl_custody_complete_again(struct pl_hsm *hsm, const char *path, size_t copies)
-{
-    return open_and_complete(hsm, path, copies, REPEATED, NULL, PL_CUSTODY_PATIENT);
+    return open_and_complete(hsm, path, copies, stage, first,
+                             stage == PL_CREATION_PENDING ? PL_CUSTODY_LOCKED : PL_CUSTODY_PATIENT);
 }
 
 /* A record that cannot be read is for the commands that change the key to report. */
@@ -389,7 +380,7 @@ pl_err pl_custody_before_use(struct pl_hsm_key *key)
     if (!key->incomplete || pl_now_ms() < key->complete_after_ms)
         return PL_OK;
     const bool waits = pl_hsm_key_follow(key, true)->replicas < 2;
-    const pl_err e = open_and_complete(key->hsm, key->path, 0, LATER, NULL,
+    const pl_err e = open_and_complete(key->hsm, key->path, 0, PL_CREATION_LATER, NULL,
                                        waits ? PL_CUSTODY_PATIENT : PL_CUSTODY_LOCKED);
     if (waits && pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
         return e;

@@ -107,7 +107,7 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     const enum pl_class refusal = pl_err_class(e);
     if ((refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT) ||
         pl_err_outlook(e) != PL_OUTLOOK_FINAL)
-        return e == PL_OK ? pl_custody_complete(hsm, path, 0, true, NULL) : e;
+        return e == PL_OK ? pl_custody_complete(hsm, path, 0, PL_CREATION_PENDING, NULL) : e;
     PL_TRY(pl_store_replace(path, PL_STORE_LAPSED, pl_wr_span(&text)));
     PL_TRY(pl_store_remove(path, PL_STORE_WANTED));
     pl_hsm_enter();
@@ -274,7 +274,8 @@ static pl_err establish(struct reservation *r, struct pl_hsm_key *key,
            : first        ? pl_first_replicas_deliver(first)
                           : activate(key));
     if (r->spec->replicas > 1)
-        return pl_custody_complete(key->hsm, f->final, r->spec->replicas, true, first);
+        return pl_custody_complete(key->hsm, f->final, r->spec->replicas, PL_CREATION_PENDING,
+                                   first);
     PL_TRY(pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final));
     return pl_sync_finish_with(r->record, (struct pl_meanwhile){describe, key});
 }
@@ -296,7 +297,8 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
         pl_sync_restart(r->record);
     PL_TRY(pl_sync_take(r->record, 0));
     if (has_key(f->final, key) && r->spec->replicas > 1) {
-        const pl_err e = pl_custody_complete_again(key->hsm, f->final, r->spec->replicas);
+        const pl_err e =
+            pl_custody_complete(key->hsm, f->final, r->spec->replicas, PL_CREATION_REPEATED, NULL);
         PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
     } else if (has_key(f->pending, key)) {
         PL_TRY(pl_hsm_resume_creation(key->hsm, f->final, key->name));
@@ -560,7 +562,8 @@ static pl_err generate_replicas(struct pl_hsm_key **out, struct pl_hsm *hsm,
     if (pl_hsm_key_open(&key, hsm, f.final) != PL_OK || strcmp(key->name, spec->name) != 0 ||
         key->type != pl_key_type_of(pl_span_str(spec->type)) || key->exportable != spec->exportable)
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", f.final);
-    PL_TRY(exists ? pl_custody_complete(hsm, f.final, spec->replicas, false, NULL) : PL_OK);
+    PL_TRY(exists ? pl_custody_complete(hsm, f.final, spec->replicas, PL_CREATION_LATER, NULL)
+                  : PL_OK);
     return pl_hsm_key_open(out, hsm, f.final);
 }
 
