@@ -5,13 +5,14 @@ from typing import Any
 
 import deployment
 import kv
+from counts import IDLE_S
 from deployment import REPLICATED, THRESHOLD
 from report import Row
 from servers import Load, Servers, http_load
 from typed import CONNECTIONS, OPERATIONS
 
 FEW_IN_FLIGHT, IN_FLIGHT = 16, 256
-IDLE_KEYS, IDLE_S = 400, 6
+IDLE_KEYS = 400
 
 
 def transit(bench: Any) -> Row:
