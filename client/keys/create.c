@@ -84,8 +84,9 @@ static pl_err activate_again(struct pl_hsm_key *key)
 }
 
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
- * set aside rather than removed, since a refusal does not prove that the key is gone. */
-pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name)
+ * set aside rather than removed, since a refusal does not prove that the key is gone. Any
+ * administrator can have written it into the record, unless the caller knows it to be genuine. */
+static pl_err resume(struct pl_hsm *hsm, const char *path, const char *name, bool is_genuine)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
@@ -102,6 +103,8 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     if (e != PL_OK)
         return pl_hsm_explain(e, "%s", pending);
     e = activate_again(key);
+    if (e == PL_OK && record && !is_genuine && pl_hsm_key_is_contradicted(key))
+        e = PL_FAIL(DENIED);
     if (e == PL_OK) /* the file may be from the record */
         e = pl_application_check_key(hsm, key->name, pl_wr_span(&text));
     const enum pl_class refusal = pl_err_class(e);
@@ -112,6 +115,11 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     PL_TRY(pl_store_remove(path, PL_STORE_WANTED));
     pl_hsm_enter();
     return pl_hsm_explain(pl_remove_file(pending), "%s", pending);
+}
+
+pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name)
+{
+    return resume(hsm, path, name, false);
 }
 
 static pl_err check_spec(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
@@ -287,6 +295,21 @@ static bool has_key(const char *path, const struct pl_hsm_key *key)
            pl_is_same_key(pl_wr_span(&key->descriptor), pl_wr_span(&text));
 }
 
+/* Refuses a pending descriptor that is not this key's, and yet has its handle. */
+static pl_err check_rival(const char *pending, const struct pl_hsm_key *key)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_file_read(&text, pending, PL_DESCRIPTOR_MAX) != PL_OK ||
+        pl_descriptor_read(&d, NULL, pl_wr_span(&text)) != PL_OK ||
+        memcmp(d.m.vaults.v->handle, key->handle, sizeof(key->handle)) != 0)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(ANCHOR_STATEMENT),
+                          "a member has altered the descriptor of %s during its creation; tell the "
+                          "administrators, and create the key again",
+                          key->name);
+}
+
 /* Goes on with the same key, from wherever the record and the files say that it has got. */
 static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
                               const struct pl_placement *placement)
@@ -301,7 +324,7 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
             pl_custody_complete(key->hsm, f->final, r->spec->replicas, PL_CREATION_REPEATED, NULL);
         PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
     } else if (has_key(f->pending, key)) {
-        PL_TRY(pl_hsm_resume_creation(key->hsm, f->final, key->name));
+        PL_TRY(resume(key->hsm, f->final, key->name, true));
         r->has_lapsed = !has_key(f->final, key);
         if (r->has_lapsed) {
             (void)!pl_sync_keep(r->record); /* otherwise the next creation frees the name */
@@ -309,6 +332,7 @@ static pl_err establish_again(struct reservation *r, struct pl_hsm_key *key,
                                                           "before it was finished; try again");
         }
     } else if (!has_key(f->final, key)) {
+        PL_TRY(check_rival(f->pending, key));
         PL_TRY(record_pending(r, key, placement, NULL));
         return establish(r, key, NULL);
     }

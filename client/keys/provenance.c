@@ -1,6 +1,7 @@
 /* Whether one member can have planted a key for the users of an approved policy. */
 #include "client/custody/custody.h"
 #include "client/custody/new_key.h"
+#include "client/keys/create.h"
 #include "client/keys/keys.h"
 #include "client/records/application.h"
 #include "client/inventory/lost.h"
@@ -80,11 +81,15 @@ static bool on_answer(struct pl_round *round, size_t i)
     return false;
 }
 
-/* An older key's policy may let the caller use it but not describe it. The descriptor then shows
- * its age. Anybody can write the signer of a statement there, so this must be the vault's own. */
-static bool predates_upgrade(const struct inquiry *q, const struct pl_hsm_key *key,
+/* An older key's policy may let the caller use it but not describe it. The descriptor's statements
+ * must then show its age, and confirm any first public key that the handle has taken from them.
+ * Anybody can write a statement there, so only those count that their own vault has signed. */
+static bool predates_upgrade(struct inquiry *q, const struct pl_hsm_key *key,
                              const struct pl_vault_self *self)
 {
+    struct pl_known_version first = {.version = 1};
+    bool is_confirmed = !pl_hsm_row(key)->public_n || !pl_hsm_recall(q->key, &first, false);
+    bool is_old = false;
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     size_t upgrade = 0;
     while (!pl_roster_has_annex(q->rosters->roster[upgrade]))
@@ -95,12 +100,16 @@ static bool predates_upgrade(const struct inquiry *q, const struct pl_hsm_key *k
         struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
         const struct pl_pub *own = &self[i].use[PL_USE_ATTESTATION];
         struct pl_api_key_statement m;
-        if (own->type && memcmp(key->replica[i].signer.raw, own->raw, sizeof(own->raw)) == 0 &&
-            read_statement(&m, &memory, q, d.m.vaults.v[i].statement) == PL_OK &&
-            m.has_created_latest && m.created_latest < q->rosters->roster[upgrade]->m.date)
-            return true;
+        if (!own->type || memcmp(key->replica[i].signer.raw, own->raw, sizeof(own->raw)) != 0 ||
+            read_statement(&m, &memory, q, d.m.vaults.v[i].statement) != PL_OK)
+            continue;
+        is_old |= m.has_created_latest && m.created_latest < q->rosters->roster[upgrade]->m.date;
+        if (m.version == 1 && m.has_public_key) {
+            is_confirmed = true;
+            q->contradicted |= pl_hsm_contradicts(q->key, 1, m.public_key);
+        }
     }
-    return false;
+    return is_old && is_confirmed;
 }
 
 /* A round that stops early closes the other vaults' connections, and each new one costs a handshake
@@ -133,7 +142,7 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                                                        .self = self};
     PL_REQUIRE(self, NO_MEMORY);
     PL_TRY(is_accepted_by_one(q, key) ? PL_OK : pl_round_run(&round, key->hsm));
-    if (q->accepted || (!q->refused && !q->contradicted && predates_upgrade(q, key, self)))
+    if (q->accepted || (!q->refused && predates_upgrade(q, key, self) && !q->contradicted))
         return PL_OK;
     if (!q->refused && q->contradicted)
         return pl_hsm_explain(PL_FAIL(ANCHOR_STATEMENT),
@@ -188,6 +197,30 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
         return pl_lost_explain_key(e, key);
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
     return pl_lost_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
+}
+
+static bool on_description(struct pl_round *round, size_t i)
+{
+    struct inquiry *q = round->user;
+    const struct pl_hsm_result *answer = round->answer[i];
+    q->accepted |= answer->error == PL_OK && compare_with_descriptor(q, answer) == PL_OK;
+    round->stop = q->accepted;
+    return false;
+}
+
+bool pl_hsm_key_is_contradicted(struct pl_hsm_key *key)
+{
+    struct inquiry q = {.key = key};
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
+                                                       .vaults = pl_first_vaults(key->replicas),
+                                                       .method = "GET",
+                                                       .path = "",
+                                                       .deadline_ms = pl_round_ms(key->hsm, 0),
+                                                       .answered = on_description,
+                                                       .user = &q};
+    (void)!pl_round_run(&round, key->hsm);
+    pl_hsm_enter();
+    return q.contradicted && !q.accepted;
 }
 
 /* ---- KV keys --------------------------------------------------------------------------------- */

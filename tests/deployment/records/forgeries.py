@@ -6,7 +6,7 @@ import os
 import shutil
 
 from forging import canonical, forged, stated
-from naming import advice, at_console, new_folder, overwrite
+from naming import advice, at_console, new_folder, overwrite, spare_vault
 from harness.reference import Reference, constellation, end, ok, play, read, said, write
 from harness.waiting import Records, approve, waiting
 
@@ -20,10 +20,6 @@ def create(team, who, name, replicas, named=True):
 
 def record(team, key, entries, *options):
     overwrite(team, key['name'], write('forged.key', canonical({**key, 'vaults': entries})), *options)
-
-
-def spare_vault(key):
-    return min(constellation.vaults().keys() - {entry['vault_id'] for entry in key['vaults']})
 
 
 def public_keys(team, other):

@@ -25,6 +25,13 @@ foreach name : ['names', 'forgeries', 'lasting', 'missing_pins', 'invented_keys'
     suite: ['e2e', 'plain', name == 'forgeries' ? 'release' : 'long'],
     depends: reference_programs + [overwrite_record, pleiad_console], protocol: 'tap', timeout: 600)
 endforeach
+misdescribed = executable('misdescribed', 'misdescribed.c', kwargs: records_args)
+foreach part : ['pending', 'older']
+  test('records_provenance_' + part, simulated, args: [files('provenance.py'), part],
+    env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path(), 'MISDESCRIBED': misdescribed.full_path()},
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [overwrite_record, misdescribed], protocol: 'tap',
+    timeout: 600)
+endforeach
 foreach part : ['selection', 'missed', 'leases', 'outdated', 'refused']
   test('records_restrictions_' + part, simulated, args: [files('restrictions.py'), part], env: reference_env,
     suite: ['e2e', 'plain', 'long'], depends: reference_programs, protocol: 'tap', timeout: 600)

@@ -4,8 +4,7 @@ import json
 import re
 
 from forging import canonical, forged, stated
-from naming import advice, new_folder, overwrite
-from harness.constellation import vaults
+from naming import advice, new_folder, overwrite, spare_vault
 from harness.reference import Agent, Reference, b64, end, ok, play, policy, read, said, write
 
 SIGN = 3  # in the protocol of the PKCS#11 module's socket
@@ -109,7 +108,7 @@ def borrowed_provenance(team, agent):
         team.does('agent2', 'key', 'create', '--type', 'p256', '--policy', policy('transit'), '--name', name,
                   '--descriptor', name + '.key')
     key, chosen = (json.loads(read(name + '.key')) for name in ('lent', 'chosen'))
-    spare, = set(vaults()) - {entry['vault_id'] for entry in key['vaults']}
+    spare = spare_vault(key)
     invented = forged(key['vaults'][0], vault_id=spare, public_key=stated(chosen['vaults'][0])['public_key'])
     other = forged(key['vaults'][0], vault_id=spare, handle=chosen['vaults'][0]['handle'])
     mixed = [*key['vaults'], {**other, 'handle': stated(other)['handle']}]

@@ -3,16 +3,21 @@ import os
 import struct
 import subprocess
 
+from harness.constellation import vaults
 from harness.reference import read, write
 
 from harness import consoles as guards
 
 
-def overwrite(team, name, descriptor, *options, transit=None, version=1, who='cy'):
+def overwrite(team, name, descriptor, *options, transit=None, version=1, who='cy', suffix='key'):
     """A member makes this file the name's whole record, along with any text for NAME.transit."""
-    parts = ['key', read(descriptor), *(['transit', transit] if transit else [])]
+    parts = [suffix, read(descriptor), *(['transit', transit] if transit else [])]
     payload = struct.pack('>Q24x', version) + b''.join(struct.pack('>I', len(part)) + part.encode() for part in parts)
     subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder(who), name, *options], input=payload, check=True)
+
+
+def spare_vault(key):
+    return min(vaults().keys() - {entry['vault_id'] for entry in key['vaults']})
 
 
 def new_folder(team, who):
