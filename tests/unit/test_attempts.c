@@ -25,3 +25,5 @@ TEST(a_quick_failure_after_a_change_of_the_roster_is_repeated)
     app.setback_ms = 0;
     CHECK(!pl_try_again(&attempts, &hsm, &e));
 }
+
+TEST_MAIN()
