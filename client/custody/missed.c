@@ -213,6 +213,23 @@ static pl_err issue_all(struct group **groups, struct pl_hsm *hsm, pl_err e)
     return e;
 }
 
+/* Says that the vault has not confirmed the change, after any other warning of that change. */
+static void warn_of_vault(const struct pl_failure *other, const char *vault)
+{
+    pl_hold_explain_away(vault);
+    if (!*other->detail)
+        return;
+    struct pl_failure both = *pl_failure_last();
+    struct pl_wr text = pl_wr_fixed(both.detail, sizeof(both.detail) - 1);
+    pl_wr_str(&text, other->detail);
+    pl_wr_str(&text, "; ");
+    pl_wr_str(&text, pl_hsm_detail());
+    both.detail[text.n] = '\0';
+    if (other->diagnosis.caveat != PL_CAVEAT_NONE)
+        both.diagnosis = other->diagnosis;
+    (void)pl_failure_restore(&both);
+}
+
 pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
 {
     struct group *own = NULL, **groups = batch.hsm == hsm ? &batch.groups : &own;
@@ -227,10 +244,10 @@ pl_err pl_missed_conclude(struct pl_missed *m, struct pl_hsm *hsm, pl_err e)
     held = issue_all(&own, hsm, held);
     if (e == PL_OK && held != PL_OK)
         return held;
-    if (e != PL_OK || *kept.detail)
+    if (e != PL_OK)
         (void)pl_failure_restore(&kept);
     else
-        pl_hold_explain_away(m->vault);
+        warn_of_vault(&kept, m->vault);
     return e;
 }
 

@@ -91,11 +91,13 @@ void tool_key_items_free(struct tool_key_items *items)
 
 pl_err tool_note_unsearched(const struct tool *t, pl_err e)
 {
-    static bool held; /* it is the same for every key of a list */
+    static char held[PL_DETAIL_SIZE]; /* it is the same for most keys of a list */
     const enum pl_caveat caveat = e == PL_OK ? pl_failure_last()->diagnosis.caveat : PL_CAVEAT_NONE;
-    if (caveat == PL_CAVEAT_UNSEARCHED || (caveat == PL_CAVEAT_HELD && !held))
+    if (caveat == PL_CAVEAT_UNSEARCHED ||
+        (caveat == PL_CAVEAT_HELD && strcmp(held, pl_hsm_detail()) != 0))
         tool_note(t, "%s", pl_hsm_detail());
-    held |= caveat == PL_CAVEAT_HELD;
+    if (caveat == PL_CAVEAT_HELD)
+        (void)snprintf(held, sizeof(held), "%s", pl_hsm_detail());
     return e;
 }
 
