@@ -208,11 +208,14 @@ static void say_repeat(struct pl_problem *p, const char *text)
     p->kind = PL_ADVICE_REPEAT;
 }
 
-static void say_deleted_in_part(struct pl_problem *p)
+/* It has a command only if a hold and the record both show that the deletion was meant. */
+static void say_deleted_in_part(struct pl_problem *p, const struct pl_health_entry *e)
 {
     say_repeat(p, "it is deleted in only some of its vaults; if that was meant, repeat `pleiad key "
                   "delete`, and otherwise have the quorum run `pleiad key "
                   "restore`");
+    if (pl_entry_missed_deletion(e) && e->wanted_state && strcmp(e->wanted_state, "deleted") == 0)
+        (void)snprintf(p->command, sizeof(p->command), "pleiad key delete --key NAME");
 }
 
 static bool differs_in_policy(const struct pl_health_entry *e)
@@ -234,7 +237,7 @@ static bool say_if_partial(struct pl_problem *p, const struct pl_health_entry *e
         say_repeat(p, "a freeze or unfreeze has missed a vault; repeat that command, since a "
                       "repair cannot tell which was meant");
     else if (pl_tally(e).deleted)
-        say_deleted_in_part(p);
+        say_deleted_in_part(p, e);
     else if (differs_in_policy(e))
         say_repeat(p, "the key's policy differs between its vaults; repeat the command that "
                       "changed it, or choose its policy with `pleiad policy set`");
@@ -322,7 +325,7 @@ static bool say_if_missed(struct pl_problem *p, const struct pl_health_entry *e)
             "a copy is up to date, but has missed a restriction that was later undone or replaced, "
             "so it serves only when the quorum says so");
     else if (pl_entry_missed_deletion(e))
-        say_deleted_in_part(p);
+        say_deleted_in_part(p, e);
     else if (pl_entry_missed_freeze(e) && e->key.maker)
         say(p, REPAIR, "a freeze has missed a vault");
     else if (pl_entry_missed_restriction(e) && !e->unfinished)
@@ -578,6 +581,21 @@ static void advise_on_roster(struct advisor *a)
                    "");
 }
 
+static void say_wrongly_pinned(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    p->as = e->repinner;
+    if (e->repinner)
+        say(p, REPAIR,
+            "the name is still pinned to a retired share at %s; if %s may not read that share, "
+            "first have the quorum delete it",
+            e->contest, e->repinner);
+    else
+        say(p, "",
+            "the name is wrongly pinned at %s, which no repair corrects; move that copy to another "
+            "vault before any other holder leaves",
+            e->contest);
+}
+
 static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
 {
     struct pl_problem p = {.status =
@@ -596,10 +614,7 @@ static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
             "one with `pleiad key hand-over --destroy-source`, for which the signers give --force",
             e->forged_pin);
     else if (e->contest)
-        say(&p, "",
-            "the name is wrongly pinned at %s, which no repair corrects; move that copy to another "
-            "vault before any other holder leaves",
-            e->contest);
+        say_wrongly_pinned(&p, e);
     else if (e->restoring && has_pins)
         say(&p, "",
             "the name is not pinned, so one administrator might give it to another key; its record "

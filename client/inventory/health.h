@@ -155,6 +155,7 @@ struct pl_health_entry {
     bool superseded;          /* and its own were frozen on request */
     bool replaced;            /* its own user has said that it uses other shares now */
     bool awaits_backup;       /* no backup has those later shares */
+    const char *repinner;     /* the member whose repair replaces the pin of an earlier share */
     bool partly_pinned;       /* its name has a pin, but not at every holder */
     bool restoring;           /* its name cannot be pinned yet; see records/transit.h */
     bool by_admin;            /* its maker is an administrator */

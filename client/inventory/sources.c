@@ -420,6 +420,9 @@ static pl_err take_pins(struct pl_sources *s, const char *name)
     if (named) {
         named->occupied = (cell.holders | cell.lacking) & ~pins->vacant;
         named->forged = pins->forged;
+        named->lifted = pins->lifted;
+        const struct pl_roster_member *who = pl_register_member(&s->reader->reg, pins->key->maker);
+        named->pinner = who ? pl_health_text(s->report, "%s", who->name) : NULL;
     }
     if (pins->state < PL_PINS_CONTESTED)
         return PL_OK;
@@ -453,6 +456,13 @@ static uint64_t vault_of(const struct pl_register *reg, const struct pl_copy_hea
     return 0;
 }
 
+static void note_wrong_pin(const struct pl_named *named, const struct pl_copy_health *c,
+                           uint64_t vault)
+{
+    named->recorded->contest = c->vault->place.endpoint;
+    named->recorded->repinner = vault & named->lifted ? named->pinner : NULL;
+}
+
 void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named)
 {
     const struct pl_listed *listed = pl_listing_find(&s->listing, named->name);
@@ -479,7 +489,7 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
             continue;
         e->key.unpinned = true;
         if (!e->contest && (vault & named->occupied))
-            e->contest = c->vault->place.endpoint;
+            note_wrong_pin(named, c, vault);
     }
 }
 

@@ -16,8 +16,10 @@ struct pl_named {
     bool handing_over;                /* the only live copy may be one that no descriptor names */
     uint8_t sha256[PL_SHA256_BYTES];  /* of the record's descriptor */
     uint64_t writes;                  /* of the record, before the vaults were asked */
-    uint64_t occupied; /* of a doubted name: the vaults that have a pin, valid or not */
-    uint64_t forged;   /* and pl_pins.forged */
+    uint64_t occupied;  /* of a doubted name: the vaults that have a pin, valid or not */
+    uint64_t lifted;    /* as in struct pl_pins */
+    const char *pinner; /* the member who has pinned the name; NULL if that is not known */
+    uint64_t forged;    /* likewise */
 
     /* Of a KV path. */
     const char *path;

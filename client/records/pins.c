@@ -314,7 +314,11 @@ static pl_err find_counting(struct judgement *j)
             continue;
         const pl_err e = pl_descriptor_read(&j->d[i], NULL, descriptor_of(v));
         PL_REQUIRE(pl_err_code(e) != PL_E_NO_MEMORY, NO_MEMORY);
-        if (e == PL_OK && describes_its_copy(&j->d[i], &j->shown[i]) && !is_lifted(j, i))
+        if (e != PL_OK || !describes_its_copy(&j->d[i], &j->shown[i]))
+            continue;
+        if (is_lifted(j, i))
+            j->cell->pins.lifted |= UINT64_C(1) << i;
+        else
             j->counting |= UINT64_C(1) << i;
     }
     for (size_t i = 0; i < j->reg->n; i++)

@@ -103,6 +103,7 @@ struct pl_pins {
     bool too_few;    /* no majority has answered, so a pin may have been missed */
     uint64_t vacant; /* the vaults that have answered without a pin */
     uint64_t forged; /* those whose pin gives the key other contents than its oldest pin does */
+    uint64_t lifted; /* those that keep the pin of earlier shares, which the others have lifted */
     struct pl_value key[2];          /* the pinned value, and a rival; `maker` is who pinned each */
     uint8_t writer[PL_RECORD_MAKER]; /* of the newest value; zeros if that is not known */
 };

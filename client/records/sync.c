@@ -533,13 +533,24 @@ static bool is_being_removed(const struct pl_sync *r)
     return pl_span_is(state, "\"delete\"") || pl_span_is(state, "\"destroy\"");
 }
 
+/* Returns the vaults at which the caller's write would set a pin. Only a reader can replace the pin
+ * of an earlier share, so that is left to whoever has pinned the present shares. */
+static uint64_t pinnable_vaults(const struct pl_sync *r)
+{
+    const struct pl_pins *pins = &r->cell.pins;
+    const bool has_pinned = pins->state == PL_PINS_AGREE &&
+                            memcmp(pins->key->maker, r->reg.by.maker, PL_RECORD_MAKER) == 0;
+    return pins->vacant | (has_pinned ? pins->lifted : 0);
+}
+
 bool pl_sync_needs_pins(const struct pl_sync *r)
 {
     struct pl_pin_order order;
-    if (r->overruled || !r->cell.pins.vacant || pl_sync_is_leased(r) || is_being_removed(r))
+    const uint64_t pinnable = pinnable_vaults(r);
+    if (r->overruled || !pinnable || pl_sync_is_leased(r) || is_being_removed(r))
         return r->overruled;
     pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
-    return (order.vaults & r->cell.pins.vacant) != 0;
+    return (order.vaults & pinnable) != 0;
 }
 
 pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
