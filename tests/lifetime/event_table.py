@@ -166,6 +166,7 @@ EVENTS = {
     'unfreeze-alone': change(on_things.alone('unfreeze_alone'), 'unfreeze_alone', frozen, is_toured=False),
     'unfreeze-late': change(on_requests.unfreeze_late, 'unfreeze_alone', frozen, needs_every_vault=always,
                             is_toured=False),
+    'delete-late': change_of_rights(on_requests.delete_late, 'delete', is_toured=False),
     'substitute': change(on_names.substitute, 'has_named_shares', movable),
     'plant': change(on_names.plant, 'is_created_on_demand', movable),
     'delete': change_of_rights(on_things.delete, 'delete', always, needs_every_vault=takes_no_hold),

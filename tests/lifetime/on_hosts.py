@@ -312,6 +312,7 @@ def repair(life, _, admin):
                                              needs_its_user(life, line) for line in left)):
         raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
     if not life.is_crowded:
+        advice.end_kept_holds(life)
         model.repaired()
 
 

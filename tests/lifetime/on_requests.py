@@ -5,7 +5,9 @@ from checks import must_refuse
 from harness import simulator_control as control
 from harness.reference import Failed
 from harness.waiting import Records
+from on_things import UNCONFIRMED
 from operators import node_of
+from user_model import DELETED, Violation
 
 
 def request_group(life, admin):
@@ -39,6 +41,17 @@ def unfreeze_late(life, thing, admin):
     thing.freeze(team.admins[-1])
     must_refuse('ended', thing, 'a request from before the last freeze unfreezes it',
                 team.approve, team.colleague(admin), request)
+
+
+def delete_late(life, thing, admin):
+    """A repair makes a further copy between the request and its approval. The status's command must delete it."""
+    team = life.team
+    request = team.ask(admin, 'key', 'delete', '--key', thing.key)
+    team.does(team.admins[-1], 'repair', '--all')
+    team.approve(team.colleague(admin), request)
+    if not team.has_said(UNCONFIRMED):
+        raise Violation('status', thing, 'the approval does not say that a copy is not deleted')
+    thing.state = DELETED
 
 
 def approve_again(life, _, admin):

@@ -25,6 +25,7 @@ def note_miss(life, things):
     if life.team.has_said(UNCONFIRMED):
         for thing in things:
             thing.past.append('missed')
+            thing.had_hold = True
 
 
 def restrict(life, thing, admin, restriction, *args, needs_quorum=False):

@@ -2,7 +2,7 @@
 import re
 import shlex
 
-from user_model import ACTIVE
+from user_model import ACTIVE, DELETED
 from harness.reference import Failed, policy, said
 from harness.waiting import CODE, approve
 
@@ -26,6 +26,9 @@ def carry_out(life, piece):
         return track_all(life)
     if words[:2] == ['team', 'resume']:
         return team.change_roster(admin, *words)
+    if words[:2] == ['key', 'delete']:
+        deleted = [thing.label for thing in life.model.having(DELETED) if thing.is_named_in(piece['text'])]
+        words = [','.join(deleted) if word == 'NAME' and deleted else word for word in words]
     outside = [thing for thing in life.model.having(ACTIVE) if re.search(rf'\b{thing.label}\b', piece['text'])
                and {'DISK', 'DESCRIPTOR'} & set(words)]
     for thing in outside:
@@ -39,6 +42,16 @@ def carry_out(life, piece):
         for code in CODE.findall(output):
             output += said(approve(team, team.colleague(who), code))
         return output
+
+
+def end_kept_holds(life):
+    """Two of four vaults cannot show that a hold is needless, so it outlasts the loss of the others. If its restriction
+    has been undone, it stops the new copies until the quorum ends it."""
+    held = [thing for thing in life.model.having(ACTIVE) if thing.had_hold]
+    for piece in remedies(life) if held and 'lose-two' in life.model.past else ():
+        if piece['command'] == 'pleiad team resume --keys' and any(thing.is_named_in(piece['text']) for thing in held):
+            carry_out(life, piece)
+            return
 
 
 def follow_status(life):

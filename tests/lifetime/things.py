@@ -4,6 +4,7 @@ A thing takes part in an event if it has the method that the event's row names. 
 Failed unless the product acknowledges it.
 """
 import base64
+import contextlib
 import glob
 import json
 import os
@@ -345,6 +346,10 @@ class Disk(Attested):
 
     holders, threshold = Thing.holders, Thing.threshold
 
+    def __init__(self, *args, **more):
+        super().__init__(*args, **more)
+        self.deletions = []  # the file of former shares, for each request to delete them that has not failed
+
     def keep_descriptor(self):
         """The first snapshot is enough, since no later one has older shares."""
         if not self.old_files:
@@ -377,8 +382,20 @@ class Disk(Attested):
     def follow_up(self, admin):
         super().follow_up(admin)
         for old_shares in glob.glob(self.key + '.token*.retired-*[0-9a-f][0-9a-f][0-9a-f]'):
+            self.delete_former(admin, old_shares)
+
+    def delete_former(self, admin, old_shares):
+        """If two lanes ask at once, the first approval ends the shares' record, and so overtakes the other request."""
+        self.deletions.append(old_shares)
+        try:
             self.by_quorum(admin, 'delete', old_shares)
-            os.remove(old_shares)
+        except Failed as failure:
+            if self.deletions.count(old_shares) < 2 or 'has no record of the copies' not in failure.text:
+                self.deletions.remove(old_shares)
+                raise
+        else:
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(old_shares)
 
     def repair(self, admin):
         if not self.team.rebuilds:

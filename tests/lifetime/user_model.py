@@ -37,6 +37,7 @@ class Promises:
     promotion: Callable | None = None  # repeats the command of a promotion that has not finished
     missing: int = 0  # vaults that have left since its last repair
     behind: bool = False  # A member that was down lacks its newest version, or any share, until a repair.
+    had_hold: bool = False  # A vault has not confirmed one of its restrictions.
     reshared: bool = False  # since its last rotation, so a threshold key's next one is fresh
     uses: int = 0  # acknowledged since a vault's log was last destroyed
     version: int = 1  # the newest that a use has shown, or that the acknowledged rotations imply
