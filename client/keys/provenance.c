@@ -1,6 +1,7 @@
 /* Whether one member can have planted a key for the users of an approved policy. */
 #include "client/custody/custody.h"
 #include "client/custody/new_key.h"
+#include "client/hsm/attempts.h"
 #include "client/keys/create.h"
 #include "client/keys/keys.h"
 #include "client/records/application.h"
@@ -18,7 +19,7 @@ struct inquiry {
     struct pl_crypto *crypto;
     uint8_t policy[32];
     struct pl_hsm_key *key;
-    bool accepted, refused, contradicted;
+    bool accepted, refused, contradicted, denied;
     pl_err failure; /* of a vault; NULL: none */
 };
 
@@ -71,12 +72,15 @@ static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
     return PL_OK;
 }
 
+/* A holder's denial explains most. A successor that has no copy yet denies every request. */
 static bool on_answer(struct pl_round *round, size_t i)
 {
     struct inquiry *q = round->user;
     const pl_err e = take_answer(q, round->answer[i]);
-    if (e != PL_OK && (!q->failure || pl_err_code(e) == PL_E_DENIED))
-        q->failure = e;
+    const bool denies = pl_err_code(e) == PL_E_DENIED && !round->replica[i].successor;
+    if (e != PL_OK && !q->denied)
+        q->failure = q->failure && !denies ? pl_more_hopeful(q->failure, e) : e;
+    q->denied |= denies;
     round->stop = q->accepted;
     return false;
 }
@@ -177,7 +181,7 @@ bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy)
     return begin(&q, hsm->anchor, policy) != PL_OK || (q.rosters && !is_approved_as(&q, NULL));
 }
 
-pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
+static pl_err check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
 {
     struct inquiry q PL_CLEANUP(inquiry_free) = {0};
     PL_TRY(begin(&q, key->hsm->anchor, policy));
@@ -197,6 +201,17 @@ pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes polic
         return pl_lost_explain_key(e, key);
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
     return pl_lost_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
+}
+
+pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do
+        e = check_provenance(key, policy);
+    while (pl_try_again(&attempts, key->hsm, &e));
+    return e;
 }
 
 static bool on_description(struct pl_round *round, size_t i)
