@@ -323,12 +323,24 @@ static bool is_gap(const struct pl_health_entry *e, const struct pl_copy_health 
     return e->value_version && e->kind == PL_KIND_SPLIT && c->presence == PL_ABSENT;
 }
 
+/* Whether the replicas that answer show every version that a rotation has acknowledged, which
+ * takes most of them. They can derive any version that an interrupted one has added elsewhere. */
+static bool most_replicas_answer(const struct pl_health_entry *e)
+{
+    size_t current = 0;
+    PL_EACH_HOLDER(c, e)
+        current +=
+            c->presence == PL_HELD && c->holder.version && !c->version_due && !c->at_restored;
+    return e->kind == PL_KIND_REPLICAS && 2 * current > e->key.holders;
+}
+
 /* A recorded version that no vault shows counts only while a silent vault may have it. */
 static struct pl_material newest_material(const struct pl_health_entry *e)
 {
     struct pl_material newest = {.membership = pl_health_membership(e)};
+    const bool is_shown = most_replicas_answer(e);
     PL_EACH_HOLDER(c, e) {
-        const bool may_have_it = c->presence == PL_SILENT && !c->version_due;
+        const bool may_have_it = c->presence == PL_SILENT && !c->version_due && !is_shown;
         const uint32_t version = may_have_it              ? e->wanted_version
                                  : c->presence == PL_HELD ? c->holder.version
                                                           : 0;
