@@ -103,8 +103,8 @@ static pl_err resume(struct pl_hsm *hsm, const char *path, const char *name, boo
     if (e != PL_OK)
         return pl_hsm_explain(e, "%s", pending);
     e = activate_again(key);
-    if (e == PL_OK && record && !is_genuine && pl_hsm_key_is_contradicted(key))
-        e = PL_FAIL(DENIED);
+    if (e == PL_OK && record && !is_genuine)
+        e = pl_hsm_key_check_pending(key);
     if (e == PL_OK) /* the file may be from the record */
         e = pl_application_check_key(hsm, key->name, pl_wr_span(&text));
     const enum pl_class refusal = pl_err_class(e);

@@ -28,9 +28,10 @@ PL_CHECKED pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], s
 /* Completes or discards the creation that has left PATH.pending. `path` exists afterwards if it is
  * complete, and may do so after an error if the key lacks replicas. */
 PL_CHECKED pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name);
-/* provenance.c. Whether a vault describes the key with another name, type or first public key than
- * its descriptor has, and no vault confirms the descriptor. */
-bool pl_hsm_key_is_contradicted(struct pl_hsm_key *key);
+/* provenance.c. Asks the vaults about a pending key's name, type and first public key. If none
+ * confirms them, it fails for now while one still might, and with DENIED if one contradicts them.
+ */
+PL_CHECKED pl_err pl_hsm_key_check_pending(struct pl_hsm_key *key);
 /* Contacts no vault. Free *out in any case. */
 PL_CHECKED pl_err pl_hsm_place(struct pl_placement *out, struct pl_hsm *hsm,
                                const struct pl_hsm_key_spec *spec, const struct pl_place *place);

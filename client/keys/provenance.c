@@ -219,11 +219,15 @@ static bool on_description(struct pl_round *round, size_t i)
     struct inquiry *q = round->user;
     const struct pl_hsm_result *answer = round->answer[i];
     q->accepted |= answer->error == PL_OK && compare_with_descriptor(q, answer) == PL_OK;
+    if (pl_err_may_pass(answer->error))
+        q->failure = answer->error;
+    else if (answer->diagnosis.cause == PL_API_CAUSE_PREPARED)
+        q->failure = PL_FAIL_FOR_NOW(STATE);
     round->stop = q->accepted;
     return false;
 }
 
-bool pl_hsm_key_is_contradicted(struct pl_hsm_key *key)
+pl_err pl_hsm_key_check_pending(struct pl_hsm_key *key)
 {
     struct inquiry q = {.key = key};
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
@@ -233,9 +237,14 @@ bool pl_hsm_key_is_contradicted(struct pl_hsm_key *key)
                                                        .deadline_ms = pl_round_ms(key->hsm, 0),
                                                        .answered = on_description,
                                                        .user = &q};
-    (void)!pl_round_run(&round, key->hsm);
+    PL_TRY(pl_round_run(&round, key->hsm));
     pl_hsm_enter();
-    return q.contradicted && !q.accepted;
+    if (!q.accepted && q.failure)
+        return pl_hsm_explain(
+            q.failure, "no vault confirms the unfinished creation of %s yet; try again later",
+            key->name);
+    PL_REQUIRE(q.accepted || !q.contradicted, DENIED);
+    return PL_OK;
 }
 
 /* ---- KV keys --------------------------------------------------------------------------------- */
@@ -273,7 +282,7 @@ static bool on_kv_answer(struct pl_round *round, size_t i)
     return false;
 }
 
-pl_err pl_hsm_key_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl_hsm_key *key)
+static pl_err ask_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl_hsm_key *key)
 {
     struct kv_inquiry q PL_CLEANUP(kv_inquiry_free) = {0};
     struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
@@ -292,4 +301,15 @@ pl_err pl_hsm_key_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl
             key);
     memcpy(out, q.said[q.answers - 1], PL_KV_POLICY_ID);
     return PL_OK;
+}
+
+pl_err pl_hsm_key_kv_policy(uint8_t out[static PL_KV_POLICY_ID], const struct pl_hsm_key *key)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    do
+        e = ask_kv_policy(out, pl_hsm_key_follow(key, false));
+    while (pl_try_again(&attempts, key->hsm, &e));
+    return e;
 }

@@ -67,6 +67,12 @@ def pending():
     forge('killed')
     check_repeated('killed')
 
+    create('early', kill('file:rename:*.key.pending*'))
+    forge('early')
+    done = team.at('maintainer', 'repair', '--all')
+    ok('a repair does not name a forgery whose copy is still prepared',
+       team.at('ann', 'key', 'public', '--key', 'early').returncode and 'no vault confirms' in said(done), said(done))
+
 
 class WithoutAnnex(Reference):
     """A team as release 0.2.0 founded it, with one administrator and one agent."""
