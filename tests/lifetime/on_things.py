@@ -21,11 +21,12 @@ def unless_done(life, refusal):
 
 
 def note_miss(life, things):
-    """After a restriction, which may have succeeded without some vault."""
-    if life.team.has_said(UNCONFIRMED):
-        for thing in things:
-            thing.past.append('missed')
-            thing.had_hold = True
+    """Returns whether the last change has succeeded without some vault."""
+    has_missed = life.team.has_said(UNCONFIRMED)
+    for thing in things if has_missed else ():
+        thing.past.append('missed')
+        thing.had_hold = True
+    return has_missed
 
 
 def restrict(life, thing, admin, restriction, *args, needs_quorum=False):
@@ -147,6 +148,8 @@ def allow(life, thing, admin):
     try:
         with unless_done(life, SAME_POLICY):
             thing.allow(admin, guest)
+        if note_miss(life, [thing]):  # A whole new policy gets a hold, since it may also restrict.
+            thing.repetition = lambda other: thing.allow(other, guest)
         thing.attempt(guest)
     except Failed:
         thing.maybe_guest = guest if life.team.has_approved() else None

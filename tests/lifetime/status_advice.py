@@ -47,8 +47,8 @@ def carry_out(life, piece):
 def end_kept_holds(life):
     """Two of four vaults cannot show that a hold is needless, so it outlasts the loss of the others. If its restriction
     has been undone, it stops the new copies until the quorum ends it."""
-    held = [thing for thing in life.model.having(ACTIVE) if thing.had_hold]
-    for piece in remedies(life) if held and 'lose-two' in life.model.past else ():
+    held = [thing for thing in life.model.having(ACTIVE) if thing.had_hold and thing.missing > 1]
+    for piece in remedies(life) if held else ():
         if piece['command'] == 'pleiad team resume --keys' and any(thing.is_named_in(piece['text']) for thing in held):
             carry_out(life, piece)
             return
