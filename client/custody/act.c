@@ -291,6 +291,9 @@ static void fail(struct pl_custody *c, enum pl_action_kind kind, struct pl_copy 
 
 static void tell(const struct pl_custody *c, struct pl_action a)
 {
+    if (a.kind == PL_DO_ACTIVATE && !pl_plan_may_activate(&c->plan, a.at) &&
+        pl_plan_may_drop(&c->plan, a.at))
+        a.kind = PL_DO_DELETE; /* see activate() */
     if (c->order.acted && a.kind != PL_DO_CHOOSE && a.kind != PL_DO_ADOPT &&
         (a.kind != PL_DO_ABANDON || a.at->state != PL_COPY_ABSENT))
         c->order.acted(c->order.arg, a);
@@ -366,8 +369,7 @@ static pl_err drop_prepared(struct pl_custody *c, struct pl_action a)
  * share. */
 static pl_err activate(struct pl_custody *c, struct pl_action a)
 {
-    const bool activates = pl_plan_may_activate(&c->plan, a.at);
-    pl_err e = activates ? change_state(c, a) : drop_prepared(c, a);
+    pl_err e = pl_plan_may_activate(&c->plan, a.at) ? change_state(c, a) : drop_prepared(c, a);
     if (pl_err_code(e) == PL_E_DENIED)
         e = pl_hsm_explain(PL_FAIL(STATE),
                            "the share in vault %s was never activated; it lapses within an hour, "
@@ -377,8 +379,7 @@ static pl_err activate(struct pl_custody *c, struct pl_action a)
         fail(c, a.kind, a.at, e);
         return PL_OK;
     }
-    if (activates)
-        tell(c, a);
+    tell(c, a);
     a.at->failed = 1U << a.kind; /* what failed while it was hidden may succeed now */
     return pl_custody_survey(c);
 }

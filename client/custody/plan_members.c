@@ -21,8 +21,8 @@ bool pl_plan_lacks_member(const struct pl_plan *p)
 
 /* A member that is silent, hidden or without its copy may be the only one that has had a
  * restriction. That is ruled out for an acknowledged restriction, which has missed at most one
- * member, if two show their state. A second member that shows none could hide one that has reached
- * all members that were active. */
+ * active member, if two show their state. A second member that shows none could hide one that has
+ * reached all members that were active. */
 static bool shows_restrictions(const struct pl_plan *p)
 {
     unsigned shown = 0;

@@ -118,7 +118,7 @@ static inline bool catches_up_frozen(const struct pl_plan *p, const struct pl_co
         return c->version < pl_plan_usable_version(p);
     PL_EACH_COPY(h, p)
         if (pl_copy_stays(h) && h->version > c->version)
-            return c->derives && c->version < newest;
+            return c->derives && c->version < newest && !has_failed(c, PL_DO_ROTATE);
     return false;
 }
 

@@ -85,9 +85,11 @@ struct suspects {
 
 static void suspects_free(struct suspects *s) { free(s->at); }
 
+/* A prepared member can still be activated, so it needs its hold too. */
 static bool may_be_named(const struct pl_vault *v, const struct record *r)
 {
-    return pl_holds_may_name(&v->holds, r) && pl_record_is_live(r);
+    return pl_holds_may_name(&v->holds, r) &&
+           (pl_record_is_live(r) || r->state == PL_STATE_PREPARED);
 }
 
 static pl_err find_suspects(struct suspects *out, const struct pl_vault *v,

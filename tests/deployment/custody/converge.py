@@ -283,6 +283,15 @@ def creations(team):
     found = list(unnamed_states(team, unnamed).values())
     ok('no repair activates members that have missed the freeze of a key without a name',
        found.count('frozen') >= 2 and 'active' not in found, found, *map(said, (frozen, repaired)))
+    team.does('ann', 'team', 'add', '--role', 'user', 'dee=' + team.join('dee'), *team.quorum())
+    ann = Courier(team, 'ann', {name: vault['endpoint'] for name, vault in vaults().items()})
+    for vault, state in unnamed_states(team, unnamed).items():
+        if state != 'frozen':
+            ann.call(vault, f'keys/{json.loads(read(unnamed[1]))["vaults"][0]["handle"]}/activate', {})
+    done = team.at('cy', 'sign', *unnamed, input='text')
+    ok('the hold outlasts a change of the roster, and stops those members when somebody activates them',
+       frozen.returncode == 0 and done.returncode and list(unnamed_states(team, unnamed).values()).count('frozen') == 2,
+       *map(said, (frozen, done)))
 
 
 def dropping(team):

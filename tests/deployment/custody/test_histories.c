@@ -695,7 +695,7 @@ TEST(a_holder_that_was_replaced_is_not_adopted_again)
     struct pl_plan p = team_key(copy, PL_KIND_REPLICAS, PL_COPY_ACTIVE);
     copy[2].role = PL_ROLE_FORMER;
     copy[2].counted = copy[2].eligible = copy[2].accepted = true;
-    CHECK(next_is(&p, PL_DO_CHOOSE, &copy[4]));
+    CHECK(next_is(&p, PL_DO_DELETE, &copy[2]) && next_is(&p, PL_DO_CHOOSE, &copy[4]));
 }
 
 TEST_MAIN()
