@@ -5,14 +5,13 @@ from typing import Any
 
 import deployment
 import kv
-from counts import IDLE_S
 from deployment import REPLICATED, THRESHOLD
 from report import Row
 from servers import Load, Servers, http_load
 from typed import CONNECTIONS, OPERATIONS
 
 FEW_IN_FLIGHT, IN_FLIGHT = 16, 256
-IDLE_KEYS = 400
+IDLE_KEYS, IDLE_S = 400, 6
 
 
 def transit(bench: Any) -> Row:

@@ -20,7 +20,8 @@ struct inquiry {
     uint8_t policy[32];
     struct pl_hsm_key *key;
     bool accepted, refused, contradicted, denied;
-    pl_err failure; /* of a vault; NULL: none */
+    unsigned descriptions; /* of a pending key */
+    pl_err failure;        /* of a vault; NULL: none */
 };
 
 static void inquiry_free(struct inquiry *q) { pl_crypto_free(q->crypto); }
@@ -200,6 +201,7 @@ static pl_err check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
     if (!pl_hsm_key_may_refetch(key))
         return pl_lost_explain_key(e, key);
     pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
+    q.denied = false;
     return pl_lost_explain_key(inquire(&q, pl_hsm_key_follow(key, true)), key);
 }
 
@@ -219,8 +221,9 @@ static bool on_description(struct pl_round *round, size_t i)
     struct inquiry *q = round->user;
     const struct pl_hsm_result *answer = round->answer[i];
     q->accepted |= answer->error == PL_OK && compare_with_descriptor(q, answer) == PL_OK;
-    if (pl_err_may_pass(answer->error))
-        q->failure = answer->error;
+    q->descriptions += answer->error == PL_OK;
+    if (pl_err_is_outage(answer->error) || pl_err_outlook(answer->error) == PL_OUTLOOK_DOUBTFUL)
+        q->failure = pl_for_now(answer->error);
     else if (answer->diagnosis.cause == PL_API_CAUSE_PREPARED)
         q->failure = PL_FAIL_FOR_NOW(STATE);
     round->stop = q->accepted;
@@ -239,7 +242,8 @@ pl_err pl_hsm_key_check_pending(struct pl_hsm_key *key)
                                                        .user = &q};
     PL_TRY(pl_round_run(&round, key->hsm));
     pl_hsm_enter();
-    if (!q.accepted && q.failure)
+    /* Of two vaults, one is honest. */
+    if (!q.accepted && q.failure && q.descriptions < 2)
         return pl_hsm_explain(
             q.failure, "no vault confirms the unfinished creation of %s yet; try again later",
             key->name);
@@ -272,7 +276,7 @@ static bool on_kv_answer(struct pl_round *round, size_t i)
         e = PL_FAIL(ANCHOR_KEY);
     /* A key is taken for another only if no vault that failed could have confirmed it. */
     if (e != PL_OK && (!q->inquiry.failure || !pl_is_refusal(e)))
-        q->inquiry.failure = e;
+        q->inquiry.failure = q->inquiry.failure ? pl_more_hopeful(q->inquiry.failure, e) : e;
     if (e != PL_OK || q->inquiry.accepted)
         return false;
     memcpy(q->said[q->answers++], m.kv, sizeof(m.kv));
