@@ -101,7 +101,9 @@ static void note_handles(const struct pl_custody *c, const uint8_t *vault_id, bo
 
 bool pl_custody_excuse(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
 {
-    if ((copy->state != PL_COPY_UNKNOWN && !copy->pending) || !can_hold(c))
+    const bool is_away =
+        copy->state == PL_COPY_UNKNOWN || (copy->prepared && pl_plan_has_members(&c->plan));
+    if ((!is_away && !copy->pending) || !can_hold(c))
         return false;
     note_handles(c, copy->vault_id, frozen);
     return true;

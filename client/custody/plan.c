@@ -530,9 +530,8 @@ static struct pl_action add_replica(const struct pl_plan *p)
             !p->observes_placement)
             return left(PL_LEFT_STRAY, c);
     }
-    /* The source forgets a former copy only once that has stopped serving. */
-    const struct pl_action stop = p->observes_placement ? pl_plan_formers(p) : nothing;
-    if (stop.kind && stop.at->role == PL_ROLE_FORMER && stop.at->counted && may_serve(stop.at))
+    const struct pl_action stop = pl_plan_stop_counted(p);
+    if (stop.kind)
         return stop;
     if (p->copies > p->limit || p->limit < 2)
         return left(PL_LEFT_LIMIT, source);

@@ -112,3 +112,9 @@ struct pl_action pl_plan_formers(const struct pl_plan *p)
     }
     return a;
 }
+
+struct pl_action pl_plan_stop_counted(const struct pl_plan *p)
+{
+    const struct pl_action a = p->observes_placement ? pl_plan_formers(p) : nothing;
+    return a.kind && a.at->role == PL_ROLE_FORMER && a.at->counted && may_serve(a.at) ? a : nothing;
+}

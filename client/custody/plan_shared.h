@@ -102,6 +102,9 @@ static inline bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
     return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;
 }
 
+/* The next action for a former copy that still serves, and therefore counts against the policy's
+ * limit of replicas; or nothing. */
+struct pl_action pl_plan_stop_counted(const struct pl_plan *p);
 /* PL_DO_REBUILD for a lost share of a split secret, or nothing. */
 struct pl_action pl_plan_rebuild_share(const struct pl_plan *p);
 /* The action for a copy that lacks the recorded `min_version`. */

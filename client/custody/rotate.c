@@ -111,7 +111,7 @@ static pl_err outcome(bool *out_none, bool *out_away, const struct pl_custody *c
     if (!first && !*out_none)
         return PL_OK;
     const pl_err e = first_cause(detail, c, first ? first : c->plan.copy);
-    *out_away = !pl_is_refusal(e) || pl_err_may_pass(e);
+    *out_away = !pl_is_refusal(e) || pl_err_may_pass(e) || (first && first->prepared);
     if (*out_none)
         return pl_hsm_explain(e, "%s", detail);
     return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s; %s [%s]",
