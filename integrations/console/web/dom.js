@@ -194,6 +194,18 @@ setInterval(() => {
 }, 5000);
 
 /**
+ * Draws a page again, and keeps the keyboard's focus on its link. A button does not get the focus back, because it may
+ * now approve something else.
+ * @param {HTMLElement} root @param {() => void} draw
+ */
+function redraw(root, draw) {
+  const focused = document.activeElement;
+  draw();
+  if (!(focused instanceof HTMLAnchorElement) || focused.isConnected) return;
+  [...root.querySelectorAll('a')].find((link) => link.href === focused.href)?.focus({ preventScroll: true });
+}
+
+/**
  * Draws a document now, and again whenever it has changed. Returns a function that does so at once.
  * @template T @param {View} view @param {() => Promise<T>} load @param {(data: T) => void} draw
  * @param {(data: T) => number} pause milliseconds until the next look
@@ -208,7 +220,7 @@ export async function follow(view, load, draw, pause) {
     try {
       const data = await load();
       if (mine !== latest) return;
-      if (JSON.stringify(data) !== shown) draw(data);
+      if (JSON.stringify(data) !== shown) redraw(view.root, () => draw(data));
       shown = JSON.stringify(data);
       wait = pause(data);
       trouble.remove();

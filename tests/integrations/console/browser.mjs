@@ -113,12 +113,14 @@ let signing, promotion;
 
 await step('a signature and a promotion wait in the inbox, with the terminal\'s code', async () => {
   signing = await request('sign', SIGN, '"$PLEIAD" sign --key release APPROVAL app.tar >app.sig');
+  await visit(alice, 'inbox', '1 request waiting');
+  await alice.getByRole('link', { name: 'Sign with' }).focus(); // It must keep the focus when the next request arrives.
   const [{ becomes, pending }] = JSON.parse(pleiad('profile', 'review', '--key', 'billing-disk', '--json', 'billing-v2'));
   const id = Buffer.from(pending[0].id, 'base64url').toString('hex');
   promotion = await request('promote', `--op promote --profile billing-v2 ${PROMOTE}`,
     `"$PLEIAD" profile promote ${PROMOTE} APPROVAL --yes --seen ${becomes} ${id}`);
-  await visit(alice, 'inbox', '2 requests waiting');
-  await alice.getByRole('link', { name: 'Sign with' }).press('Enter');
+  await see(alice, '2 requests waiting');
+  await alice.keyboard.press('Enter');
   await see(alice, digest('version 2'));
   assert.equal(await alice.locator('.code').innerText(), signing.code);
 });
