@@ -268,12 +268,6 @@ def more_than_files(port, who, pid):
         conns.append(Link(port, who if i % 2 or i > FILES else None, address(1000 + i // 20)))
         conns[-1].call("GET", "/v1/status")
     used = len(os.listdir(f"/proc/{pid}/fd"))
-    time.sleep(0.3)  # a place is safe for a quarter of a second
-    slow = raw(port, address(1100))
-    time.sleep(0.3)
-    crowd = [raw(port, address(1101)) for _ in range(40)]
-    for s in crowd[:2] + [slow] + crowd[2:]:  # many at once; one from far away
-        conns.append(context(who).wrap_socket(s))
     return None if FILES // 2 < used < FILES - 100 else f"{used} of {FILES} files are open"
 
 

@@ -28,4 +28,6 @@ if get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'g
       timeout: 300, priority: 1, depends: [client_probe, client_kit, pleiad, simd, vaultd_sim, siege_search, vaultd_telling,
                        vaultd_faulty, client_telling, witnessd, serve_log])
   endforeach
+  test('siege_displacement', simulated, args: [python.full_path(), files('displacement.py')], env: siege_env,
+    suite: 'siege', protocol: 'tap', timeout: 300, depends: [client_probe, client_kit, pleiad, simd, vaultd_sim])
 endif
