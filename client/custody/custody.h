@@ -214,6 +214,9 @@ bool pl_custody_has_set_aside(const struct pl_custody *c, const char *path);
 /* Writes such a file, with which a person can reach copies that the descriptor no longer names. */
 PL_CHECKED pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                              const uint8_t id[static 4], struct pl_span text);
+/* Writes one for each former replica of a team's key that the survey has shown to be live. A
+ * request to the quorum covers only copies that have a descriptor. */
+PL_CHECKED pl_err pl_custody_describe_formers(struct pl_custody *c);
 /* Removes those whose copies are all deleted, or with `gone` in vaults that have left, and what
  * interrupted writes have left. */
 PL_CHECKED pl_err pl_custody_remove_files(struct pl_custody *c, bool gone);
@@ -350,6 +353,9 @@ PL_CHECKED pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, 
                                           struct pl_span policy, const struct pl_run *run);
 
 /* ---- explain.c ------------------------------------------------------------------------------- */
+
+/* It takes the vault's id. */
+#define PL_NEVER_ACTIVATED "the share in vault %s was never activated; it lapses within an hour, and `pleiad repair` " "then replaces it"
 
 struct pl_left {
     pl_err error;

@@ -118,6 +118,34 @@ pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
     return pl_hsm_explain(pl_file_write(path, text, 0600, PL_FILE_REPLACE), "%s", path);
 }
 
+static pl_err describe_former(struct pl_custody *c, const struct pl_copy *former)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_entry_memory memory PL_CLEANUP(pl_entry_memory_free) = {0};
+    struct pl_api_descriptor_vault entry;
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_former_path(path, c->path, PL_STORE_REMOVED, former->vault_id));
+    /* A vault with a false statement must not stop the deletion of the other copies. */
+    if (pl_file_there(path) || pl_transfer_entry(&entry, &memory, c, former) != PL_OK ||
+        pl_descriptor_write(&text, &c->stored.d, &entry, 1) != PL_OK ||
+        pl_custody_verify(c, pl_wr_span(&text)) != PL_OK)
+        return PL_OK;
+    PL_TRY(pl_custody_hold(c, false));
+    return pl_custody_keep_descriptor(c, PL_STORE_REMOVED, former->vault_id, pl_wr_span(&text));
+}
+
+pl_err pl_custody_describe_formers(struct pl_custody *c)
+{
+    if (!c->record || c->plan.kind != PL_KIND_REPLICAS || !c->stored.locked ||
+        !pl_run_is_administrator(c->run))
+        return PL_OK;
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_FORMER && pl_copy_is_live(copy) && !copy->unproven &&
+            pl_run_find(c->run, copy->vault_id) < c->run->places)
+            PL_TRY(describe_former(c, copy));
+    return PL_OK;
+}
+
 struct removal {
     struct pl_custody *c;
     bool gone;

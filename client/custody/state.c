@@ -314,7 +314,7 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
-    const bool refused = take_report(c, o, wanted);
+    const bool refused = take_report(c, o, wanted), deletes = o->change == PL_HSM_DELETE;
     c->surveyed = false;
     if (o->change == PL_HSM_FREEZE && only_searches(c) && !pl_custody_binds_all(c))
         c->order.deadline_ms = SEARCH_MS;
@@ -322,12 +322,14 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         PL_TRY(pl_custody_survey(c));
     if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
         PL_TRY(pl_custody_settle(c));
+        PL_TRY(deletes ? pl_custody_describe_formers(c) : PL_OK);
         PL_TRY(pl_custody_remove_files(c, false));
         return wanted ? conclude(c, o->change) : PL_OK;
     }
     /* No vault has made the change, so it is withdrawn. */
     pl_custody_take_state(c, before);
-    return pl_custody_record(c);
+    PL_TRY(pl_custody_record(c));
+    return deletes ? pl_custody_describe_formers(c) : PL_OK;
 }
 
 static bool is_empty_successor(const struct pl_custody *c, const struct pl_report_vault *v)

@@ -67,11 +67,24 @@ const char *tool_requests_member(const struct tool_requests *r)
 
 /* ---- Finding the keys. A statement names only vaults and handles ----------------------------- */
 
-static bool is_about(const struct pl_approval *item, const char *path)
+/* All replicas have one handle, so only the vault tells a former one from the present ones. */
+enum fit { FITS_NOT, FITS_HANDLE, FITS_VAULT };
+
+static enum fit fit_of(const struct pl_approval *item, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    return tool_read(&text, path, TOOL_FILE_MAX) == PL_OK &&
-           pl_waiting_names_copy(item, pl_wr_span(&text));
+    const struct pl_approval_target *target;
+    struct pl_descriptor_info info;
+    if (tool_read(&text, path, TOOL_FILE_MAX) != PL_OK ||
+        !pl_waiting_names_copy(item, pl_wr_span(&text)))
+        return FITS_NOT;
+    const size_t vaults =
+        pl_descriptor_info(&info, NULL, text.p, text.n) == PL_OK ? info.vaults : 0;
+    for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++)
+        for (size_t v = 0; v < vaults; v++)
+            if (memcmp(info.vault[v].place.vault_id, target->vault_id, PL_ID_BYTES) == 0)
+                return FITS_VAULT;
+    return FITS_HANDLE;
 }
 
 static pl_err take_path(struct tool_each_key *key, const char *path, bool retired)
@@ -113,14 +126,23 @@ static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
     if (pl_hsm_folder_file(path, tool_home_name(e->t), name, "key") != PL_OK)
         return find_tracked(e, key, item);
     const pl_err synced = pl_hsm_sync(e->hsm, name);
-    if (is_about(item, path))
+    enum fit best = fit_of(item, path);
+    const char *retired = NULL;
+    if (best == FITS_VAULT)
         return PL_OK;
     PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
     PL_TRY(tool_retired_list(&e->retired, e->t));
-    for (size_t i = 0; i < e->retired.n; i++)
-        if (strcmp(e->retired.file[i].key, name) == 0 && is_about(item, e->retired.file[i].path))
-            return take_path(key, e->retired.file[i].path, true);
-    return find_tracked(e, key, item);
+    for (size_t i = 0; i < e->retired.n; i++) {
+        const struct tool_retired_file *file = &e->retired.file[i];
+        const enum fit fit = strcmp(file->key, name) == 0 ? fit_of(item, file->path) : FITS_NOT;
+        if (fit > best) {
+            best = fit;
+            retired = file->path;
+        }
+    }
+    if (retired)
+        return take_path(key, retired, true);
+    return best == FITS_NOT ? find_tracked(e, key, item) : PL_OK;
 }
 
 /* After an examination: whether no vault that answers still has copies for the item to remove. */
