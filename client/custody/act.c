@@ -291,9 +291,6 @@ static void fail(struct pl_custody *c, enum pl_action_kind kind, struct pl_copy 
 
 static void tell(const struct pl_custody *c, struct pl_action a)
 {
-    if (a.kind == PL_DO_ACTIVATE && !pl_plan_may_activate(&c->plan, a.at) &&
-        pl_plan_may_drop(&c->plan, a.at))
-        a.kind = PL_DO_DELETE; /* see activate() */
     if (c->order.acted && a.kind != PL_DO_CHOOSE && a.kind != PL_DO_ADOPT &&
         (a.kind != PL_DO_ABANDON || a.at->state != PL_COPY_ABSENT))
         c->order.acted(c->order.arg, a);
@@ -322,8 +319,17 @@ static pl_err transfer(struct pl_custody *c, struct pl_action a)
     return PL_OK;
 }
 
+static unsigned count_stopped(const struct pl_plan *p)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(copy, p)
+        n += copy->role == PL_ROLE_HOLDER && pl_copy_exists(copy) && copy->state != PL_COPY_ACTIVE;
+    return n;
+}
+
 static pl_err reshare(struct pl_custody *c, struct pl_action a)
 {
+    const unsigned stopped = count_stopped(&c->plan);
     struct pl_failure failure = {.error = pl_plan_has_members(&c->plan) ? pl_members_repair(c)
                                                                         : pl_custody_reshare(c)};
     snprintf(failure.detail, sizeof(failure.detail), "%s", pl_hsm_detail());
@@ -332,6 +338,9 @@ static pl_err reshare(struct pl_custody *c, struct pl_action a)
     PL_TRY(pl_custody_load(c));
     PL_TRY(pl_custody_survey(c));
     c->plan.copy->failed |= 1U << a.kind;
+    /* A freeze waits for no lease, so it can overtake the survey. The next attempt plans for it. */
+    if (pl_err_code(failure.error) == PL_E_STATE && count_stopped(&c->plan) > stopped)
+        failure.error = pl_for_now(failure.error);
     if (failure.error != PL_OK)
         c->failure[a.kind] = failure;
     return PL_OK;
@@ -360,20 +369,15 @@ static pl_err drop_prepared(struct pl_custody *c, struct pl_action a)
     struct reply r PL_CLEANUP(reply_free) = {.round = {.method = "DELETE", .path = ""},
                                              .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
     struct pl_api_receipt m;
-    PL_REQUIRE(pl_plan_may_drop(&c->plan, a.at), DENIED);
     pl_wr_str(&r.body, "{\"prepared\":true}");
     return exchange(&m, PL_API_receipt, &r, c, a.at, NULL);
 }
 
-/* A member that cannot be activated is dropped or lapses, and a reshare then gives that vault a
- * share. */
-static pl_err activate(struct pl_custody *c, struct pl_action a)
+static pl_err settle_prepared(struct pl_custody *c, struct pl_action a)
 {
-    pl_err e = pl_plan_may_activate(&c->plan, a.at) ? change_state(c, a) : drop_prepared(c, a);
+    pl_err e = a.kind == PL_DO_DROP ? drop_prepared(c, a) : change_state(c, a);
     if (pl_err_code(e) == PL_E_DENIED)
-        e = pl_hsm_explain(PL_FAIL(STATE),
-                           "the share in vault %s was never activated; it lapses within an hour, "
-                           "and `pleiad repair` then replaces it",
+        e = pl_hsm_explain(PL_FAIL(STATE), PL_NEVER_ACTIVATED,
                            pl_short_id(&pl_location_of(c, a.at)->replica.place).text);
     if (e != PL_OK) {
         fail(c, a.kind, a.at, e);
@@ -418,11 +422,12 @@ pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
         [PL_DO_ADOPT] = change_holders,   [PL_DO_UPDATE_PROFILES] = update_profiles,
         [PL_DO_RELEASE] = change_holders};
     /* These learn their effect from the vaults. */
-    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *,
-                                                  struct pl_action) = {[PL_DO_TRANSFER] = transfer,
-                                                                       [PL_DO_RESHARE] = reshare,
-                                                                       [PL_DO_REBUILD] = rebuild,
-                                                                       [PL_DO_ACTIVATE] = activate};
+    static pl_err (*const surveying[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
+        [PL_DO_TRANSFER] = transfer,
+        [PL_DO_RESHARE] = reshare,
+        [PL_DO_REBUILD] = rebuild,
+        [PL_DO_ACTIVATE] = settle_prepared,
+        [PL_DO_DROP] = settle_prepared};
     const bool rewrites = actions[a.kind] == change_holders;
     PL_TRY(hold(c, a, rewrites));
     pl_hsm_enter();

@@ -33,6 +33,8 @@ static const struct {
                        "reshare the key, with new shares in place of lost ones"},
     [PL_DO_ACTIVATE] = {"activate", "finish the key's creation",
                         "activate the %sshare that an interrupted creation left in vault %s"},
+    [PL_DO_DROP] = {"delete", "finish the key's creation",
+                    "drop the %sshare that an interrupted creation left in vault %s"},
     [PL_DO_REBUILD] = {"rebuild", "rebuild a share", "rebuild the lost %sshare in vault %s"},
 };
 
@@ -47,6 +49,7 @@ static const struct {
                                      "its policy; the key's owner can allow that"},
     [PL_LEFT_PENDING] = {PL_E_KEYS_PENDING, "the last change in vault %s is not yet durable and "
                                             "witnessed; repeat the command"},
+    [PL_LEFT_PREPARED] = {PL_E_STATE, PL_NEVER_ACTIVATED},
     [PL_LEFT_MISSING] = {PL_E_REPLICA_DIFFERS,
                          "vault %s no longer has the key; if it was not destroyed on purpose, run "
                          "`pleiad key replicate` or `key reshare` with `--key KEY --replace %s`"},

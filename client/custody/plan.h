@@ -56,6 +56,7 @@ enum pl_action_kind {
     PL_DO_RESHARE,
     PL_DO_REBUILD,  /* the other holders give a successor the share that `other` had */
     PL_DO_ACTIVATE, /* a member that an interrupted creation has left prepared */
+    PL_DO_DROP,     /* such a member, if it cannot be activated; a reshare then replaces it */
     PL_DO_KINDS,
 };
 
@@ -176,6 +177,7 @@ enum pl_obstacle {
     PL_LEFT_FORMER,         /* too few holders have what this former copy contains */
     PL_LEFT_BLOB,           /* a wrapped_blob may need this former copy */
     PL_LEFT_STRAY,          /* a copy that nothing records */
+    PL_LEFT_PREPARED,       /* a prepared member can be neither activated nor dropped */
     PL_LEFT_KINDS,
 };
 
@@ -244,8 +246,6 @@ bool pl_plan_lacks_member(const struct pl_plan *p);
 /* Whether this run can give a prepared member every change that it may have missed. It cannot if
  * more than one holder fails to show its state. A resumed creation asks this too. */
 bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c);
-/* Whether a reshare can replace a prepared member, even if one of the others is faulty. */
-bool pl_plan_may_drop(const struct pl_plan *p, const struct pl_copy *c);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */

@@ -236,10 +236,11 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a)
     static const enum pl_copy_state states[PL_DO_KINDS] = {
         [PL_DO_FREEZE] = PL_COPY_FROZEN,   [PL_DO_UNFREEZE] = PL_COPY_ACTIVE,
         [PL_DO_ACTIVATE] = PL_COPY_ACTIVE, [PL_DO_DELETE] = PL_COPY_DELETED,
-        [PL_DO_RESTORE] = PL_COPY_FROZEN,  [PL_DO_DESTROY] = PL_COPY_ABSENT};
+        [PL_DO_RESTORE] = PL_COPY_FROZEN,  [PL_DO_DESTROY] = PL_COPY_ABSENT,
+        [PL_DO_DROP] = PL_COPY_ABSENT};
     struct pl_copy *c = a.at;
     c->state = states[a.kind] ? states[a.kind] : c->state;
-    c->prepared &= a.kind != PL_DO_ACTIVATE;
+    c->prepared &= a.kind != PL_DO_ACTIVATE && a.kind != PL_DO_DROP;
     c->version += a.kind == PL_DO_ROTATE;
     if (a.kind == PL_DO_SET_POLICY)
         memcpy(c->policy, p->policy, sizeof(c->policy));

@@ -58,12 +58,15 @@ bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c)
     return shows_restrictions(p);
 }
 
-bool pl_plan_may_drop(const struct pl_plan *p, const struct pl_copy *c)
+/* A prepared member is dropped only if a reshare can replace it although another one is faulty. */
+static struct pl_action settle_prepared(const struct pl_plan *p, struct pl_copy *c)
 {
     unsigned dealers = 0;
     PL_EACH_COPY(h, p)
         dealers += pl_copy_stays(h) && !h->unusable && pl_plan_can_reshare(p, h);
-    return c->prepared && p->of_team && dealers > p->needed;
+    if (pl_plan_may_activate(p, c))
+        return act(PL_DO_ACTIVATE, c, NULL);
+    return p->of_team && dealers > p->needed ? act(PL_DO_DROP, c, NULL) : left(PL_LEFT_PREPARED, c);
 }
 
 /* The ceremony finds out whether enough members and vaults can take part, and says why not. */
@@ -74,7 +77,7 @@ struct pl_action pl_plan_replace_members(const struct pl_plan *p)
     struct pl_copy *inactive = NULL;
     PL_EACH_COPY(c, p) {
         if (pl_copy_stays(c) && c->prepared)
-            return act(PL_DO_ACTIVATE, c, NULL);
+            return settle_prepared(p, c);
         possible += pl_copy_exists(c) || (is_holder(c) && !c->gone && !pl_copy_is_known(c));
         inactive = is_holder(c) && pl_copy_exists(c) && !pl_plan_can_reshare(p, c) ? c : inactive;
     }

@@ -492,9 +492,10 @@ TEST(a_prepared_member_is_dropped_only_if_more_than_k_others_can_deal)
     struct pl_copy copy[5];
     struct pl_plan p = team_key(copy, PL_KIND_THRESHOLD_SIGNING, PL_COPY_ACTIVE);
     copy[3] = (struct pl_copy){.role = PL_ROLE_HOLDER, .state = PL_COPY_HIDDEN, .prepared = true};
-    CHECK(pl_plan_may_drop(&p, &copy[3]) && !pl_plan_may_drop(&p, &copy[2]));
+    copy[0].amended = true;
+    CHECK(pl_plan_next(&p).kind == PL_DO_DROP && pl_plan_next(&p).at == &copy[3]);
     copy[2].state = PL_COPY_UNKNOWN;
-    CHECK(!pl_plan_may_drop(&p, &copy[3]));
+    CHECK(pl_plan_part(&p, PL_PART_COPIES).obstacle == PL_LEFT_PREPARED);
 }
 
 TEST(a_former_copy_that_counts_against_the_limit_is_stopped_before_a_transfer)
