@@ -59,20 +59,21 @@ def restart_named_vaults(life, piece):
             time.sleep(RESTART_S)
 
 
-def restrict_again(life, piece):
-    """No repair finishes a restriction that needs the quorum, so the status asks for its repetition."""
+def repeat(life, piece, command_of):
+    """Runs the command that each named thing has, if any. The next status shows whether that has helped."""
     for thing in life.model.things:
-        if 'missed' in thing.past and thing.repetition and thing.is_named_in(piece['text']):
-            with contextlib.suppress(Failed):  # The next status shows whether it has helped.
-                thing.repetition(life.admin())
+        if (command := command_of(thing)) and thing.is_named_in(piece['text']):
+            with contextlib.suppress(Failed):
+                command(life.admin())
 
 
-def promote_again(life, piece):
-    """The status asks for the same command, whereas a resumed step promotes another build."""
-    for thing in life.model.things:
-        if thing.promotion and thing.is_named_in(piece['text']):
-            with contextlib.suppress(Failed):  # The resumed step fails if the vaults still disagree.
-                thing.promotion(life.admin())
+def decide(life, piece):
+    """Only a person knows whether an interrupted change was meant, and no repair finishes one that needs the quorum."""
+    repeat(life, piece, lambda thing: thing.promotion)  # A resumed step would promote another build.
+    resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
+    repeat(life, piece, lambda thing: 'missed' in thing.past and thing.repetition)
+    if 'otherwise run `pleiad key unfreeze`' in piece['text']:
+        repeat(life, piece, lambda thing: 'destroy-alone' in thing.past and thing.state == ACTIVE and thing.unfreeze)
 
 
 def follow(life, pieces):
@@ -85,9 +86,7 @@ def follow(life, pieces):
         elif kind == 'track':  # Only whoever finishes a disk's creation has its header.
             resume(life, lambda step, thing: thing and thing not in life.model.things)
         elif kind == 'repeat':
-            promote_again(life, piece)
-            resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
-            restrict_again(life, piece)
+            decide(life, piece)
         if life.team.exchange and any(is_dead(piece, host) for host in life.team.exchange[0]):  # It was to leave.
             resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)
         elif command and command not in outputs and not command.startswith(NEED_A_HOST):
