@@ -18,8 +18,8 @@ struct pl_named {
     uint64_t writes;                  /* of the record, before the vaults were asked */
     uint64_t occupied;  /* of a doubted name: the vaults that have a pin, valid or not */
     uint64_t lifted;    /* as in struct pl_pins */
-    const char *pinner; /* the member who has pinned the name; NULL if that is not known */
     uint64_t forged;    /* likewise */
+    const char *pinner; /* the member who has pinned the name; NULL if that is not known */
 
     /* Of a KV path. */
     const char *path;

@@ -298,11 +298,9 @@ static bool has_key(const char *path, const struct pl_hsm_key *key)
 /* Refuses a pending descriptor that is not this key's, and yet has its handle. */
 static pl_err check_rival(const char *pending, const struct pl_hsm_key *key)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    if (pl_file_read(&text, pending, PL_DESCRIPTOR_MAX) != PL_OK ||
-        pl_descriptor_read(&d, NULL, pl_wr_span(&text)) != PL_OK ||
-        memcmp(d.m.vaults.v->handle, key->handle, sizeof(key->handle)) != 0)
+    struct pl_stored rival PL_CLEANUP(pl_stored_close) = {0};
+    if (pl_stored_read(&rival, pending, NULL, (struct pl_span){0}) != PL_OK ||
+        memcmp(rival.d.m.vaults.v->handle, key->handle, sizeof(key->handle)) != 0)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(ANCHOR_STATEMENT),
                           "a member has altered the descriptor of %s during its creation; tell the "
