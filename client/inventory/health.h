@@ -370,7 +370,7 @@ bool pl_entry_is_mostly_frozen(const struct pl_health_entry *e);
 bool pl_entry_missed_restriction(const struct pl_health_entry *e);
 bool pl_is_worse(struct pl_judgement a, struct pl_judgement b);
 
-/* ---- advice.c, summary.c, tracked.c ---------------------------------------------------------- */
+/* ---- problem.c, advice.c, summary.c, tracked.c ----------------------------------------------- */
 
 /* The members are those of struct pl_advice, but the text does not name the item. */
 struct pl_problem {

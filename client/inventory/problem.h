@@ -1,0 +1,22 @@
+/* What problem.c and advice.c share to word a problem. */
+#ifndef PL_CLIENT_INVENTORY_PROBLEM_H
+#define PL_CLIENT_INVENTORY_PROBLEM_H
+
+#include "client/inventory/health.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define REPAIR "pleiad repair --all"
+
+__attribute__((format(printf, 3, 4))) static inline void
+say(struct pl_problem *p, const char *command, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(p->text, sizeof(p->text), format, args);
+    va_end(args);
+    (void)snprintf(p->command, sizeof(p->command), "%s", command);
+}
+
+#endif
