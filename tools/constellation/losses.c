@@ -389,13 +389,15 @@ static int check(struct survey *s, bool retiring)
     name_deleted(s, retiring);
     if (!retiring)
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
-    const char *unreadable = pl_inventory_summary(s->health)->unreadable;
-    if (pl_inventory_summary(s->health)->records_unread && !accepts_losses(c)) {
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
+    const char *unreadable = summary->unreadable;
+    if (summary->records_unread && !accepts_losses(c)) {
         tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
                      "it is unknown what would be lost, because %s; repeat this in a member's "
                      "folder once `pleiad status` there shows all items, or give --force",
                      unreadable);
-        return awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
+        const bool has_majority = *summary->member && 2 * summary->serving > summary->members;
+        return has_majority || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
     }
     if (*unreadable) {
         s->doubts++;
