@@ -151,7 +151,9 @@ static bool learn_from(struct creation *c, pl_err e)
         c->outdated = true;
         return true;
     }
-    if (pl_is_refusal(e) && !pl_refuses_all_keys(e) &&
+    /* A vault denies a key that it no longer has, as after its clock has jumped ahead. */
+    const bool has_lost_key = failed->opened && pl_err_code(e) == PL_E_DENIED;
+    if (pl_is_refusal(e) && !pl_refuses_all_keys(e) && !has_lost_key &&
         pl_failure_diagnosis(e).cause != PL_API_CAUSE_CLOCK)
         return false;
     c->run.vault[pl_run_find(&c->run, failed->party[failed->culprit].place.vault_id)].refusal = e;

@@ -228,7 +228,7 @@ static pl_err begin(struct pl_ceremony *c)
     c->relay->text = pl_wr_heap(PL_NET_REQUEST_MAX);
     c->committed = 0;
     c->culprit = c->parties;
-    c->accused = false;
+    c->accused = c->opened = false;
     return PL_OK;
 }
 
@@ -323,6 +323,8 @@ static pl_err ask_offers(struct pl_ceremony *c, struct identities *ids)
     struct pl_party_offers *o = &c->relay->offers;
     pl_party_offers_free(o);
     o->round = (struct pl_round){.deadline_ms = c->approved.deadline_ms, .as = c->as};
+    if (!c->m.has_handle) /* a new key needs the remaining time to do without a silent vault */
+        o->round.deadline_ms = pl_round_ms(c->hsm, c->approved.deadline_ms);
     for (size_t i = 0; i < c->parties; i++) {
         ids->place[i] = c->party[i].place;
         ids->at[i] = i;
@@ -428,6 +430,7 @@ static pl_err deal_and_certify(struct pl_ceremony *c)
         joining |= c->party[i].policy.n ? bit(i) : 0;
     PL_TRY(run_at_all(c, PL_API_STEP_OPEN, r->reachable & ~joining));
     PL_TRY(run_at_all(c, PL_API_STEP_OPEN, joining));
+    c->opened = true;
     PL_TRY(pl_ceremony_session(c->crypto, r->session,
                                (struct pl_spans){r->data[PL_API_STEP_OPEN], c->parties}));
     PL_TRY(run_at_all(c, PL_API_STEP_DEAL, r->dealers));

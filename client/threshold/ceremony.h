@@ -49,6 +49,7 @@ struct pl_ceremony {
     uint64_t committed;
     size_t culprit; /* of a failure; `parties` if there is none */
     bool accused;   /* another party says that it has sent something wrong */
+    bool opened;    /* every party has accepted the caller and the terms */
     struct pl_span statement[PL_PARTICIPANTS_MAX];
 
     struct pl_relay *relay;
