@@ -183,11 +183,12 @@ static unsigned patience_ms(const struct pl_first_replicas *f)
     return f->has_alternative ? pl_round_ms(f->run.hsm, 0) : 0;
 }
 
-/* An activation may be repeated, and only a vault that can write its log confirms one. */
+/* An activation may be repeated, and only a vault that can write its log confirms one. A vault
+ * denies it once the key has lapsed there, as after its clock has jumped ahead. */
 bool pl_first_replicas_lost_source(const struct pl_first_replicas *f)
 {
     const pl_err e = pl_activate_source(f->key, patience_ms(f), (struct pl_meanwhile){0});
-    return e != PL_OK && pl_err_is_outage(e);
+    return e != PL_OK && (pl_err_is_outage(e) || pl_err_code(e) == PL_E_DENIED);
 }
 
 pl_err pl_parcel_delivery(struct pl_wr *out, struct pl_span sealed, struct pl_span source)

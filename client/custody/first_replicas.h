@@ -39,7 +39,8 @@ PL_CHECKED pl_err pl_first_replicas_seal(struct pl_first_replicas *f, struct pl_
                                          struct pl_meanwhile meanwhile);
 /* Returns the source's error if it has sealed no parcel because it has stopped serving. */
 PL_CHECKED pl_err pl_first_replicas_check_source(const struct pl_first_replicas *f);
-/* Whether the source has stopped serving, and does not return in the time that a restart takes. */
+/* Whether the source denies the key, or has stopped serving and does not return in the time that a
+ * restart takes. */
 bool pl_first_replicas_lost_source(const struct pl_first_replicas *f);
 /* Call it once the record has the key. It activates the key too, and returns only that outcome. */
 PL_CHECKED pl_err pl_first_replicas_deliver(struct pl_first_replicas *f);
