@@ -174,6 +174,29 @@ def retired():
     ok('and only them', [states(file) for file in files] == [{'deleted'}, {'frozen'}])
 
 
+def moved():
+    """A former replica has the handle of the present one. A request reaches it only together with its key."""
+    def copies(key):
+        rows = json.loads(team.does('ann', 'key', 'status', '--key', key, '--json'))
+        return {row['vault_id']: row['state'] for row in rows}
+
+    team = Reference()
+    create(team, 'everywhere')
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'one', '--replicas', '1')
+    source, = copies('one')
+    target = min(set(copies('everywhere')) - {source})
+    code = ask(team, 'ann', 'key', 'delete', '--key', 'one')
+    team.does('ann', 'key', 'hand-over', '--key', 'one', '--from', source, '--to', target)
+    former, = glob.glob(HOME + '/keys/one.key.removed-' + '?' * 8)
+    refused('a deletion that a move has overtaken', approve(team, 'ben', code), 'has moved')
+    ok('it deletes nothing', signs(team, 'ann', 'one') and copies(former) == {source: 'frozen'})
+    works('a new request', approve(team, 'ben', ask(team, 'ann', 'key', 'delete', '--key', 'one')))
+    ok('it deletes both copies', {**copies('one'), **copies(former)} == {source: 'deleted', target: 'deleted'})
+    kept = shutil.copy(former, './former.key')
+    works('a destruction', approve(team, 'ben', ask(team, 'ann', 'key', 'destroy', '--key', 'one', '--yes')))
+    ok('it reaches the former copy too', 'deleted' not in team.at('ann', 'key', 'status', '--key', kept).stdout)
+
+
 def destructions():
     """A destruction ends the key's record, so only its vaults can show that it is complete."""
     team = Reference()

@@ -2,7 +2,7 @@
 request_records = executable('request_records', 'request_records.c', kwargs: records_args)
 foreach name, suites : {'scripts': [], 'two_commands': ['long'], 'three': ['long'], 'requesters_turn': ['long'],
     'overtaken': ['long'], 'tampering': ['long'], 'full': ['long'], 'expiry': ['long'], 'maintainer': ['long'],
-    'update': ['long'], 'retired': ['long'], 'destructions': ['long'],
+    'update': ['long'], 'retired': ['long'], 'moved': ['long'], 'destructions': ['long'],
     'unattended': ['long'], 'interrupted': ['release']}
   test('approving_' + name, simulated, args: [files('approving.py'), name], env: reference_env,
     depends: reference_programs + [request_records], suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
