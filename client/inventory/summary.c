@@ -103,6 +103,7 @@ pl_err pl_health_summarise(struct pl_health *h)
     int may_fail = least(least((int)s->serving - 1, s->witness_margin), h->records.margin);
     const bool outsider = *s->team && !*s->member;
     s->records_unread = outsider || h->records.too_few;
+    s->records_lost = h->records.lost;
     s->unreadable = outsider             ? "you are no member of the team"
                     : h->records.too_few ? "too few vaults show the team's records"
                     : h->records.altered ? "a vault has a damaged record"

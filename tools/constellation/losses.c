@@ -396,8 +396,9 @@ static int check(struct survey *s, bool retiring)
                      "it is unknown what would be lost, because %s; repeat this in a member's "
                      "folder once `pleiad status` there shows all items, or give --force",
                      unreadable);
-        const bool has_majority = *summary->member && 2 * summary->serving > summary->members;
-        return has_majority || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
+        const bool may_pass =
+            *summary->member && !summary->records_lost && 2 * summary->serving > summary->members;
+        return may_pass || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
     }
     if (*unreadable) {
         s->doubts++;
