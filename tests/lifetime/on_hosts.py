@@ -297,6 +297,13 @@ def needs_its_user(life, line):
             any('create' in thing.ends for thing in life.model.begun if thing.label == line['key']))
 
 
+def needs_quorum(life, line):
+    """An approved change has missed a copy, as when that has moved since the request. Its command must be repeated."""
+    is_denied = line['action'] in ('set_policy', 'unfreeze') and 'that takes 2 administrators' in line['text']
+    return (life.is_crowded and (is_denied or 'repeat that command, and have it approved' in line['text']) and
+            any(thing.is_in_doubt for thing in life.model.begun if thing.label == line['key']))
+
+
 def repair(life, _, admin):
     """In release 0.2.0, only the user of a secret can repair it."""
     team, model = life.team, life.model
@@ -309,10 +316,10 @@ def repair(life, _, admin):
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
     left = [line for line in lines if line['status'] == 'left']
     if done.returncode and not (left and all(line['key'].split('@')[0] in beyond_repair(model) or
-                                             needs_its_user(life, line) for line in left)):
+                                             needs_its_user(life, line) or needs_quorum(life, line) for line in left)):
         raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
     if not life.is_crowded:
-        advice.end_kept_holds(life)
+        advice.end_kept_holds(life, [thing for thing in model.having(ACTIVE) if thing.missing > 1])
         model.repaired()
 
 
@@ -401,4 +408,5 @@ def restore(life, _, admin):
             thing.version = 1  # The backup may lack the last rotations.
     report_is_true(life, admin, shown)
     team.follow_restore()
+    advice.end_kept_holds(life, model.having(ACTIVE))
     repair(life, None, admin)

@@ -44,10 +44,10 @@ def carry_out(life, piece):
         return output
 
 
-def end_kept_holds(life):
+def end_kept_holds(life, things):
     """Two of four vaults cannot show that a hold is needless, so it outlasts the loss of the others. If its restriction
-    has been undone, it stops the new copies until the quorum ends it."""
-    held = [thing for thing in life.model.having(ACTIVE) if thing.had_hold and thing.missing > 1]
+    has been undone, it stops the things' new or restored copies until the quorum ends it."""
+    held = [thing for thing in things if thing.had_hold or ('unfreeze' in thing.past and life.troubles.fired())]
     for piece in remedies(life) if held else ():
         if piece['command'] == 'pleiad team resume --keys' and any(thing.is_named_in(piece['text']) for thing in held):
             carry_out(life, piece)
