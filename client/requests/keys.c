@@ -48,6 +48,7 @@ bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descri
 /* Sets of the descriptor's vaults. */
 struct findings {
     uint64_t named, answered, done, changed, inactive, denied;
+    uint64_t omitted; /* the item does not name them, and they lack its state */
 };
 
 static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
@@ -91,6 +92,7 @@ static pl_err read_states(struct findings *f, const struct pl_approval *item, st
         const uint64_t bit = target ? UINT64_C(1) << v : 0;
         f->named |= bit;
         f->denied |= row->why && pl_err_code(row->why) == PL_E_DENIED ? bit : 0;
+        f->omitted |= (uint64_t)(!target && !row->why && !has_state(item, row)) << v;
         if (row->why || !target)
             continue;
         f->answered |= bit;
@@ -208,6 +210,10 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has a descriptor with a false entry, or one that differs from the "
                               "requester's");
+    const struct state_change *change = state_change_of(item);
+    if (f->done == f->named && f->omitted && change && pl_is_removal(change->change))
+        return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
+                              "has a copy that the request does not name");
     *out_done = f->done == f->named;
     if (!*out_done && is_shown(f->changed, f->answered))
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),

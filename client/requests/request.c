@@ -1,5 +1,6 @@
 /* Making a waiting request, and what its items say. */
 #include "client/requests/request.h"
+#include "client/store/store.h"
 #include "client/identity/signing_key.h"
 #include "client/team/team.h"
 #include "pleiad/changes.h"
@@ -63,10 +64,13 @@ pl_err pl_waiting_add(struct pl_waiting **w, const struct pl_approval *item,
                       const struct pl_admin *planned, bool reserved)
 {
     const bool derived = planned && planned->derived, widens = planned && planned->widens;
+    const bool present =
+        planned && !(planned->path && pl_store_is_former(pl_store_former_kind(planned->path)));
     PL_TRY(*w ? PL_OK : pl_waiting_new(w));
     return pl_waiting_append(*w, pl_span_of(pl_approval_bytes(item)),
                              (derived ? PL_PLAN_DERIVED : 0) | (widens ? PL_PLAN_WIDENS : 0) |
-                                 (reserved ? PL_PLAN_RESERVED : 0));
+                                 (reserved ? PL_PLAN_RESERVED : 0) |
+                                 (present ? PL_PLAN_PRESENT : 0));
 }
 
 /* ---- What the items say ---------------------------------------------------------------------- */
@@ -77,6 +81,11 @@ struct pl_approval *const *pl_waiting_items(const struct pl_waiting *w, size_t *
 {
     *out_n = w->items;
     return w->item;
+}
+
+bool pl_waiting_is_about_present(const struct pl_waiting *w, size_t i)
+{
+    return w->plan[i] & PL_PLAN_PRESENT;
 }
 
 struct pl_approval *pl_waiting_roster(const struct pl_waiting *w)

@@ -6,7 +6,7 @@
 #include "client/records/request_head.h"
 
 /* How the requester has planned an item. The first two are as in struct pl_admin. */
-enum { PL_PLAN_DERIVED = 1, PL_PLAN_WIDENS = 2, PL_PLAN_RESERVED = 4 };
+enum { PL_PLAN_DERIVED = 1, PL_PLAN_WIDENS = 2, PL_PLAN_RESERVED = 4, PL_PLAN_PRESENT = 8 };
 
 struct pl_waiting {
     struct pl_crypto *crypto;

@@ -146,6 +146,8 @@ pl_err pl_waiting_remove(struct pl_waiting *w, struct pl_hsm *hsm);
 
 /* ---- Its keys -------------------------------------------------------------------------------- */
 
+/* Whether item i was requested for a key's present copies, and so is not meant for former ones. */
+bool pl_waiting_is_about_present(const struct pl_waiting *w, size_t i);
 /* Whether the descriptor has a copy that the item is about. */
 bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descriptor);
 /* Asks the vaults about the key of item i. *out_done: all that the item names have its change.

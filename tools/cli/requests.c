@@ -67,11 +67,26 @@ const char *tool_requests_member(const struct tool_requests *r)
 
 /* ---- Finding the keys. A statement names only vaults and handles ----------------------------- */
 
-static bool is_about(const struct pl_approval *item, const char *path)
+/* All replicas of a key have one handle, so only its vault tells a former one from the others. */
+static bool is_other_replica(const struct pl_approval *item, struct pl_span descriptor)
+{
+    const uint8_t *vault_id = pl_approval_target_at(item, 0)->vault_id;
+    struct pl_descriptor_info info;
+    if (pl_approval_target_at(item, 1) ||
+        pl_descriptor_info(&info, NULL, descriptor.p, descriptor.n) != PL_OK)
+        return false;
+    for (size_t i = 0; i < info.vaults; i++)
+        if (memcmp(info.vault[i].place.vault_id, vault_id, PL_ID_BYTES) == 0)
+            return false;
+    return true;
+}
+
+static bool is_about(const struct pl_approval *item, const char *path, bool present)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     return tool_read(&text, path, TOOL_FILE_MAX) == PL_OK &&
-           pl_waiting_names_copy(item, pl_wr_span(&text));
+           pl_waiting_names_copy(item, pl_wr_span(&text)) &&
+           (present || !is_other_replica(item, pl_wr_span(&text)));
 }
 
 static pl_err take_path(struct tool_each_key *key, const char *path, bool retired)
@@ -105,78 +120,24 @@ static pl_err find_tracked(struct tool_each *e, struct tool_each_key *key,
     return PL_FAIL(NAME_UNKNOWN);
 }
 
-/* Whether the descriptor has a copy that the item is about, and in the same vault. */
-static bool is_addressed(const struct pl_approval *item, const char *path)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    const struct pl_approval_target *target;
-    struct pl_descriptor_info info;
-    if (tool_read(&text, path, TOOL_FILE_MAX) != PL_OK ||
-        pl_descriptor_info(&info, NULL, text.p, text.n) != PL_OK)
-        return false;
-    for (size_t i = 0; (target = pl_approval_target_at(item, i)); i++)
-        for (size_t v = 0; v < info.vaults; v++)
-            if (memcmp(info.vault[v].place.vault_id, target->vault_id, PL_ID_BYTES) == 0 &&
-                memcmp(info.vault[v].handle, target->handle, sizeof(target->handle)) == 0)
-                return true;
-    return false;
-}
-
-/* Whether the request also removes the copies of this descriptor, or it is a deletion that
- * they have had already. */
-static bool ends_key(struct tool_each *e, const struct pl_waiting *w,
-                     const struct pl_approval_info *removal, const char *path)
-{
-    struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
-    size_t n, deleted = 0;
-    struct pl_approval *const *item = pl_waiting_items(w, &n);
-    for (size_t i = 0; i < n; i++)
-        if (strcmp(pl_approval_about(item[i])->key, removal->key) == 0 &&
-            is_addressed(item[i], path))
-            return true;
-    if (strcmp(removal->op, "delete") != 0 || pl_admin_open(&admin, e->hsm, path) != PL_OK ||
-        pl_admin_status(admin) != PL_OK)
-        return false;
-    const struct pl_report *report = pl_admin_report(admin);
-    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++)
-        deleted += !v->why && strcmp(v->state, "deleted") == 0;
-    return 2 * deleted > report->vaults;
-}
-
-/* All replicas have one handle, so only the vault tells a former one from the present ones. An item
- * is about a former one only if that goes with its key. Otherwise a move has overtaken the item. */
-static pl_err find_former_replica(struct tool_each *e, struct tool_each_key *key,
-                                  const struct pl_waiting *w, const char *path)
-{
-    size_t n;
-    const struct pl_approval *item = pl_waiting_items(w, &n)[key->item - 1];
-    const struct pl_approval_info *about = pl_approval_about(item);
-    const bool removes = strcmp(about->op, "delete") == 0 || strcmp(about->op, "destroy") == 0;
-    if (!removes || is_addressed(item, path))
-        return PL_OK;
-    PL_TRY(tool_retired_list(&e->retired, e->t));
-    for (size_t i = 0; i < e->retired.n; i++)
-        if (strcmp(e->retired.file[i].key, about->key) == 0 &&
-            is_addressed(item, e->retired.file[i].path) && ends_key(e, w, about, path))
-            return take_path(key, e->retired.file[i].path, true);
-    return PL_OK;
-}
-
-static pl_err find_key(struct tool_each *e, struct tool_each_key *key, const struct pl_waiting *w,
-                       const struct pl_approval *item)
+/* An item about a key's present copies does not pass to the former ones when a move or a reshare
+ * overtakes it. The key would outlive a deletion that counts as complete. */
+static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
+                       const struct pl_approval *item, bool present)
 {
     const char *name = pl_approval_about(item)->key;
     char path[PL_HSM_PATH_SIZE];
     if (pl_hsm_folder_file(path, tool_home_name(e->t), name, "key") != PL_OK)
         return find_tracked(e, key, item);
     const pl_err synced = pl_hsm_sync(e->hsm, name);
-    if (is_about(item, path))
-        return find_former_replica(e, key, w, path);
-    PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
-    PL_TRY(tool_retired_list(&e->retired, e->t));
-    for (size_t i = 0; i < e->retired.n; i++)
-        if (strcmp(e->retired.file[i].key, name) == 0 && is_about(item, e->retired.file[i].path))
+    PL_TRY(present ? PL_OK : tool_retired_list(&e->retired, e->t));
+    for (size_t i = 0; !present && i < e->retired.n; i++)
+        if (strcmp(e->retired.file[i].key, name) == 0 &&
+            is_about(item, e->retired.file[i].path, present))
             return take_path(key, e->retired.file[i].path, true);
+    if (is_about(item, path, present))
+        return PL_OK;
+    PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
     return find_tracked(e, key, item);
 }
 
@@ -203,13 +164,13 @@ static pl_err remember(struct tool_doomed *out, const struct tool *t,
 }
 
 static pl_err find_doomed_key(struct tool_requests *r, struct tool_each_key *key,
-                              const struct pl_waiting *w, const struct pl_approval *item)
+                              const struct pl_approval *item, bool present)
 {
     char path[PATH_MAX], name[PL_DELETED_NAME_SIZE];
     r->doomed = r->doomed ? r->doomed : calloc(PL_WAITING_ITEMS, sizeof(*r->doomed));
     PL_REQUIRE(r->doomed, NO_MEMORY);
     struct tool_doomed *earlier = &r->doomed[key->item - 1];
-    const pl_err found = find_key(&r->keys, key, w, item);
+    const pl_err found = find_key(&r->keys, key, item, present);
     if (found == PL_OK)
         return remember(earlier, r->t, key);
     if (pl_err_code(found) != PL_E_NAME_UNKNOWN ||
@@ -227,7 +188,9 @@ static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
     struct tool_each *e = &r->keys;
     struct pl_admin *admin PL_CLEANUP(pl_admin_cleanup) = NULL;
     const bool destroys = strcmp(pl_approval_about(item)->op, "destroy") == 0;
-    const pl_err found = destroys ? find_doomed_key(r, key, w, item) : find_key(e, key, w, item);
+    const bool present = pl_waiting_is_about_present(w, key->item - 1);
+    const pl_err found =
+        destroys ? find_doomed_key(r, key, item, present) : find_key(e, key, item, present);
     bool done = false;
     if (pl_err_code(found) == PL_E_NAME_UNKNOWN)
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
@@ -240,10 +203,7 @@ static pl_err examine(struct tool_requests *r, struct tool_each_key *key,
                                          : pl_waiting_examine)(&done, w, key->item - 1, admin);
     tool_each_note_silent(e, admin);
     key->has_it = key->retired && is_gone_where_seen(item, admin);
-    /* The one vault of a former replica must not void the request for the key's other copies. */
-    const bool is_one_vault = key->retired && pl_admin_key(admin)->vaults == 1;
-    PL_TRY(is_one_vault || (key->has_it && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN) ? PL_OK
-                                                                                      : why);
+    PL_TRY(key->has_it && pl_err_code(why) != PL_E_CHANGE_OVERTAKEN ? PL_OK : why);
     return tool_each_set(e, key, done ? TOOL_KEY_ALREADY : TOOL_KEY_PLANNED, "");
 }
 

@@ -175,7 +175,7 @@ def retired():
 
 
 def moved():
-    """A former replica has the handle of the present one. A request reaches it only together with its key."""
+    """A deletion covers former copies too, and does not count as complete while the key has other copies."""
     def copies(key):
         rows = json.loads(team.does('ann', 'key', 'status', '--key', key, '--json'))
         return {row['vault_id']: row['state'] for row in rows}
@@ -195,6 +195,20 @@ def moved():
     kept = shutil.copy(former, './former.key')
     works('a destruction', approve(team, 'ben', ask(team, 'ann', 'key', 'destroy', '--key', 'one', '--yes')))
     ok('it reaches the former copy too', 'deleted' not in team.at('ann', 'key', 'status', '--key', kept).stdout)
+
+    team.does('ann', 'key', 'split', '--name', 'secret', input='value')
+    code = ask(team, 'ann', 'key', 'delete', '--key', 'secret')
+    team.does('ann', 'key', 'reshare', '--key', 'secret', '--yes')
+    refused('a deletion that a reshare has overtaken', approve(team, 'ben', code), 'new shares')
+
+    team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'three', '--replicas', '3')
+    target, = set(copies('everywhere')) - set(copies('three'))
+    ann = Typed(team, 'ann', 'key', 'delete', '--key', 'three', typing='yes\n')
+    code = ann.shows(CODE)[1]
+    team.does('cy', 'key', 'hand-over', '--key', 'three', '--from', min(copies('three')), '--to', target)
+    approve(team, 'ben', code)
+    ok('the requester learns that a moved replica is not deleted',
+       ann.ends() == 1 and 'does not name' in ann.screen and copies('three')[target] != 'deleted', ann.screen)
 
 
 def destructions():
