@@ -226,7 +226,9 @@ static bool take_report(struct pl_custody *c, const struct pl_state_order *o, bo
                 continue;
             if (v->why && pl_err_is_about(v->why, PL_TOPIC_NETWORK))
                 pl_custody_lose(c, copy, v->why, v->detail);
-            copy->failed |= 1U << o->change;
+            /* A successor may have got its copy while a freeze was waiting for the lease. */
+            if (!copy->successor || o->change != PL_HSM_FREEZE)
+                copy->failed |= 1U << o->change;
             copy->state_due &= !wanted || v->why;
         }
     }
@@ -332,26 +334,29 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
     return deletes ? pl_custody_describe_formers(c) : PL_OK;
 }
 
-static bool is_empty_successor(const struct pl_custody *c, const struct pl_report_vault *v)
+static bool is_settled_successor(const struct pl_custody *c, const struct pl_report_vault *v)
 {
-    PL_EACH_COPY(copy, &c->plan)
+    PL_EACH_COPY(copy, &c->plan) {
+        const bool is_empty = copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_ABSENT;
+        const bool is_frozen = c->order.urgent && copy->state == PL_COPY_FROZEN && !copy->pending;
         if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 && copy->successor &&
-            copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_ABSENT)
+            (is_empty || is_frozen))
             return true;
+    }
     return false;
 }
 
-/* The vault that replaces a lost one has no copy before the repair, so its refusal is no failure.
- * Returns whether there was no other. */
-static bool drop_empty_successors(struct pl_report *report, const struct pl_custody *c)
+/* The vault that replaces a lost one has no copy before the repair, so its refusal is no failure,
+ * unless it has got one since that lacks the change. Returns whether there was no other. */
+static bool drop_settled_successors(struct pl_report *report, const struct pl_custody *c)
 {
     size_t kept = 0, made = 0, dropped = 0;
     for (size_t i = 0; i < report->vaults; i++) {
         made += !report->vault[i].why;
-        dropped += report->vault[i].why && is_empty_successor(c, &report->vault[i]);
+        dropped += report->vault[i].why && is_settled_successor(c, &report->vault[i]);
     }
     for (size_t i = 0; made && i < report->vaults; i++)
-        if (!report->vault[i].why || !is_empty_successor(c, &report->vault[i]))
+        if (!report->vault[i].why || !is_settled_successor(c, &report->vault[i]))
             report->vault[kept++] = report->vault[i];
     report->vaults = made ? kept : report->vaults;
     return made && dropped && made == kept;
@@ -378,7 +383,7 @@ static bool is_unrecorded(const struct pl_custody *c, pl_err e)
 static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
                      const struct pl_failure *sent, pl_err e, bool awaits_lease)
 {
-    if (sent->error == PL_OK || drop_empty_successors(o->report, c))
+    if (sent->error == PL_OK || drop_settled_successors(o->report, c))
         return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
     const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);
     if (is_unrecorded(c, e) && !(excused && awaits_lease))
