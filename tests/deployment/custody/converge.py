@@ -288,10 +288,10 @@ def creations(team):
     for vault, state in unnamed_states(team, unnamed).items():
         if state != 'frozen':
             ann.call(vault, f'keys/{json.loads(read(unnamed[1]))["vaults"][0]["handle"]}/activate', {})
-    done = team.at('cy', 'sign', *unnamed, input='text')
+    done = team.at('cy', 'sign', '--key', unnamed[1], input='text')
     ok('the hold outlasts a change of the roster, and stops those members when somebody activates them',
-       frozen.returncode == 0 and done.returncode and list(unnamed_states(team, unnamed).values()).count('frozen') == 2,
-       *map(said, (frozen, done)))
+       frozen.returncode == 0 and done.returncode and 'has missed a freeze' in said(done) and
+       list(unnamed_states(team, unnamed).values()).count('frozen') == 2, *map(said, (frozen, done)))
 
 
 def dropping(team):
