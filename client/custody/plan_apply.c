@@ -240,7 +240,8 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a)
         [PL_DO_DROP] = PL_COPY_ABSENT};
     struct pl_copy *c = a.at;
     c->state = states[a.kind] ? states[a.kind] : c->state;
-    c->prepared &= a.kind != PL_DO_ACTIVATE && a.kind != PL_DO_DROP;
+    c->prepared &= a.kind != PL_DO_ACTIVATE;
+    c->prepared &= a.kind != PL_DO_DROP;
     c->version += a.kind == PL_DO_ROTATE;
     if (a.kind == PL_DO_SET_POLICY)
         memcpy(c->policy, p->policy, sizeof(c->policy));

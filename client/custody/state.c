@@ -324,7 +324,8 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
         PL_TRY(pl_custody_survey(c));
     if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
         PL_TRY(pl_custody_settle(c));
-        PL_TRY(deletes ? pl_custody_describe_formers(c) : PL_OK);
+        if (deletes) /* whether or not this works, conclude() reports those copies */
+            (void)!pl_custody_describe_formers(c);
         PL_TRY(pl_custody_remove_files(c, false));
         return wanted ? conclude(c, o->change) : PL_OK;
     }

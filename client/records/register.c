@@ -538,6 +538,8 @@ pl_err pl_register_swap_again(const struct pl_register *reg, struct pl_cell *cel
         struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
         if (attempt > 1)
             reg->pause(reg, attempt);
+        if (cell->pinning == PL_PIN_AT_PINS) /* it must learn which vaults have no pin */
+            failed = 0;
         PL_TRY(cell->round ? pl_sets_join(&sets, reg, cell->value.sets, 0)
                            : prepare(&sets, reg, cell, attempt, &failed));
         if (!cell->round)

@@ -48,7 +48,6 @@ bool pl_waiting_names_copy(const struct pl_approval *item, struct pl_span descri
 /* Sets of the descriptor's vaults. */
 struct findings {
     uint64_t named, answered, done, changed, inactive, denied;
-    uint64_t omitted; /* the item does not name them, and they lack its state */
 };
 
 static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
@@ -92,7 +91,6 @@ static pl_err read_states(struct findings *f, const struct pl_approval *item, st
         const uint64_t bit = target ? UINT64_C(1) << v : 0;
         f->named |= bit;
         f->denied |= row->why && pl_err_code(row->why) == PL_E_DENIED ? bit : 0;
-        f->omitted |= (uint64_t)(!target && !row->why && !has_state(item, row)) << v;
         if (row->why || !target)
             continue;
         f->answered |= bit;
@@ -197,6 +195,17 @@ static bool has_foreign_entry(const struct pl_approval *item, const struct pl_ad
     return false;
 }
 
+/* Whether the item removes the key, and a holder that it does not name still has its copy. */
+static bool removal_omits_copy(const struct pl_approval *item, const struct pl_admin *key)
+{
+    for (size_t v = 0; v < key->report.vaults; v++) {
+        const struct pl_report_vault *row = &key->report.vault[v];
+        if (!target_at(item, key, v) && !row->why && !has_state(item, row))
+            return op_of(item) == PL_OP_DELETE || op_of(item) == PL_OP_DESTROY;
+    }
+    return false;
+}
+
 static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_approval *item,
                             struct pl_admin *key)
 {
@@ -210,8 +219,7 @@ static pl_err find_progress(bool *out_done, struct findings *f, const struct pl_
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has a descriptor with a false entry, or one that differs from the "
                               "requester's");
-    const struct state_change *change = state_change_of(item);
-    if (f->done == f->named && f->omitted && change && pl_is_removal(change->change))
+    if (f->done == f->named && removal_omits_copy(item, key))
         return pl_hsm_explain(PL_FAIL(CHANGE_OVERTAKEN),
                               "has a copy that the request does not name");
     *out_done = f->done == f->named;

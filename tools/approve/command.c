@@ -211,6 +211,7 @@ static int complete_keys(const struct review *v)
                   pl_waiting_about(v->w)->requester);
         discard(v);
     } else if (tool_request_is_void(why)) {
+        (void)tool_request_fail(r->t, "the request", why);
         discard(v);
     } else if (denied && store(v) < 0) {
         tool_note(r->t, "your approval is stored, in case the key's policy asks for further ones");

@@ -72,9 +72,10 @@ static bool is_other_replica(const struct pl_approval *item, struct pl_span desc
 {
     const uint8_t *vault_id = pl_approval_target_at(item, 0)->vault_id;
     struct pl_descriptor_info info;
-    if (pl_approval_target_at(item, 1) ||
-        pl_descriptor_info(&info, NULL, descriptor.p, descriptor.n) != PL_OK)
+    if (pl_descriptor_info(&info, NULL, descriptor.p, descriptor.n) != PL_OK)
         return false;
+    if (pl_approval_target_at(item, 1))
+        return info.vaults == 1;
     for (size_t i = 0; i < info.vaults; i++)
         if (memcmp(info.vault[i].place.vault_id, vault_id, PL_ID_BYTES) == 0)
             return false;

@@ -373,6 +373,17 @@ static int without_inventory(const struct constellation *c, pl_err e)
     return -1;
 }
 
+static int without_records(const struct survey *s, const struct pl_inventory_summary *summary)
+{
+    tool_fail_as(s->c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
+                 "it is unknown what would be lost, because %s; repeat this in a member's "
+                 "folder once `pleiad status` there shows all items, or give --force",
+                 summary->unreadable);
+    const bool may_pass =
+        *summary->member && !summary->records_lost && 2 * summary->serving > summary->members;
+    return may_pass || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
+}
+
 static int check(struct survey *s, bool retiring)
 {
     const struct constellation *c = s->c;
@@ -391,15 +402,8 @@ static int check(struct survey *s, bool retiring)
         tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
     const char *unreadable = summary->unreadable;
-    if (summary->records_unread && !accepts_losses(c)) {
-        tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
-                     "it is unknown what would be lost, because %s; repeat this in a member's "
-                     "folder once `pleiad status` there shows all items, or give --force",
-                     unreadable);
-        const bool may_pass =
-            *summary->member && !summary->records_lost && 2 * summary->serving > summary->members;
-        return may_pass || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
-    }
+    if (summary->records_unread && !accepts_losses(c))
+        return without_records(s, summary);
     if (*unreadable) {
         s->doubts++;
         tool_note(c->t, "the inventory is incomplete: %s", unreadable);
