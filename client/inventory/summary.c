@@ -3,6 +3,7 @@
 #include "client/records/losses.h"
 #include "client/vault_list/team.h"
 #include "policy/unlock.h"
+#include "private/inventory.h"
 
 #include <limits.h>
 #include <string.h>
@@ -103,7 +104,6 @@ pl_err pl_health_summarise(struct pl_health *h)
     int may_fail = least(least((int)s->serving - 1, s->witness_margin), h->records.margin);
     const bool outsider = *s->team && !*s->member;
     s->records_unread = outsider || h->records.too_few;
-    s->records_lost = h->records.lost;
     s->unreadable = outsider             ? "you are no member of the team"
                     : h->records.too_few ? "too few vaults show the team's records"
                     : h->records.altered ? "a vault has a damaged record"
@@ -127,3 +127,5 @@ const struct pl_inventory_summary *pl_inventory_summary(const struct pl_health *
 {
     return h->summary.vault ? &h->summary : NULL;
 }
+
+bool pl_inventory_has_lost_records(const struct pl_health *h) { return h->records.lost; }

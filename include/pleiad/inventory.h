@@ -101,8 +101,7 @@ struct pl_inventory_summary {
     /* No vault has shown a backup's receipt, but one that is silent or has left may have had one.
      */
     bool backup_unknown;
-    unsigned sealed;   /* vaults that are known to refuse backups */
-    bool records_lost; /* they are unread for good, because most vaults that kept them have left */
+    unsigned sealed; /* vaults that are known to refuse backups */
 };
 /* NULL unless the report is from pl_inventory_take(). */
 PL_API const struct pl_inventory_summary *pl_inventory_summary(const struct pl_health *h);

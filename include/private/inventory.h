@@ -10,5 +10,7 @@ const char *pl_inventory_outlasted_name(const struct pl_key_health *item);
 /* If the vaults show too few of this tracked descriptor's shares, and earlier ones remain, the name
  * of those. Otherwise NULL. */
 const char *pl_inventory_last_resort(const struct pl_health *h, struct pl_bytes descriptor);
+/* Whether most of the vaults that kept the team's records have left. */
+bool pl_inventory_has_lost_records(const struct pl_health *h);
 
 #endif

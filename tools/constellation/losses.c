@@ -2,6 +2,7 @@
 #include "tools/constellation/constellation.h"
 #include "private/deletions.h"
 #include "private/holds.h"
+#include "private/inventory.h"
 #include "private/places.h"
 #include "tools/cli/pins.h"
 #include "tools/team/leaving.h"
@@ -379,8 +380,8 @@ static int without_records(const struct survey *s, const struct pl_inventory_sum
                  "it is unknown what would be lost, because %s; repeat this in a member's "
                  "folder once `pleiad status` there shows all items, or give --force",
                  summary->unreadable);
-    const bool may_pass =
-        *summary->member && !summary->records_lost && 2 * summary->serving > summary->members;
+    const bool may_pass = *summary->member && !pl_inventory_has_lost_records(s->health) &&
+                          2 * summary->serving > summary->members;
     return may_pass || awaits_vault(s) ? TOOL_UNREACHABLE : TOOL_REFUSED;
 }
 
