@@ -167,7 +167,7 @@ static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct
 static void take_answers(struct votes *v, const struct pl_register *reg, struct pl_cell *cell)
 {
     for (size_t i = 0; i < reg->n; i++) {
-        v->error[i] = v->x.vaults >> i & 1 ? take_answer(v, reg, cell, i) : PL_FAIL(NET_DEADLINE);
+        v->error[i] = take_answer(v, reg, cell, i);
         v->altered |= (uint64_t)(pl_err_code(v->error[i]) == PL_E_RECORD_ALTERED) << i;
     }
 }
@@ -398,33 +398,26 @@ uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_c
     return round + 1;
 }
 
-/* Leaves cell->round zero if another writer was in the way. *failed is the one vault, if any, that
- * has failed the previous attempt. Waiting for it again would give that writer time to outbid this
- * attempt too, so it is left out once. */
+/* Leaves cell->round zero if another writer was in the way. */
 static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, struct pl_cell *cell,
-                      unsigned attempt, uint64_t *failed)
+                      unsigned attempt)
 {
     struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
     const uint64_t round = pl_register_next_round(reg, cell, attempt);
     PL_REQUIRE(v, NO_MEMORY);
     PL_REQUIRE(round <= (reg->by.admin ? UINT32_MAX : PL_ROUND_CREATOR), RECORD_DENIED);
-    v->x.vaults &= ~*failed;
     PL_TRY(ask(v, reg, cell, round));
-    const bool repeats = v->answered != v->granted || *failed;
-    const uint64_t missing = v->x.vaults & ~(v->answered | v->altered);
-    *failed = !*failed && __builtin_popcountll(missing) == 1 && is_majority(reg, v->answered)
-                  ? missing
-                  : 0;
     const uint64_t counted = choose(cell, v, reg, v->granted);
     PL_TRY(pl_pins_judge(cell, reg, v->pin, v->answered | v->altered));
+    const bool refused = v->answered != v->granted;
     if (!is_majority(reg, counted))
-        return repeats ? PL_OK : no_majority(v, reg);
+        return refused ? PL_OK : no_majority(v, reg);
     if (!cell->value.ballot.serial)
-        return repeats ? PL_OK : PL_FAIL(RECORD_UNFILLED);
+        return refused ? PL_OK : PL_FAIL(RECORD_UNFILLED);
     const pl_err e = pl_sets_join(out_sets, reg, cell->value.sets, v->granted | v->altered);
     if (e == PL_OK && pl_sets_covered(reg, pl_wr_span(out_sets), counted))
         cell->round = round;
-    return cell->round || repeats ? PL_OK : e != PL_OK ? e : no_majority(v, reg);
+    return cell->round || refused ? PL_OK : e != PL_OK ? e : no_majority(v, reg);
 }
 
 /* A vault that refuses to promise still shows its value. One that refuses the request itself might
@@ -455,7 +448,7 @@ void pl_register_prepare_again(const struct pl_register *reg, struct pl_cell *ce
     struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
     memcpy(now.name, cell->name, sizeof(now.name));
     memcpy(now.promised, cell->promised, sizeof(now.promised));
-    const bool same = prepare(&sets, reg, &now, 0, &(uint64_t){0}) == PL_OK &&
+    const bool same = prepare(&sets, reg, &now, 0) == PL_OK &&
                       pl_ballot_compare(now.value.ballot, cell->value.ballot) == 0;
     memcpy(cell->promised, now.promised, sizeof(now.promised));
     cell->round = same ? now.round : 0;
@@ -533,15 +526,12 @@ pl_err pl_register_swap_again(const struct pl_register *reg, struct pl_cell *cel
 {
     uint8_t expected[PL_VALUE_ID];
     memcpy(expected, cell->value.id, sizeof(expected));
-    uint64_t failed = 0;
     for (unsigned attempt = 0; attempt < ATTEMPTS; attempt++) {
         struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
         if (attempt > 1)
             reg->pause(reg, attempt);
-        if (cell->pinning == PL_PIN_AT_PINS) /* it must learn which vaults have no pin */
-            failed = 0;
         PL_TRY(cell->round ? pl_sets_join(&sets, reg, cell->value.sets, 0)
-                           : prepare(&sets, reg, cell, attempt, &failed));
+                           : prepare(&sets, reg, cell, attempt));
         if (!cell->round)
             continue;
         /* The value that was sent may have been committed, removed and dropped by now. */

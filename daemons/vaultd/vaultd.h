@@ -285,6 +285,7 @@ struct vaultd {
     int64_t lapse_at_ms, refusals_at_ms, snapshot_at_ms; /* the main thread's */
     int wake_fd;                                         /* an eventfd of the main loop */
     atomic_uint_fast64_t sessions, session_refusals, parked_late;
+    atomic_uint_fast64_t overdue_size; /* the disk is stalled while fewer entries are durable */
 };
 
 /* Any thread, at any time: every worker that runs has a look at what is finished; the main loop, at
