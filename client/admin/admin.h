@@ -97,9 +97,9 @@ PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
 /* ---- follow.c -------------------------------------------------------------------------------- */
 
 /* Call it with the key's lease. If the key has other holders than when the change was planned, it
- * plans the same change for them. DESCRIPTOR_BUSY if their policy is not the one that was reviewed,
- * or if the change has approvals, which name the former holders. */
-PL_CHECKED pl_err pl_admin_follow_key(struct pl_admin *a, const struct pl_admin_options *o);
+ * plans the same change for them. DESCRIPTOR_BUSY if their policy is not the one that was reviewed.
+ * Approvals still count only at the vaults that they name. */
+PL_CHECKED pl_err pl_admin_follow_key(struct pl_admin *a);
 
 /* ---- owned.c --------------------------------------------------------------------------------- */
 

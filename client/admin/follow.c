@@ -84,13 +84,13 @@ static pl_err plan_again(struct pl_admin *a)
     return read;
 }
 
-pl_err pl_admin_follow_key(struct pl_admin *a, const struct pl_admin_options *o)
+pl_err pl_admin_follow_key(struct pl_admin *a)
 {
     struct pl_descriptor was PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_stored now PL_CLEANUP(pl_stored_close) = {0};
     PL_TRY(pl_hsm_explain(pl_stored_read(&now, a->path, NULL, (struct pl_span){0}), "%s", a->path));
     PL_TRY(pl_descriptor_read(&was, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
-    if (!o->approvals && has_other_holders(&was.m, &now.d.m) && can_be_planned_again(&a->update))
+    if (has_other_holders(&was.m, &now.d.m) && can_be_planned_again(&a->update))
         return plan_again(a);
     return addresses(a, &now.d) ? PL_OK : has_moved();
 }

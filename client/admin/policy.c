@@ -165,8 +165,7 @@ static bool may_restrict(const struct pl_admin *a)
 
 /* Leaves out->record NULL for a key that has no record, or one that the caller cannot write. It
  * waits for the maintainer, which writes the record soon after a key's creation. */
-static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a,
-                         const struct pl_admin_options *o, bool patient)
+static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patient)
 {
     enum { PATIENCE_MS = 5000, HURRIED_MS = 2 * PL_SYNC_URGENT_MS };
     pl_err e = pl_app_sync_open(out, a->app, a->key.anchor, a->path);
@@ -182,7 +181,7 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a,
                 ? pl_sync_take(out->record, patient ? PATIENCE_MS : HURRIED_MS)
                 : pl_sync_keep(out->record);
     if (e == PL_OK && out->record)
-        e = pl_admin_follow_key(a, o);
+        e = pl_admin_follow_key(a);
     if (e != PL_OK && patient)
         pl_app_say(a->app, pl_hsm_detail(), "");
     return e;
@@ -244,7 +243,7 @@ static pl_err apply_leased(struct pl_admin *a, const struct pl_admin_options *o)
 {
     struct pl_app_sync team PL_CLEANUP(pl_app_sync_close) = {0};
     const bool required = a->update.op == PL_OP_UPDATE_POLICY;
-    const pl_err leased = take_lease(&team, a, o, required);
+    const pl_err leased = take_lease(&team, a, required);
     PL_TRY(required ? leased : PL_OK);
     /* A repetition finds the new members in the record, once their reshare has ended. */
     const pl_err e = pl_admin_check_members(a);

@@ -132,14 +132,25 @@ static pl_err require_later_policy(struct pl_custody *c)
     return PL_OK;
 }
 
+/* Whether an unfreeze first gives the copies the changes that they have missed. A copy that missed
+ * a deletion or a change of policy must not serve as it is. A missed freeze would void the request
+ * for the unfreeze if a repair passed it on afterwards. */
+static bool catches_up_first(const struct pl_custody *c, const struct pl_state_order *o)
+{
+    const struct pl_plan *p = &c->plan;
+    const bool requests = p->of_team && !o->key->approvals;
+    return pl_is_removal(p->state) || p->changing ||
+           (requests && p->state == PL_HSM_FREEZE && pl_plan_undoes_unfinished(p, o->change));
+}
+
 /* Whether the change replaces the recorded one. A freeze never ends a deletion, and vaults refuse
  * to destroy a key that is not deleted, so the loop must not do that either. */
-static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change change)
+static pl_err decide(bool *out_wanted, struct pl_custody *c, const struct pl_state_order *o)
 {
+    const enum pl_hsm_change change = o->change;
     const bool deleted = pl_is_removal(c->plan.state);
     *out_wanted = change != PL_HSM_FREEZE || !deleted;
-    /* A copy that missed a deletion or a change of policy must not serve as it is. */
-    if (change == PL_HSM_UNFREEZE && (deleted || c->plan.changing)) {
+    if (change == PL_HSM_UNFREEZE && catches_up_first(c, o)) {
         PL_TRY(pl_custody_survey(c));
         PL_TRY(pl_custody_settle(c));
         if (pl_plan_removal_is_due(&c->plan))
@@ -159,8 +170,9 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
 }
 
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
-                   enum pl_hsm_change change)
+                   const struct pl_state_order *o)
 {
+    const enum pl_hsm_change change = o->change;
     const bool narrows = pl_is_narrowing(change);
     if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
         return pl_hsm_explain(PL_FAIL_FOR_NOW(DESCRIPTOR_BUSY),
@@ -171,7 +183,7 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
                               "the key has moved meanwhile; repeat the command");
     PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
     *out_before = c->wanted.m;
-    PL_TRY(decide(out_wanted, c, change));
+    PL_TRY(decide(out_wanted, c, o));
     if (*out_wanted)
         pl_plan_want_state(&c->plan, change);
     /* Without a record nothing is finished later, which is safe. */
@@ -448,7 +460,7 @@ static pl_err change_once(bool *out_unrecorded, struct pl_hsm *hsm, const struct
     if (e == PL_OK)
         e = require_formers_deleted(&c, o);
     if (e == PL_OK)
-        e = want(&wanted, &before, &c, o->change);
+        e = want(&wanted, &before, &c, o);
     pl_failure_keep(&rest, e);
     if (!freezes) {
         PL_TRY(forbids(e) ? e : PL_OK);

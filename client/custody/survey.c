@@ -95,14 +95,18 @@ static bool only_adds_version(const struct pl_custody *c)
            !c->plan.changing && !pl_plan_has_members(&c->plan);
 }
 
+/* Whether the vaults are to say which others they count as members or holders. */
+static bool needs_holders(const struct pl_custody *c)
+{
+    return pl_plan_has_members(&c->plan) || c->plan.observes_placement ||
+           (c->record && c->creating);
+}
+
 static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t n)
 {
     struct pl_replica *replica PL_CLEANUP(pl_heap_cleanup) = calloc(n + 1, sizeof(*replica));
-    struct pl_survey s PL_CLEANUP(pl_survey_free) = {.hsm = c->run->hsm,
-                                                     .replica = replica,
-                                                     .as = PL_AS_OWNER,
-                                                     .joint = pl_plan_has_members(&c->plan) ||
-                                                              c->plan.observes_placement};
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {
+        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER, .joint = needs_holders(c)};
     uint64_t policies = 0;
     PL_REQUIRE(replica, NO_MEMORY);
     for (size_t i = 0; i < n; i++)

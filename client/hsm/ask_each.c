@@ -123,6 +123,17 @@ static void note_prepared(const struct pl_reply *reply)
                    "the key's creation has not finished in this vault; run `pleiad repair --all`");
 }
 
+/* Whether a vault has refused the dates of approvals that are valid by this computer's clock. */
+static bool disputes_dates(const struct asking *a, pl_err refusal)
+{
+    const enum pl_code code = pl_err_code(refusal);
+    bool disputes =
+        a->key.files && (code == PL_E_STATEMENT_EXPIRED || code == PL_E_STATEMENT_EARLY);
+    for (size_t i = 0; disputes && i < a->key.files; i++)
+        disputes = pl_statement_current(&a->key.file[i].statement, pl_clock_about(0)) == PL_OK;
+    return disputes;
+}
+
 static bool answered(struct pl_round *r, size_t i)
 {
     const struct asking *a = r->user;
@@ -139,6 +150,8 @@ static bool answered(struct pl_round *r, size_t i)
         pl_round_reject(r, i, take(a, &reply, answer->status));
     else if (answer->diagnosis.cause == PL_API_CAUSE_PREPARED)
         note_prepared(&reply);
+    else if (disputes_dates(a, answer->error)) /* a wrong clock is an outage of that vault */
+        reply.row->why = pl_for_now(answer->error);
     pl_arena_release(scratch, mark);
     return false;
 }

@@ -201,6 +201,16 @@ static pl_err follow_without_key(struct pl_sync *r, const struct sides *s, bool 
     return r->cached.exists && r->cell.newest ? install(r, s, false) : PL_OK;
 }
 
+/* Whether the folder has finished a creation that the record does not show as finished. Another
+ * desk may have taken the lease since, in order to finish the same key. */
+static bool has_finished_creation(const struct pl_sync *r, const struct sides *s)
+{
+    const struct pl_bundled *pending = pl_bundle_file(&s->next, PL_STORE_PENDING);
+    return !pl_bundle_file(&r->cached.bundle, PL_STORE_KEY) &&
+           (pl_sync_has_own_lease(r) ||
+            (pending && pl_is_same_key(pl_wr_span(&pending->bytes), key_in(&s->local))));
+}
+
 static pl_err follow(struct pl_sync *r, const struct sides *s)
 {
     const bool older = is_older(r, s);
@@ -212,8 +222,8 @@ static pl_err follow(struct pl_sync *r, const struct sides *s)
         return follow_without_key(r, s, older);
     if (key_in(&s->next).n)
         return follow_key(r, s, older);
-    r->lacking = pl_sync_has_own_lease(r) && !pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
-    if (r->lacking) /* this desk was creating it */
+    r->lacking = has_finished_creation(r, s);
+    if (r->lacking)
         return PL_OK;
     return older && pl_bundle_has_key(&s->next) ? rolled_back(r, s) : follow_absence(r, s);
 }

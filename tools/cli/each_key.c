@@ -405,6 +405,10 @@ static const char *reason(const struct pl_key_health *key, pl_err why)
     for (size_t i = 0; pl_err_code(why) == PL_E_STATE && i < key->holders; i++)
         if (strcmp(pl_health_holder(key, i)->state, "frozen") == 0)
             return "the key is frozen; run `pleiad key unfreeze` first";
+    const enum pl_code code = pl_err_code(why);
+    if ((code == PL_E_STATEMENT_EXPIRED || code == PL_E_STATEMENT_EARLY) && pl_err_may_pass(why))
+        return "the approval is valid by this computer's clock, but not by the vault's; `pleiad "
+               "status` shows which is wrong";
     return is_unanswered(why) ? "it does not answer" : pl_error_text(why);
 }
 
