@@ -320,7 +320,8 @@ def repair(life, _, admin):
         raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
     if not life.is_crowded:
         advice.end_kept_holds(life, [thing for thing in model.having(ACTIVE) if thing.missing > 1])
-        model.repaired()
+        model.repaired(but=[thing for step, thing in model.unfinished
+                            if step.event == 'freeze' and any(line['key'] == thing.label for line in left)])
 
 
 # ---- Backups
