@@ -355,16 +355,17 @@ static bool can_abandon(const struct reservation *r, const struct pl_first_repli
 }
 
 /* Its copies may be active, and only the quorum could delete them. The folder therefore keeps the
- * descriptor, and a record explains the copies. Without that record, they are unaccounted. */
+ * descriptor, and a record explains the copies. While that cannot be written, the key stays
+ * pending. */
 static pl_err abandon(const struct reservation *r, struct pl_first_replicas *first)
 {
     const struct pl_span descriptor = pl_wr_span(&r->key->descriptor);
     struct pl_tracking tracking = {.hsm = r->key->hsm};
     (void)snprintf(tracking.label, sizeof(tracking.label), "%s (abandoned)", r->key->name);
+    if (pl_tracking_record(&tracking, descriptor, PL_SPLIT_ABANDONED) != PL_OK)
+        return PL_OK;
     PL_TRY(pl_store_replace(r->files.final, PL_STORE_LAPSED, descriptor));
-    PL_TRY(withdraw(r, first));
-    (void)!pl_tracking_record(&tracking, descriptor, PL_SPLIT_ABANDONED);
-    return PL_OK;
+    return withdraw(r, first);
 }
 
 /* Once the record may name the key, no second key is made unless the first has left it. */

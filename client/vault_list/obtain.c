@@ -302,6 +302,15 @@ static pl_err confirm(struct search *s)
     return consider(s, &b->newer);
 }
 
+/* A vault that does not serve now may have the team's roster later. */
+static void explain_absence(struct search *s, const struct pl_report *report)
+{
+    explain_failure(s, report, "");
+    for (size_t i = 0; s->anchor->team && i < report->vaults; i++)
+        if (report->vault[i].why && pl_err_may_pass(report->vault[i].why))
+            s->why = pl_for_now(s->why);
+}
+
 /* Asks every known address, whatever vault answers there: the list proves itself. */
 static pl_err discover(struct search *s)
 {
@@ -319,7 +328,7 @@ static pl_err discover(struct search *s)
     s->app->authorities.insecure_any = false;
     PL_TRY(e);
     if (!s->anchor->list && pl_err_class(s->why) == pl_code_class(PL_E_VAULT_LIST_NONE))
-        explain_failure(s, &b->report, "");
+        explain_absence(s, &b->report);
     return consider(s, &b->newer);
 }
 
