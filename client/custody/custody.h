@@ -355,7 +355,9 @@ PL_CHECKED pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, 
 /* ---- explain.c ------------------------------------------------------------------------------- */
 
 /* It takes the vault's id. */
-#define PL_NEVER_ACTIVATED "the share in vault %s was never activated; it lapses within an hour, and `pleiad repair` " "then replaces it"
+#define PL_NEVER_ACTIVATED                                                                         \
+    "the share in vault %s was never activated; it lapses within an hour, and `pleiad repair` "    \
+    "then replaces it"
 
 struct pl_left {
     pl_err error;

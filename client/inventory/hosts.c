@@ -2,12 +2,13 @@
  * vaults have said of themselves and of each other. Where they have said nothing, the advice says
  * that the cause is unknown. It is pure. */
 #include "base/message.h"
-#include "client/inventory/health.h"
+#include "client/inventory/problem.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define DEV_UP "pleiad dev up"
 
 enum {
     LOST_AFTER_S = 600,    /* of silence towards its peers, before a host may be lost */
@@ -15,14 +16,6 @@ enum {
     FLOOR_PASSES_S = 4200, /* approvals that are valid for an hour will soon outlast this floor */
     LITTLE_SPACE_MIB = 32,
 };
-
-__attribute__((format(printf, 2, 3))) static void say(struct pl_problem *p, const char *format, ...)
-{
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(p->text, sizeof(p->text), format, args);
-    va_end(args);
-}
 
 struct duration {
     char text[32];
@@ -71,12 +64,12 @@ static void say_clock(struct pl_problem *p, const struct pl_health *h,
 {
     const int64_t shared_s = shared_difference_s(h, v);
     if (shared_s)
-        say(p,
+        say(p, "",
             "this computer's clock is %s %s the vaults' clocks; correct it, or the hosts' time "
             "source if it is right",
             duration_of(shared_s).text, shared_s < 0 ? "ahead of" : "behind");
     else
-        say(p, "its clock is %s %s this computer's; correct the one that is wrong",
+        say(p, "", "its clock is %s %s this computer's; correct the one that is wrong",
             duration_of(v->host.ahead_s).text, v->host.ahead_s > 0 ? "ahead of" : "behind");
 }
 
@@ -86,7 +79,7 @@ static void say_floor(struct pl_problem *p, const struct pl_host_health *host)
     const bool passes = host->floor_ahead_s <= FLOOR_PASSES_S;
     pl_time_format(floor, host->floor_s);
     p->status = passes ? PL_HEALTH_OK : PL_HEALTH_DEGRADED;
-    say(p, "its clock was ahead earlier, so it refuses approvals that expire by %s; %s", floor,
+    say(p, "", "its clock was ahead earlier, so it refuses approvals that expire by %s; %s", floor,
         passes ? "until then, write requests that are valid for longer"
                : "if you cannot wait until then, add a new vault in its place");
 }
@@ -97,7 +90,7 @@ bool pl_host_problem(struct pl_problem *p, const struct pl_health *h,
     const struct pl_host_health *host = &v->host;
     *p = (struct pl_problem){.status = PL_HEALTH_DEGRADED};
     if (part == PL_HOST_DISK && host->has_space && host->free_mib < LITTLE_SPACE_MIB)
-        say(p,
+        say(p, "",
             "its disk has less than %u MiB of free space, and it stops when it cannot write its "
             "log; make room",
             host->free_mib ? 2 * (unsigned)host->free_mib : 1);
@@ -187,7 +180,8 @@ static void say_lost(struct pl_problem *p, const struct pl_health *h, size_t los
          "vaults, or replace all whose hosts are lost in one command"},
         {"vault, or add --replace N if it is lost",
          "vaults, and in the same command add --replace N for each that is lost"}};
-    say(p, "no answer, and the other vaults have had none for over ten minutes; start the %s",
+    say(p, DEV_UP,
+        "no answer, and the other vaults have had none for over ten minutes; start the %s",
         remedies[is_dev][lost > 1]);
     if (!is_dev)
         write_replacement(p, h, lost);
@@ -206,25 +200,30 @@ static void say_silent(struct pl_problem *p, const struct pl_health *h,
 {
     const struct testimony t = testimony_on(h, v);
     const size_t lost = count_lost(h);
-    (void)snprintf(p->command, sizeof(p->command), "%s", is_dev ? "pleiad dev up" : "");
+    const char *start = is_dev ? DEV_UP : "";
     if (lost)
         say_lost(p, h, lost, is_dev);
     else if (t.restarting)
-        say(p, "no answer, while the vaults restart for a new configuration; wait a minute, and "
-               "start the vault if it does not return");
+        say(p, start,
+            "no answer, while the vaults restart for a new configuration; wait a minute, and "
+            "start the vault if it does not return");
     else if (t.missing && !t.content)
-        say(p, "no answer, and the other vaults have none either; start the vault, unless it is "
-               "restarting");
+        say(p, start,
+            "no answer, and the other vaults have none either; start the vault, unless it is "
+            "restarting");
     else if (t.content)
-        say(p, "no answer, but not all other vaults miss it yet; start the vault if it has just "
-               "stopped, and otherwise check the network");
+        say(p, start,
+            "no answer, but not all other vaults miss it yet; start the vault if it has just "
+            "stopped, and otherwise check the network");
     else if (all_are_silent(h) && *h->summary.team && !is_dev)
-        say(p, "no vault answers, and the cause is unknown; check this computer's network, and "
-               "that the vaults run; if they were replaced from another folder, as in a restore, "
-               "run `pleiad team invite` there and `pleiad join` here");
+        say(p, start,
+            "no vault answers, and the cause is unknown; check this computer's network, and "
+            "that the vaults run; if they were replaced from another folder, as in a restore, "
+            "run `pleiad team invite` there and `pleiad join` here");
     else
-        say(p, "no answer, and no other vault can tell the cause; start the vault if it has "
-               "stopped, and otherwise check the network");
+        say(p, start,
+            "no answer, and no other vault can tell the cause; start the vault if it has "
+            "stopped, and otherwise check the network");
 }
 
 /* ---- Vaults that answer ---------------------------------------------------------------------- */
@@ -279,8 +278,8 @@ void pl_outage_problem(struct pl_problem *p, const struct pl_health *h,
     else if (!v->answered && pl_clock_differs(v))
         say_clock(p, h, v);
     else if (locked)
-        say(p, "not serving: %s [%s]", locked, pl_error_name(v->error));
+        say(p, "", "not serving: %s [%s]", locked, pl_error_name(v->error));
     else
-        say(p, "not serving: %s [%s]; `pleiad constellation status` shows more",
+        say(p, "", "not serving: %s [%s]; `pleiad constellation status` shows more",
             pl_error_text(v->error), pl_error_name(v->error));
 }

@@ -1,4 +1,4 @@
-/* What problem.c and advice.c share to word a problem. */
+/* What the files of the inventory share to word a problem. */
 #ifndef PL_CLIENT_INVENTORY_PROBLEM_H
 #define PL_CLIENT_INVENTORY_PROBLEM_H
 

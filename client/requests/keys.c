@@ -198,10 +198,12 @@ static bool has_foreign_entry(const struct pl_approval *item, const struct pl_ad
 /* Whether the item removes the key, and a holder that it does not name still has its copy. */
 static bool removal_omits_copy(const struct pl_approval *item, const struct pl_admin *key)
 {
+    if (op_of(item) != PL_OP_DELETE && op_of(item) != PL_OP_DESTROY)
+        return false;
     for (size_t v = 0; v < key->report.vaults; v++) {
         const struct pl_report_vault *row = &key->report.vault[v];
         if (!target_at(item, key, v) && !row->why && !has_state(item, row))
-            return op_of(item) == PL_OP_DELETE || op_of(item) == PL_OP_DESTROY;
+            return true;
     }
     return false;
 }

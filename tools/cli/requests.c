@@ -121,6 +121,18 @@ static pl_err find_tracked(struct tool_each *e, struct tool_each_key *key,
     return PL_FAIL(NAME_UNKNOWN);
 }
 
+/* Leaves `key` as it is unless the item is about retired copies of a key of the folder. */
+static pl_err find_retired(struct tool_each *e, struct tool_each_key *key,
+                           const struct pl_approval *item)
+{
+    PL_TRY(tool_retired_list(&e->retired, e->t));
+    for (size_t i = 0; i < e->retired.n; i++)
+        if (strcmp(e->retired.file[i].key, pl_approval_about(item)->key) == 0 &&
+            is_about(item, e->retired.file[i].path, false))
+            return take_path(key, e->retired.file[i].path, true);
+    return PL_OK;
+}
+
 /* An item about a key's present copies does not pass to the former ones when a move or a reshare
  * overtakes it. The key would outlive a deletion that counts as complete. */
 static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
@@ -131,12 +143,8 @@ static pl_err find_key(struct tool_each *e, struct tool_each_key *key,
     if (pl_hsm_folder_file(path, tool_home_name(e->t), name, "key") != PL_OK)
         return find_tracked(e, key, item);
     const pl_err synced = pl_hsm_sync(e->hsm, name);
-    PL_TRY(present ? PL_OK : tool_retired_list(&e->retired, e->t));
-    for (size_t i = 0; !present && i < e->retired.n; i++)
-        if (strcmp(e->retired.file[i].key, name) == 0 &&
-            is_about(item, e->retired.file[i].path, present))
-            return take_path(key, e->retired.file[i].path, true);
-    if (is_about(item, path, present))
+    PL_TRY(present ? PL_OK : find_retired(e, key, item));
+    if (key->retired || is_about(item, path, present))
         return PL_OK;
     PL_TRY(pl_err_may_pass(synced) ? synced : PL_OK);
     return find_tracked(e, key, item);

@@ -7,6 +7,7 @@ import shutil
 import sys
 import time
 
+from harness.constellation import vaults
 from harness.killing import can_kill, kill
 from harness.reference import HOME, Reference, end, ok, play, read, refused, said, works, write
 from harness.simulator_control import IS_SIMULATED
@@ -181,10 +182,9 @@ def moved():
         return {row['vault_id']: row['state'] for row in rows}
 
     team = Reference()
-    create(team, 'everywhere')
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'one', '--replicas', '1')
     source, = copies('one')
-    target = min(set(copies('everywhere')) - {source})
+    target = min(set(vaults()) - {source})
     code = ask(team, 'ann', 'key', 'delete', '--key', 'one')
     team.does('ann', 'key', 'hand-over', '--key', 'one', '--from', source, '--to', target)
     former, = glob.glob(HOME + '/keys/one.key.removed-' + '?' * 8)
@@ -194,7 +194,8 @@ def moved():
     ok('it deletes both copies', {**copies('one'), **copies(former)} == {source: 'deleted', target: 'deleted'})
     kept = shutil.copy(former, './former.key')
     works('a destruction', approve(team, 'ben', ask(team, 'ann', 'key', 'destroy', '--key', 'one', '--yes')))
-    ok('it reaches the former copy too', 'deleted' not in team.at('ann', 'key', 'status', '--key', kept).stdout)
+    refused('the vault of the former copy no longer knows it', team.at('ann', 'key', 'status', '--key', kept),
+            '[DENIED]')
 
     team.does('ann', 'key', 'split', '--name', 'secret', input='value')
     code = ask(team, 'ann', 'key', 'delete', '--key', 'secret')
@@ -202,7 +203,7 @@ def moved():
     refused('a deletion that a reshare has overtaken', approve(team, 'ben', code), 'new shares')
 
     team.does('ann', 'key', 'create', '--type', 'ed25519', '--name', 'three', '--replicas', '3')
-    target, = set(copies('everywhere')) - set(copies('three'))
+    target, = set(vaults()) - set(copies('three'))
     ann = Typed(team, 'ann', 'key', 'delete', '--key', 'three', typing='yes\n')
     code = ann.shows(CODE)[1]
     team.does('cy', 'key', 'hand-over', '--key', 'three', '--from', min(copies('three')), '--to', target)
