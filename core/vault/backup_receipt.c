@@ -20,6 +20,14 @@ pl_err pl_backup_receipt_read(struct pl_stored_backup *out, const struct pl_env 
     return PL_OK;
 }
 
+/* A team of an earlier release may rely on a user's daily backups until it is upgraded. */
+static bool may_give_receipt(const struct pl_roster *roster, const uint8_t caller[static 32])
+{
+    const struct pl_roster_member *who = pl_roster_by_key(roster, caller);
+    return who && (who->role == PL_API_ROLE_ADMIN || pl_member_maintains(who) ||
+                   !pl_roster_takes_holds(roster));
+}
+
 pl_err pl_backup_receipt_log(uint64_t *out_wait, struct pl_vault *v, const struct pl_log *log,
                              const struct pl_stored_backup *stored, struct pl_interval now)
 {
@@ -27,7 +35,7 @@ pl_err pl_backup_receipt_log(uint64_t *out_wait, struct pl_vault *v, const struc
                         .now = now,
                         .has_key = true,
                         .stored = {.size = stored->log_size, .date_s = stored->date_s}};
-    PL_REQUIRE(pl_roster_by_key(pl_chain_head(&v->rosters), stored->caller), DENIED);
+    PL_REQUIRE(may_give_receipt(pl_chain_head(&v->rosters), stored->caller), DENIED);
     /* A vault that was set back must not count keys that it has yet to make. */
     PL_REQUIRE(stored->log_size <= v->applied, BACKUP_EXPIRED);
     memcpy(ch.caller, stored->caller, sizeof(ch.caller));

@@ -549,4 +549,33 @@ TEST(a_receipt_needs_the_last_header_of_the_members_own_backup)
     world_close(&w);
 }
 
+TEST(in_an_upgraded_team_only_administrators_and_maintainers_give_receipts)
+{
+    static const struct {
+        enum pl_api_role role;
+        bool maintains, counts;
+    } rows[] = {{PL_API_ROLE_USER, false, false},
+                {PL_API_ROLE_CREATOR, false, false},
+                {PL_API_ROLE_USER, true, true},
+                {PL_API_ROLE_ADMIN, false, true}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        struct backup b = {0};
+        open_team();
+        const struct key key = create(&ann, "mac");
+        fetch(&b);
+        fetch(&b);
+        struct pl_roster *roster = pl_chain_head(&w.vault->rosters);
+        roster->manifest.exists = true;
+        roster->member[1].role = rows[i].role;
+        roster->member[1].maintains = rows[i].maintains;
+        if (rows[i].counts)
+            CHECK_OK(give_receipt(&ben, b.header, b.parts));
+        else
+            CHECK_ERR(give_receipt(&ben, b.header, b.parts), DENIED);
+        CHECK_OK(ask(&ann, HOLDINGS));
+        CHECK(held(key).backed_up == rows[i].counts);
+        world_close(&w);
+    }
+}
+
 TEST_MAIN()

@@ -128,8 +128,11 @@ static void on_event(void *arg, const struct pl_backup_event *event)
     if (event->receipt_error)
         tool_note(out->t,
                   "%s did not log this backup [%s]; the backup is valid, but `pleiad status` "
-                  "will not count it for that vault, so take another one",
-                  what, pl_error_name(event->receipt_error));
+                  "will not count it for that vault, so %s",
+                  what, pl_error_name(event->receipt_error),
+                  pl_err_code(event->receipt_error) == PL_E_DENIED
+                      ? "have an administrator or maintainer take one"
+                      : "take another one");
     out->left_out += event->left_out;
     out->waiting += !event->restored;
     if (!out->t->json)

@@ -27,9 +27,9 @@ def agrees(name, team):
     return page
 
 
-def back_up(team):
+def back_up(team, who='server'):
     """Returns the finished command, and the items that it says the backup cannot restore."""
-    done = team.at('server', 'constellation', 'backup', 'backups')
+    done = team.at(who, 'constellation', 'backup', 'backups')
     return done, set(re.findall(r'cannot restore (\S+):', done.stderr))
 
 
@@ -65,8 +65,12 @@ def test():
     done, named = back_up(team)
     ok('a complete backup names only what a policy leaves out', done.returncode == 0 and named == {'excluded'},
        said(done))
+    ok("a user's backup is not counted, and the command says why",
+       team.status()['not_backed_up'] == 5 and 'administrator or maintainer' in done.stderr, said(done))
+    back_up(team, 'ann')
     page = overview()
-    ok('and covers the rest', page['summary']['backup_time'] and page['summary']['not_backed_up'] == 0, page)
+    ok("an administrator's covers the rest",
+       page['summary']['backup_time'] and page['summary']['not_backed_up'] == 0, page)
     ok('a threshold key that the console may not describe is unknown',
        page['counts'] == {'ok': 2, 'at_risk': 1, 'unknown': 3, 'degraded': 0, 'unavailable': 0}, page)
 
@@ -76,6 +80,7 @@ def test():
     done, named = back_up(team)
     ok('a backup without one vault is written, and names the key that only that vault has',
        done.returncode == 3 and done.stdout.count(' records') == 3 and named == {'excluded', 'single'}, said(done))
+    back_up(team, 'ann')
     page = agrees('the totals also agree while that vault is down', team)
     ok('a partial backup gets no receipts',
        next(key for key in page['keys'] if key['name'] == 'joint')['not_backed_up'], page)
