@@ -249,6 +249,34 @@ static enum pl_tri rule_value(const struct eval *e, unsigned i)
 
 /* ---- Who may, where no rule says it --------------------------------------------------------- */
 
+static bool share_issuer(const struct pl_policy *p, int i, int k)
+{
+    const struct pl_principal *a = &p->principal[i], *b = &p->principal[k];
+    return a->kind == PL_KIND_OIDC && b->kind == PL_KIND_OIDC &&
+           pl_span_eq(pl_word(p, a->words.at), pl_word(p, b->words.at));
+}
+
+unsigned pl_independent_owners(const struct pl_policy *p, uint64_t owners)
+{
+    unsigned n = 0;
+    for (; owners; owners &= owners - 1) {
+        bool again = false;
+        for (uint64_t later = owners & (owners - 1); later; later &= later - 1)
+            again |= share_issuer(p, __builtin_ctzll(owners), __builtin_ctzll(later));
+        n += !again;
+    }
+    return n;
+}
+
+/* A stored policy may list fewer independent owners than its quorum. It then needs all of them. */
+static bool is_owner_quorum(const struct pl_policy *p, uint64_t agreeing, uint64_t listed)
+{
+    const unsigned independent = pl_independent_owners(p, agreeing);
+    return independent >= p->owner_quorum ||
+           (__builtin_popcountll(agreeing) >= (int)p->owner_quorum &&
+            independent == pl_independent_owners(p, listed));
+}
+
 /* Enough of `by` agree: one that is no owner, or owners in the number of the quorum, of whom one at
  * least asks himself (or, at a birth, by a grant) and the others may have signed approvals. */
 static enum pl_tri by_value(const struct eval *e, uint64_t by, uint64_t consent)
@@ -256,10 +284,9 @@ static enum pl_tri by_value(const struct eval *e, uint64_t by, uint64_t consent)
     uint64_t owners = by & e->p->group[PL_GROUP_OWNER], others = by & ~owners;
     uint64_t signers = e->all_approve ? owners : 0;
     uint64_t is = e->is | consent;
-    int quorum = (int)e->p->owner_quorum;
     for (unsigned i = 0; i < e->f->approvals; i++)
         signers |= e->f->approval[i].who & owners;
-    bool certain = (is & owners) != 0 && __builtin_popcountll((is & owners) | signers) >= quorum;
+    bool certain = (is & owners) != 0 && is_owner_quorum(e->p, (is & owners) | signers, owners);
     /* Who is perhaps an owner is code, and then one is enough: see owners_are_distinct. */
     return value_of(certain || (is & others) != 0, (e->f->maybe & by) != 0);
 }

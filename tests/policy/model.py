@@ -298,9 +298,11 @@ class Facts:
         value = {n: T if n in consent else self.who[n] for n in names}
         owners = [n for n in names if n in self.p.owners]
         signed = {n for n in owners if any(signed_by(self.p.who[n], x) for x in self.s["approvals"])}
+        def independent(some): return len({self.p.who[n].get("issuer", n) for n in some})
         def quorum(least):
             asking = {n for n in owners if value[n] >= least}
-            return bool(asking) and len(asking | signed) >= self.p.quorum
+            return (bool(asking) and len(asking | signed) >= self.p.quorum
+                    and independent(asking | signed) >= min(self.p.quorum, independent(owners)))
         others = [value[n] for n in names if n not in self.p.owners]
         return max(others + [T if quorum(T) else U if quorum(U) else F])
 
