@@ -393,6 +393,7 @@ static struct window higher(struct window a, struct window b)
 {
     a.used = a.used > b.used ? a.used : b.used;
     a.ends_s = a.ends_s > b.ends_s ? a.ends_s : b.ends_s;
+    a.counter &= b.counter; /* is_kept() would drop a quota's window that passed for a counter */
     return a;
 }
 
@@ -422,4 +423,31 @@ pl_err pl_uses_merge(struct pl_wr *out, struct pl_span a, struct pl_span b)
     PL_REQUIRE(both->n <= USES_MAX, PARCEL);
     pl_code_uses(&(struct coder){.w = out}, (void *)&both);
     return pl_wr_end(out);
+}
+
+static pl_err limit_windows(struct uses *u, struct pl_crypto *c, const struct pl_policy *p,
+                            const struct pl_quota *q, struct pl_interval now)
+{
+    const int64_t latest_s = pl_ends_after(now, q->per_s);
+    for (size_t i = 0; i < (q->by_principal ? pl_policy_principals(p) : 1); i++) {
+        uint8_t id[WINDOW_ID];
+        PL_TRY(window_id(c, id, q, q->by_principal ? pl_policy_principal(p, i) : NULL));
+        const uint32_t at = place(u, id);
+        if (stands(u, at, id) && u->at[at].ends_s > latest_s)
+            u->at[at].ends_s = latest_s;
+    }
+    return PL_OK;
+}
+
+pl_err pl_uses_limit(struct pl_wr *uses, const struct pl_env *env, const struct pl_policy *p)
+{
+    struct uses *u PL_CLEANUP(free_uses) = NULL;
+    if (!uses->n)
+        return PL_OK;
+    PL_TRY(read_uses(&u, pl_wr_span(uses)));
+    for (size_t i = 0; i < pl_policy_quotas(p); i++)
+        PL_TRY(limit_windows(u, env->crypto, p, pl_policy_quota(p, i), env->now));
+    uses->n = 0;
+    pl_code_uses(&(struct coder){.w = uses}, (void *)&u);
+    return pl_wr_end(uses);
 }

@@ -57,6 +57,10 @@ void pl_uses_remove(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BY
 bool pl_uses_are_valid(struct pl_span written); /* empty, or as pl_uses_write() writes them */
 /* Appends the higher count of each quota and passkey. PARCEL unless both inputs are valid. */
 PL_CHECKED pl_err pl_uses_merge(struct pl_wr *out, struct pl_span a, struct pl_span b);
+/* Rewrites merged counts so that each window of the policy's quotas has begun by now. A vault
+ * ignores a window that begins much later, so one false date would erase the true count. */
+PL_CHECKED pl_err pl_uses_limit(struct pl_wr *uses, const struct pl_env *env,
+                                const struct pl_policy *p);
 void pl_uses_free(struct pl_vault *v);
 void pl_code_uses(struct coder *k, void *value);
 /* What is kept of this key, for another vault; nothing when nothing is. */

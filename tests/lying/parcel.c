@@ -27,12 +27,26 @@ static void alter_policy(const struct pl_wr *policy, const char *before)
             policy->p[at] = policy->p[at] == 'a' ? 'b' : 'a';
 }
 
+/* Reports this vault's quotas with periods that have not begun, or as counters of passkeys. */
+static void alter_uses(struct pl_wr *out, struct pl_span own)
+{
+    struct uses *u = NULL;
+    pl_code_uses(&(struct coder){.r = pl_rd(own)}, (void *)&u);
+    for (uint32_t i = 0; i < u->n; i++) {
+        u->at[i].ends_s += has_fault("period") ? 365 * 86400 : 0;
+        u->at[i].counter = has_fault("counter");
+    }
+    pl_code_uses(&(struct coder){.w = out}, (void *)&u);
+    free(u);
+}
+
 __typeof__(pl_parcel_send) __real_pl_parcel_send, __wrap_pl_parcel_send;
 
 pl_err __wrap_pl_parcel_send(const struct pl_turn *t, const struct pl_env *env,
                              const struct permit *p, struct pl_span plain, struct pl_wr *body)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PARCEL_BYTES);
+    struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
     struct coder in = {.r = pl_rd(plain)}, out = {.w = &w};
     struct parcel head = {.frozen = false};
     struct parcel_version item = {0};
@@ -51,6 +65,10 @@ pl_err __wrap_pl_parcel_send(const struct pl_turn *t, const struct pl_env *env,
     if (has_fault("state")) {
         head.frozen = true;
         head.created = (struct pl_interval){0};
+    }
+    if (has_fault("period") || has_fault("counter")) {
+        alter_uses(&uses, pl_wr_span(&t->transfer.uses));
+        head.uses = pl_wr_span(&uses);
     }
     if (has_fault("policy"))
         alter_policy(&t->document, "\"member\":\"");

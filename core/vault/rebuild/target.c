@@ -128,6 +128,8 @@ pl_err pl_receive_with_cards(struct pl_turn *t, const struct pl_env *env, struct
     if (run.n) {
         PL_TRY(take_run(t, env, b, run));
         PL_TRY(pl_rebuild_unmask(&share, c, t, env, rest));
+        PL_TRY(pl_uses_limit(&t->transfer.uses, env, t->policy->policy));
+        t->change.uses = pl_wr_span(&t->transfer.uses);
     }
     PL_REQUIRE(pl_rd_end(rest) == PL_OK, PARCEL);
     PL_TRY(take_card(t, env, c, share));

@@ -1,7 +1,7 @@
 # Vaults rebuild the lost shares of split secrets.
 foreach script, scenarios : {
   'relay.py': ['dishonest', 'states', 'imitations', 'omitted'],
-  'repairs.py': ['in_turn', 'unprepared', 'machines', 'moved', 'faulty_helper', 'faulty_parcel'],
+  'repairs.py': ['in_turn', 'unprepared', 'machines', 'moved', 'faulty_helper', 'faulty_parcel', 'faulty_counts'],
 }
   foreach name : scenarios
     test('rebuild_' + name, simulated, args: [files(script), name], protocol: 'tap', timeout: 900,

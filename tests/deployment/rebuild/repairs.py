@@ -203,6 +203,27 @@ def faulty_parcel(team):
     ok('and the share is identical', other.call(run.lost, 'export', {}, cy)['share'] == before)
 
 
-SCENARIOS = in_turn, unprepared, machines, moved, faulty_helper, faulty_parcel
+def faulty_counts(team):
+    os.environ['PL_FAULT'] = fault = os.path.abspath('fault')
+    install_faulty_vault(team, 'parcel')
+    document = json.loads(team.does('cy', 'policy', 'new', 'secret', '--client', 'cy'))
+    splits, cy = {}, Courier(team, 'cy', team.endpoints)
+    for by in 'key', 'principal':
+        document['quotas'] = [{'id': 'reads', 'ops': ['export'], 'max': 3, 'per': '1d', 'by': by}]
+        team.does('ann', 'team', 'add', '--policy', write('policy.json', json.dumps(document)), by, *team.quorum())
+        for lie in 'period', 'counter':
+            splits[lie, by] = team.split(f'{lie}-{by}', '--policy', 'policy.json')
+    team.lose(0)
+    for (lie, by), split in splits.items():
+        write(fault, lie)
+        run = Run(split, (0, 2, 1, 3))
+        for position in run.a, run.a, run.b:
+            split.call(position, 'export', {}, cy)
+        run.deliver(run.seal())
+        split.call(run.lost, 'export', {}, cy)
+        refused(f'a false {lie} does not reset a quota by {by}', 'denied', split.call, run.lost, 'export', {}, cy)
+
+
+SCENARIOS = in_turn, unprepared, machines, moved, faulty_helper, faulty_parcel, faulty_counts
 scenario = {each.__name__: each for each in SCENARIOS}[sys.argv[1]]
 play(lambda: scenario(Older() if scenario is in_turn else Team()), end)
