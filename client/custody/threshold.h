@@ -46,7 +46,12 @@ struct pl_selection {
     const struct pl_run *run;
     size_t place[PL_MEMBERS_MAX], n; /* indices of the run's places */
     bool balances; /* each member is taken from the vendor that has the fewest so far */
+    unsigned k;    /* unless 0, a vault that would give a cloud provider k members is taken last */
 };
+/* Sets s->k for a reshare of `old`, unless passing over a successor would need the team's quorum:
+ * for a key with subkeys, in a forced reshare, and while the predecessor is listed. */
+void pl_selection_spread(struct pl_selection *s, size_t k, const struct pl_membership *old,
+                         bool forced);
 bool pl_selection_admits(const struct pl_selection *s, size_t place);
 /* Adds candidates, in their order, until there are n. Those of a further vendor come first while
  * there are too few vendors. SPLIT_FEW, explained. */

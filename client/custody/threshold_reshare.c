@@ -281,6 +281,7 @@ static pl_err choose_members(struct reshare *r)
         return pl_hsm_explain(PL_FAIL(STATE), "a frozen key keeps its threshold and its number of "
                                               "members; unfreeze it first");
     r->n = (unsigned)n;
+    pl_selection_spread(&s, k, &r->view.m, r->ceremony.m.has_absent);
     memset((void *)r->next, 0, sizeof(r->next));
     for (unsigned i = 0; i < r->view.m.n; i++) {
         PL_TRY(keeper_of(&r->next[i], r, i + 1));

@@ -1,8 +1,23 @@
 /* Which vaults become members. */
 #include "client/custody/threshold.h"
+#include "client/shares/rebuild.h"
+#include "client/vault_list/list.h"
 #include "client/vault_list/team.h"
 
 #include <string.h>
+
+void pl_selection_spread(struct pl_selection *s, size_t k, const struct pl_membership *old,
+                         bool forced)
+{
+    const struct pl_anchor *a = s->run->anchor;
+    for (unsigned i = 1; a->team && a->follows && i <= old->n; i++) {
+        const uint8_t *id = pl_membership_id(old, i);
+        const bool listed = pl_run_find(s->run, id) < s->run->places;
+        if (pl_vault_list_successor(a->list, id) && (old->encrypts || forced || listed))
+            return;
+    }
+    s->k = (unsigned)k;
+}
 
 bool pl_selection_admits(const struct pl_selection *s, size_t place)
 {
@@ -38,13 +53,23 @@ static size_t count_vendors(const struct pl_selection *s)
     return vendors;
 }
 
+static bool would_expose(const struct pl_selection *s, size_t place)
+{
+    const char *member[PL_MEMBERS_MAX] = {0};
+    for (size_t i = 0; i < s->n; i++)
+        member[i] = vendor_of(s, s->place[i]);
+    return s->k && pl_share_would_expose(member, s->k, vendor_of(s, place));
+}
+
 /* Returns false if no candidate can be added. */
 static bool add_best(struct pl_selection *s, const size_t *candidate, size_t candidates,
                      bool balances)
 {
     size_t best = candidates, fewest = SIZE_MAX;
     for (size_t i = 0; i < candidates; i++) {
-        const size_t like = balances ? count_like(s, s->n, candidate[i]) : 0;
+        const size_t like = would_expose(s, candidate[i]) ? PL_MEMBERS_MAX
+                            : balances                    ? count_like(s, s->n, candidate[i])
+                                                          : 0;
         if (like < fewest && pl_selection_admits(s, candidate[i])) {
             best = i;
             fewest = like;

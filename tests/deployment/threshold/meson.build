@@ -71,3 +71,5 @@ test_busy = executable('threshold_busy', 'test_busy.c', c_args: test_args, inclu
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs, link_args: '-Wl,--wrap=pl_link_request')
 test('threshold_busy', simulated, args: [files('busy.py'), test_busy], env: reference_env, depends: reference_programs,
   suite: 'e2e', protocol: 'tap', timeout: 240)
+test('threshold_providers', simulated, args: files('providers.py'), env: reference_env,
+  depends: reference_programs + [enrold], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
