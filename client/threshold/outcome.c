@@ -175,10 +175,24 @@ static bool is_unfinished(pl_err e)
     return is_changing(e) && pl_err_code(e) != PL_E_THRESHOLD_NONCE;
 }
 
+/* Whether enough members would take part if the unavailable ones served. */
+static bool is_outage(const struct joint *j, const struct item *item)
+{
+    size_t able = 0;
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        able += !error_of(j, item, m) || is_unavailable(error_of(j, item, m));
+    return able >= j->needed;
+}
+
 struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item)
 {
     const size_t m = most_common(j, item, pl_joint_is_refused(j, item) ? refuses : is_unfinished);
-    return m < pl_joint_members(j) ? failure_of(j, item, m) : too_few(j, item);
+    if (m == pl_joint_members(j))
+        return too_few(j, item);
+    struct pl_hsm_result *r = failure_of(j, item, m);
+    if (pl_err_code(r->error) == PL_E_NOT_A_MEMBER && is_outage(j, item))
+        r->error = pl_for_now(r->error);
+    return r;
 }
 
 /* ---- Operations whose result is what k members say ------------------------------------------ */
