@@ -244,6 +244,15 @@ static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, st
         snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id, holder_id);
 }
 
+/* Whether a source has refused a further replica because it counts one at a vault that is away.
+ * Whoever asks to replace that vault gets the refusal itself. */
+static bool is_outage_of_target(const struct pl_custody *c, pl_err e)
+{
+    const bool awaits = pl_plan_awaits_target(&c->plan) && (c->creating || !c->plan.insists);
+    return (pl_err_code(e) == PL_E_REPLICA_LIMIT && awaits) ||
+           (pl_err_code(e) == PL_E_REPLICA_DECLARATION && (awaits || c->creating));
+}
+
 static void explain_failure(struct pl_left *out, const struct pl_custody *c, struct pl_action a)
 {
     out->failed = a.kind == PL_DO_CHOOSE ? PL_DO_TRANSFER : a.kind;
@@ -251,6 +260,11 @@ static void explain_failure(struct pl_left *out, const struct pl_custody *c, str
     out->error = f->error ? f->error : PL_FAIL(KEYS_SOME);
     out->approvable = f->error && f->diagnosis.approvable;
     snprintf(out->text, sizeof(out->text), "%s", f->error ? f->detail : "");
+    if (!is_outage_of_target(c, out->error))
+        return;
+    out->error = PL_FAIL(REPLICA_FEW);
+    snprintf(out->text, sizeof(out->text),
+             "a vault that was sent a replica does not answer, and only an owner can replace it");
 }
 
 /* What the plan would try again, if it did not know of the failures, is what they have left. */

@@ -250,6 +250,9 @@ bool pl_plan_may_activate(const struct pl_plan *p, const struct pl_copy *c);
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */
 unsigned pl_plan_staying(const struct pl_plan *p);
+/* Whether a replica was sent to a vault that has stopped, or that answers but no longer serves. The
+ * source counts it, so no other vault can take its place. */
+bool pl_plan_awaits_target(const struct pl_plan *p);
 /* Whether a holder of a KV value has no share, while enough others may have theirs. */
 bool pl_plan_has_gap(const struct pl_plan *p);
 /* Whether the copy is a share of an earlier split. */

@@ -118,3 +118,12 @@ struct pl_action pl_plan_stop_counted(const struct pl_plan *p)
     const struct pl_action a = p->observes_placement ? pl_plan_formers(p) : nothing;
     return a.kind && a.at->role == PL_ROLE_FORMER && a.at->counted && may_serve(a.at) ? a : nothing;
 }
+
+bool pl_plan_awaits_target(const struct pl_plan *p)
+{
+    PL_EACH_COPY(copy, p)
+        if (copy->role != PL_ROLE_HOLDER && copy->counted &&
+            (!pl_copy_is_known(copy) || (copy->state == PL_COPY_ABSENT && !copy->eligible)))
+            return true;
+    return false;
+}

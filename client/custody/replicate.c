@@ -281,23 +281,12 @@ pl_err pl_custody_announce(const struct pl_hsm_key *key, struct pl_sync *record,
     return pl_wanted_write(&w);
 }
 
-/* Whether a replica was sent to a vault that has stopped, or that answers but no longer serves. The
- * source counts it, so no other vault can take its place. */
-static bool awaits_target(const struct pl_plan *p)
-{
-    PL_EACH_COPY(copy, p)
-        if (copy->role != PL_ROLE_HOLDER && copy->counted &&
-            (!pl_copy_is_known(copy) || (copy->state == PL_COPY_ABSENT && !copy->eligible)))
-            return true;
-    return false;
-}
-
-/* Whether only that replica is missing, and the key already survives the loss of a vault. Its next
- * use or a repair then adds the replica. */
+/* Whether only a replica on its way is missing, and the key already survives the loss of a vault.
+ * Its next use or a repair then adds the replica. */
 static bool only_awaits_target(const struct pl_plan *p)
 {
     const unsigned have = pl_plan_staying(p);
-    return awaits_target(p) && have >= 2 && have + 1 == p->copies;
+    return pl_plan_awaits_target(p) && have >= 2 && have + 1 == p->copies;
 }
 
 static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_replicas *first,
@@ -313,12 +302,7 @@ static pl_err complete(struct pl_custody *c, size_t copies, struct pl_first_repl
     if (!c->surveyed)
         return pl_custody_record(c);
     PL_TRY(pl_custody_settle(c));
-    const pl_err e = is_creation && only_awaits_target(&c->plan) ? PL_OK : outcome(c);
-    if (pl_err_code(e) != PL_E_REPLICA_DECLARATION &&
-        !(pl_err_code(e) == PL_E_REPLICA_LIMIT && awaits_target(&c->plan)))
-        return e;
-    return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "a vault that was sent a replica does not answer, "
-                                                "and only an owner can replace it");
+    return is_creation && only_awaits_target(&c->plan) ? PL_OK : outcome(c);
 }
 
 static pl_err open_and_complete(struct pl_hsm *hsm, const char *path, size_t copies,
