@@ -3,6 +3,7 @@
 #include "pleiad/import.h"
 #include "tools/cli/input.h"
 #include "pleiad/team.h"
+#include "private/folder.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,11 +28,9 @@ const char *tool_home_name(const struct tool *t)
 pl_err tool_home(struct tool_home *out, const struct tool *t, bool make)
 {
     const char *dir = tool_home_name(t);
-    struct stat st;
     if (make && mkdir(dir, 0700) != 0 && errno != EEXIST)
         return pl_file_err(errno);
-    PL_REQUIRE(stat(dir, &st) == 0 && S_ISDIR(st.st_mode), DEV_NONE);
-    PL_REQUIRE(st.st_uid == geteuid() && (st.st_mode & (S_IWGRP | S_IWOTH)) == 0, HOME_OTHERS);
+    PL_TRY(pl_folder_require_own(dir));
     PL_REQUIRE(realpath(dir, out->dir), DEV_NONE);
     return PL_OK;
 }

@@ -1,5 +1,6 @@
 #include "pleiad/data_owner.h"
 #include "pleiad/key.h"
+#include "private/folder.h"
 #include "tools/job.h"
 #include "base/message.h"
 #include "tools/cli/name.h"
@@ -21,6 +22,7 @@ static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
         return pl_anchor_measured(&j->anchor, j->app, name);
     if (who == TOOL_APP && (pl_app_attested(j->app) || !j->identity))
         tool_note(t, "%s is not measured input of this process: trusted as a file", path);
+    pl_warn_if_replaceable(path);
     PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
     PL_REQUIRE(!pl_is_data_owners((struct pl_bytes){text.p, text.n}), GRANT_REQUIRED);
     return pl_anchor_read(&j->anchor, j->app, text.p, text.n);

@@ -4,12 +4,11 @@
 #include "pleiad/data_owner.h"
 #include "pleiad/signer.h"
 #include "pleiad/vault_list.h"
+#include "private/folder.h"
 
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum { CONNECTIONS = 4, CONNECTIONS_MAX = 64, DEADLINE_MS = 15000, ANCHOR_BYTES = 256 * 1024 };
 enum { RECENT_RECORDS_BYTES = 32 << 20 };
@@ -36,9 +35,7 @@ pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e)
 /* The folder decides which roots are trusted, so nobody else may be able to write to it. */
 static pl_err open_folder(struct pl_hsm *hsm, const char *folder)
 {
-    struct stat st;
-    PL_REQUIRE(stat(folder, &st) == 0 && S_ISDIR(st.st_mode), DEV_NONE);
-    PL_REQUIRE(st.st_uid == geteuid() && (st.st_mode & (S_IWGRP | S_IWOTH)) == 0, HOME_OTHERS);
+    PL_TRY(pl_folder_require_own(folder));
     hsm->folder = realpath(folder, NULL);
     PL_REQUIRE(hsm->folder, DEV_NONE);
     return PL_OK;
@@ -110,8 +107,10 @@ static pl_err read_anchor_text(struct pl_hsm *hsm, const char *path, bool must_b
     if (!measured.p && must_be_measured)
         return pl_hsm_explain(PL_FAIL(FILE_MISSING), "%s: not in this process's measured input",
                               name);
-    if (!measured.p)
+    if (!measured.p) {
+        pl_warn_if_replaceable(path);
         return pl_file_read(&hsm->anchor_text, path, ANCHOR_BYTES);
+    }
     PL_REQUIRE(measured.n <= ANCHOR_BYTES, ANCHOR_FORM);
     pl_wr_bytes(&hsm->anchor_text, measured);
     return pl_wr_end(&hsm->anchor_text);

@@ -4,6 +4,8 @@ bash = find_program('bash')
 e2e_env = {'PLEIAD': pleiad.full_path()}
 test('cli', bash, args: files('cli.sh'), env: e2e_env, depends: pleiad, suite: ['e2e', 'manual'], protocol: 'tap')
 test('share_cli', bash, args: files('share.sh'), env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
+test('folder_parents', bash, args: files('parents.sh'), env: e2e_env, depends: pleiad, suite: ['e2e', 'plain'],
+  protocol: 'tap')
 test('collateral_cli', simulated, args: [files('collateral.py'), meson.project_source_root() / '..' / 'shared'],
   env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 test('attest_cli', find_program('attest.py'), args: meson.project_source_root() / '..' / 'shared',

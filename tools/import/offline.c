@@ -1,6 +1,7 @@
 /* Verifying without a vault: what is trusted, and the report for people. */
 #include "platform/platform.h"
 #include "pleiad/threshold.h"
+#include "private/folder.h"
 #include "tools/import/import.h"
 
 #include <stdlib.h>
@@ -45,6 +46,8 @@ static int open_anchor(const struct tool *t, struct tool_offline *o)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const char *path = tool_text(t, "anchor");
     struct tool_home home;
+    if (path)
+        pl_warn_if_replaceable(path);
     if (tool_text(t, "rosters"))
         return open_with_rosters(t, o, path);
     if (!path && !tool_exists(tool_home_name(t)))
