@@ -4,8 +4,11 @@
 #include "client/inventory/health.h"
 #include "client/approvals/approval.h"
 #include "pleiad/access.h"
+#include "policy/params.h"
 
 #include <string.h>
+
+enum { MIN_VERSION_MAX = 1024 }; /* of the message `rotate` in api.def */
 
 static bool is_declared_lost(const struct pl_roster *roster, const uint8_t *vault_id)
 {
@@ -16,7 +19,7 @@ static bool is_declared_lost(const struct pl_roster *roster, const uint8_t *vaul
 }
 
 /* Vaults that are declared lost have no pins left to lose. */
-bool pl_approval_ends_pins(const struct pl_approval *a)
+static bool ends_pins(const struct pl_approval *a)
 {
     const struct pl_roster_request *r = &a->content->roster;
     if (!r->next)
@@ -28,6 +31,30 @@ bool pl_approval_ends_pins(const struct pl_approval *a)
             return true;
     }
     return false;
+}
+
+/* The version below which the request makes a key unusable: UINT32_MAX for all versions, and 0 for
+ * none. A statement has only the digest of a minimum version, so each possible one is tried. */
+static uint32_t ends_versions_below(const struct pl_approval *a)
+{
+    const struct pl_act *act = &a->content->file.at[0].act;
+    if (act->op == PL_OP_DELETE || act->op == PL_OP_DESTROY)
+        return UINT32_MAX;
+    if (act->op != PL_OP_ROTATE || !*act->params.summary)
+        return 0;
+    for (uint32_t version = 2; version <= MIN_VERSION_MAX; version++) {
+        struct pl_params p = {0};
+        if (pl_params_of_version(a->crypto, &p, PL_OP_ROTATE, version) != PL_OK)
+            return UINT32_MAX;
+        if (memcmp(p.document_sha256, act->params.document_sha256, sizeof(p.document_sha256)) == 0)
+            return version;
+    }
+    return 0;
+}
+
+bool pl_approval_ends_pins(const struct pl_approval *a)
+{
+    return ends_pins(a) || ends_versions_below(a) > 0;
 }
 
 /* Whether the request names this copy's handle, and with `at_vault` also its vault. */
@@ -122,21 +149,25 @@ static pl_err check_name(const struct pl_approval *a, const struct pl_health *h,
 }
 
 /* Nor can vaults see which secrets need a KV key, and a command of release 0.2.0 does not look. */
-static pl_err check_secret(const struct pl_approval *a, const struct pl_health_entry *item)
+static pl_err check_secret(const struct pl_approval *a, const struct pl_health_entry *item,
+                           uint32_t below)
 {
+    const bool retires = below != UINT32_MAX;
     PL_EACH_PART(e, item) {
         unsigned named = 0, left = 0;
-        if (!e->kv_key)
+        if (!e->kv_key || e->kv_key_version >= below)
             continue;
         PL_EACH_HOLDER(c, e->kv_key) {
             named += names_copy(a, c, true);
             left += !names_copy(a, c, true) && c->presence == PL_HELD;
         }
-        if (named && left < e->kv_key->need.to_use)
-            return pl_hsm_explain(PL_FAIL(APPROVAL_REFUSED),
-                                  "the secret %.200s still needs the key %s; first remove it, or "
-                                  "have a writer run `pleiad kv migrate`",
-                                  item->key.name, e->kv_key->key.name);
+        if (named && (retires || left < e->kv_key->need.to_use))
+            return pl_hsm_explain(
+                PL_FAIL(APPROVAL_REFUSED),
+                "the secret %.200s still needs %sthe key %s; first %sremove "
+                "the secret, or have a writer run `pleiad kv migrate`",
+                item->key.name, retires ? "one of those versions of " : "", e->kv_key->key.name,
+                e->kv_key->ended ? "restore and unfreeze the key, and then " : "");
     }
     return PL_OK;
 }
@@ -144,11 +175,11 @@ static pl_err check_secret(const struct pl_approval *a, const struct pl_health_e
 pl_err pl_approval_check_pins(const struct pl_approval *a, const struct pl_health *inventory)
 {
     pl_hsm_enter();
-    if (a && !pl_approval_ends_pins(a))
-        return PL_OK;
-    for (size_t i = 0; i < inventory->entries; i++)
+    const bool checks_names = !a || ends_pins(a);
+    const uint32_t below = a ? ends_versions_below(a) : 0;
+    for (size_t i = 0; checks_names && i < inventory->entries; i++)
         PL_TRY(check_name(a, inventory, inventory->entry[i]));
-    for (size_t i = 0; a && !a->content->roster.next && i < inventory->entries; i++)
-        PL_TRY(check_secret(a, inventory->entry[i]));
+    for (size_t i = 0; below && i < inventory->entries; i++)
+        PL_TRY(check_secret(a, inventory->entry[i], below));
     return PL_OK;
 }

@@ -176,6 +176,7 @@ struct pl_health_entry {
     bool is_split;    /* it is a KV secret in the old format */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
+    uint32_t kv_key_version;               /* the oldest version of kv_key that it needs */
     const struct pl_health_entry *kv_key;  /* that this part of a KV secret needs; may be NULL */
     const struct pl_health_entry *earlier; /* its latest earlier shares that remain, or NULL */
     struct pl_health_entry *parts, *next;  /* of a KV secret, or of data owners' keys */

@@ -158,6 +158,7 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
     if (!key || key->ended) {
         PL_TRY(add_lost(s, item, slot, key ? "its key is deleted" : "its key is gone"));
         item->parts->kv_key = key;
+        item->parts->kv_key_version = slot->key_version;
         return PL_OK;
     }
     if (is_retired(key, slot))
@@ -166,12 +167,16 @@ static pl_err add_wrapped(struct pl_sources *s, struct pl_health_entry *item,
         return add_lost(s, item, slot, "its version of the key is gone");
     if (!holders_of_parts(s, path, slot))
         return add_lost(s, item, slot, "a part of its value is gone");
-    for (const struct pl_health_entry *e = item->parts; e; e = e->next)
-        if (e->copy == key->copy)
+    for (struct pl_health_entry *e = item->parts; e; e = e->next)
+        if (e->copy == key->copy) {
+            if (slot->key_version < e->kv_key_version)
+                e->kv_key_version = slot->key_version;
             return PL_OK;
+        }
     struct pl_health_entry *e = pl_health_copy(s->report, key, sizeof(*key));
     PL_REQUIRE(e, NO_MEMORY);
     e->kv_key = key;
+    e->kv_key_version = slot->key_version;
     /* What concerns the key's name or age is said once, about the key. */
     e->pins = PL_PINS_NONE;
     e->contest = e->forged_pin = NULL;

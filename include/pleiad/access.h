@@ -55,11 +55,12 @@ PL_API_CHECKED pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_a
 PL_API_CHECKED pl_err pl_approval_resolve_key(struct pl_approval *a, struct pl_hsm *hsm);
 
 struct pl_health;
-/* Whether the request removes a vault or deletes copies, whose pins of names end with them. */
+/* Whether a signer should call pl_approval_check_pins(): the request removes a vault or deletes
+ * copies, whose pins of names end with them, or it destroys a key or retires versions. */
 PL_API bool pl_approval_ends_pins(const struct pl_approval *a);
 /* APPROVAL_REFUSED if, according to this inventory, the request could end the pins that keep a name
- * with its key while that key stays, or deletes a KV key that a secret needs. NULL stands for the
- * removal of any vault. */
+ * with its key while that key stays, or deletes, destroys or retires a version of a KV key that a
+ * secret needs. NULL stands for the removal of any vault. */
 PL_API_CHECKED pl_err pl_approval_check_pins(const struct pl_approval *a,
                                              const struct pl_health *inventory);
 

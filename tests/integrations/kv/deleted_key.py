@@ -23,6 +23,9 @@ def test():
     old('ben', *sign)
     old('ann', 'key', 'delete', *key, '--approval', 'signed')
     team.refuses('otherwise status names the secret', 'secret/db: unreadable', 'cy', 'status')
+    old('ann', 'approval', 'request', '--op', 'destroy', *key, '--out', 'destruction')
+    team.refuses('a signer refuses to destroy the deleted key', 'secret/db still needs', 'ben', 'approval', 'sign',
+                 'destruction', '--yes', '--out', 'destruction.signed')
     team.follow_advice('the KV key is deleted')
     team.follow_advice('the KV key is frozen')
     ok('and its advice brings it back', team.does('agent2', 'kv', 'get', 'secret/db') == '{"a":1}\n')

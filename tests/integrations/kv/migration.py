@@ -93,17 +93,24 @@ def erasing(team, agent):
     team.does('cy', 'key', 'rotate', '--fresh', *key)
     team.back_up()
     retire = 'key', 'rotate', *key, '--min-version', '2'
-    approval = team.approval('ann', *retire)
+    team.does('ann', *retire, '--out', 'retirement')
+    sign = 'approval', 'sign', 'retirement', '--yes', '--out'
+    team.refuses('a signer refuses to retire a version that a secret needs', 'still needs', 'ben', *sign, 'refused')
+    team.does('ben', *sign, 'retirement.signed', '--force')
+    approval = '--approval', 'retirement.signed'
     team.refuses('no version is retired while a secret needs it', 'still needs', 'ann', *retire, *approval)
     team.does('ann', 'approval', 'request', '--op', 'delete', *key, '--out', 'deletion')
     sign = 'approval', 'sign', 'deletion', '--yes', '--out', 'deletion.signed'
     team.refuses("nor is the key's deletion signed", 'still needs', 'ben', *sign)
     team.does('ben', *sign, '--force')
     team.refuses('or carried out', 'still needs', 'ann', 'key', 'delete', *key, '--approval', 'deletion.signed')
+    team.does('ann', 'approval', 'request', '--op', 'destroy', *key, '--out', 'destruction')
+    team.refuses('nor is its destruction signed', 'still needs', 'ben', 'approval', 'sign', 'destruction', '--yes',
+                 '--out', 'destruction.signed')
     ok('a migration moves every secret to the newest version', team.migrate()['changed'] == len(TEXTS) + 1)
     for who in 'cy', 'agent1':
         team.refuses(f'{who} alone retires nothing', 'DENIED', who, *retire)
-    team.does('ann', *retire, *approval)
+    team.does('ann', *retire, *team.approval('ann', *retire))
     team.refuses('a kept copy no longer opens', 'RETIRED', 'agent1', 'unwrap', *key, input=kept)
     ok('the secrets do', is_intact(agent))
 
