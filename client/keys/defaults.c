@@ -1,8 +1,10 @@
 /* Whether a new key is a threshold key, of which size, and what its creator is told about that. */
+#include "client/admin/admin.h"
 #include "client/keys/create.h"
 #include "client/shares/kinds.h"
 #include "client/vault_list/team.h"
 #include "policy/rights.h"
+#include "private/rights.h"
 #include "threshold/terms.h"
 
 #include <stdio.h>
@@ -10,7 +12,6 @@
 enum {
     SPARE_MEMBERS = 2,
     FAILURES_MAX = 5, /* what 16 vaults tolerate; each further member makes every blob longer */
-    CAVEAT_BYTES = 512,
 };
 
 static size_t least(size_t a, size_t b) { return a < b ? a : b; }
@@ -165,43 +166,49 @@ static const char *why_whole(const struct pl_hsm_key *key, const struct pl_hsm_k
     return "it was made from existing material";
 }
 
-static void say_whole(char out[static CAVEAT_BYTES], const struct pl_hsm_key *key,
+static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key,
                       const struct pl_hsm_key_spec *spec)
 {
     if (key->replicas == 1)
-        snprintf(out, CAVEAT_BYTES, "this key is whole in its vault, because %s",
+        snprintf(out, PL_CAVEAT_BYTES, "this key is whole in its vault, because %s",
                  why_whole(key, spec));
     else
-        snprintf(out, CAVEAT_BYTES, "this key is whole in each of its %zu vaults, because %s",
+        snprintf(out, PL_CAVEAT_BYTES, "this key is whole in each of its %zu vaults, because %s",
                  key->replicas, why_whole(key, spec));
 }
 
-/* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
- */
-static void say_shared(char out[static CAVEAT_BYTES], const struct pl_hsm_key *key,
-                       const struct pl_hsm_key_spec *spec)
+static void say_if_reusable(char out[static PL_CAVEAT_BYTES], unsigned k, unsigned n)
 {
-    const unsigned k = key->threshold, n = (unsigned)key->replicas + key->vacancies;
-    const unsigned needed = pl_kind_row(pl_kind_of(key->type, k))->need(k, n).to_use;
-    if (needed == n)
-        snprintf(out, CAVEAT_BYTES,
-                 "this key needs all %u of its members%s; it takes a key with %u members, on as "
-                 "many vaults, to tolerate a failure",
-                 n, needed > k ? " to encrypt" : "", n + 1);
-    else if (n >= 2 * k && has_approved_uses(key->hsm, spec))
-        snprintf(out, CAVEAT_BYTES,
+    if (n >= 2 * k)
+        snprintf(out, PL_CAVEAT_BYTES,
                  "one approval is not one use of this key: a dishonest caller can spend it %u "
                  "times, each with %u other members; a threshold above half of the members "
                  "prevents that",
                  n / k, k);
 }
 
+/* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
+ */
+static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key *key,
+                       const struct pl_hsm_key_spec *spec)
+{
+    const unsigned k = key->threshold, n = (unsigned)key->replicas + key->vacancies;
+    const unsigned needed = pl_kind_row(pl_kind_of(key->type, k))->need(k, n).to_use;
+    if (needed == n)
+        snprintf(out, PL_CAVEAT_BYTES,
+                 "this key needs all %u of its members%s; it takes a key with %u members, on as "
+                 "many vaults, to tolerate a failure",
+                 n, needed > k ? " to encrypt" : "", n + 1);
+    else if (has_approved_uses(key->hsm, spec))
+        say_if_reusable(out, k, n);
+}
+
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
                          struct pl_hsm_result **out)
 {
     struct pl_hsm_key_spec s = PL_HSM_KEY_SPEC(.name = key->name);
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * CAVEAT_BYTES);
-    char text[CAVEAT_BYTES] = "";
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_CAVEAT_BYTES);
+    char text[PL_CAVEAT_BYTES] = "";
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(spec ? pl_hsm_copy_sized(&s, sizeof(s), spec) : PL_OK);
@@ -224,4 +231,21 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
                       "descriptor to `pleiad key track`");
     }
     return w.n ? pl_result_of(out, &w, 0) : PL_OK;
+}
+
+bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_span text = pl_span(admin->key.descriptor, admin->key.descriptor_bytes);
+    uint64_t added = 0;
+    for (size_t i = 0; i < admin->update.vaults; i++) {
+        const struct pl_policy *was = admin->update.at[i].was, *next = admin->update.at[i].next;
+        if (was && next)
+            added |= pl_policy_approved_ops(next) & ~pl_policy_approved_ops(was);
+    }
+    *out = '\0';
+    if (added && pl_descriptor_read(&d, NULL, text) == PL_OK && pl_descriptor_is_joint(&d) &&
+        (added & pl_type_row(d.type)->uses))
+        say_if_reusable(out, (unsigned)d.m.k, (unsigned)d.m.vaults.n + d.vacancies);
+    return *out != '\0';
 }

@@ -8,4 +8,10 @@
  * overrides that. It is false if the policy cannot be loaded. */
 bool pl_policy_allows_somebody(struct pl_bytes policy, const char *op);
 
+enum { PL_CAVEAT_BYTES = 512 };
+struct pl_admin;
+/* Whether the planned policy adds approvals to a use of a threshold key whose size lets a caller
+ * spend one more than once. If so, `out` has the line of pl_hsm_key_caveat(). Contacts no vault. */
+bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admin *admin);
+
 #endif

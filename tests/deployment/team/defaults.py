@@ -70,6 +70,20 @@ def commands():
     ok('the list marks the whole keys', re.findall(r'(?m)^(\w+) .* whole$', listed) == ['ecdsa', 'loose'], listed)
     ok('so does status', 'Custody   ecdsa, loose: whole' in status and
        {item['name'] for item in team.status()['items'] if item['whole']} == {'ecdsa', 'loose'}, status)
+    later_approvals(team)
+
+
+def later_approvals(team):
+    team.does('ann', 'key', 'create', '--name', 'narrow', '--type', 'ed25519', '-n', '3')
+    write('free.json', team.does('ann', 'policy', 'new', 'signing', '--client=ann'))
+    for title, key, file, warnings in (('adding approvals to a 2-of-4 key warns', 'signer', 'signing.json', 1),
+                                       ('a policy without them does not', 'signer', 'free.json', 0),
+                                       ('nor does a 2-of-3 key', 'narrow', 'signing.json', 0),
+                                       ('or a whole one', 'ecdsa', 'signing.json', 0)):
+        done = team.at('ann', 'policy', 'set', '--key', key, file, '--yes', '--out', team.new_name('request'))
+        ok(title, done.returncode == 0 and done.stderr.count('one approval is not one use') == warnings, said(done))
+    done = team.at('ann', 'policy', 'set', '--key', 'signer', 'signing.json')
+    ok('the warning precedes the confirmation', 'can spend it 2 times' in done.stderr, said(done))
 
 
 def restored(agent, folder):
