@@ -124,11 +124,14 @@ static pl_err find_first(const struct member **out, const struct record *r, cons
     return PL_OK;
 }
 
-static pl_err write_file(const struct constellation *c, const char *path, const struct pl_wr *draft)
+static pl_err write_file(const struct constellation *c, const char *path, const struct pl_wr *draft,
+                         bool transition)
 {
+    struct pl_wr kept PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
     PL_TRY(pl_wr_end(draft));
-    PL_TRY(terms_keep(&text, c, pl_wr_span(draft)));
+    PL_TRY(terms_keep(&kept, c, pl_wr_span(draft)));
+    PL_TRY(terms_narrow(&text, c, pl_wr_span(&kept), transition || c->team.team));
     pl_wr_u8(&text, '\n');
     PL_TRY(pl_wr_end(&text));
     return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
@@ -140,7 +143,7 @@ static pl_err write_one(const struct constellation *c, const struct member *firs
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
     struct pl_jw j = pl_jw(&text);
     put_profile(&j, &c->r, first, NULL, transition);
-    return write_file(c, path, &text);
+    return write_file(c, path, &text, transition);
 }
 
 /* The profile also pins the development authority, so that an application gains nothing from being
@@ -175,7 +178,7 @@ static pl_err write_measured(const struct constellation *c, const struct measure
     pl_jw_close(&j, ']');
     pl_jw_close(&j, '}');
     tool_path(path, &c->h, "%s", build->file);
-    return write_file(c, path, &text);
+    return write_file(c, path, &text, transition);
 }
 
 static pl_err write_drafted(const struct constellation *c, bool transition)

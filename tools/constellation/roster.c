@@ -71,6 +71,7 @@ static pl_err draft(struct constellation *c)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
     struct profiles drafts PL_CLEANUP(profiles_free) = {0};
+    struct profiles kept PL_CLEANUP(profiles_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
     struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost,
                                                   .new_basis = c->new_authorities);
@@ -80,7 +81,8 @@ static pl_err draft(struct constellation *c)
     /* A change that names no profiles takes those in the folder. */
     PL_TRY(c->order.builds ? profiles_write(c, transition)
                            : profiles_draft(&drafts, &c->r, transition));
-    PL_TRY(terms_keep_each(&l.profiles, c, &drafts));
+    PL_TRY(terms_keep_each(&kept, c, &drafts));
+    PL_TRY(terms_narrow_each(&l.profiles, c, &kept));
     PL_TRY(tpms_put(&l.profiles, c));
     PL_TRY(list_vaults(&l, &c->r));
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
@@ -130,11 +132,13 @@ static pl_err list_successions(struct listing *l, struct constellation *c)
 static pl_err update_owners_list(struct constellation *c, bool transition)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
+    struct profiles copied PL_CLEANUP(profiles_free) = {0};
     struct pl_app *owner PL_CLEANUP(tool_app_close) = NULL;
     if (!tool_roster_field(&c->team, "adopted").n || !tool_has_owner_key(&c->h))
         return PL_OK;
-    PL_TRY(profiles_copy(&l.profiles, tool_roster_field(&c->team, "vault_profiles"),
+    PL_TRY(profiles_copy(&copied, tool_roster_field(&c->team, "vault_profiles"),
                          transition ? NULL : c->r.root));
+    PL_TRY(terms_narrow_each(&l.profiles, c, &copied));
     PL_TRY(list_vaults(&l, &c->r));
     PL_TRY(list_successions(&l, c));
     PL_TRY(tool_sole_owner(&owner, &c->h));
@@ -145,7 +149,8 @@ static pl_err update_owners_list(struct constellation *c, bool transition)
 
 pl_err roster_set_profiles(struct constellation *c, const struct profiles *profiles)
 {
-    struct listing l = {.profiles = *profiles};
+    struct listing l PL_CLEANUP(listing_free) = {0};
+    PL_TRY(terms_narrow_each(&l.profiles, c, profiles));
     PL_TRY(list_vaults(&l, &c->r));
     return pl_team_change(c->team.team, &PL_TEAM_CHANGE(.vaults = &l.spec));
 }

@@ -1,5 +1,7 @@
 #include "tools/constellation/terms.h"
 #include "attest/attest.h"
+#include "attest/tpm/personal.h"
+#include "tools/constellation/tpms.h"
 
 #include <string.h>
 
@@ -221,6 +223,14 @@ pl_err terms_keep(struct pl_wr *out, const struct constellation *c, struct pl_sp
     return put_merged(out, &m, m.n ? m.related[0] : PL_LIT("{}"));
 }
 
+static pl_err add_once(struct profiles *out, struct pl_span profile)
+{
+    for (size_t i = 0; i < out->n; i++)
+        if (pl_span_is(profile, out->text[i]))
+            return PL_OK;
+    return profiles_add(out, profile);
+}
+
 static pl_err divide(struct profiles *out, const struct constellation *c, struct pl_span draft)
 {
     struct merge m = begin(c, draft);
@@ -228,10 +238,7 @@ static pl_err divide(struct profiles *out, const struct constellation *c, struct
     for (size_t i = 0; i < m.n; i++) {
         struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
         PL_TRY(put_merged(&text, &m, m.related[i]));
-        bool skip = m.is_empty;
-        for (size_t k = 0; k < out->n; k++)
-            skip |= pl_span_is(pl_wr_span(&text), out->text[k]);
-        PL_TRY(skip ? PL_OK : profiles_add(out, pl_wr_span(&text)));
+        PL_TRY(m.is_empty ? PL_OK : add_once(out, pl_wr_span(&text)));
     }
     return m.n ? PL_OK : profiles_add(out, draft);
 }
@@ -241,5 +248,117 @@ pl_err terms_keep_each(struct profiles *out, const struct constellation *c,
 {
     for (size_t i = 0; i < drafts->n; i++)
         PL_TRY(divide(out, c, pl_span_str(drafts->text[i])));
+    return PL_OK;
+}
+
+/* ---- Withdrawing what no vault needs --------------------------------------------------------- */
+
+static struct pl_span fact(const struct member *v, const char *name)
+{
+    return pl_json_member(pl_span_str(v->evidence), name);
+}
+
+static bool is_needed(const struct member *v, bool with_retirees)
+{
+    return !v->leaves || (with_retirees && v->retires);
+}
+
+static bool knows_all_vaults(const struct record *r)
+{
+    for (const struct member *v = r->member; v < r->member + r->members; v++)
+        if (!v->leaves && !*v->evidence)
+            return false;
+    return r->members > 0;
+}
+
+static bool needs_debug(const struct record *r, const struct kind *kind, bool with_retirees)
+{
+    for (const struct member *v = r->member; v < r->member + r->members; v++)
+        if (is_needed(v, with_retirees) && (!kind || kind_in(pl_span_str(v->evidence)) == kind) &&
+            pl_span_is(fact(v, "debug"), "true"))
+            return true;
+    return !knows_all_vaults(r);
+}
+
+/* Only a stored record says on which machine a lost vault ran. Without one, any machine that has no
+ * vault may be that one. */
+static bool has_departed(const struct constellation *c, struct pl_span machine, bool with_retirees)
+{
+    bool departed = c->team.team || c->derived;
+    for (const struct member *v = c->r.member; v < c->r.member + c->r.members; v++) {
+        if (!pl_span_eq(fact(v, "platform"), machine))
+            continue;
+        if (is_needed(v, with_retirees))
+            return false;
+        departed = true;
+    }
+    return departed && knows_all_vaults(&c->r);
+}
+
+/* Appends the profile's `platforms` without departed machines, and returns whether any is left.
+ * The lists of enrolled TPMs are left to tpms_put(). */
+static bool put_remaining(struct pl_wr *out, const struct constellation *c, struct pl_span profile,
+                          bool with_retirees)
+{
+    const struct pl_span listed = pl_json_member(profile, "platforms");
+    struct pl_jw w = pl_jw(out);
+    struct pl_span machine;
+    struct pl_json j;
+    if (!listed.n || listed.p[0] != '[' ||
+        (tpms_are_listed(c) && pl_profile_is_enrolled(profile))) {
+        pl_wr_bytes(out, listed);
+        return true;
+    }
+    pl_jw_open(&w, '[');
+    pl_json_init(&j, listed);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &machine);)
+        if (!has_departed(c, machine, with_retirees))
+            pl_jw_raw(&w, machine);
+    pl_jw_close(&w, ']');
+    return !pl_span_is(pl_wr_span(out), "[]");
+}
+
+static pl_err narrow(struct pl_wr *out, bool *has_machine, const struct constellation *c,
+                     struct pl_span profile, bool with_retirees)
+{
+    struct pl_wr machines PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_jw w = pl_jw(out);
+    struct pl_span key, value;
+    struct pl_json j;
+    *has_machine = put_remaining(&machines, c, profile, with_retirees);
+    PL_TRY(pl_wr_end(&machines));
+    pl_jw_open(&w, '{');
+    pl_json_init(&j, profile);
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&j, &value))
+            break;
+        if (strcmp(name, "platforms") == 0 && *has_machine)
+            value = pl_wr_span(&machines);
+        if (strcmp(name, "debug") != 0 || needs_debug(&c->r, kind_of(profile), with_retirees))
+            pl_jw_put_raw(&w, name, value);
+    }
+    pl_jw_close(&w, '}');
+    PL_TRY(pl_json_end(&j));
+    return pl_wr_end(out);
+}
+
+pl_err terms_narrow(struct pl_wr *out, const struct constellation *c, struct pl_span profile,
+                    bool with_retirees)
+{
+    bool has_machine;
+    return narrow(out, &has_machine, c, profile, with_retirees);
+}
+
+pl_err terms_narrow_each(struct profiles *out, const struct constellation *c,
+                         const struct profiles *profiles)
+{
+    for (size_t i = 0; i < profiles->n; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+        bool has_machine;
+        PL_TRY(narrow(&text, &has_machine, c, pl_span_str(profiles->text[i]), true));
+        PL_TRY(has_machine ? add_once(out, pl_wr_span(&text)) : PL_OK);
+    }
     return PL_OK;
 }

@@ -15,4 +15,13 @@ PL_CHECKED pl_err terms_keep(struct pl_wr *out, const struct constellation *c,
 PL_CHECKED pl_err terms_keep_each(struct profiles *out, const struct constellation *c,
                                   const struct profiles *drafts);
 
+/* Appends the profile without what no vault needs any more: `debug`, and machines under
+ * `platforms`. A running vault that leaves still counts if `with_retirees`. Nothing is withdrawn
+ * while the evidence of a vault that stays is unknown, or from a list that would become empty. */
+PL_CHECKED pl_err terms_narrow(struct pl_wr *out, const struct constellation *c,
+                               struct pl_span profile, bool with_retirees);
+/* Does the same to a roster's profiles, and leaves out those that have no machine left. */
+PL_CHECKED pl_err terms_narrow_each(struct profiles *out, const struct constellation *c,
+                                    const struct profiles *profiles);
+
 #endif

@@ -134,12 +134,11 @@ def maintain(members):
     c.must("join", "invitation.json", "--dir", "other", "--identity", "home/identity.pem")
     holder = json.loads(c.read("home/keys/plain.key"))["vaults"][0]["vault_id"]
     lost, new = next(h for h in members if h.id == holder), new_host(operator)
-    wanted = terms(members + [new])
     lost.kill()
     members = [h for h in members if h is not lost] + [new]
     changes("the team replaces a vault", members, "add", new.endpoint, "--replace", lost.endpoint)
     roster = json.loads(c.read(glob.glob(c.path("home", "rosters.*.json"))[0]))["rosters"][-1]["roster"]
-    has_terms("which keeps them too, and accepts the new machine", roster["vault_profiles"], wanted)
+    has_terms("which keeps them too, with the new machine for the lost one", roster["vault_profiles"], terms(members))
     ok("the old anchor follows", old_application())
     ok("and the new vault has the owner's list",
        any(n.startswith("vault-list.") for n in os.listdir(new.disk)))

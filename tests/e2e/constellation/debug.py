@@ -1,0 +1,39 @@
+#!/usr/bin/python3
+"""An update of a team whose roster accepts debug mode."""
+import json
+
+from harness.reference import Reference, end, ok, play, read, until, write
+
+
+def request_update(team, build):
+    """Returns the request, and the vault profile in it."""
+    file = team.new_name('request')
+    team.does('ann', 'constellation', 'update', '--measurement', build, '--out', file)
+    request = json.loads(read(file))
+    profile, = request['next']['roster']['vault_profiles']
+    assert build in profile['measurements']['mrenclave']
+    return request, profile
+
+
+def test():
+    team = Reference()
+    team.take_over_hosts()
+    until(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
+    machines = [json.loads(team.does('ann', 'vault', 'verify', host.endpoint, '--json'))['platform']
+                for host in team.hosts]
+    request, profile = request_update(team, 'ab' * 32)
+    profile.update(debug=True, platforms=machines)
+    request['next']['proofs'] = []
+    team.does('ann', 'approval', 'sign', write('edited', json.dumps(request, sort_keys=True)), '--yes', '--out', 'once')
+    team.does('ben', 'approval', 'sign', 'once', '--yes', '--out', 'twice')
+    team.does('ann', 'team', 'apply', 'twice')
+
+    _, profile = request_update(team, 'cd' * 32)
+    ok('a new build does not inherit debug mode', 'debug' not in profile and profile['platforms'] == machines, profile)
+    team.hosts[0].kill()
+    _, profile = request_update(team, 'ef' * 32)
+    ok('nothing is withdrawn that a silent vault may need', profile.get('debug') and profile['platforms'] == machines,
+       profile)
+
+
+play(test, end)
