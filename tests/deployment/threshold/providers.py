@@ -1,14 +1,10 @@
 #!/usr/bin/python3
 """A member's successor is the second vault at one cloud provider, and two members can use the keys."""
 import json
-import sys
 
-from harness import ROOT
 from harness.constellation import holders
 from harness.reference import Reference, end, ok, play, until
-
-sys.path.append(ROOT + '/tests/lifetime')
-from renting import Rented  # noqa: E402
+from harness.rented import Rented
 
 TYPES = 'ed25519', 'aes256_gcm'
 
