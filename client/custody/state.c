@@ -132,15 +132,22 @@ static pl_err require_later_policy(struct pl_custody *c)
     return PL_OK;
 }
 
+/* Whether this unfreeze will normally be denied, and become a request to the quorum. */
+static bool is_lone_unfreeze(const struct pl_custody *c, const struct pl_state_order *o)
+{
+    return o->change == PL_HSM_UNFREEZE && !o->key->approvals && pl_run_is_administrator(c->run) &&
+           pl_anchor_roster(c->run->anchor)->m.quorum > 1;
+}
+
 /* Whether an unfreeze first gives the copies the changes that they have missed. A copy that missed
  * a deletion or a change of policy must not serve as it is. A missed freeze would void the request
  * for the unfreeze if a repair passed it on afterwards. */
 static bool catches_up_first(const struct pl_custody *c, const struct pl_state_order *o)
 {
     const struct pl_plan *p = &c->plan;
-    const bool requests = p->of_team && !o->key->approvals;
     return pl_is_removal(p->state) || p->changing ||
-           (requests && p->state == PL_HSM_FREEZE && pl_plan_undoes_unfinished(p, o->change));
+           (is_lone_unfreeze(c, o) && p->state == PL_HSM_FREEZE &&
+            pl_plan_undoes_unfinished(p, o->change));
 }
 
 /* Whether the change replaces the recorded one. A freeze never ends a deletion, and vaults refuse
@@ -187,7 +194,8 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
     if (*out_wanted)
         pl_plan_want_state(&c->plan, change);
     /* Without a record nothing is finished later, which is safe. */
-    if (*out_wanted && pl_plan_records_first(&c->plan) && pl_custody_record(c) != PL_OK)
+    if (*out_wanted && pl_plan_records_first(&c->plan) && !is_lone_unfreeze(c, o) &&
+        pl_custody_record(c) != PL_OK)
         c->records = false;
     return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }

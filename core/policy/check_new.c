@@ -183,34 +183,11 @@ static pl_err check_readable(const struct pl_policy *p, uint64_t usage, struct p
                              "`export`, as `pleiad policy new secret` writes");
 }
 
-/* Whether some quorum of owners can be met only by several subjects of one token issuer. */
-static bool needs_issuer_twice(const struct pl_policy *p)
-{
-    const uint64_t owners = p->group[PL_GROUP_OWNER];
-    for (enum pl_guard g = PL_GUARD_NONE + 1; g < PL_GUARD_COUNT; g++) {
-        const uint64_t listed = pl_guard_of(p, g).by & owners;
-        if (listed && pl_independent_owners(p, listed) < p->owner_quorum)
-            return true;
-    }
-    return pl_independent_owners(p, owners) < p->owner_quorum;
-}
-
-static pl_err check_owners(const struct pl_policy *p, const struct pl_policy *was,
-                           struct pl_refusal *why)
-{
-    if (!needs_issuer_twice(p) || (was && needs_issuer_twice(was)))
-        return PL_OK;
-    return pl_load_refuse_at(why, PL_FAIL(POLICY_WEAK), "/principals/owner",
-                             "the owners of one token issuer count as one, which leaves too few "
-                             "for `owner_quorum`: identify them by keys or passkeys");
-}
-
 pl_err pl_policy_check_new(const struct pl_policy *p, const struct pl_policy *was, uint64_t ops,
                            struct pl_refusal *why)
 {
     const uint64_t usage = ops & every_use();
     PL_TRY(check_profiles(p, was, why));
-    PL_TRY(check_owners(p, was, why));
     PL_TRY(pl_policy_check_references(p, why));
     PL_TRY(was ? PL_OK : check_readable(p, usage, why));
     if (is_usable(p, usage) || (was && !is_usable(was, usage)))

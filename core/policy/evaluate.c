@@ -256,7 +256,8 @@ static bool share_issuer(const struct pl_policy *p, int i, int k)
            pl_span_eq(pl_word(p, a->words.at), pl_word(p, b->words.at));
 }
 
-unsigned pl_independent_owners(const struct pl_policy *p, uint64_t owners)
+/* How many of these owners can act independently: all subjects of one token issuer count as one. */
+static unsigned independent_owners(const struct pl_policy *p, uint64_t owners)
 {
     unsigned n = 0;
     for (; owners; owners &= owners - 1) {
@@ -268,13 +269,13 @@ unsigned pl_independent_owners(const struct pl_policy *p, uint64_t owners)
     return n;
 }
 
-/* A stored policy may list fewer independent owners than its quorum. It then needs all of them. */
+/* A policy may list fewer independent owners than its quorum. It then needs all of them. */
 static bool is_owner_quorum(const struct pl_policy *p, uint64_t agreeing, uint64_t listed)
 {
-    const unsigned independent = pl_independent_owners(p, agreeing);
+    const unsigned independent = independent_owners(p, agreeing);
     return independent >= p->owner_quorum ||
            (__builtin_popcountll(agreeing) >= (int)p->owner_quorum &&
-            independent == pl_independent_owners(p, listed));
+            independent == independent_owners(p, listed));
 }
 
 /* Enough of `by` agree: one that is no owner, or owners in the number of the quorum, of whom one at

@@ -107,9 +107,6 @@ const struct node *pl_node(const struct pl_policy *p, unsigned i);
  */
 bool pl_quorum_alone_promotes(const struct pl_policy *p);
 
-/* How many of these owners can act independently: all subjects of one token issuer count as one. */
-unsigned pl_independent_owners(const struct pl_policy *p, uint64_t owners);
-
 enum pl_tri pl_both(enum pl_tri a, enum pl_tri b); /* Kleene's and */
 
 _Static_assert((int)PL_GUARD_OWNER == (int)PL_GROUP_OWNER &&

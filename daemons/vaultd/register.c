@@ -180,8 +180,13 @@ pl_err serve_record(const struct routed *routed, struct parked *p)
                                         .allowance = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES}};
     PL_TRY(pl_api_read_record_request(
         &q->call.m, &(struct pl_api_in){.body = routed->r->body, .scratch = &scratch}));
-    PL_TRY(perform(q, away));
+    const pl_err e = perform(q, away);
     const struct pl_known k = vaultd_known(w->vd);
+    /* A client asks every vault, so it would wait for a stalled disk in each of its rounds. */
+    const bool needs_flush =
+        e == PL_OK ? q->answer.wait > k.durable : pl_err_code(e) == PL_E_TIME_UNKNOWN;
+    PL_REQUIRE(!needs_flush || k.durable >= w->vd->overdue_size, OUTCOME_UNKNOWN);
+    PL_TRY(e);
     const bool unsettled = q->answer.wait > pl_known_settled(&k);
     q->answer.m.pending = unsettled && away;
     p->on = (struct pl_wait){

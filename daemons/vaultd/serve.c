@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TRIES = 3, STALLED_MS = 100 };
+enum { TRIES = 3 };
 
 /* ---- parked answers ---- */
 
@@ -44,21 +44,6 @@ static void note_round(const struct worker *w, struct client *cl, const struct p
     cl->round_until_ms = pl_worker_now_ms(w->w) + ROUND_LIFE_MS;
 }
 
-/* A client that asks all vaults would wait for a stalled disk in each of its rounds. */
-static unsigned patience_ms(const struct worker *w)
-{
-    const uint64_t overdue = w->vd->overdue_size;
-    return overdue && vaultd_known(w->vd).durable < overdue ? STALLED_MS : ANSWER_MS;
-}
-
-/* The disk counts as stalled from the first answer that it has made late until its next flush. */
-static void note_overdue(struct worker *w, const struct parked *p, const struct pl_known *k,
-                         uint64_t now_ms)
-{
-    if (p && p->due_ms <= now_ms && p->on.size > k->durable)
-        w->vd->overdue_size = k->durable + 1;
-}
-
 /* Takes the body over; without memory to wait with, the outcome stays unknown to the caller. */
 static void park(struct worker *w, struct pl_conn *c, uint32_t stream, const struct parked *what)
 {
@@ -83,7 +68,7 @@ static void park(struct worker *w, struct pl_conn *c, uint32_t stream, const str
     w->parked_of[p->address] += (uint32_t)p->body.cap;
     p->conn = pl_conn_id_of(c);
     p->stream = stream;
-    p->due_ms = p->hidden ? tick(w) : pl_worker_now_ms(w->w) + patience_ms(w);
+    p->due_ms = p->hidden ? tick(w) : pl_worker_now_ms(w->w) + ANSWER_MS;
     p->next = NULL;
     *list->last = p;
     list->last = &p->next;
@@ -139,12 +124,21 @@ static void give_up(struct worker *w, struct parked_list *list, uint64_t now_ms)
         send_body(w, p->conn, p->stream, p->status, true, pl_wr_span(&p->body));
 }
 
+/* The disk counts as stalled from the first answer that it has made late until its next flush. */
+static void note_overdue(struct vaultd *vd, const struct parked *p, const struct pl_known *k,
+                         uint64_t now_ms)
+{
+    if (p && p->due_ms <= now_ms && p->on.size > k->durable &&
+        p->on.size <= pl_store_appended(vd->store))
+        vd->overdue_size = k->durable + 1;
+}
+
 static void release_parked(struct worker *w, uint64_t now_ms)
 {
     const struct pl_known k = vaultd_known(w->vd);
-    note_overdue(w, w->waiting.first, &k, now_ms);
-    note_overdue(w, w->witnessed.first, &k, now_ms);
-    note_overdue(w, w->held.first, &k, now_ms);
+    note_overdue(w->vd, w->waiting.first, &k, now_ms);
+    note_overdue(w->vd, w->witnessed.first, &k, now_ms);
+    note_overdue(w->vd, w->held.first, &k, now_ms);
     release(w, &w->waiting, &k, now_ms);
     release(w, &w->witnessed, &k, now_ms);
     give_up(w, &w->hidden, now_ms);

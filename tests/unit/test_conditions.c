@@ -505,32 +505,25 @@ TEST(the_owners_of_one_issuer_count_once)
         load_owners(IS("me", KEY("11")) "," OF_ONE_ISSUER "," ELSEWHERE, ",'owner_quorum':2");
     struct pl_signer s[] = {jws(0x11, NOW), oidc("xia", NOW), oidc("yan", NOW), oidc("zoe", NOW)};
     const struct pl_caller both_request = {.request = s + 1, .requests = 2, .now = at_now};
-    struct pl_refusal why;
     NEED(p != NULL);
     s[3].iss = PL_LIT("https://other");
     CHECK(!may_delete(p, s + 1, 2));
     CHECK(decide(p, &both_request, PL_OP_DELETE) == PL_FALSE);
     CHECK(may_delete(p, s, 2) && may_delete(p, s + 2, 2));
-    CHECK_OK(pl_policy_check_new(p, NULL, UINT64_MAX, &why));
 }
 
-TEST(a_quorum_that_needs_one_issuer_twice_works_only_in_a_stored_policy)
+TEST(a_quorum_that_needs_one_issuer_twice_stays_usable)
 {
     const char *owners = IS("me", KEY("11")) "," OF_ONE_ISSUER;
-    struct pl_policy *sound PL_CLEANUP(free_policy) = load_owners(owners, ",'owner_quorum':2");
     struct pl_policy *all PL_CLEANUP(free_policy) = load_owners(owners, "");
     struct pl_policy *guard PL_CLEANUP(free_policy) = load_owners(
         owners,
         ",'owner_quorum':2,'mutability':{'operations':{'by':['owner/*']},"
         "'lifecycle_acts':{'by':['owner/xia','owner/yan']}}");
     const struct pl_signer s[] = {jws(0x11, NOW), oidc("xia", NOW), oidc("yan", NOW)};
-    struct pl_refusal why;
-    NEED(sound && all && guard);
+    NEED(all && guard);
     CHECK(may_delete(all, s, 3) && !may_delete(all, s, 2));
     CHECK(may_delete(guard, s + 1, 2) && !may_delete(guard, s + 1, 1));
-    CHECK_ERR(pl_policy_check_new(all, NULL, UINT64_MAX, &why), POLICY_WEAK);
-    CHECK_ERR(pl_policy_check_new(guard, sound, UINT64_MAX, &why), POLICY_WEAK);
-    CHECK_OK(pl_policy_check_new(all, all, UINT64_MAX, &why));
 }
 
 TEST(whoever_may_derive_may_keep_unless_that_evades_a_limit)

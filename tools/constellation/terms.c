@@ -4,6 +4,7 @@
 #include "tools/constellation/tpms.h"
 
 #include <string.h>
+#include <strings.h>
 
 enum { PROFILE_BYTES = 16 * 1024 };
 
@@ -280,17 +281,23 @@ static bool needs_debug(const struct record *r, const struct kind *kind, bool wi
     return !knows_all_vaults(r);
 }
 
+/* A profile may have the hexadecimal digits of a machine's id in either case. */
+static bool runs_on(const struct member *v, struct pl_span machine)
+{
+    const struct pl_span own = fact(v, "platform");
+    return own.n == machine.n &&
+           strncasecmp((const char *)own.p, (const char *)machine.p, own.n) == 0;
+}
+
 /* Only a stored record says on which machine a lost vault ran. Without one, any machine that has no
  * vault may be that one. */
 static bool has_departed(const struct constellation *c, struct pl_span machine, bool with_retirees)
 {
     bool departed = c->team.team || c->derived;
     for (const struct member *v = c->r.member; v < c->r.member + c->r.members; v++) {
-        if (!pl_span_eq(fact(v, "platform"), machine))
-            continue;
-        if (is_needed(v, with_retirees))
+        if (runs_on(v, machine) && is_needed(v, with_retirees))
             return false;
-        departed = true;
+        departed |= runs_on(v, machine);
     }
     return departed && knows_all_vaults(&c->r);
 }

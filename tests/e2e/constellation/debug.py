@@ -21,6 +21,7 @@ def test():
     until(lambda: team.at('ann', 'constellation', 'status').returncode == 0)
     machines = [json.loads(team.does('ann', 'vault', 'verify', host.endpoint, '--json'))['platform']
                 for host in team.hosts]
+    machines[0] = machines[0].upper()
     request, profile = request_update(team, 'ab' * 32)
     profile.update(debug=True, platforms=machines)
     request['next']['proofs'] = []
