@@ -89,7 +89,7 @@ static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_cu
     }
     snprintf(detail, PL_DETAIL_SIZE, "it is %s in vault %s", seen->key.state,
              pl_short_id(&pl_location_of(c, copy)->replica.place).text);
-    return PL_FAIL(STATE);
+    return copy->pending ? PL_FAIL(KEYS_PENDING) : PL_FAIL(STATE);
 }
 
 /* *out_none: no replica has the change. *out_away: those that lack it have refused nothing. */

@@ -13,6 +13,18 @@
 
 enum { TEMPORARY_DIGITS = 16, TEMPORARY_S = 60, ID_DIGITS = 2 * PL_STORE_ID_BYTES };
 
+/* Whether exactly that many hex digits follow the separator. NULL is allowed. */
+static bool has_digits(const char *separator, size_t digits)
+{
+    return separator && strspn(separator + 1, "0123456789abcdef") == digits &&
+           !separator[1 + digits];
+}
+
+static bool is_temporary(const char *path)
+{
+    return has_digits(strrchr(path, '.'), TEMPORARY_DIGITS);
+}
+
 static pl_err report(const char *directory, const char *file, pl_store_entry_fn *found, void *arg)
 {
     char path[PL_HSM_PATH_SIZE], name[PL_HSM_NAME_MAX + 1];
@@ -106,17 +118,33 @@ pl_err pl_store_names(struct pl_store_list *out, const char *folder)
     return sorted(out, pl_store_each(folder, add_name, out));
 }
 
-static pl_err add_cached_name(void *list, const struct pl_store_entry *entry)
+struct cache_listing {
+    struct pl_store_list *names;
+    const char *folder;
+};
+
+static bool has_file(const char *folder, const char *name, enum pl_store_kind kind)
 {
+    char path[PL_HSM_PATH_SIZE];
+    return pl_store_path(path, folder, name, kind) == PL_OK && pl_file_there(path);
+}
+
+/* The temporary file of another process has a valid name too, but no descriptor. */
+static pl_err add_cached_name(void *arg, const struct pl_store_entry *entry)
+{
+    const struct cache_listing *l = arg;
     const char *file = strrchr(entry->path, '/') + 1;
-    return pl_hsm_check_name(file) == PL_OK ? append(list, file) : PL_OK;
+    const bool is_name = pl_hsm_check_name(file) == PL_OK &&
+                         (!is_temporary(file) || has_file(l->folder, file, PL_STORE_KEY) ||
+                          has_file(l->folder, file, PL_STORE_PENDING));
+    return is_name ? append(l->names, file) : PL_OK;
 }
 
 pl_err pl_store_cached_names(struct pl_store_list *out, const char *folder)
 {
     char directory[PL_HSM_PATH_SIZE];
     PL_TRY(pl_store_cache_path(directory, folder, PL_CACHE_RECORD, ""));
-    return sorted(out, each_in(directory, add_cached_name, out));
+    return sorted(out, each_in(directory, add_cached_name, &(struct cache_listing){out, folder}));
 }
 
 static pl_err add_named_key(void *list, const struct pl_store_entry *entry)
@@ -143,18 +171,6 @@ pl_err pl_hsm_folder_list(struct pl_hsm_result **out, const char *folder)
 }
 
 /* ---- Former descriptors and temporary files -------------------------------------------------- */
-
-/* Whether exactly that many hex digits follow the separator. NULL is allowed. */
-static bool has_digits(const char *separator, size_t digits)
-{
-    return separator && strspn(separator + 1, "0123456789abcdef") == digits &&
-           !separator[1 + digits];
-}
-
-static bool is_temporary(const char *path)
-{
-    return has_digits(strrchr(path, '.'), TEMPORARY_DIGITS);
-}
 
 static pl_err add_leftover(void *list, const struct pl_store_entry *entry)
 {
