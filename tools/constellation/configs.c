@@ -19,7 +19,7 @@ static pl_err root_of(char out[static HEX_SIZE], struct pl_span document)
     return PL_OK;
 }
 
-static bool has_root(struct pl_span document, const char *root)
+bool config_has_root(struct pl_span document, const char *root)
 {
     char found[HEX_SIZE];
     return root_of(found, document) == PL_OK && strcmp(found, root) == 0;
@@ -59,7 +59,7 @@ static bool ask(struct pl_wr *out, const struct constellation *c, const struct m
 {
     char *json PL_CLEANUP(tool_text_free) = NULL;
     if (!member_has_root(m, root) || pl_vault_read_config(c->app, m->endpoint, &json) != PL_OK ||
-        !has_root(pl_span_str(json), root))
+        !config_has_root(pl_span_str(json), root))
         return false;
     pl_wr_free(out);
     *out = pl_wr_heap(PL_CONFIG_BYTES);
@@ -71,7 +71,7 @@ static bool read_file(struct pl_wr *out, const char *path, const char *root)
 {
     pl_wr_free(out);
     return tool_exists(path) && tool_read(out, path, PL_CONFIG_BYTES) == PL_OK &&
-           has_root(pl_wr_span(out), root);
+           config_has_root(pl_wr_span(out), root);
 }
 
 bool configs_find(struct pl_wr *out, const struct constellation *c, const char *root)

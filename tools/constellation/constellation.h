@@ -165,6 +165,7 @@ int member_must_answer(const struct constellation *c, const struct member *m, pl
 
 /* ---- configs.c ---- */
 
+bool config_has_root(struct pl_span document, const char *root);
 PL_CHECKED pl_err configs_keep(const struct tool_home *h, struct pl_span document);
 /* Looks in the folder, and then asks the members. Free *out in any case. */
 bool configs_find(struct pl_wr *out, const struct constellation *c, const char *root);
@@ -314,6 +315,9 @@ int plan_additions(struct constellation *c, const char *const *address, size_t n
 int plan_removal(struct constellation *c, struct member *m, const char *successor);
 /* Checks the result, and signs its configuration. `with` is a file of further changes, or NULL. */
 int plan_configuration(struct constellation *c, const char *with);
+/* After derive_from_previous(): makes the configuration with this root again, if it changes only
+ * the vaults. Free *out in any case. */
+bool plan_again(struct pl_wr *out, struct constellation *c, const char *root);
 /* Signs a first configuration without witnesses, which needs no vault to exist yet. */
 int plan_unwitnessed(struct constellation *c);
 

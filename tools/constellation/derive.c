@@ -4,6 +4,7 @@
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { LIST_BYTES = 1 << 20 };
@@ -125,6 +126,24 @@ static void find_retirees(struct constellation *c)
             find_retiree(c, witness, retired);
 }
 
+/* Makes the roster's configuration from the previous one, in a copy of the record. The folder keeps
+ * the previous one, which alone has the addresses of the vaults to retire. */
+static bool derive_config(struct pl_wr *out, const struct constellation *c)
+{
+    struct constellation *before = malloc(sizeof(*before));
+    if (!before)
+        return false;
+    *before = *c;
+    before->r.config = (struct pl_wr){0};
+    const bool found = derive_from_previous(before) == PL_OK && before->r.config.n &&
+                       plan_again(out, before, c->r.root);
+    if (found)
+        (void)!configs_keep(&c->h, pl_wr_span(&before->r.config));
+    pl_wr_free(&before->r.config);
+    free(before);
+    return found;
+}
+
 pl_err derive_record(struct constellation *c)
 {
     struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};
@@ -132,7 +151,8 @@ pl_err derive_record(struct constellation *c)
     tool_json_text(c->r.root, sizeof(c->r.root), tool_roster(&c->team), "config");
     PL_TRY(read_vaults(c));
     PL_TRY(read_tcb(c));
-    c->lacks_config = *c->r.root && !configs_find(&config, c, c->r.root);
+    c->lacks_config =
+        *c->r.root && !configs_find(&config, c, c->r.root) && !derive_config(&config, c);
     if (!*c->r.root || c->lacks_config)
         return PL_OK;
     PL_TRY(derive_settings(&c->r, pl_wr_span(&config)));

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 enum { FACT_SIZE = 129, ANCHOR_BYTES = 2 << 20, OPEN_KEYS_MAX = 200000 };
+enum { LEFT_MAX = 8 }; /* of the vaults in a change that plan_again() can repeat */
 
 struct fact {
     char text[FACT_SIZE];
@@ -451,6 +452,59 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
                  !settings_are_in(pl_wr_span(&config), files.previous) ||
                  !settings_are_in(files.previous, pl_wr_span(&config));
     return c->pending ? record_set_config(&c->r, pl_wr_span(&config)) : PL_OK;
+}
+
+/* Whether retiring this set of the vaults that have left gives the configuration with that root. */
+static bool gives_root(struct pl_wr *out, struct draft *d, struct constellation *c,
+                       unsigned retired, const char *root)
+{
+    struct pl_wr changes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
+    const size_t staying = record_staying(&c->r);
+    char failed[PATH_MAX];
+    bool freezes = false;
+    for (size_t i = staying; i < c->r.members; i++)
+        c->r.member[i].retires = retired >> (i - staying) & 1;
+    memset(&d->staying, 0, sizeof(d->staying));
+    pl_wr_free(out);
+    *out = pl_wr_heap(PL_CONFIG_BYTES);
+    if (put_changes(&changes, d, c) != PL_OK)
+        return false;
+    const struct tool_config_files files = {.previous = pl_wr_span(&c->r.config),
+                                            .defaults = pl_wr_span(&changes),
+                                            .out_freezes = &freezes};
+    return tool_config_make(c->t, &c->h, &d->staying, &files, out, failed) == PL_OK &&
+           config_has_root(pl_wr_span(out), root);
+}
+
+static bool has_log(const struct record *r, const char *log)
+{
+    for (const struct member *m = r->member; m < r->member + r->members; m++)
+        if (pl_span_contains(pl_span_str(m->evidence), log))
+            return true;
+    return false;
+}
+
+/* The roster does not say which vaults were running when they left, so each choice is tried. */
+bool plan_again(struct pl_wr *out, struct constellation *c, const char *root)
+{
+    static struct draft d;
+    struct record *r = &c->r;
+    unsigned left = 0;
+    struct pl_span witness;
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(record_setting(r, "witnesses"), "list"));
+    for (pl_json_array(&j); left < LEFT_MAX && pl_json_item(&j) && pl_json_raw(&j, &witness);) {
+        char *log = d.all[r->members].log;
+        tool_json_text(log, sizeof(d.all->log), witness, "log");
+        if (!*log || has_log(r, log))
+            continue;
+        r->member[r->members++] = (struct member){.leaves = true, .unseen = PL_FAIL(VAULT_OTHER)};
+        left++;
+    }
+    for (unsigned retired = 1U << left; retired-- > 0;)
+        if (gives_root(out, &d, c, retired, root))
+            return true;
+    return false;
 }
 
 static const char *first_question(const struct constellation *c)

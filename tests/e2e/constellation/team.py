@@ -90,7 +90,6 @@ def replace(operator, four):
     ok("the request shows the change", b"Add the vault " + new.id.encode() in asked.stderr, asked.stderr)
     usable("keys are usable before the vaults have the configuration")
     join("fresh", "--identity", "ben/identity.pem")
-    refused("a desk that lacks the configuration", "team apply", "resume", "--dir", "fresh")
     changes("the same command goes on after the request is applied", members, *command, "--dir", "ben")
     ok("the setting from the other desk stays", config("ben")["limits"] == {"log_days": 90}, config("ben"))
     ok("the new vault is the successor", roster("ben")["successors"] == [{"from": four[0].id, "to": new.id}])
@@ -132,6 +131,7 @@ def settings(members):
     c.write("limits.json", b'{"limits": {"log_days": 60}}')
     agree("home", "ben", "set", "--with", "limits.json")
     join("last", "--identity", "ben/identity.pem")
+    refused("a desk that lacks the configuration", "team apply", "resume", "--dir", "last")
     changes("a configuration that is lost with its desk is replaced", members, "resume", "--force", "--dir", "last",
             "--sign-with", "home/identity.pem")
     ok("by one with the earlier settings",
