@@ -257,7 +257,7 @@ static pl_err reach_entry(struct reach *r, const struct pl_health_entry *e)
         return r->named ? PL_OK : require_unnamed(r, e);
     const enum pl_kinship kin = pl_kinship(&e->lineage, &r->own.lineage);
     if (kin == PL_KIN_SAME ||
-        !(r->named ? kin != PL_KIN_NONE : pl_entries_share_secret(e, &r->own)))
+        !(r->named ? kin != PL_KIN_NONE && !e->interim : pl_entries_share_secret(e, &r->own)))
         return PL_OK;
     const bool earlier = pl_entry_precedes(e, &r->own);
     r->generations++;

@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#define UNFINISHED_SPLIT "its split has not finished; unless that is still running, repeat its command where it ran, or have the quorum run `pleiad key delete --key NAME` if nothing uses it"
+
 static const struct pl_copy_health *frozen_by(const struct pl_health_entry *e, const char *cause)
 {
     PL_EACH_HOLDER(c, e)
@@ -340,7 +342,13 @@ static void say_degraded(struct pl_problem *p, const struct pl_health_entry *e)
 
 static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
 {
-    if (!e->reshared)
+    if (e->unused && e->history.stage == PL_SPLIT_ABANDONED)
+        say(p, "",
+            "these shares are recorded as those of a discarded split; if nothing uses them, "
+            "`pleiad key delete --key NAME` requests their deletion");
+    else if (e->unused)
+        say_repeat(p, UNFINISHED_SPLIT);
+    else if (!e->reshared)
         say(p, "", "its reshare has not finished; unless that is still running, repeat it");
     else if (e->history.stage == PL_SPLIT_ABANDONED && !e->superseded)
         say(p, "",
@@ -354,6 +362,18 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
         say(p, e->replaced ? "pleiad repair --all" : "",
             "the shares from before a reshare can still open it%s",
             e->replaced ? "" : "; unless a clone needs them, run `pleiad key freeze --key NAME`");
+}
+
+/* Whether an unfinished split explains a missing share. A loss of vaults is reported as such. */
+static bool awaits_split(const struct pl_health_entry *e)
+{
+    if (!pl_entry_is_unfinished_split(e))
+        return false;
+    PL_EACH_HOLDER(c, e)
+        if (c->presence == PL_ABSENT &&
+            (e->key.verdict != PL_VERDICT_LOST || (c->vault->member && !c->at_successor)))
+            return true;
+    return false;
 }
 
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
@@ -374,6 +394,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say_if_fragile(out, e);
     else if (e->damaged)
         say_damaged(out, e);
+    else if (awaits_split(e))
+        say_repeat(out, UNFINISHED_SPLIT "; if it is in use, run `pleiad key track FILE`");
     else if (verdict == PL_VERDICT_LOST)
         pl_lost_problem(out, e);
     else if (frozen_by(e, "restore"))

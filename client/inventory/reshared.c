@@ -43,6 +43,15 @@ bool pl_entry_may_be_prepared(const struct pl_health_entry *e)
            pl_app_now().earliest_s < e->history.recorded_s + UNFINISHED_S;
 }
 
+/* Whoever may write the record can claim any stage, but only complete splits get cards. */
+bool pl_entry_is_unfinished_split(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (c->cards.state == PL_API_CARDS_CURRENT || c->cards.state == PL_API_CARDS_OUTDATED)
+            return false;
+    return e->lineage.split && !e->lineage.generation && e->history.stage != PL_SPLIT_IN_USE;
+}
+
 /* A creator could invent later shares of another member's disk. An application cannot list the
  * records, and must be able to reshare a disk that an administrator has tracked. */
 static bool may_succeed(const struct pl_health_entry *later, const struct pl_health_entry *e)
@@ -148,6 +157,17 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
     pl_entry_conclude(h, e);
 }
 
+/* Shares that nobody uses need no repair and no backup, and keep no vault from leaving. A disk that
+ * is only unfinished may be in use, because the last write of its record can fail. */
+static void mark_if_unused(struct pl_health *h, struct pl_health_entry *e)
+{
+    if (!pl_entry_is_unfinished_split(e) || !(e->interim || e->history.stage == PL_SPLIT_ABANDONED))
+        return;
+    e->unused = e->key.former = e->superseded = true;
+    e->key.not_backed_up = false;
+    pl_entry_conclude(h, e);
+}
+
 static void place_generation(struct pl_health *h, struct kin kin, struct pl_health_entry *e)
 {
     const bool unused = e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation;
@@ -158,6 +178,8 @@ static void place_generation(struct pl_health *h, struct kin kin, struct pl_heal
             pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
     if (e->reshared || unused)
         mark_former(h, e);
+    else if (!has_successors)
+        mark_if_unused(h, e);
 }
 
 const char *pl_inventory_outlasted_name(const struct pl_key_health *item)
@@ -215,8 +237,32 @@ static bool tell_apart(struct pl_health *h)
     return renamed;
 }
 
+static bool is_recorded_by_name(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *named = h->entry[i];
+        if (!named->key.outside && named->key.maker && !named->damaged &&
+            pl_kinship(&named->lineage, &e->lineage) == PL_KIN_SAME)
+            return true;
+    }
+    return false;
+}
+
+static void drop_redundant(struct pl_health *h)
+{
+    for (size_t i = h->entries; i-- > 0;) {
+        struct pl_health_entry *e = h->entry[i];
+        if (!e->interim || !is_recorded_by_name(h, e))
+            continue;
+        h->entry[i] = h->entry[--h->entries];
+        e->next = h->redundant;
+        h->redundant = e;
+    }
+}
+
 void pl_health_arrange(struct pl_health *h)
 {
+    drop_redundant(h);
     sort(h, kin_newest_first);
     for (struct kin kin = {0}; kin.end < h->entries; kin.first = kin.end) {
         while (kin.end < h->entries && by_kin(h->entry[kin.first], h->entry[kin.end]) == 0)

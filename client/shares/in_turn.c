@@ -1,3 +1,4 @@
+#include "client/shares/tracking.h"
 #include "client/split.h"
 #include "client/store/lock.h"
 #include "private/splits.h"
@@ -12,6 +13,11 @@ pl_err pl_split_turn_take(struct pl_split_turn *out, const char *descriptor, uns
     PL_TRY(out->follows_kill ? PL_OK : pl_lock_path(&out->fd, out->lock, patience_ms));
     out->is_taken = true;
     return PL_OK;
+}
+
+bool pl_split_turn_is_open(const char *descriptor)
+{
+    return pl_store_has(descriptor, PL_STORE_LOCK);
 }
 
 void pl_split_turn_end(struct pl_split_turn *turn)
@@ -31,6 +37,6 @@ pl_err pl_split_in_turn(struct pl_app *app, const struct pl_split_order *order,
     if (*out == PL_RESUMED_NOTHING && turn->follows_kill && pl_file_there(order->descriptor))
         *out = PL_RESUMED_DONE;
     if (*out == PL_RESUMED_DONE)
-        return pl_descriptor_sync(app, order->anchor, order->descriptor);
+        return pl_split_publish(app, order);
     return pl_split(app, order, report);
 }
