@@ -297,6 +297,12 @@ def needs_its_user(life, line):
             any('create' in thing.ends for thing in life.model.begun if thing.label == line['key']))
 
 
+def needs_its_creator(life, line):
+    """Only a disk's own machine can finish its split."""
+    return (life.is_crowded and 'its split has not finished' in line['text'] and
+            any(thing.is_named_in(line['key']) for thing in life.model.begun if not thing.is_created))
+
+
 def needs_quorum(life, line):
     """An approved change has missed a copy, as when that has moved since the request. Its command must be repeated."""
     is_denied = line['action'] in ('set_policy', 'unfreeze') and 'that takes 2 administrators' in line['text']
@@ -316,6 +322,7 @@ def repair(life, _, admin):
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
     left = [line for line in lines if line['status'] == 'left']
     if done.returncode and not (left and all(line['key'].split('@')[0] in beyond_repair(model) or
+                                             needs_its_creator(life, line) or
                                              needs_its_user(life, line) or needs_quorum(life, line) for line in left)):
         raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
     if not life.is_crowded:
