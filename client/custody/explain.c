@@ -262,7 +262,7 @@ static void explain_failure(struct pl_left *out, const struct pl_custody *c, str
     snprintf(out->text, sizeof(out->text), "%s", f->error ? f->detail : "");
     if (!is_outage_of_target(c, out->error))
         return;
-    out->error = PL_FAIL(REPLICA_FEW);
+    out->error = c->plan.insists ? PL_FAIL(REPLICA_FEW) : pl_for_now(out->error);
     snprintf(out->text, sizeof(out->text),
              "a vault that was sent a replica does not answer, and only an owner can replace it");
 }

@@ -313,7 +313,10 @@ static void advise_on_shares(struct advisor *a)
 static void advise_on_backups(struct advisor *a)
 {
     const struct pl_health *h = a->report;
-    struct pl_problem p = {.status = PL_HEALTH_OK};
+    struct pl_problem p = {.status = PL_HEALTH_OK}, ahead = p;
+    say(&ahead, "",
+        "its writer's clock was ahead of this computer's, so whether a backup has it is unknown; "
+        "correct the clock that is wrong, and write the secret again");
     const bool all_serve = h->summary.serving == h->summary.members;
     if (h->summary.sealed)
         say(&p, "", "AT RISK, in no complete backup, because sealed vaults take none");
@@ -325,7 +328,7 @@ static void advise_on_backups(struct advisor *a)
         say(&p, "", "AT RISK, in no backup; a complete one needs every vault to serve");
     for (size_t i = 0; i < h->entries; i++)
         if (h->entry[i]->key.not_backed_up && !h->summary.awaiting_restore)
-            add(a, h->entry[i]->key.name, p);
+            add(a, h->entry[i]->key.name, h->entry[i]->dated_ahead ? ahead : p);
 }
 
 static void advise_on_leftovers(struct advisor *a)

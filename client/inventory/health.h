@@ -176,6 +176,7 @@ struct pl_health_entry {
     bool takes_cards;    /* pl_descriptor_takes_cards() */
     bool hidden;         /* some vault has a copy that it does not list to the caller */
     bool is_split;       /* it is a KV secret in the old format */
+    bool dated_ahead;    /* it is a KV secret whose date no backup can have yet */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
     uint32_t kv_key_version;               /* the oldest version of kv_key that it needs */

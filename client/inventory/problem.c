@@ -7,7 +7,9 @@
 
 #include <string.h>
 
-#define UNFINISHED_SPLIT "its split has not finished; unless that is still running, repeat its command where it ran, or have the quorum run `pleiad key delete --key NAME` if nothing uses it"
+#define UNFINISHED_SPLIT                                                                           \
+    "its split has not finished; unless that is still running, repeat its command where it ran, "  \
+    "or have the quorum run `pleiad key delete --key NAME` if nothing uses it"
 
 static const struct pl_copy_health *frozen_by(const struct pl_health_entry *e, const char *cause)
 {

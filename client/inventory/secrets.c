@@ -253,8 +253,10 @@ pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path)
     show_weakest(s->report, item, path);
     item->is_split = !path->guarded;
     item->last_value = path->version;
-    if (path->guarded && item->key.verdict != PL_VERDICT_LOST && !item->key.unrecoverable)
+    if (path->guarded && item->key.verdict != PL_VERDICT_LOST && !item->key.unrecoverable) {
+        item->dated_ahead = !item->key.not_backed_up && path->added_s > pl_clock_about(1).latest_s;
         item->key.not_backed_up |= is_newer_than_backup(s->report, path);
+    }
     return pl_health_add(s->report, item);
 }
 
