@@ -351,7 +351,7 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
     else if (e->unused)
         say_repeat(p, UNFINISHED_SPLIT);
     else if (!e->reshared)
-        say(p, "", "its reshare has not finished; unless that is still running, repeat it");
+        say_repeat(p, "its reshare has not finished; unless that is still running, repeat it");
     else if (e->history.stage == PL_SPLIT_ABANDONED && !e->superseded)
         say(p, "",
             "the shares of an abandoned reshare can still open it; run `pleiad key freeze --key "

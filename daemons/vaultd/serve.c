@@ -594,7 +594,7 @@ static pl_err reply_settled(const struct routed *q, route_handler *serve)
         hold(w, q->c, q->stream, PL_OP_NONE, NULL);
         return PL_OK;
     }
-    if (e != PL_OK)
+    if (e != PL_OK && pl_err_code(e) != PL_E_OUTCOME_UNKNOWN) /* a stalled disk is no refusal */
         pl_conn_budget(q->c, work_of(q->r->body.n));
     return e;
 }

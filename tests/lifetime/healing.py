@@ -2,10 +2,12 @@
 import contextlib
 import re
 import time
+from functools import partial
 
 import status_advice as advice
 from harness import simulator_control as control
 import on_hosts
+import on_things
 from history_text import CHECKED, UNREPAIRED, Step
 from user_model import ACTIVE, FROZEN, Violation
 from operators import Broken
@@ -72,6 +74,8 @@ def decide(life, piece):
     repeat(life, piece, lambda thing: thing.promotion)  # A resumed step would promote another build.
     resume(life, lambda step, thing: thing and thing.is_named_in(piece['text']))
     repeat(life, piece, lambda thing: 'missed' in thing.past and thing.repetition)
+    if 'its reshare has not finished' in piece['text']:
+        repeat(life, piece, lambda thing: 'reshare:failed' in thing.past and partial(on_things.reshare, life, thing))
     if 'otherwise run `pleiad key unfreeze`' in piece['text']:
         repeat(life, piece, lambda thing: 'destroy-alone' in thing.past and thing.state == ACTIVE and thing.unfreeze)
 
@@ -87,6 +91,8 @@ def follow(life, pieces):
             resume(life, lambda step, thing: thing and thing not in life.model.things)
         elif kind == 'repeat':
             decide(life, piece)
+        elif abandoned := re.match('(.*): the shares of an abandoned reshare can still open it', piece['text']):
+            life.team.at(life.admin(), 'key', 'freeze', '--key', abandoned[1].replace(' ', ''))
         if life.team.exchange and any(is_dead(piece, host) for host in life.team.exchange[0]):  # It was to leave.
             resume(life, lambda step, thing: step.event in on_hosts.EXCHANGES)
         elif command and command not in outputs and not command.startswith(NEED_A_HOST):
