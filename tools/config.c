@@ -130,6 +130,7 @@ struct making {
     const struct pl_config *old; /* that it replaces; NULL: it is a first one */
     struct pl_span changes, defaults, unfinished;
     bool *out_freezes;
+    bool quiet;
     const struct tool_home *h;
     struct tool_witnesses *ws;
     struct pl_crypto *c;
@@ -433,6 +434,8 @@ static void tell_next(const struct making *m, const struct pl_config *next)
         [PL_BELIEF_LABELS] = "keys whose policies require vault labels",
     };
     char root[65];
+    if (m->quiet)
+        return;
     pl_hex(root, PL_ARR(next->root));
     if (!m->out_freezes)
         tool_note(t, "configuration root, for profiles that pin it: %s", root);
@@ -613,6 +616,7 @@ static pl_err read_given(struct making *m, struct given *g, const struct tool_co
         PL_TRY(load_old(&g->config, m->c, old, files->replaces));
     m->defaults = files->defaults;
     m->out_freezes = files->out_freezes;
+    m->quiet = files->quiet;
     m->old = g->config;
     return PL_OK;
 }

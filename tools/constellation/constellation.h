@@ -106,6 +106,7 @@ struct constellation {
     bool pending;          /* r is a planned or unfinished change */
     struct tool_team team; /* team.team is NULL for a sole owner */
     bool lacks_config;     /* r.config is empty, although the roster names r.root */
+    bool remade_config;    /* this command has derived r.config from the previous one */
     bool only_reports;     /* the command waits once for vaults to start, not for each */
     bool losses_named;     /* this command has accepted the losses of its change */
     bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */

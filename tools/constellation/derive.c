@@ -151,8 +151,9 @@ pl_err derive_record(struct constellation *c)
     tool_json_text(c->r.root, sizeof(c->r.root), tool_roster(&c->team), "config");
     PL_TRY(read_vaults(c));
     PL_TRY(read_tcb(c));
-    c->lacks_config =
-        *c->r.root && !configs_find(&config, c, c->r.root) && !derive_config(&config, c);
+    const bool is_missing = *c->r.root && !configs_find(&config, c, c->r.root);
+    c->remade_config = is_missing && derive_config(&config, c);
+    c->lacks_config = is_missing && !c->remade_config;
     if (!*c->r.root || c->lacks_config)
         return PL_OK;
     PL_TRY(derive_settings(&c->r, pl_wr_span(&config)));

@@ -189,9 +189,10 @@ int losses_check_update(const struct constellation *c, uint64_t due, const struc
 
 /* ---- Removal --------------------------------------------------------------------------------- */
 
+/* In a folder that lacked the configuration, --force may have been meant only to replace that. */
 static bool accepts_losses(const struct constellation *c)
 {
-    return c->order.force || c->quorum_lost;
+    return (c->order.force && !c->remade_config) || c->quorum_lost;
 }
 
 /* A loss that goes ahead is always named, however many there are. */

@@ -461,7 +461,6 @@ static bool gives_root(struct pl_wr *out, struct draft *d, struct constellation 
     struct pl_wr changes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     const size_t staying = record_staying(&c->r);
     char failed[PATH_MAX];
-    bool freezes = false;
     for (size_t i = staying; i < c->r.members; i++)
         c->r.member[i].retires = retired >> (i - staying) & 1;
     memset(&d->staying, 0, sizeof(d->staying));
@@ -469,9 +468,8 @@ static bool gives_root(struct pl_wr *out, struct draft *d, struct constellation 
     *out = pl_wr_heap(PL_CONFIG_BYTES);
     if (put_changes(&changes, d, c) != PL_OK)
         return false;
-    const struct tool_config_files files = {.previous = pl_wr_span(&c->r.config),
-                                            .defaults = pl_wr_span(&changes),
-                                            .out_freezes = &freezes};
+    const struct tool_config_files files = {
+        .previous = pl_wr_span(&c->r.config), .defaults = pl_wr_span(&changes), .quiet = true};
     return tool_config_make(c->t, &c->h, &d->staying, &files, out, failed) == PL_OK &&
            config_has_root(pl_wr_span(out), root);
 }
