@@ -164,7 +164,8 @@ struct pl_health_entry {
     bool changing;            /* its record was leased or rewritten during the inventory */
     bool in_progress;         /* and a rotation or ceremony has reached only some copies */
     bool interim;       /* it tracks a named secret's first split; see pl_tracked_interim_label() */
-    bool unused;        /* its first split was discarded, or has not got its name */
+    bool partial;       /* its first split has activated too few shares to open anything */
+    bool overlaps;      /* another item has one of its handles; set only if it might be deleted */
     bool ended;         /* it was deleted on request */
     bool unfinished;    /* its wanted state has something that is still due */
     bool has_former;    /* a former copy of it is not deleted */
@@ -425,7 +426,8 @@ bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_he
 bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later);
 /* Whether it may have prepared shares, which no vault lists. */
 bool pl_entry_may_be_prepared(const struct pl_health_entry *e);
-/* Whether its record says that its first split has not finished, and no vault contradicts that. */
+/* Whether its record says that its first split is unfinished or discarded. One member can
+ * claim that, so it must never lower the protection of shares that could open a secret. */
 bool pl_entry_is_unfinished_split(const struct pl_health_entry *e);
 
 /* ---- shares.c: split secrets; for other entries, all of these are false ---------------------- */

@@ -74,21 +74,6 @@ static bool is_unwanted(const struct pl_health_entry *e)
             (pl_entry_missed_deletion(e) && !serves && t.deleted >= e->need.to_survive));
 }
 
-/* Nothing depends on these shares. A split that is still running may yet succeed, however, so
- * enough of its vaults must stay. */
-static struct pl_judgement judge_unused(const struct pl_health *h, const struct pl_health_entry *e,
-                                        const struct assumption *a)
-{
-    unsigned staying = 0;
-    PL_EACH_HOLDER(c, e)
-        staying += !is_left_out(a, c);
-    const bool loses = e->history.stage == PL_SPLIT_UNFINISHED && staying < e->need.to_survive;
-    return (struct pl_judgement){.verdict = loses ? PL_VERDICT_LOST : PL_VERDICT_OK,
-                                 .margin = loses ? -1 : h->witness_margin,
-                                 .affected = loses,
-                                 .loses = loses};
-}
-
 static struct pl_judgement judge_part(const struct pl_health *h, const struct pl_health_entry *e,
                                       const struct assumption *a)
 {
@@ -128,8 +113,8 @@ struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct p
 {
     const struct assumption a = {without, n, and_silent};
     const struct pl_health_entry *e = (const void *)item;
-    if (e->unused && pl_tally(e).active >= e->need.to_survive)
-        return judge_unused(h, e, &a);
+    if (e->partial)
+        return (struct pl_judgement){.verdict = PL_VERDICT_DEGRADED};
     struct pl_judgement all = judge_part(h, e->parts ? e->parts : e, &a);
     for (e = e->parts ? e->parts->next : NULL; e; e = e->next) {
         const struct pl_judgement j = judge_part(h, e, &a);

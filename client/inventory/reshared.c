@@ -1,6 +1,7 @@
 /* Which tracked descriptors are generations of one secret, and what each of them is called. */
 #include "client/inventory/health.h"
 #include "client/inventory/origin.h"
+#include "client/vault_list/list.h"
 #include "private/inventory.h"
 
 #include <stdlib.h>
@@ -43,12 +44,8 @@ bool pl_entry_may_be_prepared(const struct pl_health_entry *e)
            pl_app_now().earliest_s < e->history.recorded_s + UNFINISHED_S;
 }
 
-/* Whoever may write the record can claim any stage, but only complete splits get cards. */
 bool pl_entry_is_unfinished_split(const struct pl_health_entry *e)
 {
-    PL_EACH_HOLDER(c, e)
-        if (c->cards.state == PL_API_CARDS_CURRENT || c->cards.state == PL_API_CARDS_OUTDATED)
-            return false;
     return e->lineage.split && !e->lineage.generation && e->history.stage != PL_SPLIT_IN_USE;
 }
 
@@ -157,14 +154,19 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
     pl_entry_conclude(h, e);
 }
 
-/* Shares that nobody uses need no repair and no backup, and keep no vault from leaving. A disk that
- * is only unfinished may be in use, because the last write of its record can fail. */
-static void mark_if_unused(struct pl_health *h, struct pl_health_entry *e)
+/* Only the vault that was given a share can show that it is not live. The descriptor is verified,
+ * because a forged one could overstate the threshold. */
+static void mark_if_partial(struct pl_health *h, struct pl_health_entry *e)
 {
-    if (!pl_entry_is_unfinished_split(e) || !(e->interim || e->history.stage == PL_SPLIT_ABANDONED))
+    const struct pl_vault_list *list = h->hsm->anchor->list;
+    unsigned possible = 0;
+    if (!pl_entry_is_unfinished_split(e) || e->ended || !list)
         return;
-    e->unused = e->key.former = e->superseded = true;
-    e->key.not_backed_up = false;
+    PL_EACH_HOLDER(c, e)
+        possible += c->presence != PL_ABSENT || c->at_successor ||
+                    !pl_vault_list_find(list, c->vault->place.vault_id);
+    e->partial =
+        possible < e->need.to_survive && pl_tracked_verify(h->hsm, e->key.descriptor) == PL_OK;
     pl_entry_conclude(h, e);
 }
 
@@ -179,7 +181,7 @@ static void place_generation(struct pl_health *h, struct kin kin, struct pl_heal
     if (e->reshared || unused)
         mark_former(h, e);
     else if (!has_successors)
-        mark_if_unused(h, e);
+        mark_if_partial(h, e);
 }
 
 const char *pl_inventory_outlasted_name(const struct pl_key_health *item)
@@ -237,12 +239,40 @@ static bool tell_apart(struct pl_health *h)
     return renamed;
 }
 
+/* How many of the copies of `e` also belong to `item`. */
+static unsigned count_common(const struct pl_health_entry *e, const struct pl_health_entry *item)
+{
+    unsigned common = 0;
+    PL_EACH_HOLDER(c, e) {
+        bool found = false;
+        PL_EACH_PART(part, item)
+            PL_EACH_HOLDER(other, part)
+                found |= c->vault == other->vault && memcmp(c->holder.handle, other->holder.handle,
+                                                            sizeof(c->holder.handle)) == 0;
+        common += found;
+    }
+    return common;
+}
+
+/* Deleting a tracked item would also delete the copies that it has in common with another. */
+static void mark_if_overlapping(const struct pl_health *h, struct pl_health_entry *e)
+{
+    if (!e->label ||
+        !(pl_entry_is_unfinished_split(e) || e->key.deletable || e->key.verdict == PL_VERDICT_LOST))
+        return;
+    for (size_t i = 0; i < h->entries; i++)
+        e->overlaps |= h->entry[i] != e && count_common(e, h->entry[i]);
+    e->key.deletable &= !e->overlaps;
+}
+
 static bool is_recorded_by_name(const struct pl_health *h, const struct pl_health_entry *e)
 {
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *named = h->entry[i];
         if (!named->key.outside && named->key.maker && !named->damaged &&
-            pl_kinship(&named->lineage, &e->lineage) == PL_KIN_SAME)
+            pl_kinship(&named->lineage, &e->lineage) == PL_KIN_SAME &&
+            named->need.to_survive == e->need.to_survive &&
+            count_common(e, named) == e->key.holders)
             return true;
     }
     return false;
@@ -279,6 +309,8 @@ void pl_health_arrange(struct pl_health *h)
         e->next = h->obsolete;
         h->obsolete = e;
     }
+    for (size_t i = 0; i < h->entries; i++)
+        mark_if_overlapping(h, h->entry[i]);
     sort(h, by_name);
     if (tell_apart(h))
         sort(h, by_name);

@@ -126,7 +126,7 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
             pl_health_text(s->report, "%.*s", (int)t.label.n, (const char *)t.label.p);
         (*out)->history = t.history;
         pl_tracked_interim_label(interim, &d);
-        (*out)->interim = t.history.stage != PL_SPLIT_IN_USE && pl_span_is(t.label, interim);
+        (*out)->interim = pl_entry_is_unfinished_split(*out) && pl_span_is(t.label, interim);
         (*out)->key.descriptor = (struct pl_bytes){
             pl_health_copy(s->report, t.descriptor.p, t.descriptor.n), t.descriptor.n};
     }
