@@ -1,5 +1,6 @@
 /* The calls that reshare a threshold key on a person's order. */
 #include "client/custody/threshold.h"
+#include "client/hsm/attempts.h"
 
 #include <string.h>
 
@@ -53,17 +54,32 @@ pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct pl_run *run
     return pl_members_reshare(out, &c, order);
 }
 
+/* A run chooses the members by one roster, so it begins again if another has overtaken that. An
+ * approval names the members, and would not fit others. */
+static pl_err reshare_under_newest_roster(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
+                                          const char *key, const struct pl_threshold_order *order)
+{
+    struct pl_attempts attempts PL_CLEANUP(pl_attempts_end);
+    pl_err e;
+    pl_attempts_begin(&attempts, 0);
+    attempts.never_waits = true;
+    do {
+        struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+        pl_run_begin(&run, hsm);
+        e = pl_threshold_reshare(out, &run, key, order);
+    } while (!order->approvals && pl_try_again(&attempts, hsm, &e));
+    return e;
+}
+
 pl_err pl_hsm_key_reshare(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
                           const char *name_or_path, const struct pl_threshold_order *order)
 {
-    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
     struct pl_threshold_order o;
-    pl_run_begin(&run, hsm);
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), order));
     PL_REQUIRE(!out || out->size >= sizeof(out->size), CALL_ARGUMENT);
-    const pl_err e = pl_threshold_reshare(&outcome, &run, name_or_path, &o);
+    const pl_err e = reshare_under_newest_roster(&outcome, hsm, name_or_path, &o);
     if (out) {
         outcome.size = out->size;
         memcpy(out, &outcome, out->size < sizeof(outcome) ? out->size : sizeof(outcome));
