@@ -132,7 +132,7 @@ static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, edit_f
     const char *owner;
     PL_REQUIRE((spec->who || spec->key_sha256) && spec->operations, CALL_ARGUMENT);
     PL_TRY(parse_operations(&e.ops, a, spec->operations));
-    PL_TRY(a->path ? pl_update_lock(&a->lock, a->path) : PL_OK);
+    PL_TRY(pl_admin_lock(a));
     PL_TRY(pl_admin_read(a));
     PL_TRY(edit_all(&e, &base, a, edit));
     PL_TRY(pl_update_owner(&owner, &a->update, a->app, base));

@@ -9,6 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+pl_err pl_admin_lock(struct pl_admin *a)
+{
+    const pl_err e = a->path ? pl_update_lock(&a->lock, a->path) : PL_OK;
+    return pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && a->key.anchor->team ? pl_for_now(e) : e;
+}
+
 static void unlock_descriptor(struct pl_admin *a)
 {
     if (a->lock >= 0)

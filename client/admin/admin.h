@@ -94,6 +94,10 @@ PL_CHECKED pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op);
 PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
                                   const struct pl_policy *p);
 
+/* Locks the descriptor, if it is a file, until the plan is applied or dropped. DESCRIPTOR_BUSY,
+ * which in a team passes as a lease does. */
+PL_CHECKED pl_err pl_admin_lock(struct pl_admin *a);
+
 /* ---- follow.c -------------------------------------------------------------------------------- */
 
 /* Call it with the key's lease. If the key has other holders than when the change was planned, it

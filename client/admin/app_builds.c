@@ -120,7 +120,7 @@ static pl_err plan_reference(struct pl_admin *a, const char *application)
     char first[65], other[65];
     const char *owner;
     unsigned answered = 0;
-    PL_TRY(a->path ? pl_update_lock(&a->lock, a->path) : PL_OK);
+    PL_TRY(pl_admin_lock(a));
     PL_TRY(pl_admin_read(a));
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++) {
         struct pl_policy *next PL_CLEANUP(pl_policy_cleanup) = NULL;

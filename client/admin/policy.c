@@ -345,8 +345,7 @@ static void offer_plan(struct pl_admin *a)
 
 static pl_err plan_policy(struct pl_admin *a, const struct pl_policy_spec *spec)
 {
-    if (a->path)
-        PL_TRY(pl_update_lock(&a->lock, a->path));
+    PL_TRY(pl_admin_lock(a));
     PL_TRY(pl_admin_read(a));
     if (spec->policy.n) {
         struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
@@ -377,8 +376,7 @@ pl_err pl_admin_plan_derived(struct pl_admin *a, const char *owner, struct pl_sp
 
 static pl_err plan_document(struct pl_admin *a, struct pl_span document)
 {
-    if (a->path)
-        PL_TRY(pl_update_lock(&a->lock, a->path));
+    PL_TRY(pl_admin_lock(a));
     PL_TRY(pl_admin_read(a));
     pl_wr_bytes(&a->document, document);
     PL_TRY(pl_wr_end(&a->document));

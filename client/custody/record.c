@@ -350,8 +350,10 @@ static pl_err lock_file(struct pl_custody *c)
     const unsigned patience_ms = c->order.mode == PL_CUSTODY_PATIENT ? PL_CUSTODY_PATIENCE_MS : 0;
     for (struct pl_retry retry = pl_retry_within(patience_ms, RETRY_MS);;) {
         const pl_err e = pl_stored_open(&c->stored, c->file, c->order.slot);
-        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || !pl_retry_pause(&retry))
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
             return e;
+        if (!pl_retry_pause(&retry)) /* in a team, that passes as a lease does */
+            return c->record ? pl_for_now(e) : e;
         pl_stored_close(&c->stored);
     }
 }
