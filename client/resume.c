@@ -3,7 +3,6 @@
 #include "client/ask.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
-#include "client/shares/tracking.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
 
@@ -222,24 +221,6 @@ static pl_err set_aside(const struct pl_split_files *f)
     return rename(f->fresh, aside) == 0 || errno == ENOENT ? PL_OK : pl_file_err(errno);
 }
 
-/* The team hears of the outcome last, so that shares count as abandoned only when no file could
- * lead on to them. */
-static pl_err conclude(struct naming *n, struct pl_app *app, const struct pl_split_order *order,
-                       const struct pl_split_files *f, bool back, struct pl_report *r)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    const bool whole = pl_file_read(&text, f->fresh, PL_DESCRIPTOR_MAX) == PL_OK;
-    PL_TRY(back && n->sync.record ? set_aside(f) : PL_OK);
-    if (back)
-        PL_TRY(go_back(app, order, f, r));
-    else
-        PL_TRY(n->sync.record ? pl_split_commit_recorded(&n->sync, f) : pl_split_commit(f));
-    if (whole)
-        pl_tracking_settle(app, order, pl_wr_span(&text),
-                           back ? PL_SPLIT_ABANDONED : PL_SPLIT_IN_USE);
-    return PL_OK;
-}
-
 static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enum pl_resumed *out,
                      const struct pl_split_files *f, struct pl_report *r)
 {
@@ -260,7 +241,11 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
         return PL_OK;
     }
     PL_TRY(back ? PL_OK : go_on(app, order, f, &back, r));
-    PL_TRY(conclude(&n, app, order, f, back, r));
+    PL_TRY(back && n.sync.record ? set_aside(f) : PL_OK);
+    if (back)
+        PL_TRY(go_back(app, order, f, r));
+    else
+        PL_TRY(n.sync.record ? pl_split_commit_recorded(&n.sync, f) : pl_split_commit(f));
     *out = back ? PL_RESUMED_UNDONE : PL_RESUMED_DONE;
     return PL_OK;
 }

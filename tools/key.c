@@ -144,10 +144,8 @@ static int default_descriptor(struct tool *t)
     if (tool_text(t, "descriptor"))
         return -1;
     pl_err e = pl_hsm_folder_new_key(path, tool_home_name(t), tool_text(t, "name"));
-    /* In a team, an interrupted split is ended first. The name is refused after that. */
-    if (pl_err_code(e) == PL_E_NAME_TAKEN &&
-        (tool_has_record_cache(path) ||
-         (pl_team_is_folder(tool_home_name(t)) && pl_split_turn_is_open(path))))
+    /* An application first ends an interrupted split. The name is refused after that. */
+    if (pl_err_code(e) == PL_E_NAME_TAKEN && tool_has_record_cache(path))
         e = PL_OK;
     return e == PL_OK ? tool_default(t, "descriptor", path)
                       : tool_use_fail(t, tool_text(t, "name"), e);

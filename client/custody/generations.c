@@ -250,15 +250,6 @@ static pl_err require_unnamed(const struct reach *r, const struct pl_health_entr
                           e->key.name);
 }
 
-/* A split that was repeated under the same name usually has the same secret. */
-static pl_err freeze_if_repeated(const struct reach *r, const struct pl_health_entry *e)
-{
-    const bool is_repeated =
-        r->named && e->interim && pl_kinship(&e->lineage, &r->own.lineage) == PL_KIN_NONE &&
-        memcmp(e->lineage.key_id, r->own.lineage.key_id, sizeof(e->lineage.key_id)) == 0;
-    return is_repeated ? pl_generation_freeze(r->c->run, e) : PL_OK;
-}
-
 static pl_err reach_entry(struct reach *r, const struct pl_health_entry *e)
 {
     struct pl_custody g PL_CLEANUP(pl_custody_close) = {0};
@@ -286,10 +277,8 @@ static pl_err reach_all(struct reach *r)
     r->own = pl_health_entry_for(h, &r->c->stored.d);
     r->knows_first = r->named || pl_entry_origin(&r->own) != NULL;
     r->generations = 0;
-    for (size_t i = 0; i < h->entries; i++) {
+    for (size_t i = 0; i < h->entries; i++)
         note(r, reach_entry(r, h->entry[i]));
-        note(r, freeze_if_repeated(r, h->entry[i]));
-    }
     for (const struct pl_health_entry *e = h->obsolete; e; e = e->next)
         note(r, reach_entry(r, e));
     return pl_generations_require_recorded(r->c, h, r->knows_first);

@@ -163,21 +163,18 @@ struct pl_health_entry {
     bool fresh;               /* its copies may be newer than the vaults' answers */
     bool changing;            /* its record was leased or rewritten during the inventory */
     bool in_progress;         /* and a rotation or ceremony has reached only some copies */
-    bool interim;       /* it tracks a named secret's first split; see pl_tracked_interim_label() */
-    bool partial;       /* its first split has activated too few shares to open anything */
-    bool overlaps;      /* another item has one of its handles; set only if it might be deleted */
-    bool ended;         /* it was deleted on request */
-    bool unfinished;    /* its wanted state has something that is still due */
-    bool has_former;    /* a former copy of it is not deleted */
-    bool lost_versions; /* its members cannot derive a version that it once had */
-    bool revived;       /* a copy allows versions that were retired */
-    bool survivor_ahead; /* a member has a newer share than the restored ones */
-    bool dormant;        /* a restored member is frozen, and joins a reshare only once unfrozen */
-    bool lacks_copy;     /* one of its vaults has left */
-    bool takes_cards;    /* pl_descriptor_takes_cards() */
-    bool hidden;         /* some vault has a copy that it does not list to the caller */
-    bool is_split;       /* it is a KV secret in the old format */
-    bool dated_ahead;    /* it is a KV secret whose date no backup can have yet */
+    bool ended;               /* it was deleted on request */
+    bool unfinished;          /* its wanted state has something that is still due */
+    bool has_former;          /* a former copy of it is not deleted */
+    bool lost_versions;       /* its members cannot derive a version that it once had */
+    bool revived;             /* a copy allows versions that were retired */
+    bool survivor_ahead;      /* a member has a newer share than the restored ones */
+    bool dormant;     /* a restored member is frozen, and joins a reshare only once unfrozen */
+    bool lacks_copy;  /* one of its vaults has left */
+    bool takes_cards; /* pl_descriptor_takes_cards() */
+    bool hidden;      /* some vault has a copy that it does not list to the caller */
+    bool is_split;    /* it is a KV secret in the old format */
+    bool dated_ahead; /* it is a KV secret whose date no backup can have yet */
     uint32_t value_version;                /* of the KV secret that it is a part of */
     uint32_t last_value;                   /* the highest version of a KV secret that has a value */
     uint32_t kv_key_version;               /* the oldest version of kv_key that it needs */
@@ -231,11 +228,10 @@ struct pl_health {
     bool no_memory;
 
     /* Only in an inventory. */
-    struct pl_health_entry *obsolete;  /* tracked descriptors that are deleted or superseded */
-    struct pl_health_entry *redundant; /* interim ones that the name's record has too */
-    struct pl_build_memo *memos;       /* builds.c */
-    struct pl_deletion *deletions;     /* deletions.c */
-    struct pl_waiting_info *requests;  /* requests.c: one for each slot; NULL without any */
+    struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
+    struct pl_build_memo *memos;      /* builds.c */
+    struct pl_deletion *deletions;    /* deletions.c */
+    struct pl_waiting_info *requests; /* requests.c: one for each slot; NULL without any */
     struct {
         const struct pl_roster *roster; /* under which the records were read; may be NULL */
         bool followed[PL_ROSTER_MEMBERS], has_report;
@@ -426,9 +422,6 @@ bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_he
 bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later);
 /* Whether it may have prepared shares, which no vault lists. */
 bool pl_entry_may_be_prepared(const struct pl_health_entry *e);
-/* Whether its record says that its first split is unfinished or discarded. One member can
- * claim that, so it must never lower the protection of shares that could open a secret. */
-bool pl_entry_is_unfinished_split(const struct pl_health_entry *e);
 
 /* ---- shares.c: split secrets; for other entries, all of these are false ---------------------- */
 

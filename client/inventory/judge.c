@@ -113,8 +113,6 @@ struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct p
 {
     const struct assumption a = {without, n, and_silent};
     const struct pl_health_entry *e = (const void *)item;
-    if (e->partial)
-        return (struct pl_judgement){.verdict = PL_VERDICT_DEGRADED};
     struct pl_judgement all = judge_part(h, e->parts ? e->parts : e, &a);
     for (e = e->parts ? e->parts->next : NULL; e; e = e->next) {
         const struct pl_judgement j = judge_part(h, e, &a);

@@ -356,38 +356,6 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
             e->replaced ? "" : "; unless a clone needs them, run `pleiad key freeze --key NAME`");
 }
 
-static void say_unfinished_split(struct pl_problem *p, const struct pl_health_entry *e)
-{
-    if (e->overlaps)
-        say_repeat(p, "its split has not finished, according to its record, but its shares must "
-                      "stay because another item has them too; repeat its command where it ran, or "
-                      "find out who wrote that record");
-    else if (e->history.stage == PL_SPLIT_ABANDONED)
-        say_repeat(p, "these shares are recorded as those of a discarded split, which may have the "
-                      "same secret as the repeated one; if nothing uses them, have the quorum run "
-                      "`pleiad key delete --key NAME`");
-    else
-        say_repeat(p,
-                   "its split has not finished; unless that is still running, repeat its command "
-                   "where it ran, or have the quorum run `pleiad key delete --key NAME` if nothing "
-                   "uses it; if a disk or descriptor file does, run `pleiad key track FILE`");
-}
-
-/* Whether an unfinished split is all that there is to report, or explains a missing share that no
- * repair rebuilds. A loss of vaults is reported as such. */
-static bool awaits_split(const struct pl_health_entry *e)
-{
-    if (!pl_entry_is_unfinished_split(e) || pl_entry_rebuilds_any(e) || frozen_by(e, "restore"))
-        return false;
-    if (status_of(e->key.verdict) == PL_HEALTH_OK)
-        return true;
-    PL_EACH_HOLDER(c, e)
-        if (c->presence == PL_ABSENT &&
-            (e->key.verdict != PL_VERDICT_LOST || (c->vault->member && !c->at_successor)))
-            return true;
-    return false;
-}
-
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
@@ -398,8 +366,6 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         return true;
     if (e->key.former)
         say_former(out, e);
-    else if (awaits_split(e))
-        say_unfinished_split(out, e);
     else if (out->status == PL_HEALTH_OK && e->in_progress)
         say(out, REPAIR,
             "a rotation or reshare is in progress; it needs a repair only if its command has "

@@ -1,7 +1,6 @@
 /* Which tracked descriptors are generations of one secret, and what each of them is called. */
 #include "client/inventory/health.h"
 #include "client/inventory/origin.h"
-#include "client/vault_list/list.h"
 #include "private/inventory.h"
 
 #include <stdlib.h>
@@ -42,11 +41,6 @@ bool pl_entry_may_be_prepared(const struct pl_health_entry *e)
 {
     return e->history.stage == PL_SPLIT_UNFINISHED &&
            pl_app_now().earliest_s < e->history.recorded_s + UNFINISHED_S;
-}
-
-bool pl_entry_is_unfinished_split(const struct pl_health_entry *e)
-{
-    return e->lineage.split && !e->lineage.generation && e->history.stage != PL_SPLIT_IN_USE;
 }
 
 /* A creator could invent later shares of another member's disk. An application cannot list the
@@ -154,22 +148,6 @@ static void mark_former(struct pl_health *h, struct pl_health_entry *e)
     pl_entry_conclude(h, e);
 }
 
-/* Only the vault that was given a share can show that it is not live. The descriptor is verified,
- * because a forged one could overstate the threshold. */
-static void mark_if_partial(struct pl_health *h, struct pl_health_entry *e)
-{
-    const struct pl_vault_list *list = h->hsm->anchor->list;
-    unsigned possible = 0;
-    if (!pl_entry_is_unfinished_split(e) || e->ended || !list)
-        return;
-    PL_EACH_HOLDER(c, e)
-        possible += c->presence != PL_ABSENT || c->at_successor ||
-                    !pl_vault_list_find(list, c->vault->place.vault_id);
-    e->partial =
-        possible < e->need.to_survive && pl_tracked_verify(h->hsm, e->key.descriptor) == PL_OK;
-    pl_entry_conclude(h, e);
-}
-
 static void place_generation(struct pl_health *h, struct kin kin, struct pl_health_entry *e)
 {
     const bool unused = e->history.stage != PL_SPLIT_IN_USE && e->lineage.generation;
@@ -180,8 +158,6 @@ static void place_generation(struct pl_health *h, struct kin kin, struct pl_heal
             pl_health_text(h, "%s@%llu", e->label, (unsigned long long)e->lineage.generation);
     if (e->reshared || unused)
         mark_former(h, e);
-    else if (!has_successors)
-        mark_if_partial(h, e);
 }
 
 const char *pl_inventory_outlasted_name(const struct pl_key_health *item)
@@ -239,60 +215,8 @@ static bool tell_apart(struct pl_health *h)
     return renamed;
 }
 
-/* How many of the copies of `e` also belong to `item`. */
-static unsigned count_common(const struct pl_health_entry *e, const struct pl_health_entry *item)
-{
-    unsigned common = 0;
-    PL_EACH_HOLDER(c, e) {
-        bool found = false;
-        PL_EACH_PART(part, item)
-            PL_EACH_HOLDER(other, part)
-                found |= c->vault == other->vault && memcmp(c->holder.handle, other->holder.handle,
-                                                            sizeof(c->holder.handle)) == 0;
-        common += found;
-    }
-    return common;
-}
-
-/* Deleting a tracked item would also delete the copies that it has in common with another. */
-static void mark_if_overlapping(const struct pl_health *h, struct pl_health_entry *e)
-{
-    if (!e->label ||
-        !(pl_entry_is_unfinished_split(e) || e->key.deletable || e->key.verdict == PL_VERDICT_LOST))
-        return;
-    for (size_t i = 0; i < h->entries; i++)
-        e->overlaps |= h->entry[i] != e && count_common(e, h->entry[i]);
-    e->key.deletable &= !e->overlaps;
-}
-
-static bool is_recorded_by_name(const struct pl_health *h, const struct pl_health_entry *e)
-{
-    for (size_t i = 0; i < h->entries; i++) {
-        const struct pl_health_entry *named = h->entry[i];
-        if (!named->key.outside && named->key.maker && !named->damaged &&
-            pl_kinship(&named->lineage, &e->lineage) == PL_KIN_SAME &&
-            named->need.to_survive == e->need.to_survive &&
-            count_common(e, named) == e->key.holders)
-            return true;
-    }
-    return false;
-}
-
-static void drop_redundant(struct pl_health *h)
-{
-    for (size_t i = h->entries; i-- > 0;) {
-        struct pl_health_entry *e = h->entry[i];
-        if (!e->interim || !is_recorded_by_name(h, e))
-            continue;
-        h->entry[i] = h->entry[--h->entries];
-        e->next = h->redundant;
-        h->redundant = e;
-    }
-}
-
 void pl_health_arrange(struct pl_health *h)
 {
-    drop_redundant(h);
     sort(h, kin_newest_first);
     for (struct kin kin = {0}; kin.end < h->entries; kin.first = kin.end) {
         while (kin.end < h->entries && by_kin(h->entry[kin.first], h->entry[kin.end]) == 0)
@@ -309,8 +233,6 @@ void pl_health_arrange(struct pl_health *h)
         e->next = h->obsolete;
         h->obsolete = e;
     }
-    for (size_t i = 0; i < h->entries; i++)
-        mark_if_overlapping(h, h->entry[i]);
     sort(h, by_name);
     if (tell_apart(h))
         sort(h, by_name);

@@ -345,7 +345,7 @@ static pl_err judge_item(struct pl_saved *s, const struct pl_sources *sources,
                                   .is_path = e->key.is_path,
                                   .version =
                                       e->key.is_path ? named->version : pl_entry_reach(e).held};
-    if (!e->key.is_path && (e->ended || e->superseded || e->partial))
+    if (!e->key.is_path && (e->ended || e->superseded))
         return PL_OK;
     struct gaps gaps = {0};
     bool restores = false;

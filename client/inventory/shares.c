@@ -22,7 +22,7 @@ static bool is_in_use(const struct pl_health_entry *e)
         if ((c->expires_s && c->expires_s <= pl_app_now().latest_s) ||
             strcmp(c->holder.frozen_by, "restore") == 0)
             return false;
-    return e->kind == PL_KIND_SPLIT && !e->ended && !e->superseded && !e->partial && !e->damaged &&
+    return e->kind == PL_KIND_SPLIT && !e->ended && !e->superseded && !e->damaged &&
            e->key.verdict != PL_VERDICT_LOST;
 }
 

@@ -115,7 +115,6 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
                            const struct pl_named *named, struct pl_span text)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    char interim[PL_TRACKED_LABEL_MAX + 1];
     struct pl_tracked t;
     const pl_err e = pl_tracked_parse(&t, text) ? pl_descriptor_read(&d, NULL, t.descriptor)
                                                 : PL_FAIL(DESCRIPTOR_FORM);
@@ -125,8 +124,6 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
         (*out)->key.name = (*out)->label =
             pl_health_text(s->report, "%.*s", (int)t.label.n, (const char *)t.label.p);
         (*out)->history = t.history;
-        pl_tracked_interim_label(interim, &d);
-        (*out)->interim = pl_entry_is_unfinished_split(*out) && pl_span_is(t.label, interim);
         (*out)->key.descriptor = (struct pl_bytes){
             pl_health_copy(s->report, t.descriptor.p, t.descriptor.n), t.descriptor.n};
     }

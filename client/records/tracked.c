@@ -1,6 +1,5 @@
 #include "client/records/tracked.h"
 #include "client/records/wanted.h"
-#include "pleiad/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -51,15 +50,6 @@ void pl_tracked_name(char out[static PL_HSM_NAME_MAX + 1], const struct pl_descr
     char id[2 * PL_TRACKED_ID + 1];
     pl_hex(id, pl_span(pl_wanted_id(d), PL_TRACKED_ID));
     (void)snprintf(out, PL_HSM_NAME_MAX + 1, KIND "-%s", id);
-}
-
-void pl_tracked_interim_label(char out[static PL_TRACKED_LABEL_MAX + 1],
-                              const struct pl_descriptor *d)
-{
-    char shown[PL_HSM_NAME_MAX + 1], id[9];
-    pl_hex(id, pl_span(d->m.split_id, 4));
-    (void)snprintf(out, PL_TRACKED_LABEL_MAX + 1, "%s.unfinished-%s",
-                   pl_team_key_name(shown, d->m.name), id);
 }
 
 bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text)

@@ -15,7 +15,7 @@ enum { PL_TRACKED_LABEL_MAX = 255, PL_TRACKED_ID = 16 };
 enum pl_split_stage {
     PL_SPLIT_IN_USE = 0,
     PL_SPLIT_UNFINISHED, /* its shares may be only prepared, and its user may not have stored it */
-    PL_SPLIT_ABANDONED,  /* its user has kept the earlier shares, or has made another key */
+    PL_SPLIT_ABANDONED,  /* its user has kept the earlier shares, or has made another typed key */
 };
 
 /* What the maker of a split says about it. It is all zeros if somebody else tracked the split. */
@@ -37,9 +37,6 @@ void pl_tracked_name(char out[static PL_HSM_NAME_MAX + 1], const struct pl_descr
 bool pl_tracked_parse(struct pl_tracked *out, struct pl_span text);
 /* Whether it is a typed key that was given up during its creation, and so has never been used. */
 bool pl_tracked_is_abandoned_key(const struct pl_tracked *t);
-/* The label under which a named secret's first split is tracked until the name's record has it. */
-void pl_tracked_interim_label(char out[static PL_TRACKED_LABEL_MAX + 1],
-                              const struct pl_descriptor *d);
 PL_CHECKED pl_err pl_tracked_format(struct pl_wr *out, const struct pl_tracked *t);
 
 /* Reads the record of cell->name. *out borrows from the cell, and is zeroed if there is no record.

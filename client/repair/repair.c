@@ -573,9 +573,6 @@ static void untrack_deleted(struct repair *r)
             pl_job_report(&j, PL_REPAIR_ACTION, "record", NULL,
                           "stop tracking copies that are deleted", NULL);
     }
-    for (const struct pl_health_entry *e = r->inventory->redundant; e && !r->order.dry_run;
-         e = e->next)
-        (void)!pl_tracked_remove(r->run.hsm, e);
 }
 
 static void report_keys(struct job *j, const char *action, const char *doing, size_t keys)

@@ -2,7 +2,7 @@
 #include "client/hsm/attempts.h"
 #include "client/place.h"
 #include "client/records/application.h"
-#include "client/records/sync_internal.h"
+#include "client/records/sync.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
@@ -25,17 +25,12 @@ static void record_free(struct record *r)
     pl_descriptor_free(&r->d);
 }
 
-static pl_err fetch_record(struct record *r, struct pl_hsm *hsm)
-{
-    pl_tracked_name(r->cell.name, &r->d);
-    PL_TRY(pl_register_open(&r->reg, hsm, 0));
-    return pl_tracked_read(&r->tracked, &r->reg, &r->cell);
-}
-
 static pl_err read_record(struct record *r, struct pl_hsm *hsm, struct pl_span descriptor)
 {
     PL_TRY(pl_descriptor_read(&r->d, NULL, descriptor));
-    return fetch_record(r, hsm);
+    pl_tracked_name(r->cell.name, &r->d);
+    PL_TRY(pl_register_open(&r->reg, hsm, 0));
+    return pl_tracked_read(&r->tracked, &r->reg, &r->cell);
 }
 
 /* An application gives many disks the same name, so a label ends with the first split's id. */
@@ -55,12 +50,6 @@ static bool keeps_records(const struct pl_anchor *anchor)
     return anchor && anchor->has_instance && pl_roster_has_annex(pl_anchor_roster(anchor));
 }
 
-static bool writes_records(const struct pl_app *app, const struct pl_anchor *anchor)
-{
-    return keeps_records(anchor) &&
-           (pl_acting_now() || pl_member_creates(pl_anchor_member(anchor, app)));
-}
-
 bool pl_app_tracks_splits(const struct pl_app *app, const struct pl_anchor *anchor)
 {
     return keeps_records(anchor) && pl_is_application(app, anchor);
@@ -70,7 +59,8 @@ pl_err pl_tracking_continue(struct pl_tracking *out, struct pl_hsm *hsm, struct 
 {
     struct record r PL_CLEANUP(record_free) = {0};
     *out = (struct pl_tracking){0};
-    if (!writes_records(hsm->app, hsm->anchor))
+    if (!keeps_records(hsm->anchor) ||
+        !(pl_acting_now() || pl_member_creates(pl_anchor_member(hsm->anchor, hsm->app))))
         return PL_OK;
     PL_TRY(read_record(&r, hsm, present));
     const bool is_new = !r.tracked.label.n;
@@ -159,86 +149,6 @@ static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *ord
     return e;
 }
 
-static bool is_interim(const struct record *r)
-{
-    char label[PL_TRACKED_LABEL_MAX + 1];
-    pl_tracked_interim_label(label, &r->d);
-    return pl_span_is(r->tracked.label, label);
-}
-
-/* A reshare records its own stages, and a named secret that is in use needs no tracking. */
-static pl_err settle(struct pl_hsm *hsm, struct pl_span descriptor, enum pl_split_stage stage)
-{
-    struct record r PL_CLEANUP(record_free) = {0};
-    PL_TRY(pl_descriptor_read(&r.d, NULL, descriptor));
-    if (r.d.m.generation)
-        return PL_OK;
-    PL_TRY(fetch_record(&r, hsm));
-    if (r.tracked.history.stage == PL_SPLIT_IN_USE || (stage == PL_SPLIT_IN_USE && is_interim(&r)))
-        return PL_OK;
-    r.tracked.history.stage = stage;
-    return pl_tracked_write(&r.reg, &r.cell, &r.tracked);
-}
-
-void pl_tracking_settle(struct pl_app *app, const struct pl_split_order *order,
-                        struct pl_span descriptor, enum pl_split_stage stage)
-{
-    struct pl_app_sync a PL_CLEANUP(pl_app_sync_close) = {0};
-    if (writes_records(app, order->anchor) &&
-        pl_app_sync_open(&a, app, order->anchor, NULL) == PL_OK)
-        (void)!settle(a.borrowed ? a.borrowed : app->locked_in, descriptor, stage);
-}
-
-static struct pl_hsm *tracker_of(const struct pl_app_sync *sync)
-{
-    struct pl_hsm *hsm = sync->record ? sync->record->hsm : NULL;
-    return hsm && writes_records(hsm->app, hsm->anchor) ? hsm : NULL;
-}
-
-static pl_err announce_named(void *sync, struct pl_span descriptor)
-{
-    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_tracking t = {.hsm = tracker_of(sync)};
-    if (!t.hsm)
-        return PL_OK;
-    PL_TRY(pl_descriptor_read(&d, NULL, descriptor));
-    pl_tracked_interim_label(t.label, &d);
-    return announce(&t, descriptor);
-}
-
-/* The record does not wait for the exchange of cards. pl_app_sync_publish() reports a failure. */
-static pl_err commit_and_record(void *sync, const struct pl_split_files *f)
-{
-    PL_TRY(pl_split_commit(f));
-    (void)!pl_sync_keep(((struct pl_app_sync *)sync)->record);
-    return PL_OK;
-}
-
-/* Stops tracking a split that its name's record now has. After a failure, a repair does that. */
-static void end_interim(const struct pl_app_sync *sync, const char *path)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_hsm *hsm = tracker_of(sync);
-    char warning[sizeof(hsm->app->detail)];
-    if (!hsm || pl_file_read(&text, path, PL_DESCRIPTOR_MAX) != PL_OK)
-        return;
-    memcpy(warning, hsm->app->detail, sizeof(warning));
-    (void)!pl_tracking_end(hsm, pl_wr_span(&text));
-    pl_app_say(hsm->app, warning, "");
-}
-
-pl_err pl_split_publish(struct pl_app *app, const struct pl_split_order *order)
-{
-    struct pl_acting as PL_CLEANUP(pl_acting_end) = {0};
-    struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
-    struct pl_split_order named = *order;
-    PL_TRY(pl_descriptor_sync(app, order->anchor, order->descriptor));
-    if (pl_acting_split(&as, &named, app) == PL_OK &&
-        pl_app_sync_open(&sync, app, order->anchor, order->descriptor) == PL_OK)
-        end_interim(&sync, order->descriptor);
-    return PL_OK;
-}
-
 static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
                          struct pl_report *report)
 {
@@ -250,15 +160,12 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
         return split_tracked(app, order, report);
-    const bool records_first = sync.record && *as.name;
-    const struct pl_resplit hooks = {.announce = announce_named,
-                                     .commit = records_first ? pl_split_commit_recorded
-                                                             : commit_and_record,
-                                     .arg = &sync};
-    PL_TRY(pl_split_again(app, records_first ? &named : order, &hooks, report));
-    PL_TRY(records_first ? PL_OK : pl_app_sync_publish(&sync, app));
-    end_interim(&sync, order->descriptor);
-    return PL_OK;
+    if (sync.record && *as.name)
+        return pl_split_again(
+            app, &named, &(struct pl_resplit){.commit = pl_split_commit_recorded, .arg = &sync},
+            report);
+    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
+    return pl_app_sync_publish(&sync, app);
 }
 
 struct splitting {
@@ -296,7 +203,7 @@ static pl_err finish_split(struct pl_app *app, const struct splitting *s, struct
                SPLIT_OTHER);
     PL_TRY(pl_split_resume(app, &order, &how, report));
     if (how == PL_RESUMED_DONE)
-        return pl_split_publish(app, &order);
+        return pl_descriptor_sync(app, order.anchor, order.descriptor);
     pl_app_say(app, "", "vaults have dropped their shares before the split was finished");
     return PL_FAIL(SPLIT_FEW);
 }

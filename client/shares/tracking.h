@@ -26,11 +26,5 @@ PL_CHECKED pl_err pl_tracking_record_file(const struct pl_tracking *t, const cha
 PL_CHECKED pl_err pl_tracking_end(struct pl_hsm *hsm, struct pl_span descriptor);
 /* Whether the vaults say that it has none. */
 bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor);
-/* Records how a resumed first split has ended, if it is tracked as unfinished. A failure leaves it
- * so, which the status reports. The caller must be acting under the order's policy. */
-void pl_tracking_settle(struct pl_app *app, const struct pl_split_order *order,
-                        struct pl_span descriptor, enum pl_split_stage stage);
-/* After pl_split_resume() has completed a split: gives a named secret's record its descriptor. */
-PL_CHECKED pl_err pl_split_publish(struct pl_app *app, const struct pl_split_order *order);
 
 #endif

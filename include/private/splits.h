@@ -15,8 +15,6 @@ struct pl_split_turn {
  * case. DESCRIPTOR_BUSY after `patience_ms`; 0 is the default deadline of a split. */
 pl_err pl_split_turn_take(struct pl_split_turn *out, const char *descriptor, unsigned patience_ms);
 void pl_split_turn_end(struct pl_split_turn *turn);
-/* Whether a process has the turn, or was killed while it had it. */
-bool pl_split_turn_is_open(const char *descriptor);
 
 /* pl_split_resume(), and then pl_split() unless that has completed an earlier split. In that case
  * *out is PL_RESUMED_DONE, and the order's secret was not stored. */

@@ -7,7 +7,6 @@ from harness.reference import Failed, policy, said
 from harness.waiting import CODE, approve
 
 PIECES_MAX = 20
-SPLIT_LABEL = r'\S+-[0-9a-f]{8}\b'  # under which a split tracks itself
 
 
 def remedies(life):
@@ -43,17 +42,6 @@ def carry_out(life, piece):
         for code in CODE.findall(output):
             output += said(approve(team, team.colleague(who), code))
         return output
-
-
-def delete_discarded_splits(life):
-    """A named split that is still unfinished after its repetition has succeeded is not in use either."""
-    for piece in life.team.status(life.admin())['advice']:
-        labels, _, text = piece['text'].partition(': ')
-        for label in re.findall(SPLIT_LABEL, labels) if 'if nothing uses' in text else ():
-            for thing in life.model.begun:
-                is_repeated = '.unfinished-' in label and thing.is_created
-                if thing.is_named_in(label) and (is_repeated or 'a discarded split' in text):
-                    life.team.by_quorum(life.admin(), 'key', 'delete', '--key', label)
 
 
 def end_kept_holds(life, things):

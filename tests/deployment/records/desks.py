@@ -29,7 +29,6 @@ def contents(desk):
 def finding(ann, laptop):
     ann.create(NAME)
     ann.must('key', 'split', '--name', SECRET, '-k', '2', '-n', '3', input='the secret')
-    ann.must('repair', '--all')  # drops the removed record that announced the split
     ok('an empty folder uses a key by its name', laptop.signs(NAME) and laptop.public(NAME) == ann.public(NAME))
     ok('and recovers a secret', laptop.run('key', 'recover', '--key', SECRET).stdout == 'the secret')
     done = laptop.run('key', 'status', '--key', 'absent')
