@@ -19,8 +19,10 @@ test('constellation_adopt', simulated, args: files('adopt.py'), depends: typed_p
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_terms', simulated, args: files('terms.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
-test('constellation_debug', simulated, args: files('debug.py'), depends: reference_programs,
-  suite: ['e2e', 'plain', 'long'], env: reference_env, protocol: 'tap', timeout: 300)
+foreach name : ['debug', 'derived']
+  test('constellation_' + name, simulated, args: files(name + '.py'), depends: reference_programs,
+    suite: ['e2e', 'plain', 'long'], env: reference_env, protocol: 'tap', timeout: 300)
+endforeach
 test('constellation_threshold', simulated, args: files('threshold.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'release'], env: members_env, protocol: 'tap', timeout: 600)
 foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed',
