@@ -55,7 +55,7 @@ pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct pl_run *run
 }
 
 /* A run chooses the members by one roster, so it begins again if another has overtaken that. An
- * approval names the members, and would not fit others. */
+ * approval names the members, and would not fit others. Force could leave out restarting ones. */
 static pl_err reshare_under_newest_roster(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
                                           const char *key, const struct pl_threshold_order *order)
 {
@@ -67,7 +67,7 @@ static pl_err reshare_under_newest_roster(struct pl_threshold_outcome *out, stru
         struct pl_run run PL_CLEANUP(pl_run_end) = {0};
         pl_run_begin(&run, hsm);
         e = pl_threshold_reshare(out, &run, key, order);
-    } while (!order->approvals && pl_try_again(&attempts, hsm, &e));
+    } while (!order->approvals && !order->force && pl_try_again(&attempts, hsm, &e));
     return e;
 }
 
