@@ -17,6 +17,7 @@ from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
 WEEK_S = 7 * 24 * 3600
 EXCHANGES = 'replace', 'lose'
+TEMPORARY_ERRORS = 'DESCRIPTOR_BUSY', 'NET_CONNECT', 'NET_DEADLINE'
 
 
 def victims(life, thing, count):
@@ -315,9 +316,13 @@ def repair(life, _, admin):
     done = team.at(admin, 'repair', '--all', '--json')
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
     left = [line for line in lines if line['status'] == 'left']
-    if done.returncode and not (left and all(line['key'].split('@')[0] in beyond_repair(model) or
-                                             needs_its_user(life, line) or needs_quorum(life, line) for line in left)):
-        raise Failed(done.returncode, '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
+    unexpected = [line for line in left if not (line['key'].split('@')[0] in beyond_repair(model) or
+                                                needs_its_user(life, line) or needs_quorum(life, line))]
+    if done.returncode and (unexpected or not left):
+        # An expected line makes the exit status final, so the other lines are judged by their own errors.
+        is_temporary = unexpected != left and all(line['error'] in TEMPORARY_ERRORS for line in unexpected)
+        raise Failed(3 if is_temporary else done.returncode,
+                     '\n'.join([f'{admin}: repair --all', *map(json.dumps, left), done.stderr]), admin)
     if not life.is_crowded:
         advice.end_kept_holds(life, [thing for thing in model.having(ACTIVE) if thing.missing > 1])
         model.repaired(but=[thing for step, thing in model.unfinished
