@@ -5,10 +5,9 @@
 #include "client/approvals/approval.h"
 #include "pleiad/access.h"
 #include "policy/params.h"
+#include "vault/version_limits.h"
 
 #include <string.h>
-
-enum { MIN_VERSION_MAX = 1024 }; /* of the message `rotate` in api.def */
 
 static bool is_declared_lost(const struct pl_roster *roster, const uint8_t *vault_id)
 {
@@ -42,7 +41,7 @@ static uint32_t ends_versions_below(const struct pl_approval *a)
         return UINT32_MAX;
     if (act->op != PL_OP_ROTATE || !*act->params.summary)
         return 0;
-    for (uint32_t version = 2; version <= MIN_VERSION_MAX; version++) {
+    for (uint32_t version = 2; version <= VERSIONS_MAX; version++) {
         struct pl_params p = {0};
         if (pl_params_of_version(a->crypto, &p, PL_OP_ROTATE, version) != PL_OK)
             return UINT32_MAX;

@@ -336,23 +336,23 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
-    const bool refused = take_report(c, o, wanted);
+    const bool refused = take_report(c, o, wanted), deletes = o->change == PL_HSM_DELETE;
     c->surveyed = false;
     if (o->change == PL_HSM_FREEZE && only_searches(c) && !pl_custody_binds_all(c))
         c->order.deadline_ms = SEARCH_MS;
     if (!is_settled(c))
         PL_TRY(pl_custody_survey(c));
-    /* A change that no vault has made is withdrawn. */
-    const bool stands =
-        !wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused);
-    if (!stands)
-        pl_custody_take_state(c, before);
-    PL_TRY(stands ? pl_custody_settle(c) : pl_custody_record(c));
-    const pl_err described = o->change == PL_HSM_DELETE ? pl_custody_describe_formers(c) : PL_OK;
-    if (!stands) /* otherwise conclude() reports the former copies */
-        return described;
-    PL_TRY(pl_custody_remove_files(c, false));
-    return wanted ? conclude(c, o->change) : PL_OK;
+    if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
+        PL_TRY(pl_custody_settle(c));
+        if (deletes) /* whether or not this works, conclude() reports those copies */
+            (void)!pl_custody_describe_formers(c);
+        PL_TRY(pl_custody_remove_files(c, false));
+        return wanted ? conclude(c, o->change) : PL_OK;
+    }
+    /* No vault has made the change, so it is withdrawn. */
+    pl_custody_take_state(c, before);
+    PL_TRY(pl_custody_record(c));
+    return deletes ? pl_custody_describe_formers(c) : PL_OK;
 }
 
 static bool is_settled_successor(const struct pl_custody *c, const struct pl_report_vault *v)

@@ -177,14 +177,15 @@ static void say_whole(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key 
                  key->replicas, why_whole(key, spec));
 }
 
-static void say_if_reusable(char out[static PL_CAVEAT_BYTES], unsigned k, unsigned n)
+static bool has_disjoint_sets(unsigned k, unsigned n) { return n >= 2 * k; }
+
+static void say_reusable(char out[static PL_CAVEAT_BYTES], unsigned k, unsigned n)
 {
-    if (n >= 2 * k)
-        snprintf(out, PL_CAVEAT_BYTES,
-                 "one approval is not one use of this key: a dishonest caller can spend it %u "
-                 "times, each with %u other members; a threshold above half of the members "
-                 "prevents that",
-                 n / k, k);
+    snprintf(out, PL_CAVEAT_BYTES,
+             "one approval is not one use of this key: a dishonest caller can spend it %u "
+             "times, each with %u other members; a threshold above half of the members "
+             "prevents that",
+             n / k, k);
 }
 
 /* A key that needs all its members has no two disjoint sets of them, so at most one case applies.
@@ -199,8 +200,8 @@ static void say_shared(char out[static PL_CAVEAT_BYTES], const struct pl_hsm_key
                  "this key needs all %u of its members%s; it takes a key with %u members, on as "
                  "many vaults, to tolerate a failure",
                  n, needed > k ? " to encrypt" : "", n + 1);
-    else if (has_approved_uses(key->hsm, spec))
-        say_if_reusable(out, k, n);
+    else if (has_disjoint_sets(k, n) && has_approved_uses(key->hsm, spec))
+        say_reusable(out, k, n);
 }
 
 pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_spec *spec,
@@ -244,8 +245,10 @@ bool pl_admin_plan_caveat(char out[static PL_CAVEAT_BYTES], const struct pl_admi
             added |= pl_policy_approved_ops(next) & ~pl_policy_approved_ops(was);
     }
     *out = '\0';
-    if (added && pl_descriptor_read(&d, NULL, text) == PL_OK && pl_descriptor_is_joint(&d) &&
-        (added & pl_type_row(d.type)->uses))
-        say_if_reusable(out, (unsigned)d.m.k, (unsigned)d.m.vaults.n + d.vacancies);
+    if (!added || pl_descriptor_read(&d, NULL, text) != PL_OK || !pl_descriptor_is_joint(&d))
+        return false;
+    const unsigned k = (unsigned)d.m.k, n = (unsigned)d.m.vaults.n + d.vacancies;
+    if (has_disjoint_sets(k, n) && (added & pl_type_row(d.type)->uses))
+        say_reusable(out, k, n);
     return *out != '\0';
 }

@@ -295,9 +295,11 @@ static bool has_departed(const struct constellation *c, struct pl_span machine, 
 {
     bool departed = c->team.team || c->derived;
     for (const struct member *v = c->r.member; v < c->r.member + c->r.members; v++) {
-        if (runs_on(v, machine) && is_needed(v, with_retirees))
+        if (!runs_on(v, machine))
+            continue;
+        if (is_needed(v, with_retirees))
             return false;
-        departed |= runs_on(v, machine);
+        departed = true;
     }
     return departed && knows_all_vaults(&c->r);
 }
