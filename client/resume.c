@@ -3,6 +3,7 @@
 #include "client/ask.h"
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
+#include "client/shares/tracking.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
 
@@ -66,10 +67,7 @@ pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_sync *r = ((struct pl_app_sync *)sync)->record;
     PL_TRY(pl_file_read(&text, f->fresh, PL_DESCRIPTOR_MAX));
-    PL_TRY(pl_bundle_put(&r->staged, r->reg.crypto, pl_store_row(PL_STORE_KEY)->suffix,
-                         pl_wr_span(&text)));
-    const pl_err e = pl_sync_finish(r);
-    pl_bundle_free(&r->staged);
+    const pl_err e = pl_sync_finish_split(r, pl_wr_span(&text));
     if (e == PL_OK)
         return pl_split_commit(f);
     pl_app_say(r->hsm->app, "the new secret could not be recorded; create it again",
@@ -192,7 +190,7 @@ static pl_err tidy_up(struct pl_app *app, const struct pl_split_order *o,
     return pl_split_forget(f);
 }
 
-/* An application's named secret, whose record may have got a descriptor since the interruption. */
+/* A team's named secret, whose record may have got a descriptor since the interruption. */
 struct naming {
     struct pl_acting as;
     struct pl_app_sync sync;
@@ -208,8 +206,7 @@ static void naming_end(struct naming *n)
 static pl_err claim_again(struct naming *n, struct pl_app *app, struct pl_split_order order)
 {
     PL_TRY(pl_acting_split(&n->as, &order, app));
-    const pl_err e =
-        *n->as.name ? pl_app_sync_claim(&n->sync, app, order.anchor, order.descriptor) : PL_OK;
+    const pl_err e = pl_app_sync_claim(&n->sync, app, order.anchor, order.descriptor);
     return pl_err_code(e) == PL_E_NAME_TAKEN && pl_file_there(order.descriptor) ? PL_OK : e;
 }
 
@@ -219,6 +216,25 @@ static pl_err set_aside(const struct pl_split_files *f)
     char aside[PL_HSM_PATH_SIZE];
     PL_TRY(pl_store_beside(aside, f->final, PL_STORE_LAPSED));
     return rename(f->fresh, aside) == 0 || errno == ENOENT ? PL_OK : pl_file_err(errno);
+}
+
+/* The team hears of the outcome last, so that shares count as abandoned only when no file could
+ * lead on to them. */
+static pl_err conclude(struct naming *n, struct pl_app *app, const struct pl_split_order *order,
+                       const struct pl_split_files *f, bool back, struct pl_report *r)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    const bool is_outside =
+        !n->sync.record && pl_file_read(&text, f->fresh, PL_DESCRIPTOR_MAX) == PL_OK;
+    PL_TRY(back && n->sync.record ? set_aside(f) : PL_OK);
+    if (back)
+        PL_TRY(go_back(app, order, f, r));
+    else
+        PL_TRY(n->sync.record ? pl_split_commit_recorded(&n->sync, f) : pl_split_commit(f));
+    if (is_outside)
+        pl_tracking_settle(app, order, pl_wr_span(&text),
+                           back ? PL_SPLIT_ABANDONED : PL_SPLIT_IN_USE);
+    return PL_OK;
 }
 
 static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enum pl_resumed *out,
@@ -241,11 +257,7 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
         return PL_OK;
     }
     PL_TRY(back ? PL_OK : go_on(app, order, f, &back, r));
-    PL_TRY(back && n.sync.record ? set_aside(f) : PL_OK);
-    if (back)
-        PL_TRY(go_back(app, order, f, r));
-    else
-        PL_TRY(n.sync.record ? pl_split_commit_recorded(&n.sync, f) : pl_split_commit(f));
+    PL_TRY(conclude(&n, app, order, f, back, r));
     *out = back ? PL_RESUMED_UNDONE : PL_RESUMED_DONE;
     return PL_OK;
 }

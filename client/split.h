@@ -73,7 +73,7 @@ struct pl_resplit {
 };
 PL_CHECKED pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
                                  const struct pl_resplit *resplit, struct pl_report *report);
-/* pl_split_commit() for an application's named secret. `sync` is a struct pl_app_sync that has
+/* pl_split_commit() for a team's named secret. `sync` is a struct pl_app_sync that has
  * claimed the name. Its record comes first, so no machine uses a secret that the others lack. */
 PL_CHECKED pl_err pl_split_commit_recorded(void *sync, const struct pl_split_files *f);
 

@@ -355,13 +355,21 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
     return deletes ? pl_custody_describe_formers(c) : PL_OK;
 }
 
-static bool is_settled_successor(const struct pl_custody *c, const struct pl_report_vault *v)
+/* An interrupted first split leaves some of its vaults without a share to delete. */
+static bool has_nothing_to_delete(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return c->plan.state == PL_HSM_DELETE && c->plan.kind == PL_KIND_SPLIT && !c->record &&
+           !c->stored.d.m.generation && pl_run_is_administrator(c->run) &&
+           copy->role == PL_ROLE_HOLDER && copy->state == PL_COPY_ABSENT && !copy->pending;
+}
+
+static bool is_settled_vault(const struct pl_custody *c, const struct pl_report_vault *v)
 {
     PL_EACH_COPY(copy, &c->plan) {
         const bool is_empty = copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_ABSENT;
         const bool is_frozen = c->order.urgent && copy->state == PL_COPY_FROZEN && !copy->pending;
-        if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 && copy->successor &&
-            (is_empty || is_frozen))
+        if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 &&
+            ((copy->successor && (is_empty || is_frozen)) || has_nothing_to_delete(c, copy)))
             return true;
     }
     return false;
@@ -369,15 +377,15 @@ static bool is_settled_successor(const struct pl_custody *c, const struct pl_rep
 
 /* The vault that replaces a lost one has no copy before the repair, so its refusal is no failure,
  * unless it has got one since that lacks the change. Returns whether there was no other. */
-static bool drop_settled_successors(struct pl_report *report, const struct pl_custody *c)
+static bool drop_settled_vaults(struct pl_report *report, const struct pl_custody *c)
 {
     size_t kept = 0, made = 0, dropped = 0;
     for (size_t i = 0; i < report->vaults; i++) {
         made += !report->vault[i].why;
-        dropped += report->vault[i].why && is_settled_successor(c, &report->vault[i]);
+        dropped += report->vault[i].why && is_settled_vault(c, &report->vault[i]);
     }
     for (size_t i = 0; made && i < report->vaults; i++)
-        if (!report->vault[i].why || !is_settled_successor(c, &report->vault[i]))
+        if (!report->vault[i].why || !is_settled_vault(c, &report->vault[i]))
             report->vault[kept++] = report->vault[i];
     report->vaults = made ? kept : report->vaults;
     return made && dropped && made == kept;
@@ -404,7 +412,7 @@ static bool is_unrecorded(const struct pl_custody *c, pl_err e)
 static pl_err sum_up(const struct pl_custody *c, const struct pl_state_order *o,
                      const struct pl_failure *sent, pl_err e, bool awaits_lease)
 {
-    if (sent->error == PL_OK || drop_settled_successors(o->report, c))
+    if (sent->error == PL_OK || drop_settled_vaults(o->report, c))
         return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
     const bool excused = c->plan.n && pl_custody_excuse_rows(c, o->report);
     if (is_unrecorded(c, e) && !(excused && awaits_lease))

@@ -342,6 +342,10 @@ static void advise_on_leftovers(struct advisor *a)
         s->stale ? "; a vault has left since, so other copies may be missing" : "");
     if (s->unaccounted)
         add(a, NULL, p);
+    for (const struct pl_health_entry *e = a->report->splitting; e; e = e->next)
+        add_warning(a, e->key.name,
+                    "its split has not finished, and has left active shares; unless it is still "
+                    "running, repeat it, and delete the secret afterwards if nobody needs it");
     for (size_t i = 0; i < a->report->entries; i++) {
         const struct pl_health_entry *e = a->report->entry[i];
         if (e->ended && e->has_former && !pl_kind_is_restored(e->kind, PL_BY_CEREMONY))

@@ -163,6 +163,7 @@ struct pl_health_entry {
     bool fresh;               /* its copies may be newer than the vaults' answers */
     bool changing;            /* its record was leased or rewritten during the inventory */
     bool in_progress;         /* and a rotation or ceremony has reached only some copies */
+    bool overlaps;            /* it might be deleted, but another item has one of its handles */
     bool ended;               /* it was deleted on request */
     bool unfinished;          /* its wanted state has something that is still due */
     bool has_former;          /* a former copy of it is not deleted */
@@ -228,10 +229,11 @@ struct pl_health {
     bool no_memory;
 
     /* Only in an inventory. */
-    struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
-    struct pl_build_memo *memos;      /* builds.c */
-    struct pl_deletion *deletions;    /* deletions.c */
-    struct pl_waiting_info *requests; /* requests.c: one for each slot; NULL without any */
+    struct pl_health_entry *obsolete;  /* tracked descriptors that are deleted or superseded */
+    struct pl_health_entry *splitting; /* names whose unfinished splits have live shares */
+    struct pl_build_memo *memos;       /* builds.c */
+    struct pl_deletion *deletions;     /* deletions.c */
+    struct pl_waiting_info *requests;  /* requests.c: one for each slot; NULL without any */
     struct {
         const struct pl_roster *roster; /* under which the records were read; may be NULL */
         bool followed[PL_ROSTER_MEMBERS], has_report;
@@ -422,6 +424,9 @@ bool pl_entries_share_secret(const struct pl_health_entry *a, const struct pl_he
 bool pl_entry_precedes(const struct pl_health_entry *e, const struct pl_health_entry *later);
 /* Whether it may have prepared shares, which no vault lists. */
 bool pl_entry_may_be_prepared(const struct pl_health_entry *e);
+/* Whether its record says that its first split is unfinished or discarded. One member can claim
+ * that, so it only adds to the advice, and changes no verdict. */
+bool pl_entry_is_unfinished_split(const struct pl_health_entry *e);
 
 /* ---- shares.c: split secrets; for other entries, all of these are false ---------------------- */
 

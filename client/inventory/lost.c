@@ -188,7 +188,9 @@ void pl_lost_problem(struct pl_problem *p, const struct pl_health_entry *e)
 const char *pl_lost_remedy(const struct pl_hsm *hsm, const struct pl_health_entry *e)
 {
     if (e->key.verdict != PL_VERDICT_LOST || !e->key.maker || !e->key.holders || e->value_version ||
-        e->key.former || e->kv_key || pl_roster_awaits_restore(roster_of(hsm)))
+        e->key.former || e->overlaps || e->kv_key || pl_roster_awaits_restore(roster_of(hsm)))
+        return "";
+    if (e->history.stage == PL_SPLIT_ABANDONED && pl_tally(e).possible) /* its problem has one */
         return "";
     if (e->earlier) /* a deletion would take the earlier shares along */
         return "; then `pleiad repair --give-up --key NAME` gives up the lost shares";

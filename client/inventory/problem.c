@@ -356,6 +356,24 @@ static void say_former(struct pl_problem *p, const struct pl_health_entry *e)
             e->replaced ? "" : "; unless a clone needs them, run `pleiad key freeze --key NAME`");
 }
 
+/* Adds a possible cause to the problem of a missing share that no repair rebuilds. */
+static void add_unfinished_split(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    const size_t n = strlen(p->text);
+    bool lacks_share = false;
+    PL_EACH_HOLDER(c, e)
+        lacks_share |= c->presence == PL_ABSENT;
+    if (!n || !lacks_share || e->overlaps || pl_entry_rebuilds_any(e) || frozen_by(e, "restore"))
+        return;
+    p->kind = PL_ADVICE_REPEAT;
+    (void)snprintf(p->text + n, sizeof(p->text) - n, "; its record says that %s",
+                   e->history.stage == PL_SPLIT_ABANDONED
+                       ? "it is a discarded split, so if nothing uses it, have the quorum run "
+                         "`pleiad key delete --key NAME`"
+                       : "its split has not finished, so unless it is in use, repeat the command "
+                         "that created it");
+}
+
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
@@ -382,5 +400,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say(out, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
     else
         say_degraded(out, e);
+    if (!e->key.former && pl_entry_is_unfinished_split(e))
+        add_unfinished_split(out, e);
     return *out->text != '\0';
 }

@@ -43,6 +43,11 @@ bool pl_entry_may_be_prepared(const struct pl_health_entry *e)
            pl_app_now().earliest_s < e->history.recorded_s + UNFINISHED_S;
 }
 
+bool pl_entry_is_unfinished_split(const struct pl_health_entry *e)
+{
+    return e->lineage.split && !e->lineage.generation && e->history.stage != PL_SPLIT_IN_USE;
+}
+
 /* A creator could invent later shares of another member's disk. An application cannot list the
  * records, and must be able to reshare a disk that an administrator has tracked. */
 static bool may_succeed(const struct pl_health_entry *later, const struct pl_health_entry *e)
@@ -215,6 +220,26 @@ static bool tell_apart(struct pl_health *h)
     return renamed;
 }
 
+static bool has_copy(const struct pl_health_entry *item, const struct pl_copy_health *c)
+{
+    PL_EACH_PART(part, item)
+        PL_EACH_HOLDER(own, part)
+            if (own->vault == c->vault &&
+                memcmp(own->holder.handle, c->holder.handle, sizeof(c->holder.handle)) == 0)
+                return true;
+    return false;
+}
+
+/* Deleting a tracked item would also delete the copies that it has in common with another. */
+static void mark_if_overlapping(const struct pl_health *h, struct pl_health_entry *e)
+{
+    if (!e->label || !pl_entry_is_unfinished_split(e))
+        return;
+    PL_EACH_HOLDER(c, e)
+        for (size_t i = 0; i < h->entries; i++)
+            e->overlaps |= h->entry[i] != e && has_copy(h->entry[i], c);
+}
+
 void pl_health_arrange(struct pl_health *h)
 {
     sort(h, kin_newest_first);
@@ -233,6 +258,8 @@ void pl_health_arrange(struct pl_health *h)
         e->next = h->obsolete;
         h->obsolete = e;
     }
+    for (size_t i = 0; i < h->entries; i++)
+        mark_if_overlapping(h, h->entry[i]);
     sort(h, by_name);
     if (tell_apart(h))
         sort(h, by_name);

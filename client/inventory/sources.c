@@ -69,7 +69,7 @@ static void mention_holders(struct pl_sources *s, const struct pl_named *by,
 
 static void mention_wanted(struct pl_sources *s, struct pl_named *by, const struct pl_api_wanted *m)
 {
-    by->handing_over |= m->moves;
+    by->needs_spares |= m->moves;
     for (size_t i = 0; i < m->formers.n; i++)
         mention(s, by, m->formers.v[i].handle);
 }
@@ -190,7 +190,7 @@ pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h, con
     pl_health_read_wanted(&w, h, *out, &d, path);
     if (s) {
         struct pl_named *named = pl_sources_find(s, name);
-        named->handing_over |= pl_store_has(path, PL_STORE_HAND_OVER);
+        named->needs_spares |= pl_store_has(path, PL_STORE_HAND_OVER);
         mention_holders(s, named, &d);
         mention_wanted(s, named, &w.m);
     }
@@ -219,6 +219,30 @@ static pl_err take_file(void *arg, const struct pl_store_entry *file)
 }
 
 /* ---- The records ----------------------------------------------------------------------------- */
+
+/* A running split may still become the name's key, and would then need a vault that is leaving. */
+static bool needs_leaving_vault(const struct pl_sources *s, const struct pl_bundle *b,
+                                const struct pl_descriptor *split)
+{
+    const struct pl_hsm *hsm = s->report->hsm;
+    size_t staying = 0;
+    for (size_t i = 0; i < split->m.vaults.n; i++)
+        staying += pl_place_find(hsm->place, hsm->places, split->m.vaults.v[i].vault_id) != NULL;
+    return staying < split->m.k && pl_lease_runs(&b->lease, time(NULL));
+}
+
+static void note_unfinished_splits(const struct pl_sources *s, struct pl_named *named,
+                                   const struct pl_bundle *b)
+{
+    named->is_splitting = false;
+    for (size_t i = 0; !pl_bundle_has_key(b) && i < b->n; i++) {
+        struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+        if (!pl_bundled_split(&d, &b->file[i], named->name))
+            continue;
+        named->is_splitting = true;
+        named->needs_spares |= needs_leaving_vault(s, b, &d);
+    }
+}
 
 static void mention_bundle(struct pl_sources *s, struct pl_named *named, const struct pl_bundle *b)
 {
@@ -361,6 +385,7 @@ pl_err pl_sources_take(struct pl_sources *s, const struct pl_value *v)
     if (!b.version && !b.n)
         return damaged(&named->recorded, s->report, v->name, "record", PL_FAIL(RECORD_ALTERED));
     mention_bundle(s, named, &b);
+    note_unfinished_splits(s, named, &b);
     pl_deletions_take(s->report, v->name, &b);
     return pl_bundle_file(&b, PL_STORE_KEY) ? take_key(s, named, v, &b) : PL_OK;
 }

@@ -13,9 +13,10 @@ struct pl_named {
     struct pl_health_entry *recorded; /* from the record's descriptor; NULL: there is none */
     struct pl_health_entry *local;    /* from the folder's, unless that is of the same key */
     bool removed;                     /* the record says that the name is free */
-    bool handing_over;                /* the only live copy may be one that no descriptor names */
-    uint8_t sha256[PL_SHA256_BYTES];  /* of the record's descriptor */
-    uint64_t writes;                  /* of the record, before the vaults were asked */
+    bool needs_spares; /* its key may depend on copies that its descriptor does not name */
+    bool is_splitting; /* its record has no key, but lists unfinished splits */
+    uint8_t sha256[PL_SHA256_BYTES]; /* of the record's descriptor */
+    uint64_t writes;                 /* of the record, before the vaults were asked */
     uint64_t occupied;  /* of a doubted name: the vaults that have a pin, valid or not */
     uint64_t lifted;    /* as in struct pl_pins */
     uint64_t forged;    /* likewise */

@@ -100,27 +100,43 @@ static bool is_lost(const struct pl_health_entry *e)
     return e && (e->damaged || e->key.verdict == PL_VERDICT_LOST);
 }
 
-static void explain_spare_copy(struct pl_held *held, const struct pl_named *by)
+static pl_err note_unfinished_split(struct pl_health *h, const char *name)
 {
-    if (by->recorded && held->live && !held->explained)
-        by->recorded->has_former = true;
+    struct pl_health_entry *e;
+    for (e = h->splitting; e; e = e->next)
+        if (e->source == name)
+            return PL_OK;
+    PL_TRY(pl_entry_new(&e, h, name));
+    e->source = name;
+    e->next = h->splitting;
+    h->splitting = e;
+    return PL_OK;
+}
+
+static pl_err explain_spare_copy(struct pl_health *h, struct pl_held *held,
+                                 const struct pl_named *by)
+{
+    const bool is_spare = held->live && !held->explained;
     held->explained = true;
+    if (is_spare && by->recorded)
+        by->recorded->has_former = true;
+    return is_spare && by->is_splitting ? note_unfinished_split(h, by->name) : PL_OK;
 }
 
 /* A former or unfinished copy is spare only while its key does not depend on it. */
 static pl_err explain_spare_copies(const struct pl_sources *s)
 {
-    const struct pl_health *h = s->report;
+    struct pl_health *h = s->report;
     const struct pl_mention *m = (const void *)s->mentions.p;
     for (size_t n = s->mentions.n / sizeof(*m); n > 0; n--, m++) {
-        if (m->by->handing_over || is_lost(m->by->recorded) || is_lost(m->by->local))
+        if (m->by->needs_spares || is_lost(m->by->recorded) || is_lost(m->by->local))
             continue;
         for (size_t i = 0; i < h->vaults; i++) {
             struct pl_held *held = NULL;
             if (h->vault[i]->shown.unaccounted)
                 PL_TRY(pl_held_find(&held, h, h->vault[i], m->handle));
             if (held)
-                explain_spare_copy(held, m->by);
+                PL_TRY(explain_spare_copy(h, held, m->by));
         }
     }
     return PL_OK;

@@ -5,6 +5,8 @@
 #include "client/store/store.h"
 #include "crypto/crypto.h"
 
+struct pl_descriptor;
+
 enum { PL_BUNDLE_FILES = 96, PL_DESK_BYTES = 16 };
 
 struct pl_lease {
@@ -39,6 +41,9 @@ bool pl_bundle_has_key(const struct pl_bundle *b);
 PL_CHECKED pl_err pl_bundle_write(struct pl_wr *out, const struct pl_bundle *b);
 /* A payload that is not valid counts as one without files. */
 PL_CHECKED pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, struct pl_span text);
+/* Whether a file of a record without a key describes an unfinished split of that name. Free a
+ * zeroed *out in any case. */
+bool pl_bundled_split(struct pl_descriptor *out, const struct pl_bundled *f, const char *name);
 /* One file of a payload, as pl_bundle_parse() would find it; empty if there is none. */
 struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind);
 /* Leaves of a record that no administrator has written only what cannot make a repair delete,

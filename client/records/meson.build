@@ -5,4 +5,4 @@ client_sources += files('application.c', 'application_trust.c', 'guarded.c', 'gu
   'refuted.c', 'register.c', 'register_inherit.c', 'register_kept.c', 'register_list.c', 'register_net.c', 'register_value.c',
   'request_head.c', 'retirement.c', 'sync.c', 'sync_all.c', 'sync_files.c', 'sync_keys.c', 'sync_pull.c', 'sync_trust.c', 'template.c', 'template_reference.c',
   'tracked.c', 'transit.c', 'deleted.c', 'derived.c', 'departures.c',
-  'followers.c', 'sync_restored.c', 'sync_unchanged.c', 'wanted.c')
+  'followers.c', 'sync_restored.c', 'sync_unchanged.c', 'sync_unfinished.c', 'wanted.c')

@@ -261,8 +261,8 @@ static pl_err describe(struct pl_value *out, const struct pl_sync *r, const stru
     out->removed = !b->n && !leased;
     out->vouched = true;
     out->hold_s = pl_bundle_file(b, PL_STORE_KEY) ? PL_HOLD_FOREVER
-                  : b->n                          ? CLAIM_S
-                  : leased                        ? LEASE_S
+                  : pl_bundle_has_key(b)          ? CLAIM_S
+                  : !out->removed                 ? LEASE_S
                                                   : 0;
     const bool is_new = old->removed || (!r->cached.exists && old->hold_s != PL_HOLD_FOREVER);
     memcpy(out->maker, is_new ? r->reg.by.maker : old->maker, sizeof(out->maker));
@@ -390,9 +390,10 @@ static pl_err read_files(struct pl_bundle *out, struct pl_sync *r)
     PL_TRY(pl_files_read(out, r));
     for (const struct pl_bundled *f = r->staged.file; f < r->staged.file + r->staged.n; f++)
         PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
-    if (!pl_bundle_has_key(out) || r->removing)
-        pl_bundle_free(out);
-    return PL_OK;
+    if (pl_bundle_has_key(out) && !r->removing)
+        return PL_OK;
+    pl_bundle_free(out);
+    return r->removing ? PL_OK : pl_sync_add_unfinished(out, r);
 }
 
 /* The caller has worked with the files as they were. */

@@ -84,6 +84,14 @@ PL_CHECKED pl_err pl_sync_spread(bool *out_written, struct pl_sync *r);
 /* Frees the name, and sets its files aside. STATE if a vault still has the key. */
 PL_CHECKED pl_err pl_sync_remove(struct pl_sync *r);
 
+/* ---- sync_unfinished.c ----------------------------------------------------------------------- */
+
+/* Lists a first split's shares in the record of a claimed name, before any of them is activated. */
+PL_CHECKED pl_err pl_sync_begin_split(struct pl_sync *r, struct pl_span descriptor);
+/* Makes the split the name's key, and gives the lease up. Earlier unfinished splits become its
+ * former shares. The caller then stores the descriptor; if it does not, the next pull does. */
+PL_CHECKED pl_err pl_sync_finish_split(struct pl_sync *r, struct pl_span descriptor);
+
 /* ---- sync_all.c ------------------------------------------------------------------------------ */
 
 struct pl_sync_order {
@@ -135,8 +143,6 @@ void pl_app_sync_close(struct pl_app_sync *a);
 /* Opens the record of a key that is about to be split, and reserves its name. NAME_TAKEN. */
 PL_CHECKED pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
                                     const struct pl_anchor *anchor, const char *descriptor);
-/* After the split: writes the new descriptor to that record. */
-PL_CHECKED pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app);
 /* Whether the key may have a record, and that has not been read within the last second. */
 bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key);
 /* Makes the key follow its record, if that can be read. `through` is its pl_hsm or a borrowed one.

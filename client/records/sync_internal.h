@@ -111,6 +111,11 @@ struct pl_span pl_sync_wanted_state(const struct pl_sync *r);
 /* DESCRIPTOR_BUSY, explained. */
 PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
 
+/* ---- sync_unfinished.c ----------------------------------------------------------------------- */
+
+/* Adds the files that the next write of a record without a key must have. */
+PL_CHECKED pl_err pl_sync_add_unfinished(struct pl_bundle *out, const struct pl_sync *r);
+
 /* ---- sync_unchanged.c ------------------------------------------------------------------------ */
 
 struct pl_remembered {

@@ -237,15 +237,6 @@ pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
     return PL_OK;
 }
 
-pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app)
-{
-    const pl_err e = pl_sync_keep(a->record);
-    if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
-        pl_hsm_explain(e, "only this folder has the new descriptor, until `pleiad repair --all` "
-                          "gives it to the vaults");
-    return tell(app, e);
-}
-
 /* ---- Keys that have moved -------------------------------------------------------------------- */
 
 bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key)

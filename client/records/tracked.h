@@ -15,7 +15,7 @@ enum { PL_TRACKED_LABEL_MAX = 255, PL_TRACKED_ID = 16 };
 enum pl_split_stage {
     PL_SPLIT_IN_USE = 0,
     PL_SPLIT_UNFINISHED, /* its shares may be only prepared, and its user may not have stored it */
-    PL_SPLIT_ABANDONED,  /* its user has kept the earlier shares, or has made another typed key */
+    PL_SPLIT_ABANDONED,  /* its user has kept the earlier shares, or has made another key */
 };
 
 /* What the maker of a split says about it. It is all zeros if somebody else tracked the split. */

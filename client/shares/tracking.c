@@ -2,7 +2,7 @@
 #include "client/hsm/attempts.h"
 #include "client/place.h"
 #include "client/records/application.h"
-#include "client/records/sync.h"
+#include "client/records/sync_internal.h"
 #include "client/split.h"
 #include "client/vault_list/team.h"
 
@@ -116,13 +116,42 @@ bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor)
     return read_record(&r, hsm, descriptor) == PL_OK && !r.tracked.label.n;
 }
 
+static pl_err explain_announcement(const struct pl_hsm *hsm, pl_err e)
+{
+    if (e != PL_OK)
+        pl_app_say(hsm->app, "the new key could not be recorded for the team", pl_hsm_detail());
+    return e;
+}
+
 static pl_err announce(void *tracking, struct pl_span descriptor)
 {
     const struct pl_tracking *t = tracking;
-    const pl_err e = pl_tracking_record(t, descriptor, PL_SPLIT_UNFINISHED);
-    if (e != PL_OK)
-        pl_app_say(t->hsm->app, "the new key could not be recorded for the team", pl_hsm_detail());
-    return e;
+    return explain_announcement(t->hsm, pl_tracking_record(t, descriptor, PL_SPLIT_UNFINISHED));
+}
+
+static pl_err announce_named(void *sync, struct pl_span descriptor)
+{
+    struct pl_sync *r = ((struct pl_app_sync *)sync)->record;
+    return explain_announcement(r->hsm, pl_sync_begin_split(r, descriptor));
+}
+
+static pl_err borrow_hsm(struct pl_hsm **out, struct pl_app *app, const struct pl_split_order *o)
+{
+    return pl_hsm_borrow(out, app, o->anchor, o->place,
+                         o->places < PL_VAULTS_MAX ? o->places : PL_VAULTS_MAX);
+}
+
+void pl_tracking_settle(struct pl_app *app, const struct pl_split_order *order,
+                        struct pl_span descriptor, enum pl_split_stage stage)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_tracking t = {0};
+    if (!pl_acting_now() || !pl_app_tracks_splits(app, order->anchor) ||
+        pl_descriptor_read(&d, NULL, descriptor) != PL_OK || d.m.generation ||
+        borrow_hsm(&t.hsm, app, order) != PL_OK)
+        return;
+    (void)!pl_tracking_record(&t, descriptor, stage);
+    pl_hsm_close(t.hsm);
 }
 
 static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *order,
@@ -130,8 +159,7 @@ static pl_err split_tracked(struct pl_app *app, const struct pl_split_order *ord
 {
     struct pl_tracking t = {0};
     char warning[sizeof(app->detail)];
-    PL_TRY(pl_hsm_borrow(&t.hsm, app, order->anchor, order->place,
-                         order->places < PL_VAULTS_MAX ? order->places : PL_VAULTS_MAX));
+    PL_TRY(borrow_hsm(&t.hsm, app, order));
     const pl_err e =
         pl_split_again(app, order, &(struct pl_resplit){.announce = announce, .arg = &t}, report);
     memcpy(warning, app->detail, sizeof(warning));
@@ -160,12 +188,11 @@ static pl_err split_once(struct pl_app *app, const struct pl_split_order *order,
     PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
     if (!sync.record && pl_acting_now() && pl_app_tracks_splits(app, order->anchor))
         return split_tracked(app, order, report);
-    if (sync.record && *as.name)
-        return pl_split_again(
-            app, &named, &(struct pl_resplit){.commit = pl_split_commit_recorded, .arg = &sync},
-            report);
-    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
-    return pl_app_sync_publish(&sync, app);
+    if (!sync.record)
+        return pl_split_again(app, order, &(struct pl_resplit){0}, report);
+    const struct pl_resplit recorded = {
+        .announce = announce_named, .commit = pl_split_commit_recorded, .arg = &sync};
+    return pl_split_again(app, *as.name ? &named : order, &recorded, report);
 }
 
 struct splitting {

@@ -26,5 +26,9 @@ PL_CHECKED pl_err pl_tracking_record_file(const struct pl_tracking *t, const cha
 PL_CHECKED pl_err pl_tracking_end(struct pl_hsm *hsm, struct pl_span descriptor);
 /* Whether the vaults say that it has none. */
 bool pl_tracking_is_absent(struct pl_hsm *hsm, struct pl_span descriptor);
+/* Records how an application's resumed first split has ended; a reshare records its own stages.
+ * After a failure, the record goes on saying that the split is unfinished. */
+void pl_tracking_settle(struct pl_app *app, const struct pl_split_order *order,
+                        struct pl_span descriptor, enum pl_split_stage stage);
 
 #endif

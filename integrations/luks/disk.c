@@ -312,6 +312,8 @@ static pl_err resume_split(struct format *f, const uint8_t *bound, enum pl_resum
                                          .bound = bound,
                                          .descriptor = f->descriptor,
                                          .anchor = f->o->anchor,
+                                         .grant = f->o->grant,
+                                         .grant_bytes = f->o->grant_bytes,
                                          .place = f->o->place,
                                          .places = f->o->places,
                                          .deadline_ms = f->o->deadline_ms,

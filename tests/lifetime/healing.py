@@ -76,6 +76,9 @@ def decide(life, piece):
     repeat(life, piece, lambda thing: 'missed' in thing.past and thing.repetition)
     if 'its reshare has not finished' in piece['text']:
         repeat(life, piece, lambda thing: 'reshare:failed' in thing.past and partial(on_things.reshare, life, thing))
+    if 'if nothing uses' in piece['text']:
+        with contextlib.suppress(Failed):  # The next status shows whether that has helped.
+            advice.delete_discarded_splits(life)
     if 'otherwise run `pleiad key unfreeze`' in piece['text']:
         repeat(life, piece, lambda thing: 'destroy-alone' in thing.past and thing.state == ACTIVE and thing.unfreeze)
 
@@ -166,6 +169,11 @@ def heal(life, history):
     model.repaired()
     on_hosts.settle_exchange(life)
     resume(life, lambda step, thing: True)
+    if any('create:failed' in thing.past for thing in model.begun):
+        try:
+            advice.delete_discarded_splits(life)
+        except Failed as failure:
+            life.record(Violation('healed', None, failure))
     model.backed_up = None
     for thing in model.having(ACTIVE, FROZEN):
         thing.reshared = True  # or at least it may be

@@ -5,6 +5,7 @@ from typing import Any, Callable, NamedTuple
 
 from user_model import Violation
 from operators import NO_ANSWER, node_of
+from status_advice import SPLIT_LABEL
 from troubles import LOCAL_KINDS
 
 TEMPORARY = 3, 4, 503, 504  # the statuses after which the manual expects a repetition
@@ -91,6 +92,14 @@ EXCUSES = [
     # A faulty vault can miss the pin of a new name, and no vault may leave before a repair has added that.
     Excuse(None, 'first run `pleiad repair --all`, which pins it', may_lack_pins),
 ]
+
+
+def protects_unfinished_split(step, failure, is_unfinished):
+    """A split that has activated just enough shares can spare none of their vaults."""
+    lost = re.findall(r'(\S+) would be lost; give it new copies', failure.text)
+    is_all = f'because {len(lost)} key' in failure.text or 'the old vault was not retired' in failure.text
+    return (step.event in ('replace', 'lose') and lost and is_all and
+            all(re.fullmatch(SPLIT_LABEL, label) and is_unfinished(label) for label in lost))
 
 
 def verdict(troubles, step, needs_every_vault, changes, thing, failure):

@@ -64,12 +64,19 @@ class Life:
         return [event for each in (self.model, *things) for event, end in each.ends.items()
                 if self.start < end + AFTERMATH_S]
 
+    def unfinished_things(self):
+        """Those whose creation has failed, or has overlapped this step."""
+        return [thing for thing in self.model.begun
+                if 'create:failed' in thing.past or self.start < thing.ends.get('create', 0)]
+
+    def names_unfinished(self, label):
+        return any(thing.is_named_in(label) for thing in self.unfinished_things())
+
     def record(self, violation):
         things = [violation.thing] if violation.thing else self.model.named_in(str(violation))
         past = [*self.model.past, *(word for thing in things for word in thing.past), *self.troubles.words()]
         past += [f'during:{event}' for event in self.overlapping_changes(*things)]
-        past += [f'unfinished:{thing.kind}' for thing in self.model.begun
-                 if 'create:failed' in thing.past or self.start < thing.ends.get('create', 0)]
+        past += [f'unfinished:{thing.kind}' for thing in self.unfinished_things()]
         kind = violation.thing.kind if violation.thing else self.step.thing
         self.violations.append({'invariant': violation.invariant, 'step': f'{self.step.event}:{kind}'.rstrip(':'),
                                 'past': sorted(set(past)), 'text': str(violation), 'time': control.now()})
@@ -87,6 +94,8 @@ class Life:
         needs_every_vault = event.needs_every_vault(self.model, self.thing)
         if not self.allows_failures or not self.is_crowded:
             self.record(Violation('refusal' if judge.is_final(failure) else 'available', self.thing, failure))
+        elif judge.protects_unfinished_split(self.step, failure, self.names_unfinished):
+            return
         elif violation := judge.verdict(self.troubles, self.step, needs_every_vault, self.overlapping_changes(),
                                         self.thing, failure):
             self.record(violation)

@@ -12,6 +12,7 @@ from harness import simulator_control as control
 import on_things
 from harness import vault_host
 from checks import agents_wait, must_work, report_is_true
+from judge import protects_unfinished_split
 from user_model import ACTIVE, DELETED, FROZEN, LOST, SPOILED, Violation
 from harness.reference import AGENTS, CUSTODIANS, Failed, Host, said, write
 
@@ -183,7 +184,7 @@ def add_vaults(team, admin, *options, **more):
 
 
 def exchange(life, admin, old, new=None, options=(), approving=()):
-    """Replaces hosts without --force. The successor of a dead host has its address. After a failure in a crowd, the
+    """Replaces hosts. The successor of a dead host has its address. After a failure in a crowd, the
     new hosts go on running, since nobody knows how far the change has got."""
     team = life.team
     ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
@@ -198,7 +199,11 @@ def exchange(life, admin, old, new=None, options=(), approving=()):
         add_vaults(team, admin, *options, *[host.endpoint for host in new],
                    *[word for host in old for word in ('--replace', ids[host.endpoint])],
                    at_once=life.omits or len(old) > 1, approving=approving)
-    except Failed:
+    except Failed as refusal:
+        # A dead host cannot show that it has no share of an unfinished split, so the quorum accepts that loss.
+        if (life.is_resuming and not options and not old[0].process and
+                protects_unfinished_split(life.step, refusal, life.names_unfinished)):
+            return exchange(life, admin, old, new, ['--force'], ['--force'])
         for host in () if life.is_crowded else new:
             host.switch_off()
         raise
@@ -298,6 +303,12 @@ def needs_its_user(life, line):
             any('create' in thing.ends for thing in life.model.begun if thing.label == line['key']))
 
 
+def needs_its_creator(life, line):
+    """Only its own machine can finish a split, and only the quorum can delete a discarded one."""
+    return ((life.is_crowded or life.is_resuming) and life.names_unfinished(line['key']) and
+            any(words in line['text'] for words in ('its split has not finished', 'a discarded split')))
+
+
 def needs_quorum(life, line):
     """An approved change has missed a copy, as when that has moved since the request. Its command must be repeated."""
     is_denied = line['action'] in ('set_policy', 'unfreeze') and 'that takes 2 administrators' in line['text']
@@ -317,6 +328,7 @@ def repair(life, _, admin):
     lines = [json.loads(line) for line in done.stdout.splitlines() if line.endswith('}')]
     left = [line for line in lines if line['status'] == 'left']
     unexpected = [line for line in left if not (line['key'].split('@')[0] in beyond_repair(model) or
+                                                needs_its_creator(life, line) or
                                                 needs_its_user(life, line) or needs_quorum(life, line))]
     if done.returncode and (unexpected or not left):
         # An expected line makes the exit status final, so the other lines are judged by their own errors.

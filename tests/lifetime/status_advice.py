@@ -7,6 +7,7 @@ from harness.reference import Failed, policy, said
 from harness.waiting import CODE, approve
 
 PIECES_MAX = 20
+SPLIT_LABEL = r'\S+-[0-9a-f]{8}\b'  # under which a split tracks itself
 
 
 def remedies(life):
@@ -42,6 +43,14 @@ def carry_out(life, piece):
         for code in CODE.findall(output):
             output += said(approve(team, team.colleague(who), code))
         return output
+
+
+def delete_discarded_splits(life):
+    for piece in life.team.status(life.admin())['advice']:
+        labels, _, text = piece['text'].partition(': ')
+        for label in re.findall(SPLIT_LABEL, labels) if 'a discarded split' in text else ():
+            if any(thing.is_named_in(label) for thing in life.model.begun):
+                life.team.by_quorum(life.admin(), 'key', 'delete', '--key', label)
 
 
 def end_kept_holds(life, things):

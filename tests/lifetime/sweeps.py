@@ -15,6 +15,7 @@ DELAY_MS = 2500  # A vault waits two seconds for its disk and its witnesses.
 SWEEPS = {
     'creation': 'ann create:threshold-signer:ann',
     'replicas': 'ann create:replicated-key:ann',
+    'split': 'ann create:split-secret:ann',
     'rotation': 'setup create:threshold-cipher:ann\nann rotate-fresh:threshold-cipher:ann',
     'freeze': 'setup create:replicated-key:ann\nann freeze:replicated-key:ann',
     'request': 'setup create:threshold-signer:ann\nann delete:threshold-signer:ann',

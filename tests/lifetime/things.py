@@ -350,6 +350,10 @@ class Disk(Attested):
         super().__init__(*args, **more)
         self.deletions = []  # the file of former shares, for each request to delete them that has not failed
 
+    def is_named_in(self, text):
+        """Until an administrator tracks it, its label ends with the id of its split."""
+        return super().is_named_in(text) or bool(re.search(rf'/{re.escape(self.name)}-[0-9a-f]{{8}}\b', text))
+
     def keep_descriptor(self):
         """The first snapshot is enough, since no later one has older shares."""
         if not self.old_files:
