@@ -304,9 +304,11 @@ def needs_its_user(life, line):
 
 
 def needs_its_creator(life, line):
-    """Only its own machine can finish a split, and only the quorum can delete a discarded one."""
+    """Only its own machine can finish a split, and only the quorum can delete a discarded one. A split that
+    stopped before its exchange of cards needs a reader to replace a share."""
+    causes = 'its split has not finished', 'a discarded split', 'that needs the right to read it'
     return ((life.is_crowded or life.is_resuming) and life.names_unfinished(line['key']) and
-            any(words in line['text'] for words in ('its split has not finished', 'a discarded split')))
+            any(words in line['text'] for words in causes))
 
 
 def needs_quorum(life, line):

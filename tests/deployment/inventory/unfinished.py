@@ -43,6 +43,10 @@ def format_disk(team, name, *options, env=None):
                    name + '.img', env=env)
 
 
+def by_quorum(team, *command):
+    team.does('ann', *command, *team.approval('ann', *command))
+
+
 def delete(team, name, is_prepared=False):
     """The command fails for a prepared share, since that could still be activated."""
     command = 'key', 'delete', '--key', name
@@ -75,16 +79,17 @@ def secrets(team):
     ok('which a repair freezes', not any(recovers(team, 'cy', '--descriptor', path) for path in files))
     ok('while the secret stays', recovers(team, 'cy', '--key', 'one'))
     team.does('ann', 'key', 'freeze', '--key', 'one')
-    team.by_quorum('ann', 'key', 'unfreeze', '--key', '*')
+    by_quorum(team, 'key', 'unfreeze', '--key', '*')
     ok('no unfreeze brings them back', not any(recovers(team, 'cy', '--descriptor', path) for path in files))
-    team.by_quorum('ann', 'key', 'delete', '--key', 'one')
+    by_quorum(team, 'key', 'delete', '--key', 'one')
     ok('and they are deleted with the secret', 'former copies' not in advice_on(team, 'one'), advice_on(team, 'one'))
-    split(team, 'two', env=kill('file:rename:*/two.key*'))
+    ok('a split is killed once it is recorded', split(team, 'two', env=kill('file:rename:*/.records/two')).returncode < 0 and
+       names(team, 'two') and not os.path.exists(team.folder('cy') + '/keys/two.key'))
     split(team, 'two')
     ok('a recorded split is never retired',
        not former_shares(team, 'cy', 'two') and recovers(team, 'cy', '--key', 'two'))
     for _ in range(7):
-        split(team, 'often', env=kill('file:*:*/often.key.new*'))
+        split(team, 'often', env=kill(ACTIVATION))
     ok('many failures do not block a name', split(team, 'often').returncode == 0)
     ok('because only a few are listed',
        len(former_shares(team, 'cy', 'often')) == 4, former_shares(team, 'cy', 'often'))
@@ -193,7 +198,7 @@ def false_stage(team):
 def needed_vault(team):
     """A split that needs all of its vaults could still finish while its lease runs."""
     split(team, 'all', '-k', '4', '-n', '4', env=kill(ACTIVATION, 4))
-    replacement(team, next(iter(team.endpoints)))
+    replacement(team, team.status()['vaults'][0]['vault_id'])
     team.does('ben', 'approval', 'sign', 'replacement', '--yes', '--out', 'replacement.signed')
     done = team.at('ann', 'team', 'apply', 'replacement.signed')
     ok('a running split keeps a vault that it needs',
