@@ -58,7 +58,9 @@ static void answer(struct side *s, uint32_t stream)
 static void on_request(void *arg, uint32_t stream, const struct pl_request *r)
 {
     struct side *s = arg;
-    FUZZ_CHECK(r->method.n > 0 && r->path.n > 0 && r->body.n <= PL_NET_REQUEST_MAX);
+    const size_t body_max =
+        pl_span_is(r->path, "/large") ? PL_NET_RESPONSE_MAX : PL_NET_REQUEST_MAX;
+    FUZZ_CHECK(r->method.n > 0 && r->path.n > 0 && r->body.n <= body_max);
     FUZZ_CHECK(r->method.n + r->path.n <= PL_NET_HEAD_MAX);
     FUZZ_CHECK(r->authorization.n <= PL_NET_HEADER_LIST_MAX);
     FUZZ_CHECK(!place_of(s, stream) && !(s->flags & F_REFUSE));
@@ -120,6 +122,7 @@ static bool begin(struct side *s, unsigned flags, struct pl_h2_pool *pool)
     *s = (struct side){.flags = flags};
     struct pl_h2_config cfg = {.server = !(flags & F_CLIENT),
                                .pool = pool,
+                               .large_path = PL_LIT("/large"),
                                .events = &events,
                                .arg = s,
                                .request_ms = 5000,
